@@ -754,3 +754,39 @@
     - {op: apply, changes: [{kind: set_role_conditions, name: inside, conditions: ["ip within fe80::%eth0/10"]}], fails: INVALID_CONDITION}
     - {op: apply, changes: [{kind: set_role_conditions, name: inside, conditions: ["ip within 10.0.0.0/8,"]}], fails: INVALID_CONDITION}
     - {op: apply, changes: [{kind: set_role_conditions, name: inside, conditions: ["ip within $range"]}], fails: INVALID_CONDITION}
+
+- name: fixed columns, caps and pages
+  node_only: true
+  given:
+    - {kind: grant, principal: anna, resource: /folder/1, permissions: [read]}
+    - {kind: link_resource, resource: /folder/2, parent: /folder/1}
+    - {kind: link_resource, resource: /folder/3, parent: /folder/2}
+    - {kind: grant, principal: anna, resource: /doc/shared, permissions: [read]}
+  steps:
+    - &list {op: list_filter, principal: anna, permission: read, resource: "/doc/{id}", parents: ["/folder/{folder:int}"]}
+    - {<<: *list, resource: "/note/{id:int}", want: ["1", "2", "3"]}
+    - {<<: *list, resource: "/note/{id:int}", max_values: 100, want: ["1", "2", "3"]}
+    - {<<: *list, resource: "/note/{id:int}", fixed: {folder: 2}, want: ["2"]}
+    - {<<: *list, max_values: 2, fails: FILTER_TOO_LARGE, metadata: {limit: "2"}}
+    - {<<: *list, fixed: {folder: null}, fails: INVALID_VALUE}
+    - {<<: *list, fixed: {misspelled: 2}, fails: INVALID_FIXED_COLUMN}
+    - &page
+      <<: *list
+      op: list_page
+      max_values: 1
+      size: 2
+      rows:
+        - {id: null, folder: "1"}
+        - {id: a/b, folder: "1"}
+        - {id: "..", folder: "1"}
+        - {id: a, folder: "3"}
+        - {id: b, folder: "4"}
+        - {id: c, folder: null}
+        - {id: shared, folder: null}
+        - {id: d, folder: "2"}
+      parents: ["/folder/{folder}"]
+      want: [3, 6]
+    - {<<: *page, size: 4, want: [3, 6, 7]}
+    - {<<: *page, rows: [], want: []}
+    - {<<: *page, rows: [{id: a}], want: null, fails: INVALID_ROW, metadata: {column: folder}}
+    - {<<: *page, rows: [{id: true, folder: "1"}], want: null, fails: INVALID_ROW, metadata: {column: id}}

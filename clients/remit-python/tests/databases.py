@@ -15,7 +15,18 @@ from sqlalchemy import orm
 from sqlalchemy.dialects.postgresql import CITEXT
 
 from models import DjangoFolder, DjangoNote, Folder, Note, leaf
-from remit_client import FilterNode, ListFilter, Where
+from remit_client import (
+    EVERYONE,
+    CreatePermission,
+    FilterNode,
+    Grant,
+    Link,
+    ListFilter,
+    Remit,
+    Subject,
+    TableDescription,
+    Where,
+)
 from remit_client import django as for_django
 from remit_client import sqlalchemy as for_sqlalchemy
 from remit_client._list_filter import node_in
@@ -182,6 +193,65 @@ def test_shared_lists(database: Database) -> None:
         table, where = TABLES[case["table"]], Where(case["resources"], case["closed"])
         both = for_sqlalchemy.covered(table.table.c[case["column"]], where), for_django.covered(case["column"], where)
         assert database.keys(table, *both) == (case["allowed"], case["allowed"]), case["name"]
+
+
+def read_pages(database: Database, case: dict[str, Any], with_django: bool) -> list[int]:
+    request, table = case["request"], TABLES[case["table"]]
+    who = request.get("acting") or request
+    subject = Subject(who["principal_id"] or EVERYONE, groups=request["groups"], actor=who.get("actor_id"))
+    resource = request["resource_template"]
+    parents = [Link(link["resource_uri"] or resource, link["parent_uri"]) for link in request["parent_templates"]]
+    description = TableDescription(resource, parents=parents, values=request["value_templates"])
+    options = {"below": request["below"] or "/", "values": request["values"], "fixed": request["fixed_columns"]}
+
+    def query(allowed: ListFilter, after: Any, limit: int) -> Any:
+        first, second = table.conditions(allowed.tree)
+        before = after["pk"] if after else 2**31 - 1
+        if with_django:
+            found = table.model.objects.using(database.alias).filter(second, pk__lt=before).order_by("-pk")[:limit]
+            return [vars(row) | {"pk": row.pk} for row in found]
+        select = sa.select(table.table).where(first, table.key < before).order_by(table.key.desc()).limit(limit)
+        return database.session.execute(select).mappings()
+
+    rows: list[Any] = []
+    with Remit(**SHARED["remit"], project=request["project_name"]) as remit:
+        while True:
+            options |= {"size": case["size"], "after": rows[-1] if rows else None}
+            page = remit.list_page(
+                subject, "read", description, query, max_values=request["max_values"] or None, **options
+            )
+            rows += page
+            if len(page) != case["size"]:
+                return [row["pk"] for row in rows]
+
+
+def test_shared_pages(database: Database) -> None:
+    assert SHARED["pages"]
+    step = 1 if database.alias == "postgresql" or os.environ.get("REMIT_NIGHTLY") else 5
+    for i, case in enumerate(SHARED["pages"][::step]):
+        with_django = i % 2 == 1 and database.alias != "default"  # it would round the decimals of SQLite
+        assert read_pages(database, case, with_django) == case["allowed"], case["name"]
+
+
+@pytest.mark.parametrize("max_values", [None, 1])
+def test_pages_of_models(database: Database, max_values: int | None) -> None:
+    first = for_sqlalchemy.ModelTable(Note, "/notes/{id}", parents=["/folders/{folder_id}"])
+    second = for_django.ModelTable(DjangoNote, "/notes/{id}", parents=["/folders/{folder_id}"])
+
+    def with_sqlalchemy(allowed: ListFilter, after: Note | None, limit: int) -> sa.ScalarResult[Note]:
+        query = sa.select(Note).where(first.where(allowed), Note.id > (after.id if after else 0))
+        return database.session.scalars(query.order_by(Note.id).limit(limit))
+
+    def with_django(allowed: ListFilter, after: DjangoNote | None, limit: int) -> "models.QuerySet[DjangoNote]":
+        notes = DjangoNote.objects.using(database.alias).filter(second.where(allowed), id__gt=after.id if after else 0)
+        return notes.order_by("id")[:limit]
+
+    with Remit(**SHARED["remit"], project=SHARED["pages"][0]["request"]["project_name"]) as remit:
+        resources = [f"/folders/{uid(1)}", "/notes/40", "/notes/41"]
+        remit.apply([CreatePermission("list"), *(Grant("anna", uri, permissions="list") for uri in resources)])
+        notes = remit.list_page("anna", "list", first, with_sqlalchemy, size=3, max_values=max_values)
+        others = remit.list_page("anna", "list", second, with_django, size=3, max_values=max_values)
+    assert [note.id for note in notes] == [note.id for note in others] == [1, 3, 40]
 
 
 def test_uuids_as_the_orms_store_them(database: Database) -> None:

@@ -76,6 +76,10 @@ def pick(fields: Json, *names: str) -> Json:
     return {name: fields[name] for name in names if name in fields}
 
 
+def values_in(node: rc.FilterNode) -> list[str]:
+    return [*node.values, *(value for operand in node.operands for value in values_in(operand))]
+
+
 class Puppet:
     def __init__(self, is_async: bool) -> None:
         self.is_async = is_async
@@ -100,6 +104,18 @@ class Puppet:
             options["cache"] = rc.Cache(max_age=settings["cache_ms"] / 1000)
         self.replace((rc.AsyncRemit if self.is_async else rc.Remit)(settings["urls"], **options))
 
+    def call_list(self, command: Json, asked: rc.Question) -> Any:
+        arguments = asked.subject, asked.permission, rc.TableDescription(asked.resource, parents=asked.parents)
+        options, rows = pick(command, "below", "fixed", "max_values", "size"), command.get("rows", [])
+        if command["op"] == "list_filter":
+            return sorted(values_in(self.wait(self.client.list_filter(*arguments, **options)).tree))
+
+        def query(_: rc.ListFilter, after: int | None, limit: int) -> Any:
+            places = range(0 if after is None else after + 1, len(rows))[:limit]
+            return asyncio.sleep(0, places) if self.is_async else places
+
+        return self.client.list_page(*arguments, query, columns_of=rows.__getitem__, **options)
+
     def call(self, command: Json) -> Any:
         client, asked, resources = self.client, question(command), command.get("resources", [])
         changes = [change(fields) for fields in command.get("changes", ())]
@@ -121,6 +137,8 @@ class Puppet:
                 options |= pick(command, "below")
                 where = self.wait(client.where(asked.subject, asked.permission, **options))
                 return [resource for resource in resources if where.covers(resource)]
+            case "list_filter" | "list_page":
+                return self.call_list(command, asked)
             case "scoped_roles" | "scoped_groups" as op:
                 records = self.wait(getattr(client, op)(command.get("scope", ""), **fresh))
                 return [{name: value for name, value in vars(record).items() if value} for record in records]

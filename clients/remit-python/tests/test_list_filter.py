@@ -16,6 +16,7 @@ from models import DjangoFolder, DjangoNote, Folder, Note, leaf
 from remit_client import AsyncRemit, Link, ListFilter, Remit, RemitError, Subject, TableDescription
 from remit_client import django as for_django
 from remit_client import sqlalchemy as for_sqlalchemy
+from remit_client._list_filter import FilterRequest
 from remit_client.testing import fake
 from world import KEY, World, error, ok, token
 
@@ -70,7 +71,7 @@ def test_the_request(client: Any) -> None:
 def test_unusable_responses(world: World, reply: Any, reason: str) -> None:
     world.script(reply)
     with pytest.raises(RemitError, match=reason):
-        world.run(world.core.list_filter("anna", "read", TABLE, "/", None, None, False, None))
+        world.run(world.core.list_filter(FilterRequest("anna", "read", TABLE)))
 
 
 def test_the_fake_needs_a_real_node() -> None:

@@ -14,7 +14,7 @@ SOURCE, TARGET = PACKAGE / "_client.py", PACKAGE / "_async_client.py"
 
 # Each pattern must match, so that a change to the source cannot silently disable one.
 REPLACEMENTS = {
-    r"\b(Remit|Watch)\b": r"Async\1",
+    r"\b(Remit|Watch|PageQuery)\b": r"Async\1",
     r"\bSyncRunner\b": "AsyncRunner",
     r"\b_sync_runner\b": "_async_runner",
     r"\bBaseTransport\b": "AsyncBaseTransport",

@@ -1,7 +1,8 @@
-import { type Answer, field, isObject, isObjects, isString } from './answer.js';
+import { type Answer, field, isObjects, isString } from './answer.js';
 import { type Change, changeFields, type Grant, rejectMisplaced, removalFields, type Revocation } from './changes.js';
 import { dryRun, type DryRunOptions, type Effect } from './effect.js';
 import { hasReason, invalid, numbered, type RemitError } from './errors.js';
+import { listFilter } from './filter-request.js';
 import {
   descriptionOf,
   type Link,
@@ -10,7 +11,8 @@ import {
   parentsField,
   type ResourceDescription,
 } from './links.js';
-import { type ListFilter, parseExpression, type TableDescription, tableFields } from './list-filter.js';
+import type { ListFilter, TableDescription } from './list-filter.js';
+import { type ListPageOptions, Pager } from './list-page.js';
 import { ResourceList } from './list.js';
 import type {
   FilterOptions,
@@ -142,7 +144,7 @@ export class Remit extends Queries {
 
   /**
    * Returns a filter that selects the rows of a table on which the subject has the permission. The API key must be
-   * allowed to read grants.
+   * allowed to read grants. A filter grows with the subject's access, so use `listPage` for one page of a large tenant.
    *
    * @example await remit.listFilter(user, 'doc.read', { resource: '/doc/{id:int}', parents: ['/folder/{folderId:int}'] })
    */
@@ -152,16 +154,21 @@ export class Remit extends Queries {
     table: TableDescription,
     options: ListFilterOptions = {},
   ): Promise<Required<ListFilter>> {
-    if ('parents' in options)
-      throw invalid('INVALID_LINK', 'parents is not an option: set it in the table description');
-    const request = {
-      ...subjectFields(subject, options.values),
-      ...tableFields(table),
-      permission: name(permission, 'permission'),
-      below: options.below,
-    };
-    const answer = await this.#session.read('access-service/v1/list-filter', request, options);
-    return { expression: parseExpression(field(answer, 'filter', isObject)), token: field(answer, 'token', isString) };
+    return listFilter(this.#session, { subject, permission, table }, options);
+  }
+
+  /**
+   * Returns the next rows on which the subject has the permission. A page with fewer than `size` rows is the last. It
+   * costs about the same in a tenant of any size: the query gets a list filter if that is small, and otherwise the rows
+   * are checked as they are read.
+   */
+  async listPage<Row>(
+    subject: Subject,
+    permission: string,
+    table: TableDescription,
+    options: ListPageOptions<Row>,
+  ): Promise<Row[]> {
+    return new Pager({ subject, permission, table }, options).fill(this.#session, this.checkMany.bind(this));
   }
 
   /**

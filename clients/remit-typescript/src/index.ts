@@ -23,6 +23,7 @@ export type { EventChange, EventRecord, HistoryEvent } from './events.js';
 export type { Fetch } from './fetch-transport.js';
 export type { Link, NewLink, Parents, ResourceDescription } from './links.js';
 export type { ColumnType, Comparison, Expression, FilterColumn, ListFilter, TableDescription } from './list-filter.js';
+export type { ListPageOptions } from './list-page.js';
 export { ResourceList } from './list.js';
 export type {
   CallOptions,

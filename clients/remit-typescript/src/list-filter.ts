@@ -1,4 +1,4 @@
-// The request for a list filter, and the tree that a node returns.
+// The description of a table, and the tree that a node returns.
 import { isObject, isObjects, isString, isStrings } from './answer.js';
 import { invalid, type RemitError } from './errors.js';
 import { type Parents, parentsField } from './links.js';

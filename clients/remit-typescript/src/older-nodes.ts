@@ -11,6 +11,7 @@ const features = {
   ],
   links: ['link_resource', 'unlink_resource', 'set_display_name', 'parents', 'resource-descriptions', 'links'],
   'list filters': ['list-filter'],
+  'fixed columns': ['fixed_columns'],
   'principal names': ['set_principal_name', 'principal-descriptions'],
   requirements: ['update_permission_rules'],
   'resource stops': ['stop_on_resource', 'start_on_resource', 'remove_stops', 'resources/stop', 'resource-stops'],
@@ -22,13 +23,16 @@ export function explainOlderNode(error: unknown): never {
   const unknown = hasReason(error, 'INVALID_BODY') ? error.metadata.field : path;
   const [feature] =
     Object.entries(features).find(([, names]) => names.some((name) => `/${unknown}`.endsWith(`/${name}`))) ?? [];
-  if (feature === undefined) throw error;
+  throw feature === undefined ? error : unsupported(feature, { cause: error });
+}
+
+export function unsupported(feature: string, options?: { cause: unknown }): RemitError {
   const message = `the node runs an older release that does not support ${feature}: upgrade every node`;
-  throw new RemitError(
+  return new RemitError(
     'UNIMPLEMENTED',
     `${feature.toUpperCase().replace(' ', '_')}_UNSUPPORTED`,
     message,
     {},
-    { cause: error },
+    options,
   );
 }

@@ -40,6 +40,10 @@ export interface ListFilterOptions extends ReadOptions {
   values?: Values | undefined;
   /** Selects only rows on or below this resource, such as a tenant. */
   below?: string | undefined;
+  /** Selects only rows with these values in columns of the templates, such as `{ folderId: 3 }`. */
+  fixed?: Readonly<Record<string, string | number | bigint | boolean>> | undefined;
+  /** Makes `listFilter` fail quickly with `FILTER_TOO_LARGE` if the filter would have more values. */
+  maxValues?: number | undefined;
 }
 
 export interface WriteOptions extends CallOptions {

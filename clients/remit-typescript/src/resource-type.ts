@@ -4,6 +4,7 @@ import type { Remit } from './client.js';
 import { invalid, shareAcrossCopies } from './errors.js';
 import type { Link } from './links.js';
 import type { ListFilter } from './list-filter.js';
+import type { ListPageOptions } from './list-page.js';
 import type { ListFilterOptions, ReadOptions, WhoOptions } from './options.js';
 import { valid } from './resource.js';
 import { type Kind, parsePart, parsePath, RowReader, textOf } from './row.js';
@@ -39,6 +40,13 @@ export interface ResourceType<Row, Permission extends string, Values> {
     permission: Permission,
     options?: TypedOptions<ListFilterOptions, Values>,
   ) => Promise<Required<ListFilter>>;
+  /** Returns the next rows that checks allow, like `Remit.listPage`. */
+  listPage: <Selected extends Row>(
+    remit: Remit,
+    subject: Subject,
+    permission: Permission,
+    options: TypedOptions<Omit<ListPageOptions<Selected>, 'columnsOf'>, Values>,
+  ) => Promise<Selected[]>;
 }
 
 type Ask<Permission, Rows, Values, Result> = (
@@ -91,6 +99,7 @@ export function resourceType<Row, Permission extends string, Values extends obje
   declaration: Declaration<Permission>,
 ): ResourceType<Row, Permission, Values> {
   const { name, path, parents = [], values = {}, permissions } = declaration;
+  const table = { resource: path, parents, values };
   const resource = parsePath(path);
   const links = parents.map((link) =>
     typeof link === 'string'
@@ -174,9 +183,11 @@ export function resourceType<Row, Permission extends string, Values extends obje
     },
 
     async listFilter(remit, subject, permission, options = {}) {
-      const table = { resource: path, parents, values };
       return remit.listFilter(subject, declared(permission), table, { ...options, values: requestValues(options) });
     },
+
+    listPage: async (remit, subject, permission, options) =>
+      remit.listPage(subject, declared(permission), table, { ...options, values: requestValues(options) }),
   };
   return type;
 }

@@ -50,7 +50,7 @@ function intText(value: unknown): string | undefined {
   return text !== undefined && BigInt.asIntN(64, BigInt(text)) === BigInt(text) ? text : undefined;
 }
 
-function decimalText(value: unknown): string | undefined {
+export function decimalText(value: unknown): string | undefined {
   if (mayBeRounded(value)) return undefined;
   if (typeof value === 'number' || typeof value === 'bigint') return decimalText(decimal(value));
   if (Object.prototype.toString.call(value) === '[object Number]') return undefined; // its toFixed would round
@@ -67,8 +67,8 @@ export function textOf(kind: Kind, value: unknown, wrong: (problem: string) => R
 }
 
 const partForm = /^((?:[^{}]|\{\{|\}\})*)(?:\{(\w+):(\w+)\}((?:[^{}]|\{\{|\}\})*))?$/;
-const literal = (text: string) => text.replaceAll(/([{}])\1/g, '$1');
-const isKind = (kind: string): kind is Kind => Object.hasOwn(kinds, kind);
+export const literal = (text: string) => text.replaceAll(/([{}])\1/g, '$1');
+export const isKind = (kind: string): kind is Kind => Object.hasOwn(kinds, kind);
 
 /** Parses a text such as `user:{authorId:int}`. Generated code has the kind in every placeholder. */
 export function parsePart(text: string): Part {

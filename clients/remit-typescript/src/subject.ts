@@ -60,7 +60,7 @@ function valueTexts(values: Values): Record<string, string> {
   return Object.fromEntries(given.map(([key, value]) => [key, valueText(key, value)]));
 }
 
-function valueText(key: string, value: unknown): string {
+export function valueText(key: string, value: unknown): string {
   if (typeof value === 'string' || typeof value === 'boolean') return String(value);
   if (mayBeRounded(value)) {
     const message = `value ${quote(key)} is ${quote(value)}, which is not a safe integer: pass a bigint or a string`;

@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline';
 import {
   type Change,
   everyone,
+  type Expression,
   type Link,
   type Principal,
   Remit,
@@ -87,6 +88,10 @@ interface Command extends Asked {
   token?: string;
   consistent?: boolean;
   changes?: Changed[];
+  fixed?: Record<string, string>;
+  max_values?: number;
+  rows?: object[];
+  size?: number;
   to?: string;
   include_above?: boolean;
   remove_stops?: boolean;
@@ -151,6 +156,11 @@ function open({ urls, key, project = '', ca = '', timeout_ms, cache_ms }: Settin
   });
 }
 
+function valuesIn(node: Expression): string[] {
+  if ('operands' in node) return node.operands.flatMap(valuesIn);
+  return 'values' in node ? [...node.values] : [];
+}
+
 function replace(next: Remit): void {
   remit.close();
   remit = next;
@@ -160,6 +170,7 @@ async function run(command: Command): Promise<unknown> {
   const { token, consistent, below, resources = [], scope = '', reason, everywhere } = command;
   const { subject, permission, resource: uri, values, parents } = questionOf(command);
   const asked = { values, parents, token, consistent };
+  const listed = { below, fixed: command.fixed, maxValues: command.max_values };
   const origin = { reason, everywhere, onBehalfOf: command.on_behalf_of, requestId: command.request_id };
   const changes = (command.changes ?? []).map(changeOf);
   const [first] = changes;
@@ -192,6 +203,24 @@ async function run(command: Command): Promise<unknown> {
     case 'where': {
       const list = await remit.where(subject, permission, { ...asked, below });
       return resources.filter((one) => list.covers(one));
+    }
+    case 'list_filter':
+      return valuesIn(
+        (await remit.listFilter(subject, permission, { resource: uri, parents }, listed)).expression,
+      ).toSorted();
+    case 'list_page': {
+      const { rows = [], size = 0 } = command;
+      return remit.listPage<number>(
+        subject,
+        permission,
+        { resource: uri, parents },
+        {
+          ...listed,
+          size,
+          query: (_, after = -1, limit) => [...rows.keys()].slice(after + 1, after + 1 + limit),
+          columnsOf: (place) => rows[place] ?? {},
+        },
+      );
     }
     case 'scoped_roles':
       return (await remit.scopedRoles(scope, asked)).map(recordOf);

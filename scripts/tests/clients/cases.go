@@ -22,6 +22,8 @@ type testCase struct {
 	Name  string
 	Given []change
 	Steps []step
+	// NodeOnly is for what the Python and TypeScript doubles lack.
+	NodeOnly bool `json:"node_only"`
 }
 
 // A step is a command and what comes of it. If it does not say, the double has to agree with the node.
@@ -86,8 +88,10 @@ func (t trial) playCases(ctx context.Context, n *tlsNode, kinds []kind) error {
 				p.must(command{Op: "apply", Changes: withPermissions(c.Given)})
 			}
 			atNode := c.play(p, "the node")
-			p.must(command{Op: "double", Changes: c.Given})
-			c.compare(p, "the double", c.play(p, "the double"), "the node", atNode)
+			if !c.NodeOnly {
+				p.must(command{Op: "double", Changes: c.Given})
+				c.compare(p, "the double", c.play(p, "the double"), "the node", atNode)
+			}
 			if p.err == nil {
 				first.Do(func() { first.name, first.replies = p.name, atNode })
 				c.compare(p, "the node", atNode, "the node through "+first.name, first.replies)

@@ -28,6 +28,8 @@ type command struct {
 	//	check_many                      Questions: true or false for each
 	//	filter                          question, Resources: those that are allowed
 	//	where                           question, Below, Resources: those that the list covers
+	//	list_filter                     question, whose resource and parents are templates, list: the values in the tree, sorted
+	//	list_page                       the same, with a query that ignores its filter: the places of the page's rows in Rows
 	//	scoped_roles, scoped_groups     Scope: a record for each
 	//	describe_resources              Resources: for each, a list of its path, display name, parents and whether it is closed
 	//	describe_principals             Names: for each that has a display name, a list of the principal and that name
@@ -58,6 +60,8 @@ type command struct {
 	Below      string     `json:"below,omitempty"`
 	Token      string     `json:"token,omitempty"`
 	Consistent bool       `json:"consistent,omitempty"`
+
+	list
 
 	IncludeAbove bool `json:"include_above,omitempty"`
 	RemoveStops  bool `json:"remove_stops,omitempty"`
@@ -94,6 +98,13 @@ type question struct {
 	Values     map[string]string `json:"values,omitempty"`
 	Parents    []string          `json:"parents,omitempty"`
 	Links      []link            `json:"links,omitempty"`
+}
+
+type list struct {
+	Fixed     map[string]any   `json:"fixed,omitempty"`
+	MaxValues int              `json:"max_values,omitempty"`
+	Rows      []map[string]any `json:"rows,omitempty"`
+	Size      int              `json:"size,omitempty"`
 }
 
 type link struct {

@@ -72,7 +72,7 @@ func TestProjects(t *testing.T) {
 	if t.Logf("%d projects: %v", count, seen.counts); count >= sharedProjects {
 		seen.require(t, count)
 	}
-	runSDKs(t, databases, append(shared, rare...))
+	runSDKs(t, node, databases, append(shared, rare...), verifyPages(t, node, databases, first))
 }
 
 // rareCases returns lookups of text that too few random projects have.

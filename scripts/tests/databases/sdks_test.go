@@ -18,16 +18,20 @@ import (
 )
 
 // runSDKs writes the file that README.md describes, and runs the other SDKs on it.
-func runSDKs(t *testing.T, databases []database, cases []filterCase) {
+func runSDKs(t *testing.T, node remit, databases []database, cases []filterCase, pageCases []pageCase) {
 	sdks, kept := strings.Fields(os.Getenv("REMIT_TEST_SDKS")), os.Getenv("REMIT_TEST_KEEP")
 	if len(sdks) == 0 && kept == "" {
 		return
 	}
-	var encoded []object
+	var encoded, pages []object
+	for _, c := range pageCases {
+		pages = append(pages, c.encode(t))
+	}
 	for _, c := range cases {
 		encoded = append(encoded, c.encode(t, databases))
 	}
 	content := object{"tables": object{"docs": object{"primary_key": "pk", "columns": tableColumns}}, "cases": encoded, "lists": drawLists()}
+	content["pages"], content["remit"] = pages, object{"url": node.node.URL(""), "key": node.node.Key}
 	for _, d := range databases {
 		content[d.server] = d.address
 	}

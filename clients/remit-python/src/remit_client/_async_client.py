@@ -28,7 +28,8 @@ from ._changes import (
 )
 from ._core import Core
 from ._links import Link, Parents, ResourceDescription
-from ._list_filter import ListFilter, TableDescription
+from ._list_filter import FilterRequest, Fixed, ListFilter, TableDescription
+from ._list_page import AsyncPageQuery, ColumnsOf, Pager
 from ._options import WriteOptions
 from ._process import PerProcess
 from ._questions import Everyone, Question, Values, Who
@@ -165,18 +166,41 @@ class AsyncRemit:
         *,
         below: str = "/",
         values: Values | None = None,
+        fixed: Fixed | None = None,
+        max_values: int | None = None,
         token: str | None = None,
         consistent: bool = False,
         timeout: float | None = None,
     ) -> ListFilter:
-        """Return a filter that selects the rows of a table on which a subject has a permission.
-
-        `below` narrows it to one resource, such as a tenant. `values` are the condition values that all rows share.
-        The API key must be allowed to read grants, for example through the admin role viewer.
-        """
-        return await self._run(
-            self._core.list_filter(subject, permission, table, below, values, token, consistent, timeout)
+        """Return a filter that selects the rows of a table on which a subject has a permission."""
+        request = FilterRequest(
+            subject, permission, table, below, values, fixed, max_values, token, consistent, timeout
         )
+        return await self._run(self._core.list_filter(request))
+
+    async def list_page(
+        self,
+        subject: Who,
+        permission: str,
+        table: TableDescription,
+        query: AsyncPageQuery[T],
+        *,
+        size: int,
+        after: T | None = None,
+        columns_of: ColumnsOf[T] | None = None,
+        below: str = "/",
+        values: Values | None = None,
+        fixed: Fixed | None = None,
+        max_values: int | None = None,
+        token: str | None = None,
+        consistent: bool = False,
+        timeout: float | None = None,
+    ) -> list[T]:
+        """Return the next rows on which a subject has a permission. A page with fewer than `size` rows is the last."""
+        request = FilterRequest(
+            subject, permission, table, below, values, fixed, max_values, token, consistent, timeout
+        )
+        return await self._run(Pager(self._core, request, query, size, after, columns_of).fill())
 
     async def where(
         self,

@@ -9,7 +9,7 @@ from typing import TypeVar, cast
 import httpx
 
 from ._async_sender import AsyncSender
-from ._steps import ClosedError, Follow, Outcome, Send, Sleep, Step, Steps, Wait
+from ._steps import ClosedError, Fetch, Follow, Outcome, Send, Sleep, Step, Steps, Wait
 from ._tls import TlsSource
 
 T = TypeVar("T")
@@ -66,6 +66,8 @@ class AsyncRunner:
             case Wait(lookup, seconds):
                 with suppress(asyncio.TimeoutError):
                     await asyncio.wait_for(asyncio.wrap_future(lookup), seconds)
+            case Fetch():
+                step.rows = await step.query()
             case Follow():
                 with self._lock:
                     if self._follower is None or self._follower.done() or self._follower.get_loop().is_closed():

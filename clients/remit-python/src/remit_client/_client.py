@@ -26,7 +26,8 @@ from ._changes import (
 )
 from ._core import Core
 from ._links import Link, Parents, ResourceDescription
-from ._list_filter import ListFilter, TableDescription
+from ._list_filter import FilterRequest, Fixed, ListFilter, TableDescription
+from ._list_page import ColumnsOf, PageQuery, Pager
 from ._options import WriteOptions
 from ._process import PerProcess
 from ._questions import Everyone, Question, Values, Who
@@ -185,16 +186,65 @@ class Remit:
         *,
         below: str = "/",
         values: Values | None = None,
+        fixed: Fixed | None = None,
+        max_values: int | None = None,
         token: str | None = None,
         consistent: bool = False,
         timeout: float | None = None,
     ) -> ListFilter:
         """Return a filter that selects the rows of a table on which a subject has a permission.
 
-        `below` narrows it to one resource, such as a tenant. `values` are the condition values that all rows share.
-        The API key must be allowed to read grants, for example through the admin role viewer.
+        The API key must be allowed to read grants, for example through the admin role viewer. A filter grows with the
+        subject's access, so use `list_page` for one page of a large tenant.
+
+        Args:
+            below: Select only rows on or below this resource, such as a tenant.
+            values: The condition values that all rows share.
+            fixed: Select only rows with these values in columns of the templates, such as `{"folder_id": 3}`.
+            max_values: Fail quickly with `FILTER_TOO_LARGE` if the filter would have more values.
         """
-        return self._run(self._core.list_filter(subject, permission, table, below, values, token, consistent, timeout))
+        request = FilterRequest(
+            subject, permission, table, below, values, fixed, max_values, token, consistent, timeout
+        )
+        return self._run(self._core.list_filter(request))
+
+    def list_page(
+        self,
+        subject: Who,
+        permission: str,
+        table: TableDescription,
+        query: PageQuery[T],
+        *,
+        size: int,
+        after: T | None = None,
+        columns_of: ColumnsOf[T] | None = None,
+        below: str = "/",
+        values: Values | None = None,
+        fixed: Fixed | None = None,
+        max_values: int | None = None,
+        token: str | None = None,
+        consistent: bool = False,
+        timeout: float | None = None,
+    ) -> list[T]:
+        """Return the next rows on which a subject has a permission. A page with fewer than `size` rows is the last.
+
+        It costs about the same in a tenant of any size: the query gets a list filter if that is small, and otherwise
+        the rows are checked as they are read. The other arguments are those of `list_filter`.
+
+        Args:
+            query: Takes a filter, a row or None, and a limit. It returns up to that many rows that match the filter and
+                follow the row, in an order without ties. It can be called several times, and its filter can select
+                rows that are not allowed, so it must only return the rows.
+            after: The last row of the previous page. Only `query` reads it.
+            columns_of: Returns a row's columns by their names in the templates, unless the row has them as attributes
+                or keys.
+            max_values: Limits the filters that `query` gets.
+            timeout: The timeout of each call to remit.
+        """
+        request = FilterRequest(
+            subject, permission, table, below, values, fixed, max_values, token, consistent, timeout
+        )
+        return self._run(Pager(self._core, request, query, size, after, columns_of).fill())
 
     def where(
         self,

@@ -17,15 +17,22 @@ from ._batches import split
 from ._cache import Cache, CachedAnswers
 from ._change_fields import change_fields, stop_fields
 from ._changes import Change, RemoveResource, StopOnResource
-from ._errors import ConditionWarning, FailedPreconditionError, InvalidArgumentError, RemitError, RulesWarning, error_of
+from ._errors import (
+    ConditionWarning,
+    FailedPreconditionError,
+    InvalidArgumentError,
+    RemitError,
+    ResourceExhaustedError,
+    RulesWarning,
+    error_of,
+)
 from ._links import Parents, ResourceDescription, parents_field
-from ._list_filter import ListFilter, TableDescription, node_in, table_fields
-from ._older_nodes import reject_older_node
+from ._list_filter import FilterRequest, ListFilter, node_in
+from ._older_nodes import reject_older_node, unsupported
 from ._options import ReadOptions, WriteOptions, reject_unknown, valid_request_id
 from ._process import PerProcess
 from ._questions import Json, Question, Values, Who, as_names, principal_fields, subject_fields
 from ._records import PrincipalDescription
-from ._resources import parse
 from ._settings import Settings, valid_timeout
 from ._steps import Follow, Sleep, Steps
 from ._stops import StopResult, stop_result_in
@@ -177,22 +184,31 @@ class Core:
                 # An older node rejects this field, so it is sent only when it is needed.
                 too_large, fields["accept_paged_closed_resources"] = error, True
 
-    def list_filter(
-        self,
-        subject: Who,
-        permission: str,
-        table: TableDescription,
-        below: str,
-        values: Values | None,
-        token: str | None,
-        consistent: bool,
-        timeout: float | None,
-    ) -> Steps[ListFilter]:
-        freshness, deadline = self._own.freshness(token, consistent), self.deadline(timeout)
-        # To a node, an empty `below` would mean all tenants.
-        fields = {"permission": permission, "below": parse(below or ""), **subject_fields(subject, values)}
-        message = yield from self._read(LIST_FILTER, fields | table_fields(table), freshness, deadline)
-        return ListFilter(table, node_in(field(message, "filter", dict)), str(token_in(message)))
+    def list_filter(self, request: FilterRequest) -> Steps[ListFilter]:
+        found, is_candidates = yield from self.filter_or_candidates(request)
+        if is_candidates:
+            limit = str(request.max_values)
+            message = f"the list filter is too large for the cap of {limit} values: fix a column, or use list_page"
+            raise ResourceExhaustedError("FILTER_TOO_LARGE", message, {"limit": limit, "unit": "values"})
+        return found
+
+    def filter_or_candidates(self, request: FilterRequest) -> Steps[tuple[ListFilter, bool]]:
+        """Return the candidates and True in place of a filter that is too large. Not all of them are allowed."""
+        freshness, deadline = self._own.freshness(request.token, request.consistent), self.deadline(request.timeout)
+        try:
+            message = yield from self._read(LIST_FILTER, request.fields(), freshness, deadline)
+        except RemitError as error:
+            if (error.reason, error.metadata.get("field")) != ("INVALID_BODY", "max_values"):
+                raise
+            # The filter of an older node is exact without the cap.
+            message = yield from self._read(
+                LIST_FILTER, replace(request, max_values=None).fields(), freshness, deadline
+            )
+        is_candidates = message.get("too_large") is True
+        tree = node_in(field(message, "candidates" if is_candidates else "filter", dict))
+        if request.fixed and not message.get("candidates"):  # the filter is that of all rows
+            raise unsupported("fixed columns")
+        return ListFilter(request.table, tree, str(token_in(message))), is_candidates
 
     def describe_resources(
         self, resources: Iterable[str], token: str | None, consistent: bool, timeout: float | None

@@ -52,7 +52,7 @@ class ModelTable(TypedTable):
         return _Bare(_Condition(tree, used, self._model), True)
 
     def _column(self, name: str) -> F | Expression:
-        found = self._columns.get(name, name.replace(".", "__"))
+        found: str | F | Expression = self._columns.get(name, name.replace(".", "__"))
         return F(found) if isinstance(found, str) else found
 
     def _type_of(self, name: str) -> ModelType:

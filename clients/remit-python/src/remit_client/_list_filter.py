@@ -3,14 +3,21 @@
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
+from decimal import Decimal
+from enum import Enum
 from typing import Literal, TypeAlias, cast, get_args
+from uuid import UUID
 
 from ._answers import field, texts, unexpected
-from ._errors import UnimplementedError
+from ._errors import InvalidArgumentError, UnimplementedError
 from ._links import Parents, as_parents, is_missing, parents_field
-from ._questions import Json
+from ._questions import Json, Values, Who, subject_fields, value_text
+from ._resources import parse
 
 ColumnType: TypeAlias = Literal["TEXT", "INT", "UUID", "BOOL", "DECIMAL"]
+Fixed: TypeAlias = Mapping[str, str | int | Decimal | UUID | Enum]
+
+NO_CAP = 2**31 - 1
 
 ORDERINGS = {"LESS": "<", "AT_MOST": "<=", "GREATER": ">", "AT_LEAST": ">="}
 
@@ -45,6 +52,10 @@ class TableDescription:
     def __repr__(self) -> str:
         return f"{type(self).__name__}({self.resource!r}, parents={self.parents!r}, values={self.values!r})"
 
+    def _derived_columns(self) -> list[str]:
+        """Return the columns for which a filter may compare something other than the row's attribute."""
+        return []
+
 
 @dataclass(frozen=True)
 class FilterColumn:
@@ -72,6 +83,45 @@ class ListFilter:
     tree: FilterNode
     token: str = ""
     """The revision token of the data that was read."""
+
+
+@dataclass(frozen=True)
+class FilterRequest:
+    """The arguments of `list_filter`."""
+
+    subject: Who
+    permission: str
+    table: TableDescription
+    below: str = "/"
+    values: Values | None = None
+    fixed: Fixed | None = None
+    max_values: int | None = None
+    token: str | None = None
+    consistent: bool = False
+    timeout: float | None = None
+
+    def __post_init__(self) -> None:
+        table_fields(self.table)
+        if self.max_values is not None and (not isinstance(self.max_values, int) or self.max_values < 1):
+            raise ValueError(f"invalid max_values {self.max_values!r}: expected an int of at least 1, or None")
+
+    def fields(self) -> Json:
+        # To a node, an empty `below` would mean all tenants.
+        fields: Json = {"permission": self.permission, "below": parse(self.below or "")}
+        if self.fixed:  # an older node rejects these fields even if they are empty
+            fields["fixed_columns"] = {name: _fixed_text(name, value) for name, value in self.fixed.items()}
+        if self.max_values:
+            fields["max_values"] = min(self.max_values, NO_CAP)
+        return fields | subject_fields(self.subject, self.values) | table_fields(self.table)
+
+
+def _fixed_text(column: str, value: object) -> str:
+    if value is None:
+        advice = f"leave out the templates that use it, and add {column} IS NULL to your query"
+        message = f"the column {column} cannot be fixed to NULL: {advice}"
+        raise InvalidArgumentError("INVALID_VALUE", message, {"name": column})
+    value = value.value if isinstance(value, Enum) else value
+    return str(value) if isinstance(value, UUID) else value_text(column, value)
 
 
 def table_fields(table: TableDescription) -> Json:

@@ -42,6 +42,8 @@ class ModelType:
 
 
 class TypedTable(TableDescription):
+    _columns: Mapping[str, Any]
+
     def __init__(
         self, resource: str, parents: Parents, values: Mapping[str, str] | None, type_of: Callable[[str], ModelType]
     ) -> None:
@@ -78,6 +80,10 @@ class TypedTable(TableDescription):
                     "attribute has, or pass an expression for it in columns"
                 )
         return table
+
+    def _derived_columns(self) -> list[str]:
+        doubtful = [name for name, found in self._model_types.items() if found.doubt]
+        return [*self._columns, *(name for name in doubtful if self._types[name] in TEXT_TYPES)]
 
     def _require_mentioned(self, names: Iterable[str]) -> None:
         # After a typo, the filter would silently use the model's own column.

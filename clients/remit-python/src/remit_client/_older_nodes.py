@@ -13,6 +13,7 @@ _FEATURES = {
     ),
     "links": ("link_resource", "unlink_resource", "set_display_name", "parents", "resource-descriptions", "links"),
     "list filters": ("list-filter",),
+    "fixed columns": ("fixed_columns",),
     "principal names": ("set_principal_name", "principal-descriptions"),
     "requirements": ("update_permission_rules",),
     "resource stops": (
@@ -30,5 +31,9 @@ def reject_older_node(error: RemitError) -> None:
     kind = {"UNKNOWN_PATH": "path", "INVALID_BODY": "field"}.get(error.reason)
     for feature, names in _FEATURES.items():
         if kind and any(f"/{error.metadata.get(kind)}".endswith(f"/{name}") for name in names):
-            message = f"the node runs an older release that does not support {feature}: upgrade every node"
-            raise UnimplementedError(f"{feature.upper().replace(' ', '_')}_UNSUPPORTED", message) from error
+            raise unsupported(feature) from error
+
+
+def unsupported(feature: str) -> UnimplementedError:
+    message = f"the node runs an older release that does not support {feature}: upgrade every node"
+    return UnimplementedError(f"{feature.upper().replace(' ', '_')}_UNSUPPORTED", message)

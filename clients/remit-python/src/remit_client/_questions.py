@@ -92,11 +92,11 @@ def values_field(values: Values | None) -> Json:
     """Return the request field. None is a missing value, which meets no condition, like NULL in a list filter."""
     if not values:
         return {}
-    texts = {name: _value_text(name, value) for name in sorted(values) if (value := values[name]) is not None}
+    texts = {name: value_text(name, value) for name in sorted(values) if (value := values[name]) is not None}
     return {"values": texts} if texts else {}
 
 
-def _value_text(name: str, value: object) -> str:
+def value_text(name: str, value: object) -> str:
     """Write numbers without an exponent: for conditions, 1e3 is no number."""
     if isinstance(value, str):
         return value

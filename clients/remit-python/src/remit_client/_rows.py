@@ -39,7 +39,7 @@ def _bool(value: object) -> str | None:
     return ("false", "true")[value] if isinstance(value, int) and value in (0, 1) else None
 
 
-def _decimal(value: object) -> str | None:
+def decimal_text(value: object) -> str | None:
     if isinstance(value, bool) or not isinstance(value, int | float | Decimal):
         return None
     number = Decimal(repr(float(value))) if isinstance(value, float) else Decimal(value)
@@ -60,7 +60,7 @@ _KINDS: dict[str, tuple[str, Callable[[object], str | None]]] = {
     "int": ("an int of up to 64 bits", _int),
     "uuid": ("a UUID, or its lowercase text with hyphens", _uuid),
     "bool": ("True or False", _bool),
-    "decimal": (f"a finite number of up to {_MAX_DECIMAL_LENGTH} characters", _decimal),
+    "decimal": (f"a finite number of up to {_MAX_DECIMAL_LENGTH} characters", decimal_text),
     "ip": ("an IP address", _ip),
 }
 
@@ -90,7 +90,11 @@ def parse_part(text: str) -> Part:
     if not found or (found[2] and found[3] not in _KINDS):
         raise ValueError(f"invalid template {text!r}: upgrade remit-client, and run remit generate again")
     prefix, column, kind, suffix = found.groups("")
-    return Part(_BRACES.sub(r"\1", prefix), column, kind, _BRACES.sub(r"\1", suffix))
+    return Part(literal(prefix), column, kind, literal(suffix))
+
+
+def literal(text: str) -> str:
+    return _BRACES.sub(r"\1", text)
 
 
 def parse_path(template: str) -> list[Part]:

@@ -3,10 +3,10 @@
 The core never waits itself. Its calls are generators that yield these steps, so both clients share all logic.
 """
 
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Iterable
 from concurrent.futures import Future
 from dataclasses import dataclass
-from typing import TypeAlias, TypeVar
+from typing import Any, TypeAlias, TypeVar
 
 import httpx
 
@@ -47,6 +47,14 @@ class Follow:
     follower: Callable[[], "Steps[None]"]
 
 
+@dataclass
+class Fetch:
+    """Run a query of the application, and store its result in `rows`."""
+
+    query: Callable[[], Any]
+    rows: Iterable[Any] = ()
+
+
 @dataclass(frozen=True)
 class NoReply:
     cause: str
@@ -60,7 +68,7 @@ class NoReply:
         return cls(str(error) or type(error).__name__, maybe_sent=maybe_sent and not unsent)
 
 
-Step: TypeAlias = Send | Sleep | Wait | Follow
+Step: TypeAlias = Send | Sleep | Wait | Follow | Fetch
 Outcome: TypeAlias = Reply | NoReply | None
 Steps: TypeAlias = Generator[Step, Outcome, T]
 

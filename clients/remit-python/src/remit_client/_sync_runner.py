@@ -7,7 +7,7 @@ from typing import TypeVar, cast
 
 import httpx
 
-from ._steps import ClosedError, Follow, Outcome, Send, Sleep, Step, Steps, Wait
+from ._steps import ClosedError, Fetch, Follow, Outcome, Send, Sleep, Step, Steps, Wait
 from ._sync_sender import SyncSender
 from ._tls import TlsSource
 
@@ -45,6 +45,8 @@ class SyncRunner:
                 self._closed.wait(seconds)
             case Wait(lookup, seconds):
                 futures.wait([lookup], seconds)
+            case Fetch():
+                step.rows = step.query()
             case Follow():
                 with self._lock:
                     if self._follower is None or not self._follower.is_alive():

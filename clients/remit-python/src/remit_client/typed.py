@@ -15,7 +15,8 @@ from ._async_client import AsyncRemit
 from ._client import Remit
 from ._errors import InvalidArgumentError
 from ._links import Link
-from ._list_filter import ListFilter, TableDescription
+from ._list_filter import Fixed, ListFilter, TableDescription
+from ._list_page import AsyncPageQuery, PageQuery
 from ._options import ReadOptions
 from ._questions import Question, Who
 from ._records import Holders
@@ -37,6 +38,7 @@ Ip: TypeAlias = IPv4Address | IPv6Address | str
 
 T = TypeVar("T", covariant=True)
 R = TypeVar("R", contravariant=True)
+S = TypeVar("S")
 P = TypeVar("P", bound=str)
 V = TypeVar("V", bound=Mapping[str, object])
 _Client = TypeVar("_Client", Remit, AsyncRemit)
@@ -58,6 +60,14 @@ class WhoOptions(ReadOptions, total=False):
     accept_stops: bool
     accept_incomplete: bool
     actor: str | None
+
+
+class ListOptions(ReadOptions, total=False):
+    """What `Remit.list_filter` takes besides values."""
+
+    below: str
+    fixed: Fixed | None
+    max_values: int | None
 
 
 class AccessDeniedError(Exception):
@@ -182,13 +192,28 @@ class ResourceType(Generic[R, P, V]):
         subject: Who,
         permission: P,
         *,
-        below: str = "/",
         values: V | None = None,
-        **options: Unpack[ReadOptions],
+        **options: Unpack[ListOptions],
     ) -> ListFilter:
         """Return a filter for `ModelTable.of(...).where`. The API key must be allowed to read grants."""
         client, permission, texts = _only(Remit, client), self._declared(permission), self._request_values(values)
-        return client.list_filter(subject, permission, self.table, below=below, values=texts, **options)
+        return client.list_filter(subject, permission, self.table, values=texts, **options)
+
+    def list_page(
+        self,
+        client: Remit,
+        subject: Who,
+        permission: P,
+        query: PageQuery[S],
+        *,
+        size: int,
+        after: S | None = None,
+        values: V | None = None,
+        **options: Unpack[ListOptions],
+    ) -> list[S]:
+        """Return the next rows that checks allow, like `Remit.list_page`."""
+        client, permission, texts = _only(Remit, client), self._declared(permission), self._request_values(values)
+        return client.list_page(subject, permission, self.table, query, size=size, after=after, values=texts, **options)
 
     async def acheck(
         self,
@@ -261,12 +286,28 @@ class ResourceType(Generic[R, P, V]):
         subject: Who,
         permission: P,
         *,
-        below: str = "/",
         values: V | None = None,
-        **options: Unpack[ReadOptions],
+        **options: Unpack[ListOptions],
     ) -> ListFilter:
         client, permission, texts = _only(AsyncRemit, client), self._declared(permission), self._request_values(values)
-        return await client.list_filter(subject, permission, self.table, below=below, values=texts, **options)
+        return await client.list_filter(subject, permission, self.table, values=texts, **options)
+
+    async def alist_page(
+        self,
+        client: AsyncRemit,
+        subject: Who,
+        permission: P,
+        query: AsyncPageQuery[S],
+        *,
+        size: int,
+        after: S | None = None,
+        values: V | None = None,
+        **options: Unpack[ListOptions],
+    ) -> list[S]:
+        client, permission, texts = _only(AsyncRemit, client), self._declared(permission), self._request_values(values)
+        return await client.list_page(
+            subject, permission, self.table, query, size=size, after=after, values=texts, **options
+        )
 
     def _declared(self, permission: P) -> P:
         # Callers without types could pass anything, and to `who`, no permission means any.

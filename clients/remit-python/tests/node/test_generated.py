@@ -129,7 +129,12 @@ def test_checks_and_buttons(connect, real):
     assert call("permissions_many", "user:5", iter(ROWS[:3])) == [{"issue.read"}, {"issue.read", "issue.edit"}, set()]
 
 
-def test_who_and_lists_agree_with_checks(connect):
+def test_who_and_lists_agree_with_checks(connect, request):
+    def query(allowed, after, limit):
+        where = ModelTable.of(ISSUE, Issue).where(allowed), Issue.id > (after.id if after else 0)
+        rows = db.scalars(sa.select(Issue).where(*where).order_by(Issue.id).limit(limit))
+        return rows if request.node.callspec.params["connect"] == "sync" else asyncio.sleep(0, rows)
+
     call = connect(real=True)
     assert [holder.principal for holder in call("who", "issue.read", ROWS[0])] == ["user:5"]
     engine = sa.create_engine("sqlite://")
@@ -145,6 +150,11 @@ def test_who_and_lists_agree_with_checks(connect):
             found = DjangoIssue.objects.filter(for_django.ModelTable.of(ISSUE, DjangoIssue).where(allowed))
             assert {row.id for row in found} == ids - {5}
             assert all(call("check_many", subject, "issue.read", found, values=values))
+            for cap in (None, 1):
+                rows = call(
+                    "list_page", subject, "issue.read", query, size=9, below="/ws/1", values=values, max_values=cap
+                )
+                assert [row.id for row in rows] == sorted(ids - {5})
     with connection.schema_editor() as editor:
         editor.delete_model(DjangoIssue)
     engine.dispose()

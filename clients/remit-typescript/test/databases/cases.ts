@@ -16,7 +16,32 @@ interface Case {
   allowed: number[];
 }
 
+interface Who {
+  principal_id: string;
+  actor_id?: string;
+}
+
+interface Request extends Who {
+  project_name: string;
+  acting?: Who;
+  groups: string[];
+  resource_template: string;
+  parent_templates: { resource_uri: string; parent_uri: string }[];
+  value_templates: Record<string, string>;
+  values: Record<string, string>;
+  below: string;
+  fixed_columns: Record<string, string>;
+  max_values: number;
+}
+
+export interface PageCase extends Case {
+  request: Request;
+  size: number;
+}
+
 interface Shared {
+  remit: { url: string; key: string };
+  pages: PageCase[];
   postgres: { host: string; port: number; user: string; database: string };
   mariadb: { socket: string; user: string; database: string };
   mysql: { socket: string; user: string; database: string };

@@ -14,6 +14,7 @@ import { untyped } from '../support/nodes.js';
 import { builders } from './builders.js';
 import { shared } from './cases.js';
 import { mariadb, mysql, postgres, sqlite } from './connections.js';
+import { readPages } from './pages.js';
 import { prismaClient, type Rows } from './prisma.js';
 
 for (const [tableName, table] of Object.entries(shared.tables)) {
@@ -102,6 +103,37 @@ for (const [tableName, table] of Object.entries(shared.tables)) {
         }
         subtest.diagnostic(`${expressed} of ${cases.length} filters fit a where object`);
         assert.ok(cases.length < 100 || expressed > cases.length / 3);
+      });
+
+      // The other drivers round this table's 64-bit integers, unless they are configured not to.
+      await t.test('pages, with each renderer in turn', { skip: connect !== postgres }, async () => {
+        const byKey = new Map<unknown, Rows[number]>(
+          (await db.query(`SELECT * FROM ${tableName}`)).map((row) => [row[key], row]),
+        );
+        const renderers: ((filter: ListFilter) => Promise<Rows>)[] = [
+          (filter) => {
+            const { text, values } = plain.permitted(filter, database);
+            return db.query(`${select} ${text}`, values);
+          },
+          (filter) => db.select(drizzle.permitted(filter, db.schema)),
+          (filter) => other.knex(tableName).select(key).where(knex.permitted(filter, other.knex)),
+          (filter) =>
+            other.kysely.selectFrom(tableName).select(key).where(kysely.permitted(filter, database)).execute(),
+          (filter) =>
+            client.$queryRaw(Prisma.sqltag`${Prisma.raw(select)} ${prisma.permittedSql(filter, Prisma, database)}`),
+        ];
+        assert.ok(shared.pages.length >= renderers.length);
+        for (const [i, c] of shared.pages.entries()) {
+          const rows = await readPages(c, async (filter, after, limit) => {
+            const selected = (await renderers[i % renderers.length]?.(filter)) ?? [];
+            const keys = selected.map((row) => Number(row[key])).filter((pk) => !after || pk < Number(after[key]));
+            return keys
+              .toSorted((a, b) => b - a)
+              .slice(0, limit)
+              .map((pk) => byKey.get(pk) ?? {});
+          });
+          assert.equal(`${c.name}: ${rows.map((row) => Number(row[key])).join()}`, `${c.name}: ${c.allowed.join()}`);
+        }
       });
 
       if (database === 'mysql') return;

@@ -116,6 +116,25 @@ test('lists agree with checks in every renderer', async () => {
     const filter = await issueType.listFilter(node.client, subject, 'issue.read', { below: '/ws/1', values });
     for (const render of renderers)
       assert.deepEqual(new Set((await render(filter)).map(({ id }) => id)), new Set(ids.filter((id) => id !== 5)));
+    for (const maxValues of [undefined, 1]) {
+      const page = await issueType.listPage<types.IssueRow>(node.client, subject, 'issue.read', {
+        below: '/ws/1',
+        values,
+        maxValues,
+        size: 9,
+        query: async (where, last, limit) => {
+          const query = knex('t')
+            .where(forKnex.permitted(where, knex))
+            .where('id', '>', Number(last?.id ?? 0));
+          const { sql, bindings } = query.orderBy('id').limit(limit).toSQL().toNative();
+          return (await pool.query(sql, [...bindings])).rows;
+        },
+      });
+      assert.deepEqual(
+        page.map(({ id }) => id),
+        ids.filter((id) => id !== 5),
+      );
+    }
     // Prisma finds its fields under the filter's names.
     assert.doesNotThrow(() => forPrisma.permitted(filter, { fields }, 'postgresql', { exactText: ['teamId'] }));
   }

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -86,6 +87,11 @@ func (s scenario) generatedCode() {
 			s.equal(errors.Is(issues.Require(s.ctx, s.Client, c.who, authz.IssueRead, row, c.options...), remit.ErrAccessDenied), !c.want[i])
 			s.equal(row.matches(filter.Tree), c.want[i] && row.workspace == 1)
 		}
+		for _, maxValues := range []int{0, 1} {
+			options := append(c.options, remit.Fixed("workspace_id", 1), remit.MaxValues(maxValues))
+			page := must(issues.ListPage(s.ctx, s.Client, c.who, authz.IssueRead, remit.Page[issue]{Size: 9, Query: queryIssues}, options...))
+			s.equal(page, slices.DeleteFunc(slices.Clone(rows), func(row issue) bool { return !row.matches(filter.Tree) }))
+		}
 	}
 	type can = map[authz.IssuePermission]bool
 	readOnly, both := can{authz.IssueRead: true, authz.IssueEdit: false}, can{authz.IssueRead: true, authz.IssueEdit: true}
@@ -113,6 +119,11 @@ func (s scenario) generatedCode() {
 			s.equal(remit.Reason(err), c.reason)
 		}
 	}
+}
+
+func queryIssues(_ context.Context, filter remit.ListFilter, after *issue, limit int) ([]issue, error) {
+	found := slices.DeleteFunc(slices.Clone(rows), func(row issue) bool { return !row.matches(filter.Tree) || after != nil && row.id <= after.id })
+	return found[:min(len(found), limit)], nil
 }
 
 // matches evaluates as much of a list filter as the test needs.

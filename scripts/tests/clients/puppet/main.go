@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/remit-io/remit/clients/remit"
 	"github.com/remit-io/remit/clients/remit/remittest"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
 )
 
 // fields are those of commands, questions and changes.
@@ -35,6 +37,11 @@ type fields struct {
 	KeepLimited  bool `json:"keep_limited"`
 	IncludeAbove bool `json:"include_above"`
 	RemoveStops  bool `json:"remove_stops"`
+
+	Fixed     map[string]any
+	MaxValues int `json:"max_values"`
+	Rows      []map[string]any
+	Size      int
 
 	Values     map[string]string
 	Parents    []string
@@ -91,6 +98,34 @@ func (c *fields) subject() remit.Subject {
 	return remit.Subject{Principal: c.Principal, Everyone: c.Everyone, Groups: c.Groups, Actor: c.Actor}
 }
 
+func (c *fields) list(ctx context.Context, client *remit.Client) (any, error) {
+	table, options := remit.Table{Resource: c.Resource, Parents: c.Parents}, []remit.QuestionOption{remit.Below(c.Below), remit.MaxValues(c.MaxValues)}
+	for column, value := range c.Fixed {
+		options = append(options, remit.Fixed(column, value))
+	}
+	if c.Op == "list_filter" {
+		filter, err := client.ListFilter(ctx, c.subject(), c.Permission, table, options...)
+		return slices.Sorted(slices.Values(valuesIn(filter.Tree))), err
+	}
+	page := remit.Page[int]{Size: c.Size, Query: func(_ context.Context, _ remit.ListFilter, after *int, limit int) (places []int, _ error) {
+		for i := range c.Rows {
+			if (after == nil || i > *after) && len(places) < limit {
+				places = append(places, i)
+			}
+		}
+		return places, nil
+	}}
+	return remit.ListPage(ctx, client, c.subject(), c.Permission, table, func(i int) map[string]any { return c.Rows[i] }, page, options...)
+}
+
+func valuesIn(e *accessv1.Expression) []string {
+	values := e.GetValues()
+	for _, operand := range e.GetOperands() {
+		values = append(values, valuesIn(operand)...)
+	}
+	return values
+}
+
 func (c *fields) do(ctx context.Context, client *remit.Client) (any, error) {
 	asking := []remit.QuestionOption{remit.AtLeast(c.Token), remit.Values(c.Values), remit.Below(c.Below), remit.Parents(c.Parents...), remit.Links(c.Links...)}
 	if c.Consistent {
@@ -126,6 +161,8 @@ func (c *fields) do(ctx context.Context, client *remit.Client) (any, error) {
 			}
 		}
 		return covered, err
+	case "list_filter", "list_page":
+		return c.list(ctx, client)
 	case "scoped_roles":
 		roles, err := client.ScopedRoles(ctx, c.Scope, asking...)
 		return records(roles, func(r remit.ScopedRole) record { return record(r) }), err

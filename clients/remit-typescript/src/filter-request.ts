@@ -1,0 +1,73 @@
+// The call for a list filter.
+import { type Answer, field, isObject, isString } from './answer.js';
+import { hasReason, invalid, RemitError } from './errors.js';
+import { type ListFilter, parseExpression, type TableDescription, tableFields } from './list-filter.js';
+import { unsupported } from './older-nodes.js';
+import type { ListFilterOptions } from './options.js';
+import type { Session } from './session.js';
+import { name, type Subject, subjectFields, valueText } from './subject.js';
+import { quote } from './text.js';
+
+export interface FilterRequest {
+  readonly subject: Subject;
+  readonly permission: string;
+  readonly table: TableDescription;
+}
+
+export const noCap = 2 ** 31 - 1;
+
+export async function listFilter(
+  session: Session,
+  request: FilterRequest,
+  options: ListFilterOptions,
+): Promise<Required<ListFilter>> {
+  const { filter, isCandidates } = await filterOrCandidates(session, request, options);
+  if (!isCandidates) return filter;
+  const limit = String(options.maxValues);
+  const message = `the list filter is too large for the cap of ${limit} values: fix a column, or use listPage`;
+  throw new RemitError('RESOURCE_EXHAUSTED', 'FILTER_TOO_LARGE', message, { limit, unit: 'values' });
+}
+
+/** Returns the candidates in place of a filter that is too large. They include rows that are not allowed. */
+export async function filterOrCandidates(
+  session: Session,
+  { subject, permission, table }: FilterRequest,
+  options: ListFilterOptions,
+): Promise<{ filter: Required<ListFilter>; isCandidates: boolean }> {
+  if ('parents' in options) throw invalid('INVALID_LINK', 'parents is not an option: set it in the table description');
+  const fixed = Object.entries(options.fixed ?? {}).map(([column, value]) => [column, fixedText(column, value)]);
+  const body = {
+    ...subjectFields(subject, options.values),
+    ...tableFields(table),
+    permission: name(permission, 'permission'),
+    below: options.below,
+    // An older node rejects the field even if it is empty.
+    fixed_columns: fixed.length > 0 ? Object.fromEntries(fixed) : undefined,
+  };
+  const cap = options.maxValues === undefined ? undefined : validCap(options.maxValues);
+  const limits = session.begin(options);
+  const ask = (fields: object) => session.read('access-service/v1/list-filter', fields, options, limits);
+  const answer: Answer = await ask({ ...body, max_values: cap }).catch((error: unknown) => {
+    // The filter of an older node is exact without the cap.
+    if (hasReason(error, 'INVALID_BODY') && error.metadata.field === 'max_values') return ask(body);
+    throw error;
+  });
+  const isCandidates = answer.too_large === true;
+  const expression = parseExpression(field(answer, isCandidates ? 'candidates' : 'filter', isObject));
+  if (fixed.length > 0 && !answer.candidates) throw unsupported('fixed columns'); // the filter is that of all rows
+  return { filter: { expression, token: field(answer, 'token', isString) }, isCandidates };
+}
+
+export function validCap(cap: number): number {
+  if (Number.isInteger(cap) && cap >= 1) return Math.min(cap, noCap);
+  throw invalid('INVALID_VALUE', `maxValues is ${quote(cap)}: expected an integer of at least 1`, {
+    name: 'maxValues',
+  });
+}
+
+// Undefined is an error too, because leaving the column out would select more rows.
+function fixedText(column: string, value: unknown): string {
+  if (value !== null) return valueText(column, value);
+  const advice = `leave out the templates that use it, and add ${column} IS NULL to your query`;
+  throw invalid('INVALID_VALUE', `the column ${column} cannot be fixed to NULL: ${advice}`, { name: column });
+}
