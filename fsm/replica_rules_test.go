@@ -107,13 +107,16 @@ func compareCopies(h *fsmtest.RulesHistory, copies map[string]checkFunc) (allowe
 
 func TestReplicasAndSnapshotsAgreeWithRulesModel(t *testing.T) {
 	var histories, allowed, denied, movedStops int
-	for seed := range fsmtest.RulesSeeds(testsize.Of(300, 100_000)) {
+	for seed := range fsmtest.RulesSeeds(testsize.Of(340, 100_000)) {
 		h := fsmtest.NewRulesHistory(t, seed)
 		h.Moves = true
 		replica := updated(h, nil, h.State().WholeDelta(h.Project()))
 		for round := range 3 {
 			since := fsm.Since{Epoch: h.State().Epoch, Revision: h.State().Revision}
-			if h.Steps(1 + h.Rand.IntN(24)); h.Rand.IntN(2) == 0 && moveOrRemoveStop(h) {
+			if round == 0 && seed%340 >= 300 {
+				h.AddTeams()
+			}
+			if h.Steps(1 + h.Rand.IntN(24)); h.Moves && h.Rand.IntN(2) == 0 && moveOrRemoveStop(h) {
 				movedStops++
 			}
 			d, err := h.State().DeltaSince(h.Scope.Organisation, h.Project(), since, nil)

@@ -175,14 +175,18 @@ func (s *Selection) conditional(p *fsm.Project, below string) section {
 // own, of one of its groups or of everyone. The members of groups that are scoped on the resource or below it are always exported.
 func getsAccess(p *fsm.Project, below string, hasAllMembers func() bool) func(principal string) bool {
 	return func(principal string) bool {
-		for group := range p.GroupsOf(principal, "") {
-			if hasAllMembers() && !p.IsProvisioned(group) { // whose members are not exported
-				return true
+		if hasAllMembers() {
+			for group := range p.GroupsOf(principal, "") {
+				if !p.IsProvisioned(group) { // whose members are not exported
+					return true
+				}
 			}
+		}
+		for group := range p.GroupsNear(principal, below) {
 			if !p.UsesScopes() {
-				continue
+				break
 			}
-			for outer := range p.Holders(fsm.Subject{Principal: group}) {
+			for outer := range p.HoldersNear(fsm.Subject{Principal: group}, below) {
 				if scope := p.ScopeOf(outer); scope != "" && index.Covers(below, scope) {
 					return true
 				}

@@ -58,6 +58,8 @@ type RulesHistory struct {
 	Rand  *rand.Rand
 	// Moves also draws moves and removals of resources.
 	Moves bool
+	// HasTeams says that AddTeams was called.
+	HasTeams bool
 
 	seed uint64
 	ids  map[string]ID
@@ -170,6 +172,9 @@ func (h *RulesHistory) Steps(n int) (commands []fsm.Body, changes []fsm.Change) 
 // draw changes the model, and returns the commands that do the same, or one that has to be rejected.
 func (h *RulesHistory) draw() (_ []fsm.Body, isRejected bool) {
 	m, one := h.Model, func(body fsm.Body, isRejected bool) ([]fsm.Body, bool) { return []fsm.Body{body}, isRejected }
+	if h.HasTeams && h.Rand.IntN(4) == 0 {
+		return one(h.changeTeam(), false)
+	}
 	switch n := h.Rand.IntN(100); {
 	case n < 42:
 		g := ModelGrant{Pick(h.Rand, slices.Concat(RulesUsers, RulesGroups, []string{fsm.Everyone})), h.path("aaabb**", 0), Pick(h.Rand, RulesPermissions)}

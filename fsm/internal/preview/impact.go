@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"iter"
+	"maps"
 	"slices"
 
 	"github.com/remit-io/remit/fsm/internal/project"
@@ -108,6 +109,7 @@ func (e *Effect) Impacts(after string) iter.Seq[Impact] {
 		if found {
 			from++
 		}
+		e.narrowGroups()
 		budget := e.before.project.Budget()
 		for _, principal := range e.principals[from:] {
 			if !budget.Spend(2) { // an exhausted budget finds nothing more
@@ -128,6 +130,22 @@ func (e *Effect) Impacts(after string) iter.Seq[Impact] {
 		if e.rules != nil && after == "" {
 			e.rules.isCompared = true
 		}
+	}
+}
+
+// narrowGroups lets each side skip the groups whose scope has none of the grants that are compared. A member can have teams in every tenant.
+func (e *Effect) narrowGroups() {
+	for _, s := range []*side{&e.before, &e.after} {
+		patterns, subtrees := e.places, []string(nil)
+		switch {
+		case s.within != "" && e.rules == nil:
+			patterns, subtrees = slices.Collect(maps.Keys(s.relinked)), []string{s.within, cmp.Or(s.pending, s.within)}
+		case e.places == nil:
+			continue
+		case e.rules != nil && e.rules.zone != nil:
+			subtrees = e.rules.zone.subtrees
+		}
+		s.above = s.project.AboveNear(&project.Subject{WithoutEveryone: e.rules != nil}, patterns, subtrees)
 	}
 }
 

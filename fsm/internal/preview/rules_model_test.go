@@ -18,9 +18,11 @@ import (
 // TestEffectAgreesWithRulesModel: with requirements and stops, an effect reports nothing false, and covers every check that changes.
 func TestEffectAgreesWithRulesModel(t *testing.T) {
 	histories, seen := 0, map[string]int{}
-	for seed := range RulesSeeds(testsize.Of(300, 100_000)) {
+	for seed := range RulesSeeds(testsize.Of(360, 100_000)) {
 		h := NewRulesHistory(t, seed)
-		h.Moves = true
+		if h.Moves = true; seed%360 >= 300 {
+			h.AddTeams()
+		}
 		h.Steps(10 + h.Rand.IntN(30))
 		r := &rulesTest{RulesHistory: h, seen: seen, hasFlag: h.Rand.IntN(2) == 0, isOwner: h.Rand.IntN(2) == 0}
 		r.principals = []string{"anna", Pick(h.Rand, RulesUsers[1:]), Pick(h.Rand, RulesGroups), Pick(h.Rand, []string{fsm.Everyone, "nobody"})}

@@ -135,7 +135,7 @@ func (p *Project) mayGive(wanted *Permission) index.Wanted {
 func (p *Project) GrantsOf(who Subject, below string, wanted *Permission, after index.Grant) iter.Seq[index.Grant] {
 	return func(yield func(index.Grant) bool) {
 		mayGive := p.mayGive(wanted)
-		for _, name := range p.holdersNear(who, eval.Plain(below)).each {
+		for name := range p.HoldersNear(who, eval.Plain(below)) {
 			if after.Principal != "" && name != after.Principal {
 				continue
 			}

@@ -1,6 +1,7 @@
 package project
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/remit-io/remit/fsm/internal/base"
@@ -74,7 +75,12 @@ func (p *Project) WhyDeniedWithin(subtree string, who Subject, uri string, wante
 		return d
 	}
 	granting := p.WithoutRequirements()
-	d.Unmet, d.HoldsNothing = granting.unmet(who, uri, wanted, maxUnmet), p.holdsNothing(who, subtree)
+	d.Unmet = granting.unmet(who, uri, wanted, maxUnmet)
+	if subtree == "/" && p.hasGroupsByScope() && p.holdersNear(who, uri).omitted() > base.MaxMemberships {
+		subtree = cmp.Or(p.ScopeAbove(uri), uri) // hints from thousands of other tenants are not worth the search
+	} else {
+		d.HoldsNothing = p.holdsNothing(who, subtree)
+	}
 	d.ClosedOff, d.ClosedParent = granting.closedOff(who, uri, wanted)
 	if maxHeldOn > 0 {
 		d.HeldOn = p.heldOn(who, subtree, uri, wanted, maxHeldOn)

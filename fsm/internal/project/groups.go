@@ -145,6 +145,20 @@ func (p *Project) hasGroupsByScope() bool {
 	return p.groups != nil && p.groups.memberships.HasIndexed() && p.UsesScopes()
 }
 
+// GroupsNear is GroupsOf, but it can omit the groups whose scope is neither above one of some canonical URIs, nor on or below it.
+func (p *Project) GroupsNear(member string, uris ...string) iter.Seq[string] {
+	if p.groupsByScope(member) == nil {
+		return p.GroupsOf(member, "")
+	}
+	return p.groupsNear(member, p.areaOf(nil, uris...))
+}
+
+// hasMoreGroups reports whether a member is known to be in more than so many groups, hidden ones included.
+func (p *Project) hasMoreGroups(member string, than int) bool {
+	byScope := p.groupsByScope(member)
+	return byScope != nil && byScope.Len() > than
+}
+
 // groupsNear is GroupsOf, but it can omit the groups outside of an area. A nil area omits none.
 func (p *Project) groupsNear(member string, area *membership.Area) iter.Seq[string] {
 	if area != nil {
@@ -264,16 +278,22 @@ func (p *Project) AllMembers(group string, after Membership) iter.Seq[Membership
 // isInBefore reports whether the member is also in one of the groups before a position. It iterates over the member's groups or over the
 // earlier groups, whichever are fewer.
 func (p *Project) isInBefore(member string, groups []string, places map[string]int, place int) bool {
+	isInEarlier := func() bool {
+		return slices.ContainsFunc(groups[:place], func(group string) bool { return p.IsMember(member, group) })
+	}
+	if p.hasMoreGroups(member, place) {
+		return isInEarlier()
+	}
 	looked := 0
 	for group := range p.GroupsOf(member, "") {
 		if looked++; looked > place {
-			break
+			return isInEarlier()
 		}
 		if other, listed := places[group]; !p.budget.Spend(1) || listed && other < place {
 			return true
 		}
 	}
-	return looked > place && slices.ContainsFunc(groups[:place], func(group string) bool { return p.IsMember(member, group) })
+	return false
 }
 
 // PutGroup adds a group, or replaces the one with its name.

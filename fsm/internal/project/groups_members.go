@@ -184,7 +184,7 @@ func (d *Draft) GrantsReaching(o *OrganisationDraft, principal string) CombinedG
 // HoldersFor returns the groups of a principal, the principal and everyone, or nil if there are too many. It omits the groups whose scope is
 // neither above a canonical URI, nor on or below it.
 func (d *Draft) HoldersFor(o *OrganisationDraft, principal, uri string, search *MembershipSearch) []string {
-	area := d.areaOf(uri)
+	area := d.areaOf(nil, uri)
 	isNear := func(group string) bool {
 		return IsWithinScope(d.ScopeOf(group), uri) || IsWithinScope(uri, d.ScopeOf(group))
 	}

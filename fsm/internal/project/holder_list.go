@@ -169,7 +169,13 @@ func (l *holderPage) isCovered(access *Intersection, h *Holding) bool {
 	if l.hasStopAbove(h.Principal, l.readablePlaces(h.URI)) { // a group's entry further up may have an exception for it
 		return false
 	}
-	for group := range l.project.Holders(Subject{Principal: h.Principal}) {
+	groups := l.project.holders(Subject{Principal: h.Principal})
+	if l.project.hasGroupsByScope() {
+		for _, place := range l.checkedPlaces(h.URI) {
+			groups.cover(place)
+		}
+	}
+	for group := range groups.names {
 		if group != h.Principal && (!l.Expand || group == base.Everyone) && isCoveredBy(l.subject(group, otherPart), l.coverOf(group, h.URI)) {
 			return true
 		}
@@ -294,9 +300,15 @@ func (l *holderPage) mayBeExcepted(h *Holding) []string {
 	isKnown := l.hasMembers(h.Principal)
 	return slices.DeleteFunc(slices.Compact(all), func(member string) bool {
 		who := Subject{Principal: member}
-		return IsGroup(member) || who.validate() != nil || p.IsStopped(member) ||
-			isKnown && !base.Any(p.whole().Holders(who), func(group string) bool { return group == h.Principal })
+		return IsGroup(member) || who.validate() != nil || p.IsStopped(member) || isKnown && !p.whole().isHolder(who, h.Principal)
 	})
+}
+
+// isHolder reports whether the grants of a group apply to a subject.
+func (p *Project) isHolder(who Subject, group string) bool {
+	h := p.holders(who)
+	h.cover(p.ScopeOf(group))
+	return base.Any(h.names, func(name string) bool { return name == group })
 }
 
 // isPartial reports whether a group meets one of the terms, or was granted the permission, somewhere where other grants can add to that.

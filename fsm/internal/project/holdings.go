@@ -359,17 +359,19 @@ func (l *Holdings) groupsAmong(member string, all ...givers) iter.Seq[string] {
 		for _, g := range all {
 			left += len(g)
 		}
-		for group := range l.groupsOf(member) {
-			if left--; left < 0 {
-				break
+		if !p.hasMoreGroups(member, left) {
+			for group := range l.groupsOf(member) {
+				if left--; left < 0 {
+					break
+				}
+				isIn := func(g givers) bool { return g[group] != "" }
+				if !p.budget.Spend(1) || slices.ContainsFunc(all, isIn) && !yield(group) {
+					return
+				}
 			}
-			isIn := func(g givers) bool { return g[group] != "" }
-			if !p.budget.Spend(1) || slices.ContainsFunc(all, isIn) && !yield(group) {
+			if left >= 0 {
 				return
 			}
-		}
-		if left >= 0 {
-			return
 		}
 		var rest []string
 		for _, g := range all {

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/index"
@@ -29,6 +30,43 @@ func (p *Project) LinkedWithin(uri string, requested *RequestLinks, after string
 			}
 		}
 	}
+}
+
+// linksPerMembership is how many links can be read for the cost of examining one group.
+const linksPerMembership = 4
+
+// ancestorsOutside returns the resources outside of some subtrees from which something in them inherits, some repeatedly. ok is false if
+// finding them is more work than examining so many groups.
+func (p *Project) ancestorsOutside(uris []string, requested *RequestLinks, groups int) (all []string, ok bool) {
+	if groups == 0 || !p.followsLinks(requested) {
+		return nil, true
+	}
+	graph, left, seen := p.graph(requested), linksPerMembership*groups, map[string]bool{}
+	graph.Barrier = eval.Barrier{}
+	isInside := func(uri string) bool {
+		return slices.ContainsFunc(uris, func(subtree string) bool { return index.Covers(subtree, uri) })
+	}
+	add := func(uri string) {
+		if !seen[uri] {
+			for _, a := range graph.Ancestors(nil, uri) {
+				all, seen[a.URI], left = append(all, a.URI), true, left-1
+			}
+		}
+	}
+	fromInside := base.Where(Metered(p, 1, slices.Values(requested.All())), func(link Link) bool { return isInside(link.Child) })
+	links := base.FlatMapped(slices.Values(uris), func(uri string) iter.Seq[Link] {
+		add(uri)
+		return p.LinksFrom(uri, Link{})
+	})
+	for link := range base.Chained(links, fromInside) {
+		if left--; left < 0 {
+			return nil, false
+		}
+		if !isInside(link.Parent) {
+			add(link.Parent)
+		}
+	}
+	return all, true
 }
 
 // An Inheritance selects the grants that a resource inherits through links.
@@ -194,7 +232,7 @@ func (d *Descendants) find(p *Project) *descendants {
 	}
 	linked := d.Subject.Parents.children()
 	patterns, rules := slices.Clone(linked), p.evaluator(&d.Subject)
-	for holder := range p.Holders(d.Subject) {
+	for holder := range p.holdersIn(d.Subject, d.URI).names {
 		for pattern, value := range p.grantsOf(holder).Held(holder, "") {
 			if !search.goesOn(0) {
 				return &descendants{}

@@ -80,7 +80,7 @@ func (p *Project) ReachUsing(
 	if p.requirements.of(wanted.number) != nil || p.resourceStops != nil && p.barrier == nil {
 		return nil, base.NotOneTerm.With(wanted.Name)
 	}
-	r := reach{project: p, holders: slices.Collect(p.Holders(who)), wanted: wanted, classify: classify, classes: map[string]int{}, used: used}
+	r := reach{project: p, holders: slices.Collect(p.holdersIn(who, uris...).names), wanted: wanted, classify: classify, classes: map[string]int{}, used: used}
 	r.matters = func(pattern string) bool {
 		return slices.ContainsFunc(uris, func(uri string) bool { return eval.Overlaps(pattern, uri) }) && matters(pattern)
 	}

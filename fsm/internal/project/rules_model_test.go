@@ -19,8 +19,11 @@ type rulesTest struct {
 
 func TestRulesAgreeWithModel(t *testing.T) {
 	seen, histories := map[string]int{}, 0
-	for seed := range RulesSeeds(testsize.Of(400, 100_000)) {
+	for seed := range RulesSeeds(testsize.Of(480, 100_000)) {
 		h := NewRulesHistory(t, seed)
+		if seed%480 >= 400 {
+			h.AddTeams()
+		}
 		for range 2 {
 			h.Steps(10 + h.Rand.IntN(15))
 			r := &rulesTest{h, h.Project(), seen}

@@ -207,17 +207,22 @@ func (p View) HasScoped(uri string) (roles, groups bool) {
 // GroupsWithin returns the groups of a principal whose scope is on a resource or below it.
 func (p View) GroupsWithin(principal, uri string) []string {
 	isWithin := func(group string) bool { return IsWithinScope(uri, p.ScopeOf(group)) }
-	return slices.Collect(base.Where(p.groupsNear(principal, p.areaOf(uri)), isWithin))
+	return slices.Collect(base.Where(p.groupsNear(principal, p.areaOf(nil, uri)), isWithin))
 }
 
-// areaOf returns the area of the grants that apply to a canonical URI, or to something below it, by their path. It is nil if that saves no
-// work.
-func (p *Project) areaOf(uri string) *membership.Area {
-	if !p.hasGroupsByScope() || uri == "/" {
+// areaOf returns the area of the grants that apply, by their path, to some patterns or to something in some subtrees. It is nil if that
+// saves no work.
+func (p *Project) areaOf(patterns []string, subtrees ...string) *membership.Area {
+	if !p.hasGroupsByScope() || slices.Contains(subtrees, "/") {
 		return nil
 	}
 	area := new(membership.Area)
-	area.AddSubtree(&p.groups.memberships, uri)
+	for _, pattern := range patterns {
+		area.AddPath(&p.groups.memberships, pattern)
+	}
+	for _, uri := range subtrees {
+		area.AddSubtree(&p.groups.memberships, uri)
+	}
 	return area
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/membership"
 	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/index"
 )
@@ -15,7 +16,7 @@ import (
 // canonical URI below, and yields empty ones.
 func (p *Project) StoredGrantsOf(principal, below string, after index.Grant) iter.Seq[Source] {
 	return func(yield func(Source) bool) {
-		h := p.storedHolders(principal)
+		h := p.storedHolders(principal, p.areaOf(nil, below))
 		for i, holder := range h.all {
 			if after.Principal != "" && holder.name != after.Principal {
 				continue
@@ -32,7 +33,17 @@ func (p *Project) StoredGrantsOf(principal, below string, after index.Grant) ite
 
 // StoredHolders returns the principals whose grants StoredGrantsOf yields, each with its Source.Groups.
 func (p *Project) StoredHolders(principal string) map[string][]string {
-	h, all := p.storedHolders(principal), map[string][]string{}
+	return p.StoredHoldersIn(principal, "/")
+}
+
+// StoredHoldersIn is StoredHolders, but it can omit the groups whose grants do not reach a subtree, by path or through stored links.
+func (p *Project) StoredHoldersIn(principal, uri string) map[string][]string {
+	h, all := p.storedHolders(principal, p.areaOf(nil, uri)), map[string][]string{}
+	if outside, ok := p.ancestorsOutside([]string{uri}, nil, h.omitted()); !ok {
+		h = p.storedHolders(principal, nil)
+	} else if outside != nil {
+		h = p.storedHolders(principal, p.areaOf(outside, uri))
+	}
 	for i, holder := range slices.Backward(h.all) {
 		all[holder.name] = h.path(i)
 	}
@@ -40,14 +51,17 @@ func (p *Project) StoredHolders(principal string) map[string][]string {
 }
 
 // storedHolders returns a principal, its groups, and everyone last. Of several paths to a group it takes the one that expires last, so that
-// SourceEnd is when the principal really leaves it.
-func (p *Project) storedHolders(principal string) *holders {
+// SourceEnd is when the principal really leaves it. It can omit the groups outside of an area, unless that is nil.
+func (p *Project) storedHolders(principal string, area *membership.Area) *holders {
 	h := &holders{all: []holder{{principal, -1}}}
 	places, expiries := map[string]int{principal: 0}, []int64{0}
 	for queue := []int{0}; len(queue) > 0 && p.budget.Spend(MembershipSteps); queue = queue[1:] {
 		from := queue[0]
 		member := h.all[from].name
-		for group := range p.GroupsOf(member, "") {
+		if byScope := p.groupsByScope(member); byScope != nil && area != nil {
+			h.partial = append(h.partial, partialHolder{from, byScope})
+		}
+		for group := range p.groupsNear(member, area) {
 			if !p.budget.Spend(1) {
 				break
 			}
@@ -64,6 +78,7 @@ func (p *Project) storedHolders(principal string) *holders {
 	if !IsGroup(principal) {
 		h.all = append(h.all, holder{base.Everyone, 0})
 	}
+	h.expanded = len(h.all)
 	return h
 }
 

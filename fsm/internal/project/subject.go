@@ -172,9 +172,38 @@ func (p *Project) initHolders(h *holders, who Subject) *holders {
 
 // Holders yields the principals whose grants apply to a subject: its own, and then its groups, the nearest first.
 func (p *Project) Holders(who Subject) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		p.holders(who).each(func(_ int, name string) bool { return yield(name) })
+	return func(yield func(string) bool) { p.holders(who).names(yield) }
+}
+
+// HoldersNear is Holders for the grants that apply, by their path, to some canonical URIs or to something below them. It can omit the
+// groups whose scope is elsewhere.
+func (p *Project) HoldersNear(who Subject, uris ...string) iter.Seq[string] {
+	return func(yield func(string) bool) { p.holdersNear(who, uris...).names(yield) }
+}
+
+// holdersIn is holdersNear for the grants that are inherited through links, too.
+func (p *Project) holdersIn(who Subject, uris ...string) *holders {
+	h := p.holdersNear(who, uris...)
+	if !h.isPartial {
+		return h
 	}
+	outside, ok := p.ancestorsOutside(uris, who.Parents, h.omitted())
+	if !ok {
+		return p.holders(who)
+	}
+	for _, uri := range outside {
+		h.cover(uri)
+	}
+	return h
+}
+
+// omitted returns about how many memberships the list omits.
+func (h *holders) omitted() (count int) {
+	h.at(nowhere)
+	for _, member := range h.partial {
+		count += member.groups.Len()
+	}
+	return count
 }
 
 // holdersOn returns at least the holders whose grants can apply to the resources of an ancestry.
@@ -244,6 +273,10 @@ func (h *holders) addGroups(groups []string, member int) {
 	}
 }
 
+func (h *holders) names(yield func(name string) bool) {
+	h.each(func(_ int, name string) bool { return yield(name) })
+}
+
 // each yields the holders with their positions. It looks up groups only as far as it is read.
 func (h *holders) each(yield func(place int, name string) bool) {
 	for i := 0; ; i++ {
@@ -277,10 +310,12 @@ func (h *holders) expand(most int) (ok bool) {
 		return false
 	}
 	p, member := h.project, h.all[h.expanded].name
-	if h.isPartial {
-		if byScope := p.groupsByScope(member); byScope != nil {
-			return h.expandInArea(byScope, most)
-		}
+	switch byScope := p.groupsByScope(member); {
+	case byScope == nil:
+	case h.isPartial:
+		return h.expandInArea(byScope, most)
+	case byScope.Len() > most: // even if most of them are hidden, which takes as long to find out
+		return false
 	}
 	if p.members != nil || p.directoryOf(member) != nil {
 		return h.expandBy(p.aboveIn(&h.who, nil)(member), most)

@@ -107,6 +107,11 @@ func (p View) IDsOf(numbers []number) (ids []ID) { return p.idsOf(numbers) }
 // it.
 func (p View) AboveIn(who *Subject) func(member string) iter.Seq[string] { return p.aboveIn(who, nil) }
 
+// AboveNear is AboveIn for the grants that apply, by their path, to some patterns or to something in some subtrees.
+func (p View) AboveNear(who *Subject, patterns, subtrees []string) func(member string) iter.Seq[string] {
+	return p.aboveIn(who, p.areaOf(patterns, subtrees...))
+}
+
 // ProvidersOf returns the identity providers of an organisation.
 func ProvidersOf(o *Organisation) providers { return o.providers }
 

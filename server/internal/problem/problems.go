@@ -86,9 +86,11 @@ var (
 		"invalid number of days %s: expected 1 to %s, which is how long usage is retained", "days", "highest")
 	UsageNotWatched = reason.New(codes.InvalidArgument, "USAGE_NOT_WATCHED",
 		"grant usage is not tracked in project %q: specify another project", "project_name")
-	ReportWrong         = reason.New(codes.InvalidArgument, "INVALID_REVIEW", "invalid SHA-256 %q: expected 64 hexadecimal digits", "report_sha256")
-	BatchSizeWrong      = reason.New(codes.InvalidArgument, "INVALID_BATCH_SIZE", "the request has %s checks: send 1 to %s at a time", "count", "most")
-	ResourceCountWrong  = reason.New(codes.InvalidArgument, "INVALID_BATCH_SIZE", "the request has %s resources: send 1 to %s at a time", "count", "most")
+	ReportWrong             = reason.New(codes.InvalidArgument, "INVALID_REVIEW", "invalid SHA-256 %q: expected 64 hexadecimal digits", "report_sha256")
+	BatchSizeWrong          = reason.New(codes.InvalidArgument, "INVALID_BATCH_SIZE", "the request has %s checks: send 1 to %s at a time", "count", "most")
+	ResourceCountWrong      = reason.New(codes.InvalidArgument, "INVALID_BATCH_SIZE", "the request has %s resources: send 1 to %s at a time", "count", "most")
+	TooManyParentsDescribed = reason.New(codes.InvalidArgument, "INVALID_BATCH_SIZE",
+		"the %s resources have too many parents for one response: send at most the first %s of them at a time", "count", "most")
 	PrincipalCountWrong = reason.New(codes.InvalidArgument, "INVALID_BATCH_SIZE", "the request has %s principals: send 1 to %s at a time", "count", "most")
 	ChangesNotNamed     = reason.New(codes.InvalidArgument, "INVALID_BATCH_SIZE", "the request has %s changes: send 1 to %s at a time", "count", "most")
 	NotEverywhere       = reason.New(codes.DeadlineExceeded, "NOT_EVERYWHERE",

@@ -290,7 +290,7 @@ func addHistory(w *rpc.Work, v convert.View, e *explanation) {
 		}
 	}
 	var principals []string
-	for name := range v.Project.Holders(who) {
+	for name := range v.Project.HoldersNear(who, append(v.Project.Ancestors(uri, who.Parents), uri)...) {
 		if principals = append(principals, name); len(principals) == maxSearchedHolders {
 			break
 		}

@@ -295,7 +295,7 @@ func (l *lostAccess) from(name string) map[link]bool {
 			return links
 		}
 	}
-	for group := range l.project.GroupsOf(name, "") {
+	for group := range l.project.GroupsNear(name, l.ancestry...) {
 		links[link{group, ""}] = true
 	}
 	if name == l.who.Principal {

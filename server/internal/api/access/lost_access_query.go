@@ -97,7 +97,7 @@ func (l *pastLinks) addHolder(name string) {
 	}
 	l.holders = append(l.holders, name)
 	l.holderNumbers[name] = len(l.holders)
-	for group := range l.project.GroupsOf(name, "") {
+	for group := range l.project.GroupsNear(name, l.ancestry...) {
 		l.addHolder(group)
 	}
 	for granted := range l.ancestry.grantsOf(l.project, name) {

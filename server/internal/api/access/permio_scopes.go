@@ -135,7 +135,7 @@ func (q scopeQuery) keyOf(grantee fsm.Grantee) string {
 // scope either follows it in the index, or begins with some of its segments and then has a wildcard.
 func (q scopeQuery) scan(w *window[fsm.Grantee]) {
 	scope, _, _ := strings.Cut(w.after, "\x00")
-	for holder := range q.Project.Holders(q.who) {
+	for holder := range q.Project.HoldersNear(q.who, q.under) {
 		offer := func(from string, within func(pattern string) bool) {
 			alone := fsm.Subject{Principal: holder, WithoutGroups: true}
 			if !w.work.Spend(seekSteps) {

@@ -24,16 +24,32 @@ func (s *Service) DescribeResources(ctx context.Context, req *accessv1.DescribeR
 		return nil, problem.ResourceCountWrong.With(n, MaxDescribedResources)
 	}
 	resp := &accessv1.DescribeResourcesResponse{Token: s.TokenOf(v.State)}
+	parentBytes := 0
 	for _, text := range req.ResourceUris {
 		uri, err := index.ParseURI(text)
 		if err != nil {
 			return nil, err
 		}
-		if c.Caller.ReadsGrantsOn(v.Project, uri) {
-			resp.Resources = append(resp.Resources, resourceMessage(v.Project, uri))
+		if !c.Caller.ReadsGrantsOn(v.Project, uri) {
+			continue
 		}
+		described := resourceMessage(v.Project, uri)
+		if parentBytes += bytesOfParents(described); parentBytes > maxParentBytes {
+			return nil, problem.TooManyParentsDescribed.With(len(req.ResourceUris), len(resp.Resources))
+		}
+		resp.Resources = append(resp.Resources, described)
 	}
 	return resp, nil
+}
+
+// maxParentBytes keeps a response within the 4 MiB that gRPC clients accept by default. The parents of one resource always fit.
+const maxParentBytes = MaxDescribedResources * fsm.MaxParents * index.MaxURIBytes
+
+func bytesOfParents(r *accessv1.Resource) (bytes int) {
+	for _, parent := range r.ParentUris {
+		bytes += len(parent)
+	}
+	return bytes
 }
 
 func resourceMessage(p *fsm.Project, uri string) *accessv1.Resource {
@@ -79,15 +95,17 @@ func (f *finder) findNamed(p *fsm.Project, text string) (found []*accessv1.Resou
 	} else if text[0] == '/' {
 		return nil
 	}
+	parentBytes := 0
 	for _, subtree := range f.Call.Caller.ReadableSubtrees(p, within) {
 		for r := range p.NamedResources(subtree, "") {
 			isFound := match(r.Name) && f.Call.Caller.ReadsGrantsOn(p, r.URI)
-			if !f.mayGoOn(before, displayNameSteps) || isFound && len(found) == MaxFound {
+			if !f.mayGoOn(before, displayNameSteps) || isFound && (len(found) == MaxFound || parentBytes > maxParentBytes/4) {
 				f.more = true
 				return found
 			}
 			if isFound {
 				found = append(found, resourceMessage(p, r.URI))
+				parentBytes += bytesOfParents(found[len(found)-1])
 			}
 		}
 	}

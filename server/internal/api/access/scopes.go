@@ -96,8 +96,12 @@ func (s *Service) ListScopedGroups(ctx context.Context, req *accessv1.ListScoped
 // groupsOf yields the groups of a member whose scope is on or below a resource, or all of them if that is empty.
 func groupsOf(v convert.View, member, scope, after string) iter.Seq[*fsm.Group] {
 	return func(yield func(*fsm.Group) bool) {
-		for name := range v.Project.GroupsOf(member, after) {
-			if own := v.Project.ScopeOf(name); scope != "" && (own == "" || !index.Covers(scope, own)) {
+		names := v.Project.GroupsOf(member, after)
+		if scope != "" && scope != "/" {
+			names = v.Project.GroupsNear(member, scope)
+		}
+		for name := range names {
+			if own := v.Project.ScopeOf(name); name <= after || scope != "" && (own == "" || !index.Covers(scope, own)) {
 				continue
 			}
 			if g, ok := v.Project.Group(name); ok && !yield(g) {

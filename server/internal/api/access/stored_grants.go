@@ -85,7 +85,7 @@ func storedRows(p *fsm.Project, principal, below string, after fsm.Grantee) iter
 		if p.LinkCount() == 0 {
 			return
 		}
-		groups := p.StoredHolders(principal)
+		groups := p.StoredHoldersIn(principal, below)
 		for g := range p.InheritedGrantees(fsm.Inheritance{URI: below, Below: true, FromOutside: true, Holders: slices.Sorted(maps.Keys(groups))}, after) {
 			r := &row{grantee: g}
 			if g.Principal != "" {

@@ -39,8 +39,8 @@ func (s storedHolders) source() rpc.Source[*row] {
 				return false
 			}
 			if g.Group != "" {
-				if above.group != g.Group {
-					above = ancestryOf(s.View, g.Group)
+				if scope := s.Project.ScopeOf(by.Principal); above.group != g.Group || above.scope != scope {
+					above = ancestryOf(s.View, g.Group, scope)
 				}
 				by.Groups = above.pathTo(by.Principal)
 			}
@@ -108,16 +108,20 @@ func (s storedHolders) matching(g index.Grant) fsm.Grant {
 	return grant
 }
 
-// An ancestry has the groups that a group is in, directly or not.
+// An ancestry has the groups that a group is in, directly or not: at least those with one scope, or without any if that is empty.
 type ancestry struct {
-	group  string
-	member map[string]string // for each of them, its member on a shortest path from the group
+	group, scope string
+	member       map[string]string // for each of them, its member on a shortest path from the group
 }
 
-func ancestryOf(v convert.View, group string) ancestry {
-	a := ancestry{group: group, member: map[string]string{}}
+func ancestryOf(v convert.View, group, scope string) ancestry {
+	a := ancestry{group: group, scope: scope, member: map[string]string{}}
+	var near []string
+	if scope != "" {
+		near = []string{scope}
+	}
 	for queue := []string{group}; len(queue) > 0; queue = queue[1:] {
-		for outer := range v.Project.GroupsOf(queue[0], "") {
+		for outer := range v.Project.GroupsNear(queue[0], near...) {
 			if !v.Project.IsMember(queue[0], outer) { // it spends the work budget, which GroupsOf does not
 				break
 			}
