@@ -207,24 +207,29 @@ func (x *indexer) intern(group string) (name, scope string) {
 type Loader struct {
 	index.Loader
 	indexer indexer
-	member  string
-	groups  []string // of that member
+	// names are the last member and its groups, separated by zeros. They are a copy, since a snapshot's reader reuses its buffer.
+	names        []byte
+	memberLength int
+	groups       int
 }
 
 // Add adds a membership, which must sort after the previous one. The value must be empty.
 func (l *Loader) Add(member, group, value string) {
-	if member != l.member {
+	if member != string(l.names[:l.memberLength]) {
 		l.finishMember()
+		l.names, l.memberLength, l.groups = append(l.names[:0], member...), len(member), 0
 	}
-	l.member, l.groups = member, append(l.groups, group)
+	l.names, l.groups = append(append(l.names, 0), group...), l.groups+1
 	l.Loader.Add(member, group, value)
 }
 
 func (l *Loader) finishMember() {
-	if len(l.groups) > Few && slices.ContainsFunc(l.groups, func(group string) bool { return scopeOf(group) != "" }) {
-		l.indexer.add(l.member, l.groups)
+	if l.groups <= Few {
+		return
 	}
-	l.groups = l.groups[:0]
+	if names := strings.Split(string(l.names), "\x00"); slices.ContainsFunc(names[1:], func(group string) bool { return scopeOf(group) != "" }) {
+		l.indexer.add(names[0], names[1:])
+	}
 }
 
 // Set returns what was added.

@@ -140,7 +140,7 @@ func TestCostOfTeamsInManyTenants(t *testing.T) {
 					})
 				}
 				if steps[1] > 2*steps[0] || results[0] != results[1] {
-					t.Errorf("%s, %s, %s: %d steps with ten teams, %d with all:\n%s\n%s", variant, name, pair[0], steps[0], steps[1], results[0], results[1])
+					t.Errorf("%s, %s, %s: %d steps with ten teams, %d with all:\n%.500s\n%.500s", variant, name, pair[0], steps[0], steps[1], results[0], results[1])
 				}
 			}
 		}

@@ -194,11 +194,11 @@ export async function readProjects(api: Api, organisation: string): Promise<stri
     .filter((name) => name !== 'remit');
 }
 
-/** readGroups returns the groups that somebody is in, up to 1,000. With a scope among the values, it returns those scoped there. */
-export async function readGroups(api: Api, project: string, member: string, values: Values = {}): Promise<Group[]> {
-  const asked = { project_name: project, member, limit: 100, ...values };
+/** readGroups returns the groups that somebody is in, until it has enough. With a scope among the values, it returns those scoped there. */
+export async function readGroups(api: Api, project: string, member: string, values: Values = {}, enough?: number) {
+  const asked = { project_name: project, member, limit: enough ?? 1000, ...values };
   const path = `/access-service/v1/${values.scope ? 'scoped-groups' : 'groups'}`;
-  return (await readAll(listOf<Group>(api, path, 'groups', asked))).all;
+  return (await readAll(listOf<Group>(api, path, 'groups', asked), enough)).all;
 }
 
 /** providerOf returns the name of the provider whose person or group a principal is, if there is one. */

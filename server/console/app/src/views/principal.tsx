@@ -37,7 +37,10 @@ export function PrincipalView() {
   const stored = !query.effective;
   const asked = { project_name: project, principal_id: id, below: tenant, include_sources: true, stored };
   const access = useHolders(`access ${stored} ${id}\n${tenant}`, 'resources', asked);
-  const groups = useRead(`groups of ${id}\n${tenant}`, () => readGroups(api, project, id, { scope: tenant }));
+  const shownGroups = 100; // a consultant can be in a team of every tenant
+  const groups = useRead(`groups of ${id}\n${tenant}`, () =>
+    readGroups(api, project, id, { scope: tenant }, shownGroups + 1),
+  );
   const provider = useRead(`provider of ${id}`, () => providerOf(me, id), { once: true }).data;
   const isPerson = isNameable(id);
   const name = useDisplayName('principal', id);
@@ -77,12 +80,13 @@ export function PrincipalView() {
               <>
                 Member of{' '}
                 <Listed>
-                  {groups.data.map((group) => (
+                  {groups.data.slice(0, shownGroups).map((group) => (
                     <>
                       <Principal id={group.name} /> <Expires at={group.until} />
                     </>
                   ))}
                 </Listed>
+                {groups.data.length > shownGroups && ', and more'}
               </>
             )}
             &nbsp;

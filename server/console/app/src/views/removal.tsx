@@ -82,6 +82,7 @@ async function keysLike(api: Api, organisation: string, projects: string[], id: 
 const countOf = (own: Own[], field: 'grants' | 'groups') => own.reduce((sum, one) => sum + one[field].length, 0);
 
 const shownGrants = 20;
+const shownGroups = 100;
 
 export function RemoveAll({
   id,
@@ -188,11 +189,14 @@ export function RemoveAll({
             </h3>
             <ul class="plain">
               {hasName && <li>Display name</li>}
-              {groups.map((group) => (
+              {groups.slice(0, shownGroups).map((group) => (
                 <li key={group}>
                   Member of <Principal id={group} />
                 </li>
               ))}
+              {groups.length > shownGroups && (
+                <li class="muted">… and {count(groups.length - shownGroups, 'more membership')}</li>
+              )}
               {grants.slice(0, shownGrants).map((grant) => (
                 <li key={grant.resource_uri}>
                   <Resource uri={grant.resource_uri} />{' '}
