@@ -93,7 +93,7 @@ type ChangesServiceClient interface {
 	// batches, which form one operation in the history. It is safe to send rows again.
 	Import(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[ImportRequest, ImportResponse], error)
 	// LinkResource makes a resource, and everything below it, also inherit from a parent. A resource
-	// can have up to 16 parents, and links cannot form a cycle. With previous_parent_uri, it atomically
+	// can have up to 1,000 parents, and links cannot form a cycle. With previous_parent_uri, it atomically
 	// moves the resource from one parent to another. Grants stay where they are.
 	LinkResource(ctx context.Context, in *LinkResourceRequest, opts ...grpc.CallOption) (*LinkResourceResponse, error)
 	// UnlinkResource removes the link from a resource to one of its parents.
@@ -362,7 +362,7 @@ type ChangesServiceServer interface {
 	// batches, which form one operation in the history. It is safe to send rows again.
 	Import(grpc.ClientStreamingServer[ImportRequest, ImportResponse]) error
 	// LinkResource makes a resource, and everything below it, also inherit from a parent. A resource
-	// can have up to 16 parents, and links cannot form a cycle. With previous_parent_uri, it atomically
+	// can have up to 1,000 parents, and links cannot form a cycle. With previous_parent_uri, it atomically
 	// moves the resource from one parent to another. Grants stay where they are.
 	LinkResource(context.Context, *LinkResourceRequest) (*LinkResourceResponse, error)
 	// UnlinkResource removes the link from a resource to one of its parents.
