@@ -45,6 +45,7 @@ nav:
       - guides/transactions.md
       - guides/database-sync.md
       - guides/watch.md
+      - guides/tenant-audit-log.md
       - guides/local-replica.md
       - guides/authzen.md
       - guides/reverse-proxy.md

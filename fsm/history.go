@@ -153,6 +153,11 @@ func (b *batch) projectName(c *Change) string {
 // HistoryBytes returns how many bytes the history has.
 func (s *State) HistoryBytes() int64 { return s.history.Bytes() }
 
+// HistoryBytesSince returns how many of these bytes are entries of a time, in Unix milliseconds, or later.
+func (s *State) HistoryBytesSince(since int64) int64 {
+	return s.history.BytesSince(since, journal.TimeOf)
+}
+
 // HistoryStart returns the position behind which the history is complete.
 func (s *State) HistoryStart() (Epoch, uint64) {
 	start := s.history.Start()

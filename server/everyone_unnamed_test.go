@@ -92,6 +92,7 @@ func TestNothingNamesEveryone(t *testing.T) {
 			values := map[string]string{
 				"project_name": project, "organisation_id": api.org(), "id": api.org(), "GetRole id": "viewer", "name": "read", "under_uri": "/public/a",
 				"permission": "read", "permissions": "read", "resource_uri": "/public", "resource_uris": "/public",
+				"tenant": "/public", "ListTenantEvents principal_id": "", "PollTenantEvents principal_id": "",
 				"principal_id": "anna", "user_id": "anna", "ListHolders role": "viewer", "Search search": "everyone", "ListEvents principal_id": "", "PollEvents principal_id": "",
 				"ListEvents resource_uri": "", "PollEvents resource_uri": "", "ListEvents permission": "", "PollEvents permission": "", "reviews": "false", "escalations": "false",
 				"GetUsage this_node_only": "false", "ListEvents following": "false", "stored": "false", "grants_only": "false", "scope": "/",

@@ -73,6 +73,9 @@ var routes = map[string]struct{ verb, path string }{
 	"AwaitChange":  {"GET", "/change"},
 	"ListRefusals": {"GET", "/refusals"},
 
+	"ListTenantEvents": {"GET", "/tenant-events"},
+	"PollTenantEvents": {"GET", "/tenant-events/next"},
+
 	"BatchCheck":    {"POST", "/batch-check"},
 	"Filter":        {"POST", "/filter"},
 	"Explain":       {"GET", "/explanation"},

@@ -105,6 +105,10 @@ var tenantCalls = map[string][]tenantCall{
 	"HistoryService/AwaitChange":  {own(``, "")},
 	"HistoryService/ListRefusals": denied(``),
 
+	"HistoryService/ListTenantEvents":  denied(`"tenant": "{ws}"`), // it lacks audit.get
+	"HistoryService/WatchTenantEvents": denied(`"tenant": "{ws}", "fromOldest": true`),
+	"HistoryService/PollTenantEvents":  denied(`"tenantPattern": "/ws/*", "fromOldest": true`),
+
 	"ReplicaService/Follow":    denied(`"maxLevel": 1000`),
 	"ReplicaService/ReportUse": denied(``),
 

@@ -76,7 +76,7 @@ func (c rawConn) Invoke(ctx context.Context, method string, args, reply any, opt
 // expectedDelay is how long a healthy node may hold a request.
 func expectedDelay(request proto.Message) (delay time.Duration) {
 	switch r := request.(type) {
-	case *historyv1.PollEventsRequest:
+	case *historyv1.PollEventsRequest, *historyv1.PollTenantEventsRequest:
 		return pollTime
 	case *historyv1.AwaitChangeRequest:
 		return min(pollTime, time.Duration(max(r.WaitMs, 0))*time.Millisecond)

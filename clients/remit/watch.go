@@ -48,13 +48,15 @@ func eventOf(m *historyv1.Event) Event {
 	return Event{
 		Token: m.Token, Revision: m.Revision, Time: timeOf(m.Time),
 		Call: m.Call, KeyName: m.KeyName, Person: m.Person, Reason: m.Reason, OnBehalfOf: m.OnBehalfOf, Operation: m.Operation,
-		Changes: mapSlice(m.Changes, func(c *historyv1.Change) EventChange {
-			return EventChange{
-				Action: c.Action, Type: c.Type, Name: c.Record.GetName(), Principal: c.PrincipalId, Everyone: c.Everyone,
-				Resource: c.ResourceUri, Parent: c.Record.GetParentUri(), Permissions: namesOf(c.Permissions), Roles: namesOf(c.Roles),
-				Until: timeOf(c.Record.GetUntil()), Details: c,
-			}
-		}),
+		Changes: mapSlice(m.Changes, eventChangeOf),
+	}
+}
+
+func eventChangeOf(c *historyv1.Change) EventChange {
+	return EventChange{
+		Action: c.Action, Type: c.Type, Name: c.Record.GetName(), Principal: c.PrincipalId, Everyone: c.Everyone,
+		Resource: c.ResourceUri, Parent: c.Record.GetParentUri(), Permissions: namesOf(c.Permissions), Roles: namesOf(c.Roles),
+		Until: timeOf(c.Record.GetUntil()), Details: c,
 	}
 }
 

@@ -33,6 +33,39 @@
     - {op: filter, principal: anna, permission: read, resources: [], want: []}
     - {op: check_many, questions: [], want: []}
 
+- name: a tenant's history has its own changes, and who made them
+  node_only: true
+  given:
+    - {kind: grant, principal: staff, resource: /ws/*, permissions: [read]}
+  steps:
+    - {op: tenant_history, scope: /ws/1, want: []}
+    - op: apply
+      on_behalf_of: ann
+      reason: hidden
+      changes:
+        - {kind: create_scoped_group, name: "group:eng", scope: /ws/1}
+        - {kind: grant, principal: ben, resource: /ws/10, permissions: [read]}
+      want: a token
+    - {op: apply, on_behalf_of: ann, changes: [{kind: add_members, name: "group:eng@/ws/1", members: [ben]}], want: a token}
+    - {op: link, on_behalf_of: cat, changes: [{kind: link_resource, resource: /ws/1/a, parent: /ws/10/b}], want: a token}
+    - op: tenant_history
+      scope: /ws/1
+      want:
+        - &linked "/ws/1|cat|LINKED|LINK|||/ws/1/a|"
+        - &joined "/ws/1|ann|GRANTED|MEMBERSHIP|ben|group:eng@/ws/1||"
+        - &created "/ws/1|ann|CREATED|GROUP||group:eng@/ws/1||"
+    - {op: tenant_history, scope: /ws/1, principal: ben, want: [*joined]}
+    - {op: tenant_history, scope: /ws/1, on_behalf_of: cat, want: [*linked]}
+    - {op: tenant_history, scope: /ws/1, resource: /ws/10, want: []}
+    - {op: watch_tenant_history, scope: /ws/1, want: [*created, *joined, *linked]}
+    - op: watch_tenant_history
+      scope: /ws/*
+      want: [*created, "/ws/10|ann|GRANTED|GRANT|ben||/ws/10|", *joined, *linked, "/ws/10|cat|LINKED|LINK||||/ws/10/b"]
+    - {op: tenant_history, scope: /ws/*, fails: INVALID_RESOURCE_URI}
+    - {op: tenant_history, scope: /ws/, fails: INVALID_TENANT}
+    - {op: tenant_history, scope: "", fails: INVALID_TENANT}
+    - {op: watch_tenant_history, scope: /ws/1, token: nonsense, fails: INVALID_POSITION}
+
 - name: roles, and roles in roles
   given:
     - {kind: create_role, name: viewer, permissions: [read]}

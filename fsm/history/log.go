@@ -115,6 +115,23 @@ func (c *Chunk) append(head, data []byte) {
 // Bytes returns how much memory the log takes.
 func (l Log) Bytes() int64 { return l.bytes + int64(len(l.last.Records)) }
 
+// BytesSince returns how many bytes the records of a time or later take. It calls timeOf only for chunks that span that time.
+func (l Log) BytesSince(since int64, timeOf func(Record) int64) (bytes int64) {
+	for c := range l.Chunks() {
+		if c.First >= since {
+			bytes += int64(len(c.Records))
+			continue
+		}
+		for rest := c.Records; len(rest) > 0 && c.Last >= since; {
+			_, data, size := readRecord(rest)
+			if rest = rest[size:]; timeOf(Record{Data: data}) >= since {
+				bytes += int64(size)
+			}
+		}
+	}
+	return bytes
+}
+
 // Start returns the position behind which the log is complete.
 func (l Log) Start() Position { return l.start }
 

@@ -99,11 +99,16 @@ func Message(e *fsm.Entry) *historyv1.Event {
 	event := eventOf(e)
 	addCaller(event, e)
 	for i := range e.Changes {
-		change := changeMessage(&e.Changes[i])
-		change.Cause = causeMessage(e.CauseOf(i))
-		event.Changes = append(event.Changes, change)
+		event.Changes = append(event.Changes, ChangeMessage(&e.Changes[i], e.CauseOf(i)))
 	}
 	return event
+}
+
+// ChangeMessage returns all that a change says. Its cause may be nil.
+func ChangeMessage(c *fsm.Change, cause *fsm.Cause) *historyv1.Change {
+	m := changeMessage(c)
+	m.Cause = causeMessage(cause)
+	return m
 }
 
 // eventOf returns what everybody may know of an entry.

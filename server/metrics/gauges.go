@@ -10,6 +10,7 @@ import (
 	"github.com/remit-io/remit/fsm"
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	"github.com/remit-io/remit/server"
+	"github.com/remit-io/remit/server/internal/rpc"
 )
 
 // Figures are what a node knows at one moment.
@@ -64,6 +65,8 @@ var gauges = []gauge{
 	{"remit_state_bytes", "Estimated memory used by the data of all organisations, in bytes.", gaugeValue, func(f *Figures) float64 { return float64(f.State.Bytes()) }},
 	{"remit_state_limit_bytes", "Limit for remit_state_bytes. Only the leader knows the memory of all nodes.", gaugeValue, func(f *Figures) float64 { return float64(f.Server.MemoryLimit) }},
 	{"remit_history_bytes", "Memory used by the history, in bytes.", gaugeValue, func(f *Figures) float64 { return float64(f.State.HistoryBytes()) }},
+	{"remit_history_start_timestamp_seconds", "Unix time before which the history has dropped events; 0 if it has dropped none.", gaugeValue,
+		func(f *Figures) float64 { return float64(rpc.HistoryStart(f.State).GetSeconds()) }},
 	{"remit_state_level", "Feature level of the cluster.", gaugeValue, func(f *Figures) float64 { return float64(f.State.Level) }},
 
 	{"remit_ready", "1 if the node is ready to serve reads.", gaugeValue, func(f *Figures) float64 { return flag(f.Server.Ready) }},

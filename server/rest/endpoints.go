@@ -77,6 +77,8 @@ func historyRoutes(conn grpc.ClientConnInterface) []route {
 	s.handle("GET /events/next", unary(client.PollEvents))
 	s.handle("GET /change", unary(client.AwaitChange))
 	s.handle("GET /refusals", unary(client.ListRefusals))
+	s.handle("GET /tenant-events", unary(client.ListTenantEvents))
+	s.handle("GET /tenant-events/next", unary(client.PollTenantEvents))
 	return s.routes
 }
 

@@ -8,7 +8,7 @@ import inspect
 import json
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from datetime import datetime
 from typing import Any
 
@@ -70,6 +70,14 @@ def change(fields: Json) -> rc.Change:
         ),
     }
     return kinds[fields["kind"]]()
+
+
+def tenant_lines(events: Iterable[rc.TenantEvent]) -> list[str]:
+    return [
+        "|".join((e.tenant, e.on_behalf_of, c.action, c.type, str(c.principal), c.name, c.resource, c.parent))
+        for e in events
+        for c in e.changes
+    ]
 
 
 def pick(fields: Json, *names: str) -> Json:
@@ -178,6 +186,20 @@ class Puppet:
                 while command["reason"] not in reasons:
                     reasons.append(self.wait(anext(events) if self.is_async else next(events)).reason)
                 return reasons
+            case "tenant_history":
+                selected, cursor = pick(command, "principal", "resource", "on_behalf_of"), None
+                listed: list[rc.TenantEvent] = []
+                while cursor != "":
+                    page = self.wait(
+                        client.tenant_history(command.get("scope", ""), limit=2, cursor=cursor, **selected)
+                    )
+                    listed, cursor = [*listed, *page.events], page.next_cursor
+                return tenant_lines(listed)
+            case "watch_tenant_history":
+                scope = command.get("scope", "")
+                whose = {"pattern" if "*" in scope else "tenant": scope}
+                batches = client.watch_tenant_history(**whose, after=command.get("token"), from_oldest=True)
+                return tenant_lines(self.wait(anext(batches) if self.is_async else next(batches)).events)
             case "token":
                 return client.token
             case "resource":

@@ -4,7 +4,15 @@ from collections.abc import Callable
 
 import pytest
 
-from remit_client import CreateScopedRole, Grant, RemitError, RemovePrincipalFromResource, _queries, scoped_name
+from remit_client import (
+    CreateScopedRole,
+    Grant,
+    RemitError,
+    RemovePrincipalFromResource,
+    _queries,
+    _tenant_history,
+    scoped_name,
+)
 from remit_client._core import Core
 from remit_client._http import Reply
 from remit_client._steps import Steps
@@ -30,6 +38,11 @@ ROLE = CreateScopedRole("reviewer", "/ws/1")
             error(3, "INVALID_BODY", field="remove_principal_from_resource"),
             lambda core: core.remove_principal_from_resource("anna", "/ws/1", {}),
             "SCOPES_UNSUPPORTED",
+        ),
+        (
+            error(5, "UNKNOWN_PATH", path="/history-service/v1/tenant-events"),
+            lambda core: _tenant_history.tenant_history(core, "/ws/1"),
+            "TENANT_HISTORY_UNSUPPORTED",
         ),
         (error(3, "INVALID_BODY", field="until"), lambda core: core.apply([ROLE], {}), "INVALID_BODY"),
     ],

@@ -14,13 +14,13 @@ SOURCE, TARGET = PACKAGE / "_client.py", PACKAGE / "_async_client.py"
 
 # Each pattern must match, so that a change to the source cannot silently disable one.
 REPLACEMENTS = {
-    r"\b(Remit|Watch|PageQuery)\b": r"Async\1",
+    r"\b(Remit|Watch|TenantWatch|PageQuery)\b": r"Async\1",
     r"\bSyncRunner\b": "AsyncRunner",
     r"\b_sync_runner\b": "_async_runner",
     r"\bBaseTransport\b": "AsyncBaseTransport",
     r"\b(def |self\.)close\(": r"\1aclose(",
     r"\b__(enter|exit)__\b": r"__a\1__",
-    r"    def (?!__init__\(|token\(|watch\()": "    async def ",
+    r"    def (?!__init__\(|token\(|watch\w*\()": "    async def ",
     r"\bself\.(_run\(|_runner\.get\(|apply\(|aclose\()": r"await \g<0>",
     r"from collections\.abc import ": r"\g<0>Coroutine, ",
     r"P\], T\]:": "P], Coroutine[Any, Any, T]]:",

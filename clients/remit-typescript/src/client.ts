@@ -43,6 +43,14 @@ import {
 import { name, type Subject, subjectFields, type SubjectFields, uri, type Values } from './subject.js';
 import { quote } from './text.js';
 import type { HttpMethod } from './transport.js';
+import {
+  type TenantBatch,
+  tenantHistory,
+  type TenantHistoryOptions,
+  type TenantHistoryPage,
+  type TenantWatchOptions,
+  watchTenantHistory,
+} from './tenant-history.js';
 import { startWatch, type Watch, type WatchOptions } from './watch.js';
 
 const describedPerCall = 100;
@@ -343,6 +351,24 @@ export class Remit extends Queries {
    */
   watch(options: WatchOptions = {}): Promise<Watch> {
     return startWatch(this.#session, options);
+  }
+
+  /**
+   * Returns a page of the history of a tenant, such as `/ws/1`: the changes on and below its path, and nothing about API
+   * keys, addresses, reasons or other tenants. It includes all acknowledged writes, and requires `audit.get`.
+   */
+  tenantHistory(tenant: string, options: TenantHistoryOptions = {}): Promise<TenantHistoryPage> {
+    return tenantHistory(this.#session, tenant, options);
+  }
+
+  /**
+   * Follows the events that `tenantHistory` lists, in batches, in order and exactly once. Store each batch and its
+   * position in one transaction, even an empty one: an old position can fall out of the history.
+   *
+   * @example for await (const { events, position } of await remit.watchTenantHistory({ pattern: '/ws/*', after })) …
+   */
+  watchTenantHistory(options: TenantWatchOptions): Promise<AsyncIterable<TenantBatch>> {
+    return watchTenantHistory(this.#session, options);
   }
 
   /**

@@ -84,7 +84,7 @@ export function parseEvent(event: Answer): HistoryEvent {
   };
 }
 
-function parseChange(change: Answer): EventChange {
+export function parseChange(change: Answer): EventChange {
   return {
     action: field(change, 'action', isString),
     type: field(change, 'type', isString),

@@ -53,4 +53,12 @@ export type { CacheOptions, RemitOptions } from './settings.js';
 export type { ResourceStart, ResourceStop, StopResult } from './stops.js';
 export { everyone, type Everyone, type Principal, type Subject, type Values } from './subject.js';
 export type { HttpMethod } from './transport.js';
+export type {
+  TenantBatch,
+  TenantEvent,
+  TenantFilters,
+  TenantHistoryOptions,
+  TenantHistoryPage,
+  TenantWatchOptions,
+} from './tenant-history.js';
 export type { Watch, WatchOptions } from './watch.js';

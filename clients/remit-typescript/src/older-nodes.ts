@@ -15,6 +15,7 @@ const features = {
   'principal names': ['set_principal_name', 'principal-descriptions'],
   requirements: ['update_permission_rules'],
   'resource stops': ['stop_on_resource', 'start_on_resource', 'remove_stops', 'resources/stop', 'resource-stops'],
+  'tenant history': ['tenant-events', 'tenant-events/next'],
 };
 
 /** Rethrows an error, or a clearer one if a node did not recognize a call or a field. */

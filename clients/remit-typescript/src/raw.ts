@@ -17,7 +17,11 @@ export interface RequestOptions extends ReadOptions, Pick<WriteOptions, 'request
 const methods: readonly string[] = ['GET', 'POST', 'PUT', 'DELETE'];
 // Elsewhere, project_name is rejected or selects what to manage, such as the project to delete.
 const inProject = /^((access|changes|history|permissions)-service\/|usage-service\/v1\/(mismatches|unused-grants)$)/;
-const longPolls = new Set(['history-service/v1/change', 'history-service/v1/events/next']);
+const longPolls = new Set([
+  'history-service/v1/change',
+  'history-service/v1/events/next',
+  'history-service/v1/tenant-events/next',
+]);
 const postedReads = new Set([
   'access-service/v1/batch-check',
   'access-service/v1/explanation',

@@ -58,7 +58,7 @@ export async function startWatch(session: Session, options: WatchOptions): Promi
     },
     async *[Symbol.asyncIterator]() {
       for (;;) {
-        const answer = await poll(session, { ...filters, after: position }, signal);
+        const answer = await poll(session, 'history-service/v1/events/next', { ...filters, after: position }, signal);
         for (const event of field(answer, 'events', isObjects).map(parseEvent)) {
           signal?.throwIfAborted();
           position = event.token;
@@ -70,17 +70,18 @@ export async function startWatch(session: Session, options: WatchOptions): Promi
   };
 }
 
-async function now(session: Session, signal: AbortSignal | undefined): Promise<string> {
+export async function now(session: Session, signal: AbortSignal | undefined): Promise<string> {
   const path = withQuery('history-service/v1/change', { project_name: session.project });
   return tokenOf(await session.send({ path }, session.begin({ signal }))).text;
 }
 
-async function poll(
+export async function poll(
   session: Session,
+  path: string,
   query: Record<string, unknown>,
   signal: AbortSignal | undefined,
 ): Promise<Answer> {
-  const call = { path: withQuery('history-service/v1/events/next', query), extraMs: pollMs, isLongPoll: true };
+  const call = { path: withQuery(path, query), extraMs: pollMs, isLongPoll: true };
   for (;;) {
     try {
       // This leaves time for a whole poll after one to a hung node.

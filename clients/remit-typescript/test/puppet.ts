@@ -13,6 +13,7 @@ import {
   resource,
   type ScopedGroup,
   scopedName,
+  type TenantEvent,
 } from '@remit-io/client';
 import { fake } from '@remit-io/client/testing';
 
@@ -35,6 +36,14 @@ const codes = [
   'DATA_LOSS',
   'UNAUTHENTICATED',
 ];
+
+function tenantLines(events: readonly TenantEvent[]): string[] {
+  return events.flatMap(({ tenant, onBehalfOf, changes }) =>
+    changes.map(({ action, type, principal, record, resource: on }) =>
+      [tenant, onBehalfOf, action, type, String(principal), record?.name, on, record?.parent].join('|'),
+    ),
+  );
+}
 
 interface Who {
   principal?: string;
@@ -258,6 +267,22 @@ async function run(command: Command): Promise<unknown> {
         if (event.reason === reason) break;
       }
       return reasons;
+    }
+    case 'tenant_history': {
+      const filters = { principal: command.principal, resource: command.resource, onBehalfOf: origin.onBehalfOf };
+      const events: TenantEvent[] = [];
+      for (let cursor: string | undefined; cursor !== '';) {
+        const page = await remit.tenantHistory(scope, { ...filters, limit: 2, cursor });
+        events.push(...page.events);
+        cursor = page.nextCursor;
+      }
+      return tenantLines(events);
+    }
+    case 'watch_tenant_history': {
+      const whose = scope.includes('*') ? { pattern: scope } : { tenant: scope };
+      const batches = await remit.watchTenantHistory({ ...whose, after: token, fromOldest: true });
+      const next = await batches[Symbol.asyncIterator]().next();
+      return next.done ? [] : tenantLines(next.value.events);
     }
     case 'token':
       return remit.token ?? '';

@@ -18,6 +18,7 @@ const ofOlderNode: [string, (remit: Remit) => Promise<unknown>, string][] = [
   ['start_on_resource', (remit) => remit.startOnResource(stop), 'RESOURCE_STOPS'],
   ['remove_stops', (remit) => remit.removeResource('/a', { removeStops: true }), 'RESOURCE_STOPS'],
   ['update_permission_rules', (remit) => remit.updatePermissionRules({ name: 'read' }), 'REQUIREMENTS'],
+  ['/history-service/v1/tenant-events', (remit) => remit.tenantHistory('/ws/1'), 'TENANT_HISTORY'],
 ];
 for (const [name, call, feature] of ofOlderNode) {
   test(`an older node rejects ${name}`, async (t) => {

@@ -26,13 +26,8 @@ const (
 // followHistory prints the last events, the oldest first, and then each new one. It ends without an
 // error when the user ends it.
 func followHistory(c *api.Connection, cmd *cobra.Command, client historyv1.HistoryServiceClient, q *historyQuery) error {
-	switch {
-	case q.until.Time != nil:
-		return cli.Usagef("--until cannot be combined with --follow, which streams future changes")
-	case q.part.Cursor != "":
-		return cli.Usagef("--cursor cannot be combined with --follow, which starts from the latest changes")
-	case !cmd.Flags().Changed("limit"):
-		q.part.Limit = followedLimit
+	if err := q.prepareFollow(cmd); err != nil {
+		return err
 	}
 	past, err := q.list(c, cmd, client)
 	if err != nil {
@@ -42,11 +37,30 @@ func followHistory(c *api.Connection, cmd *cobra.Command, client historyv1.Histo
 	if err := q.print(c, cmd, past.GetEvents()); err != nil {
 		return err
 	}
-	c.Timeout = 0 // the next call has no end
-	tell := cli.NewProgress(cmd)
-	for after := past.GetToken(); ; {
+	after := past.GetToken()
+	return keepWatching(c, cmd, func(tell *cli.Progress) (err error) {
 		after, err = q.watch(c, cmd, client, after, tell)
-		switch {
+		return err
+	})
+}
+
+func (q *historyQuery) prepareFollow(cmd *cobra.Command) error {
+	switch {
+	case q.until.Time != nil:
+		return cli.Usagef("--until cannot be combined with --follow, which streams future changes")
+	case q.part.Cursor != "":
+		return cli.Usagef("--cursor cannot be combined with --follow, which starts from the latest changes")
+	case !cmd.Flags().Changed("limit"):
+		q.part.Limit = followedLimit
+	}
+	return nil
+}
+
+// keepWatching calls watch again whenever its stream has ended and can be resumed.
+func keepWatching(c *api.Connection, cmd *cobra.Command, watch func(*cli.Progress) error) error {
+	c.Timeout = 0 // the next call has no end
+	for tell := cli.NewProgress(cmd); ; {
+		switch err := watch(tell); {
 		case cmd.Context().Err() != nil:
 			return nil
 		case c.TokenHasEnded(cmd.Context(), err):

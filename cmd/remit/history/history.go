@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
@@ -30,6 +31,7 @@ type historyQuery struct {
 	since, until                cli.Moment
 	part                        api.Paging
 	fresh                       api.Freshness
+	tenant, after               string
 }
 
 // NewCommand returns the command about the history.
@@ -55,19 +57,29 @@ Of a request with many changes, such as an import, the command shows the first 2
 the first 100 elsewhere, and counts the rest. --changes 0 shows all of them, and so does -o json.
 
 You see a change only if your key can read what was changed. Only the owner and auditor admin roles
-can see who made a change and why.`,
+can see who made a change and why.
+
+--tenant shows one tenant's view, which is safe to show to its admins: the changes on and below its
+path, and on whose behalf they were made, without keys, addresses, reasons or anything outside the
+tenant. It requires the admin permission audit.get. With --follow, it also accepts a pattern for all
+tenants, and -o json prints batches of events, each with a position to resume from with --after.`,
 		Example: `  remit history
   remit history --on /project/456 --since 7d
   remit history --role document_editor --revisions
   remit history --by deploy-bot --since 1h
   remit history --principal usr_123 --since 2026-12-01 --until 2026-12-24
-  remit history --escalations --follow`,
+  remit history --escalations --follow
+  remit history --tenant /ws/1 --since 30d
+  remit history --tenant '/ws/*' --follow --after oldest -o json`,
 	}, newHistoryRefusedCommand(c), newHistoryLimitsCommand(c))
 	cmd.DisableFlagsInUseLine = false
-	cmd.RunE = c.RunHistory(func(cmd *cobra.Command, client historyv1.HistoryServiceClient, _ []string) error {
+	run := c.RunHistory(func(cmd *cobra.Command, client historyv1.HistoryServiceClient, _ []string) error {
 		q.on = cli.Resource(c.Resource(string(q.on)))
 		if !cmd.Flags().Changed("changes") {
 			q.changes = defaultChanges(c, cmd, follow)
+		}
+		if cmd.Flags().Changed("tenant") {
+			return q.showTenant(c, cmd, client, follow)
 		}
 		if follow {
 			return followHistory(c, cmd, client, q)
@@ -77,9 +89,7 @@ can see who made a change and why.`,
 			return err
 		}
 		return c.Print(cmd, all, func() error {
-			if begins := all.GetBegins(); begins != nil && all.GetPagination().GetNextCursor() == "" && (q.since.Time == nil || q.since.Time.AsTime().Before(begins.AsTime())) {
-				defer fmt.Fprintf(cmd.ErrOrStderr(), "The history starts at %s: older changes have been dropped.\n", cli.Instant(begins))
-			}
+			defer q.noteDropped(cmd, all.GetBegins(), all.GetPagination())
 			if len(all.GetEvents()) > 0 {
 				return q.print(c, cmd, all.GetEvents())
 			}
@@ -87,18 +97,16 @@ can see who made a change and why.`,
 			if c.Project != "" {
 				where = "project " + cli.Name(c.Project)
 			}
-			if q.since.Time != nil {
-				where += " since " + cli.Instant(q.since.Time)
-			}
-			if q.until.Time != nil { // who names a day may expect what happened on it
-				where += " before " + cli.Instant(q.until.Time)
-			}
-			if cli.MistakenForEveryone(q.principal) != "" {
-				defer cmd.PrintErrln("hint: use --on to find grants to everyone on a resource")
-			}
-			return api.Table[any]{Nothing: "No matching changes in " + where + "."}.Print(cmd, nil)
+			return q.printNothing(cmd, where)
 		})
 	})
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := q.checkTenantFlags(cmd, follow); err != nil {
+			return err
+		}
+		c.AllProjects = !cmd.Flags().Changed("tenant") // a tenant is in one project
+		return run(cmd, args)
+	}
 	c.AddFlags(cmd)
 	flags := cmd.Flags()
 	flags.StringVar(&q.principal, "principal", "", "show only this `principal`'s grants, revocations and stops, and changes to its roles")
@@ -114,10 +122,32 @@ can see who made a change and why.`,
 	flags.BoolVar(&follow, "follow", false, "show recent changes, then stream new ones, including all changes to roles, permissions and groups")
 	flags.BoolVar(&q.revisions, "revisions", false, "show each request's revision number, for remit undo, and what an undo would restore")
 	flags.Uint16Var(&q.changes, "changes", 0, "maximum `number` of changes to show for each request, or 0 for all (default 20 on a terminal, otherwise 100)")
+	flags.StringVar(&q.tenant, "tenant", "", "show the view of the tenant with this `path`, such as /ws/1; with --follow, also a pattern such as '/ws/*'")
+	flags.StringVar(&q.after, "after", "", "with --tenant and --follow, resume after this `position`, or start at the oldest change with 'oldest'")
 	q.part.AddFlags(cmd)
 	flags.Lookup("limit").Usage = "maximum number of requests to show; one request can make several changes"
 	q.fresh.AddFlags(cmd)
 	return cmd
+}
+
+// noteDropped says so if a list ends because the history does.
+func (q *historyQuery) noteDropped(cmd *cobra.Command, begins *timestamppb.Timestamp, next *paginationv1.PaginationResponse) {
+	if begins != nil && next.GetNextCursor() == "" && (q.since.Time == nil || q.since.Time.AsTime().Before(begins.AsTime())) {
+		cmd.PrintErrf("The history starts at %s: older changes have been dropped.\n", cli.Instant(begins))
+	}
+}
+
+func (q *historyQuery) printNothing(cmd *cobra.Command, where string) error {
+	if q.since.Time != nil {
+		where += " since " + cli.Instant(q.since.Time)
+	}
+	if q.until.Time != nil { // who names a day may expect what happened on it
+		where += " before " + cli.Instant(q.until.Time)
+	}
+	if cli.MistakenForEveryone(q.principal) != "" {
+		defer cmd.PrintErrln("hint: use --on to find grants to everyone on a resource")
+	}
+	return api.Table[any]{Nothing: "No matching changes in " + where + "."}.Print(cmd, nil)
 }
 
 // defaultChanges returns how many changes of each event to show. Programs that read JSON or follow the history get all of them.

@@ -209,7 +209,14 @@ func TestHistoryLimits(t *testing.T) {
 	t.Parallel()
 	f := clitest.StartProxy(t)
 	clitest.Stage(t, "history limits --max-size 64MiB --max-age none --yes")
-	clitest.Prints(t, "Max size:       64.0 MiB\nMax age:        none\nSize:           <any>B\nOldest change:  YYYY-MM-DDThh:mm:ssZ\n", "history", "limits")
+	clitest.Says(t, cli.ExitOK, []string{"history", "limits", "-o", "json"}, `"estimates"`)
+	f.Edits = func(response any) error { // the estimate depends on the node's age, and an older node has none
+		if limits, ok := response.(*clusterv1.GetHistoryLimitsResponse); ok {
+			limits.Forecast = nil
+		}
+		return nil
+	}
+	clitest.Prints(t, "Max size:       64.0 MiB\nMax age:        none\nSize:           <any>B\nOldest change:  YYYY-MM-DDThh:mm:ssZ\nLasts:          unknown: the node runs an older release\n", "history", "limits")
 
 	// What is not given stays.
 	clitest.Prints(t, "Max size:  64.0 MiB\nMax age:   90d\n", "history", "limits", "--max-age", "90d")

@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,6 +29,10 @@ func newHistoryLimitsCommand(c *api.Connection) *cobra.Command {
 		Long: `Shows how much history the cluster retains. The limits are shared by all organisations, and each
 flag changes one of them. When the history reaches a limit, the oldest changes are dropped.
 
+"Lasts" estimates for how long a change is retained, from the average write rate of up to 7 days,
+and names the limit that applies first. If the rate of the last day or hour leads to less than half
+or more than twice that, as after an import, the command shows that estimate too.
+
 If a new limit would drop changes immediately, the command asks for confirmation; use --yes in
 scripts.
 
@@ -49,9 +54,10 @@ Requires a cluster key.`,
 		}
 		if !flags.Changed("max-size") && !flags.Changed("max-age") {
 			return c.Print(cmd, present, func() error {
-				return cli.WriteFields(cmd.OutOrStdout(), append(limitFields(present.GetLimits()),
+				return cli.WriteFields(cmd.OutOrStdout(), slices.Concat(limitFields(present.GetLimits()), []cli.Field{
 					cli.Line("Size", cli.ByteSize(uint64(present.GetBytes()))),
-					cli.Line("Oldest change", cli.Instant(present.GetOldest())))...)
+					cli.Line("Oldest change", cli.Instant(present.GetOldest())),
+				}, forecastFields(present.GetForecast()))...)
 			})
 		}
 		limits := present.GetLimits() // the call replaces both

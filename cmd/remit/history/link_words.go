@@ -25,17 +25,25 @@ func withMoves(changes []*historyv1.Change) (merged []*historyv1.Change) {
 
 func isMove(first, second *historyv1.Change) bool {
 	return first.GetAction() == historyv1.Action_UNLINKED && second.GetAction() == historyv1.Action_LINKED &&
-		first.GetResourceUri() == second.GetResourceUri() && first.GetCause() == nil &&
+		first.GetResourceUri() != "" && first.GetResourceUri() == second.GetResourceUri() && first.GetCause() == nil &&
 		first.GetRecord().GetParentUri() != second.GetRecord().GetParentUri()
 }
 
+// linkEnd names an end of a link. A tenant's view leaves out one that is not the tenant's.
+func linkEnd(path string) string {
+	if path == "" {
+		return "a resource outside the tenant"
+	}
+	return cli.ShellWord(path)
+}
+
 func linkWords(c *historyv1.Change) string {
-	child, parent := cli.ShellWord(c.GetResourceUri()), cli.ShellWord(c.GetRecord().GetParentUri())
+	child, parent := linkEnd(c.GetResourceUri()), linkEnd(c.GetRecord().GetParentUri())
 	if c.GetAction() == historyv1.Action_UNLINKED {
 		return fmt.Sprintf("unlinked %s from %s", child, parent)
 	}
-	if previous := c.GetBefore().GetParentUri(); previous != "" {
-		return fmt.Sprintf("moved %s from %s to %s", child, cli.ShellWord(previous), parent)
+	if c.GetBefore() != nil {
+		return fmt.Sprintf("moved %s from %s to %s", child, linkEnd(c.GetBefore().GetParentUri()), parent)
 	}
 	return fmt.Sprintf("linked %s to %s", child, parent)
 }

@@ -125,6 +125,9 @@ func shortened(lines []string, omitted, most int, flag string) (_ []string, isSh
 // whoChanged names the key and the person, if the caller may see them. A text that is not a plain
 // word is quoted, so that it cannot look like the rest of the line.
 func whoChanged(e *historyv1.Event) string {
+	if e.GetCall() == "" && e.GetOnBehalfOf() != "" { // a tenant's view
+		return cli.ShellWord(e.GetOnBehalfOf()) + ": "
+	}
 	if e.GetCall() == "" {
 		return ""
 	}

@@ -38,7 +38,7 @@ const (
 	keyCaller
 	keyOnBehalfOf
 	keyNoOp
-	// These are keyOn and keyBelow for the grants of a deleted group.
+	// These are keyOn and keyBelow for the grants of a deleted group, and the scoped groups that it was in.
 	keyKeptOn
 	keyKeptBelow
 	// keyUnindexed is the only key of a part if its keys would take too much memory. Every search finds it.
@@ -288,8 +288,13 @@ func (x *EntryIndexer) addKept(kept []byte) {
 	for n, _, change := changes.next(); n == entryChange; n, _, change = changes.next() {
 		r := fieldReader{rest: change}
 		for n, _, text := r.next(); n != 0; n, _, text = r.next() {
-			if n == changeURI {
+			switch n {
+			case changeURI:
 				x.addPath(keyKeptOn, keyKeptBelow, text, 0)
+			case changeContent:
+				if _, scope := index.SplitScopedName(string(nameIn(text))); scope != "" {
+					x.addPath(keyKeptOn, keyKeptBelow, []byte(scope), 0)
+				}
 			}
 		}
 	}

@@ -110,11 +110,15 @@ func (q *HistoryQuery) Near(pattern string) *HistoryQuery {
 // anyHidden is the hash under which the index has all entries with changes to grants of deleted roles. They are rare.
 const anyHidden = 0
 
-// Within is Near without the changes above the resource, and with those that events do not show: the deletions of groups that had grants
-// there, and all changes to grants of deleted roles.
-func (q *HistoryQuery) Within(pattern string) *HistoryQuery {
-	q.NoOps(anyHidden).addKey(q.salt.key(keyKeptOn, indexedPath([]byte(pattern))))
+// Subtree is Near without the changes above the resource, and with the deletions of groups that had grants or memberships there.
+func (q *HistoryQuery) Subtree(pattern string) *HistoryQuery {
+	q.addKey(q.salt.key(keyKeptOn, indexedPath([]byte(pattern))))
 	return q.On(pattern).addBelow(keyBelow, pattern).addBelow(keyKeptBelow, pattern)
+}
+
+// Within is Subtree plus all changes to grants of deleted roles, which events do not show.
+func (q *HistoryQuery) Within(pattern string) *HistoryQuery {
+	return q.NoOps(anyHidden).Subtree(pattern)
 }
 
 func (q *HistoryQuery) addAbove(kind keyKind, pattern string) *HistoryQuery {

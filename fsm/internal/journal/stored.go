@@ -27,6 +27,9 @@ func StoredHits(hits iter.Seq[history.Hit]) iter.Seq[StoredEntry] {
 	return base.Mapped(hits, func(hit history.Hit) StoredEntry { return StoredEntry{hit.Record, hit.Marks} })
 }
 
+// TimeOf returns Entry.Time of a record.
+func TimeOf(r history.Record) int64 { return StoredEntry{record: r}.Header().Time }
+
 // Place returns the epoch and revision of the entry.
 func (e StoredEntry) Place() (base.Epoch, uint64) { return e.record.Epoch, e.record.Revision }
 

@@ -2313,7 +2313,9 @@ type GetHistoryLimitsResponse struct {
 	// The current size of the history, in bytes.
 	Bytes int64 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	// The time of the oldest event.
-	Oldest        *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=oldest,proto3" json:"oldest,omitempty"`
+	Oldest *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=oldest,proto3" json:"oldest,omitempty"`
+	// How long the history lasts. Nodes of earlier releases do not set it.
+	Forecast      *HistoryForecast `protobuf:"bytes,4,opt,name=forecast,proto3,oneof" json:"forecast,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2369,6 +2371,153 @@ func (x *GetHistoryLimitsResponse) GetOldest() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *GetHistoryLimitsResponse) GetForecast() *HistoryForecast {
+	if x != nil {
+		return x.Forecast
+	}
+	return nil
+}
+
+// HistoryForecast estimates for how long events are retained.
+type HistoryForecast struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether events before the oldest one have been dropped.
+	Dropped bool `protobuf:"varint,1,opt,name=dropped,proto3" json:"dropped,omitempty"`
+	// One estimate for each of the last 7 days, day and hour, as far as the history reaches back. The
+	// first has the longest window. They differ after a burst, such as an import. Empty if the history
+	// covers less than a minute, and is less than half full.
+	Estimates     []*HistoryEstimate `protobuf:"bytes,2,rep,name=estimates,proto3" json:"estimates,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HistoryForecast) Reset() {
+	*x = HistoryForecast{}
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HistoryForecast) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HistoryForecast) ProtoMessage() {}
+
+func (x *HistoryForecast) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HistoryForecast.ProtoReflect.Descriptor instead.
+func (*HistoryForecast) Descriptor() ([]byte, []int) {
+	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *HistoryForecast) GetDropped() bool {
+	if x != nil {
+		return x.Dropped
+	}
+	return false
+}
+
+func (x *HistoryForecast) GetEstimates() []*HistoryEstimate {
+	if x != nil {
+		return x.Estimates
+	}
+	return nil
+}
+
+// HistoryEstimate is the retention that results if the average write rate of a window continues.
+type HistoryEstimate struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The length of the window, which ends now.
+	Window *durationpb.Duration `protobuf:"bytes,1,opt,name=window,proto3" json:"window,omitempty"`
+	// The average rate in the window.
+	BytesPerDay int64 `protobuf:"varint,2,opt,name=bytes_per_day,json=bytesPerDay,proto3" json:"bytes_per_day,omitempty"`
+	// For how long an event is retained, up to 100 years. Unset if nothing was written in the window,
+	// and there is no maximum age.
+	Retention *durationpb.Duration `protobuf:"bytes,3,opt,name=retention,proto3" json:"retention,omitempty"`
+	// The limit that determines the retention: max_bytes or max_age. Empty if retention is unset.
+	LimitedBy string `protobuf:"bytes,4,opt,name=limited_by,json=limitedBy,proto3" json:"limited_by,omitempty"`
+	// The time until the history reaches a limit, and starts to drop events. Unset if retention is.
+	FullIn        *durationpb.Duration `protobuf:"bytes,5,opt,name=full_in,json=fullIn,proto3" json:"full_in,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HistoryEstimate) Reset() {
+	*x = HistoryEstimate{}
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HistoryEstimate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HistoryEstimate) ProtoMessage() {}
+
+func (x *HistoryEstimate) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HistoryEstimate.ProtoReflect.Descriptor instead.
+func (*HistoryEstimate) Descriptor() ([]byte, []int) {
+	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *HistoryEstimate) GetWindow() *durationpb.Duration {
+	if x != nil {
+		return x.Window
+	}
+	return nil
+}
+
+func (x *HistoryEstimate) GetBytesPerDay() int64 {
+	if x != nil {
+		return x.BytesPerDay
+	}
+	return 0
+}
+
+func (x *HistoryEstimate) GetRetention() *durationpb.Duration {
+	if x != nil {
+		return x.Retention
+	}
+	return nil
+}
+
+func (x *HistoryEstimate) GetLimitedBy() string {
+	if x != nil {
+		return x.LimitedBy
+	}
+	return ""
+}
+
+func (x *HistoryEstimate) GetFullIn() *durationpb.Duration {
+	if x != nil {
+		return x.FullIn
+	}
+	return nil
+}
+
 // UpdateHistoryLimitsRequest contains the new retention limits.
 type UpdateHistoryLimitsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2384,7 +2533,7 @@ type UpdateHistoryLimitsRequest struct {
 
 func (x *UpdateHistoryLimitsRequest) Reset() {
 	*x = UpdateHistoryLimitsRequest{}
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[36]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2396,7 +2545,7 @@ func (x *UpdateHistoryLimitsRequest) String() string {
 func (*UpdateHistoryLimitsRequest) ProtoMessage() {}
 
 func (x *UpdateHistoryLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[36]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2409,7 +2558,7 @@ func (x *UpdateHistoryLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateHistoryLimitsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateHistoryLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{36}
+	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *UpdateHistoryLimitsRequest) GetLimits() *HistoryLimits {
@@ -2444,7 +2593,7 @@ type UpdateHistoryLimitsResponse struct {
 
 func (x *UpdateHistoryLimitsResponse) Reset() {
 	*x = UpdateHistoryLimitsResponse{}
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[37]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2456,7 +2605,7 @@ func (x *UpdateHistoryLimitsResponse) String() string {
 func (*UpdateHistoryLimitsResponse) ProtoMessage() {}
 
 func (x *UpdateHistoryLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[37]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2469,7 +2618,7 @@ func (x *UpdateHistoryLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateHistoryLimitsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateHistoryLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{37}
+	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *UpdateHistoryLimitsResponse) GetLimits() *HistoryLimits {
@@ -2643,11 +2792,23 @@ const file_proto_cluster_v1_cluster_service_proto_rawDesc = "" +
 	"\rHistoryLimits\x12\x1b\n" +
 	"\tmax_bytes\x18\x01 \x01(\x03R\bmaxBytes\x122\n" +
 	"\amax_age\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06maxAge\"\x19\n" +
-	"\x17GetHistoryLimitsRequest\"\x97\x01\n" +
+	"\x17GetHistoryLimitsRequest\"\xe2\x01\n" +
 	"\x18GetHistoryLimitsResponse\x121\n" +
 	"\x06limits\x18\x01 \x01(\v2\x19.cluster.v1.HistoryLimitsR\x06limits\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x122\n" +
-	"\x06oldest\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06oldest\"\x89\x01\n" +
+	"\x06oldest\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06oldest\x12<\n" +
+	"\bforecast\x18\x04 \x01(\v2\x1b.cluster.v1.HistoryForecastH\x00R\bforecast\x88\x01\x01B\v\n" +
+	"\t_forecast\"f\n" +
+	"\x0fHistoryForecast\x12\x18\n" +
+	"\adropped\x18\x01 \x01(\bR\adropped\x129\n" +
+	"\testimates\x18\x02 \x03(\v2\x1b.cluster.v1.HistoryEstimateR\testimates\"\xf4\x01\n" +
+	"\x0fHistoryEstimate\x121\n" +
+	"\x06window\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x06window\x12\"\n" +
+	"\rbytes_per_day\x18\x02 \x01(\x03R\vbytesPerDay\x127\n" +
+	"\tretention\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\tretention\x12\x1d\n" +
+	"\n" +
+	"limited_by\x18\x04 \x01(\tR\tlimitedBy\x122\n" +
+	"\afull_in\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x06fullIn\"\x89\x01\n" +
 	"\x1aUpdateHistoryLimitsRequest\x121\n" +
 	"\x06limits\x18\x01 \x01(\v2\x19.cluster.v1.HistoryLimitsR\x06limits\x12\x16\n" +
 	"\x06reason\x18p \x01(\tR\x06reason\x12 \n" +
@@ -2687,7 +2848,7 @@ func file_proto_cluster_v1_cluster_service_proto_rawDescGZIP() []byte {
 	return file_proto_cluster_v1_cluster_service_proto_rawDescData
 }
 
-var file_proto_cluster_v1_cluster_service_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_proto_cluster_v1_cluster_service_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_proto_cluster_v1_cluster_service_proto_goTypes = []any{
 	(*Member)(nil),                      // 0: cluster.v1.Member
 	(*BackupStatus)(nil),                // 1: cluster.v1.BackupStatus
@@ -2725,65 +2886,72 @@ var file_proto_cluster_v1_cluster_service_proto_goTypes = []any{
 	(*HistoryLimits)(nil),               // 33: cluster.v1.HistoryLimits
 	(*GetHistoryLimitsRequest)(nil),     // 34: cluster.v1.GetHistoryLimitsRequest
 	(*GetHistoryLimitsResponse)(nil),    // 35: cluster.v1.GetHistoryLimitsResponse
-	(*UpdateHistoryLimitsRequest)(nil),  // 36: cluster.v1.UpdateHistoryLimitsRequest
-	(*UpdateHistoryLimitsResponse)(nil), // 37: cluster.v1.UpdateHistoryLimitsResponse
-	nil,                                 // 38: cluster.v1.LiftedRestrictions.TotalsEntry
-	(*timestamppb.Timestamp)(nil),       // 39: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),         // 40: google.protobuf.Duration
+	(*HistoryForecast)(nil),             // 36: cluster.v1.HistoryForecast
+	(*HistoryEstimate)(nil),             // 37: cluster.v1.HistoryEstimate
+	(*UpdateHistoryLimitsRequest)(nil),  // 38: cluster.v1.UpdateHistoryLimitsRequest
+	(*UpdateHistoryLimitsResponse)(nil), // 39: cluster.v1.UpdateHistoryLimitsResponse
+	nil,                                 // 40: cluster.v1.LiftedRestrictions.TotalsEntry
+	(*timestamppb.Timestamp)(nil),       // 41: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),         // 42: google.protobuf.Duration
 }
 var file_proto_cluster_v1_cluster_service_proto_depIdxs = []int32{
 	1,  // 0: cluster.v1.Member.backup:type_name -> cluster.v1.BackupStatus
-	39, // 1: cluster.v1.BackupStatus.time:type_name -> google.protobuf.Timestamp
-	39, // 2: cluster.v1.BackupStatus.snapshot_time:type_name -> google.protobuf.Timestamp
-	39, // 3: cluster.v1.BackupStatus.gap_time:type_name -> google.protobuf.Timestamp
+	41, // 1: cluster.v1.BackupStatus.time:type_name -> google.protobuf.Timestamp
+	41, // 2: cluster.v1.BackupStatus.snapshot_time:type_name -> google.protobuf.Timestamp
+	41, // 3: cluster.v1.BackupStatus.gap_time:type_name -> google.protobuf.Timestamp
 	0,  // 4: cluster.v1.ListMembersResponse.members:type_name -> cluster.v1.Member
 	0,  // 5: cluster.v1.GetStatusResponse.node:type_name -> cluster.v1.Member
 	28, // 6: cluster.v1.CommitRestoreResponse.lifted:type_name -> cluster.v1.LiftedRestrictions
 	29, // 7: cluster.v1.LiftedRestrictions.restrictions:type_name -> cluster.v1.LiftedRestriction
-	38, // 8: cluster.v1.LiftedRestrictions.totals:type_name -> cluster.v1.LiftedRestrictions.TotalsEntry
+	40, // 8: cluster.v1.LiftedRestrictions.totals:type_name -> cluster.v1.LiftedRestrictions.TotalsEntry
 	32, // 9: cluster.v1.VerifyResponse.members:type_name -> cluster.v1.MemberDigest
-	40, // 10: cluster.v1.HistoryLimits.max_age:type_name -> google.protobuf.Duration
+	42, // 10: cluster.v1.HistoryLimits.max_age:type_name -> google.protobuf.Duration
 	33, // 11: cluster.v1.GetHistoryLimitsResponse.limits:type_name -> cluster.v1.HistoryLimits
-	39, // 12: cluster.v1.GetHistoryLimitsResponse.oldest:type_name -> google.protobuf.Timestamp
-	33, // 13: cluster.v1.UpdateHistoryLimitsRequest.limits:type_name -> cluster.v1.HistoryLimits
-	33, // 14: cluster.v1.UpdateHistoryLimitsResponse.limits:type_name -> cluster.v1.HistoryLimits
-	2,  // 15: cluster.v1.ClusterService.ListMembers:input_type -> cluster.v1.ListMembersRequest
-	4,  // 16: cluster.v1.ClusterService.GetStatus:input_type -> cluster.v1.GetStatusRequest
-	6,  // 17: cluster.v1.ClusterService.Join:input_type -> cluster.v1.JoinRequest
-	8,  // 18: cluster.v1.ClusterService.AddMember:input_type -> cluster.v1.AddMemberRequest
-	10, // 19: cluster.v1.ClusterService.Leave:input_type -> cluster.v1.LeaveRequest
-	12, // 20: cluster.v1.ClusterService.RemoveMember:input_type -> cluster.v1.RemoveMemberRequest
-	14, // 21: cluster.v1.ClusterService.TransferLeadership:input_type -> cluster.v1.TransferLeadershipRequest
-	16, // 22: cluster.v1.ClusterService.Promote:input_type -> cluster.v1.PromoteRequest
-	18, // 23: cluster.v1.ClusterService.Demote:input_type -> cluster.v1.DemoteRequest
-	20, // 24: cluster.v1.ClusterService.SaveSnapshot:input_type -> cluster.v1.SaveSnapshotRequest
-	22, // 25: cluster.v1.ClusterService.BeginRestore:input_type -> cluster.v1.BeginRestoreRequest
-	24, // 26: cluster.v1.ClusterService.RestoreChunk:input_type -> cluster.v1.RestoreChunkRequest
-	26, // 27: cluster.v1.ClusterService.CommitRestore:input_type -> cluster.v1.CommitRestoreRequest
-	30, // 28: cluster.v1.ClusterService.Verify:input_type -> cluster.v1.VerifyRequest
-	34, // 29: cluster.v1.ClusterService.GetHistoryLimits:input_type -> cluster.v1.GetHistoryLimitsRequest
-	36, // 30: cluster.v1.ClusterService.UpdateHistoryLimits:input_type -> cluster.v1.UpdateHistoryLimitsRequest
-	3,  // 31: cluster.v1.ClusterService.ListMembers:output_type -> cluster.v1.ListMembersResponse
-	5,  // 32: cluster.v1.ClusterService.GetStatus:output_type -> cluster.v1.GetStatusResponse
-	7,  // 33: cluster.v1.ClusterService.Join:output_type -> cluster.v1.JoinResponse
-	9,  // 34: cluster.v1.ClusterService.AddMember:output_type -> cluster.v1.AddMemberResponse
-	11, // 35: cluster.v1.ClusterService.Leave:output_type -> cluster.v1.LeaveResponse
-	13, // 36: cluster.v1.ClusterService.RemoveMember:output_type -> cluster.v1.RemoveMemberResponse
-	15, // 37: cluster.v1.ClusterService.TransferLeadership:output_type -> cluster.v1.TransferLeadershipResponse
-	17, // 38: cluster.v1.ClusterService.Promote:output_type -> cluster.v1.PromoteResponse
-	19, // 39: cluster.v1.ClusterService.Demote:output_type -> cluster.v1.DemoteResponse
-	21, // 40: cluster.v1.ClusterService.SaveSnapshot:output_type -> cluster.v1.SaveSnapshotResponse
-	23, // 41: cluster.v1.ClusterService.BeginRestore:output_type -> cluster.v1.BeginRestoreResponse
-	25, // 42: cluster.v1.ClusterService.RestoreChunk:output_type -> cluster.v1.RestoreChunkResponse
-	27, // 43: cluster.v1.ClusterService.CommitRestore:output_type -> cluster.v1.CommitRestoreResponse
-	31, // 44: cluster.v1.ClusterService.Verify:output_type -> cluster.v1.VerifyResponse
-	35, // 45: cluster.v1.ClusterService.GetHistoryLimits:output_type -> cluster.v1.GetHistoryLimitsResponse
-	37, // 46: cluster.v1.ClusterService.UpdateHistoryLimits:output_type -> cluster.v1.UpdateHistoryLimitsResponse
-	31, // [31:47] is the sub-list for method output_type
-	15, // [15:31] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	41, // 12: cluster.v1.GetHistoryLimitsResponse.oldest:type_name -> google.protobuf.Timestamp
+	36, // 13: cluster.v1.GetHistoryLimitsResponse.forecast:type_name -> cluster.v1.HistoryForecast
+	37, // 14: cluster.v1.HistoryForecast.estimates:type_name -> cluster.v1.HistoryEstimate
+	42, // 15: cluster.v1.HistoryEstimate.window:type_name -> google.protobuf.Duration
+	42, // 16: cluster.v1.HistoryEstimate.retention:type_name -> google.protobuf.Duration
+	42, // 17: cluster.v1.HistoryEstimate.full_in:type_name -> google.protobuf.Duration
+	33, // 18: cluster.v1.UpdateHistoryLimitsRequest.limits:type_name -> cluster.v1.HistoryLimits
+	33, // 19: cluster.v1.UpdateHistoryLimitsResponse.limits:type_name -> cluster.v1.HistoryLimits
+	2,  // 20: cluster.v1.ClusterService.ListMembers:input_type -> cluster.v1.ListMembersRequest
+	4,  // 21: cluster.v1.ClusterService.GetStatus:input_type -> cluster.v1.GetStatusRequest
+	6,  // 22: cluster.v1.ClusterService.Join:input_type -> cluster.v1.JoinRequest
+	8,  // 23: cluster.v1.ClusterService.AddMember:input_type -> cluster.v1.AddMemberRequest
+	10, // 24: cluster.v1.ClusterService.Leave:input_type -> cluster.v1.LeaveRequest
+	12, // 25: cluster.v1.ClusterService.RemoveMember:input_type -> cluster.v1.RemoveMemberRequest
+	14, // 26: cluster.v1.ClusterService.TransferLeadership:input_type -> cluster.v1.TransferLeadershipRequest
+	16, // 27: cluster.v1.ClusterService.Promote:input_type -> cluster.v1.PromoteRequest
+	18, // 28: cluster.v1.ClusterService.Demote:input_type -> cluster.v1.DemoteRequest
+	20, // 29: cluster.v1.ClusterService.SaveSnapshot:input_type -> cluster.v1.SaveSnapshotRequest
+	22, // 30: cluster.v1.ClusterService.BeginRestore:input_type -> cluster.v1.BeginRestoreRequest
+	24, // 31: cluster.v1.ClusterService.RestoreChunk:input_type -> cluster.v1.RestoreChunkRequest
+	26, // 32: cluster.v1.ClusterService.CommitRestore:input_type -> cluster.v1.CommitRestoreRequest
+	30, // 33: cluster.v1.ClusterService.Verify:input_type -> cluster.v1.VerifyRequest
+	34, // 34: cluster.v1.ClusterService.GetHistoryLimits:input_type -> cluster.v1.GetHistoryLimitsRequest
+	38, // 35: cluster.v1.ClusterService.UpdateHistoryLimits:input_type -> cluster.v1.UpdateHistoryLimitsRequest
+	3,  // 36: cluster.v1.ClusterService.ListMembers:output_type -> cluster.v1.ListMembersResponse
+	5,  // 37: cluster.v1.ClusterService.GetStatus:output_type -> cluster.v1.GetStatusResponse
+	7,  // 38: cluster.v1.ClusterService.Join:output_type -> cluster.v1.JoinResponse
+	9,  // 39: cluster.v1.ClusterService.AddMember:output_type -> cluster.v1.AddMemberResponse
+	11, // 40: cluster.v1.ClusterService.Leave:output_type -> cluster.v1.LeaveResponse
+	13, // 41: cluster.v1.ClusterService.RemoveMember:output_type -> cluster.v1.RemoveMemberResponse
+	15, // 42: cluster.v1.ClusterService.TransferLeadership:output_type -> cluster.v1.TransferLeadershipResponse
+	17, // 43: cluster.v1.ClusterService.Promote:output_type -> cluster.v1.PromoteResponse
+	19, // 44: cluster.v1.ClusterService.Demote:output_type -> cluster.v1.DemoteResponse
+	21, // 45: cluster.v1.ClusterService.SaveSnapshot:output_type -> cluster.v1.SaveSnapshotResponse
+	23, // 46: cluster.v1.ClusterService.BeginRestore:output_type -> cluster.v1.BeginRestoreResponse
+	25, // 47: cluster.v1.ClusterService.RestoreChunk:output_type -> cluster.v1.RestoreChunkResponse
+	27, // 48: cluster.v1.ClusterService.CommitRestore:output_type -> cluster.v1.CommitRestoreResponse
+	31, // 49: cluster.v1.ClusterService.Verify:output_type -> cluster.v1.VerifyResponse
+	35, // 50: cluster.v1.ClusterService.GetHistoryLimits:output_type -> cluster.v1.GetHistoryLimitsResponse
+	39, // 51: cluster.v1.ClusterService.UpdateHistoryLimits:output_type -> cluster.v1.UpdateHistoryLimitsResponse
+	36, // [36:52] is the sub-list for method output_type
+	20, // [20:36] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_proto_cluster_v1_cluster_service_proto_init() }
@@ -2792,13 +2960,14 @@ func file_proto_cluster_v1_cluster_service_proto_init() {
 		return
 	}
 	file_proto_cluster_v1_cluster_service_proto_msgTypes[0].OneofWrappers = []any{}
+	file_proto_cluster_v1_cluster_service_proto_msgTypes[35].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_cluster_v1_cluster_service_proto_rawDesc), len(file_proto_cluster_v1_cluster_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   39,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

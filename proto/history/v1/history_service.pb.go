@@ -2114,6 +2114,709 @@ func (x *ListRefusalsResponse) GetRefusals() []*Refusal {
 	return nil
 }
 
+// TenantEvent is what one call changed in one tenant. It has nothing about the API key, its address,
+// the reason, or the call's other changes.
+type TenantEvent struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// An opaque, unique ID, which is the same in every list and watch.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The tenant's path. Empty for the restore of a backup, which applies to all tenants.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The time of the event, according to the node that received the call.
+	Time *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=time,proto3" json:"time,omitempty"`
+	// The person on whose behalf the change was made, as given by the caller. Empty if the event only
+	// removes links to resources outside the tenant, which the owner of either end can do.
+	OnBehalfOf string `protobuf:"bytes,4,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	// The changes to the tenant's grants, roles, groups, memberships, links, stops, closed resources
+	// and display names, or a change with the action RESTORED. A path outside the tenant is empty.
+	Changes []*Change `protobuf:"bytes,5,rep,name=changes,proto3" json:"changes,omitempty"`
+	// The number of the tenant's further changes that were omitted because of max_changes.
+	OmittedChanges int32 `protobuf:"varint,6,opt,name=omitted_changes,json=omittedChanges,proto3" json:"omitted_changes,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *TenantEvent) Reset() {
+	*x = TenantEvent{}
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantEvent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantEvent) ProtoMessage() {}
+
+func (x *TenantEvent) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantEvent.ProtoReflect.Descriptor instead.
+func (*TenantEvent) Descriptor() ([]byte, []int) {
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *TenantEvent) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *TenantEvent) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *TenantEvent) GetTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
+func (x *TenantEvent) GetOnBehalfOf() string {
+	if x != nil {
+		return x.OnBehalfOf
+	}
+	return ""
+}
+
+func (x *TenantEvent) GetChanges() []*Change {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *TenantEvent) GetOmittedChanges() int32 {
+	if x != nil {
+		return x.OmittedChanges
+	}
+	return 0
+}
+
+// ListTenantEventsRequest selects a page of a tenant's events.
+type ListTenantEventsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The tenant's path, such as /ws/1.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// Return only the grants, memberships and stops of this principal, and the changes to this group
+	// and its members.
+	PrincipalId string `protobuf:"bytes,3,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
+	// Return only changes on or below this resource.
+	ResourceUri string `protobuf:"bytes,4,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// Return only changes to and grants of this role, by name or ID.
+	Role string `protobuf:"bytes,5,opt,name=role,proto3" json:"role,omitempty"`
+	// Return only changes that name this permission, by name or ID.
+	Permission string `protobuf:"bytes,6,opt,name=permission,proto3" json:"permission,omitempty"`
+	// Return only changes made on behalf of this person.
+	OnBehalfOf string `protobuf:"bytes,7,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	// Return only privilege escalations.
+	Escalations bool `protobuf:"varint,8,opt,name=escalations,proto3" json:"escalations,omitempty"`
+	// Return only events at or after this time.
+	Since *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=since,proto3" json:"since,omitempty"`
+	// Return only events before this time.
+	Until *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=until,proto3" json:"until,omitempty"`
+	// Return at most this many changes of each event, and count the rest in omitted_changes. 0 returns
+	// all of them.
+	MaxChanges uint32 `protobuf:"varint,11,opt,name=max_changes,json=maxChanges,proto3" json:"max_changes,omitempty"`
+	// The page to return. Defaults to the first page.
+	Pagination    *v12.PaginationRequest `protobuf:"bytes,12,opt,name=pagination,proto3,oneof" json:"pagination,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListTenantEventsRequest) Reset() {
+	*x = ListTenantEventsRequest{}
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListTenantEventsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListTenantEventsRequest) ProtoMessage() {}
+
+func (x *ListTenantEventsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListTenantEventsRequest.ProtoReflect.Descriptor instead.
+func (*ListTenantEventsRequest) Descriptor() ([]byte, []int) {
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *ListTenantEventsRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *ListTenantEventsRequest) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *ListTenantEventsRequest) GetPrincipalId() string {
+	if x != nil {
+		return x.PrincipalId
+	}
+	return ""
+}
+
+func (x *ListTenantEventsRequest) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *ListTenantEventsRequest) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *ListTenantEventsRequest) GetPermission() string {
+	if x != nil {
+		return x.Permission
+	}
+	return ""
+}
+
+func (x *ListTenantEventsRequest) GetOnBehalfOf() string {
+	if x != nil {
+		return x.OnBehalfOf
+	}
+	return ""
+}
+
+func (x *ListTenantEventsRequest) GetEscalations() bool {
+	if x != nil {
+		return x.Escalations
+	}
+	return false
+}
+
+func (x *ListTenantEventsRequest) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
+func (x *ListTenantEventsRequest) GetUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Until
+	}
+	return nil
+}
+
+func (x *ListTenantEventsRequest) GetMaxChanges() uint32 {
+	if x != nil {
+		return x.MaxChanges
+	}
+	return 0
+}
+
+func (x *ListTenantEventsRequest) GetPagination() *v12.PaginationRequest {
+	if x != nil {
+		return x.Pagination
+	}
+	return nil
+}
+
+// ListTenantEventsResponse is one page of a tenant's events.
+type ListTenantEventsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The events, newest first. An empty page is not necessarily the last.
+	Events []*TenantEvent `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
+	// The cursor for the next page.
+	Pagination *v12.PaginationResponse `protobuf:"bytes,2,opt,name=pagination,proto3" json:"pagination,omitempty"`
+	// The time before which events are no longer retained. Unset if the cluster has retained every
+	// event since it was created.
+	Begins *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=begins,proto3" json:"begins,omitempty"`
+	// Watch from the position of the first page to receive all later events.
+	Position      string `protobuf:"bytes,4,opt,name=position,proto3" json:"position,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListTenantEventsResponse) Reset() {
+	*x = ListTenantEventsResponse{}
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListTenantEventsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListTenantEventsResponse) ProtoMessage() {}
+
+func (x *ListTenantEventsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListTenantEventsResponse.ProtoReflect.Descriptor instead.
+func (*ListTenantEventsResponse) Descriptor() ([]byte, []int) {
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *ListTenantEventsResponse) GetEvents() []*TenantEvent {
+	if x != nil {
+		return x.Events
+	}
+	return nil
+}
+
+func (x *ListTenantEventsResponse) GetPagination() *v12.PaginationResponse {
+	if x != nil {
+		return x.Pagination
+	}
+	return nil
+}
+
+func (x *ListTenantEventsResponse) GetBegins() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Begins
+	}
+	return nil
+}
+
+func (x *ListTenantEventsResponse) GetPosition() string {
+	if x != nil {
+		return x.Position
+	}
+	return ""
+}
+
+// WatchTenantEventsRequest selects the tenant events to stream.
+type WatchTenantEventsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The tenant's path, such as /ws/1. Specify either this or tenant_pattern.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// Return only the grants, memberships and stops of this principal, and the changes to this group
+	// and its members.
+	PrincipalId string `protobuf:"bytes,3,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
+	// Return only changes on or below this resource.
+	ResourceUri string `protobuf:"bytes,4,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// Return only changes to and grants of this role, by name or ID.
+	Role string `protobuf:"bytes,5,opt,name=role,proto3" json:"role,omitempty"`
+	// Return only changes that name this permission, by name or ID.
+	Permission string `protobuf:"bytes,6,opt,name=permission,proto3" json:"permission,omitempty"`
+	// Return only changes made on behalf of this person.
+	OnBehalfOf string `protobuf:"bytes,7,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	// Return only privilege escalations.
+	Escalations bool `protobuf:"varint,8,opt,name=escalations,proto3" json:"escalations,omitempty"`
+	// A pattern that matches the paths of all tenants, such as /ws/*. A call that changed several
+	// tenants results in one event for each.
+	TenantPattern string `protobuf:"bytes,9,opt,name=tenant_pattern,json=tenantPattern,proto3" json:"tenant_pattern,omitempty"`
+	// The position or revision token to start after. If empty, starts from now. If events after it
+	// are no longer retained, the call fails with HISTORY_NOT_KEPT.
+	After string `protobuf:"bytes,10,opt,name=after,proto3" json:"after,omitempty"`
+	// If after is empty, start from the oldest retained event.
+	FromOldest    bool `protobuf:"varint,11,opt,name=from_oldest,json=fromOldest,proto3" json:"from_oldest,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchTenantEventsRequest) Reset() {
+	*x = WatchTenantEventsRequest{}
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchTenantEventsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchTenantEventsRequest) ProtoMessage() {}
+
+func (x *WatchTenantEventsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchTenantEventsRequest.ProtoReflect.Descriptor instead.
+func (*WatchTenantEventsRequest) Descriptor() ([]byte, []int) {
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *WatchTenantEventsRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *WatchTenantEventsRequest) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *WatchTenantEventsRequest) GetPrincipalId() string {
+	if x != nil {
+		return x.PrincipalId
+	}
+	return ""
+}
+
+func (x *WatchTenantEventsRequest) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *WatchTenantEventsRequest) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *WatchTenantEventsRequest) GetPermission() string {
+	if x != nil {
+		return x.Permission
+	}
+	return ""
+}
+
+func (x *WatchTenantEventsRequest) GetOnBehalfOf() string {
+	if x != nil {
+		return x.OnBehalfOf
+	}
+	return ""
+}
+
+func (x *WatchTenantEventsRequest) GetEscalations() bool {
+	if x != nil {
+		return x.Escalations
+	}
+	return false
+}
+
+func (x *WatchTenantEventsRequest) GetTenantPattern() string {
+	if x != nil {
+		return x.TenantPattern
+	}
+	return ""
+}
+
+func (x *WatchTenantEventsRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *WatchTenantEventsRequest) GetFromOldest() bool {
+	if x != nil {
+		return x.FromOldest
+	}
+	return false
+}
+
+// WatchTenantEventsResponse contains the next events.
+type WatchTenantEventsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The events, oldest first. Can be empty, in which case only the position has advanced.
+	Events []*TenantEvent `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
+	// The position to resume from, after all of these events.
+	Position      string `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchTenantEventsResponse) Reset() {
+	*x = WatchTenantEventsResponse{}
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchTenantEventsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchTenantEventsResponse) ProtoMessage() {}
+
+func (x *WatchTenantEventsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchTenantEventsResponse.ProtoReflect.Descriptor instead.
+func (*WatchTenantEventsResponse) Descriptor() ([]byte, []int) {
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *WatchTenantEventsResponse) GetEvents() []*TenantEvent {
+	if x != nil {
+		return x.Events
+	}
+	return nil
+}
+
+func (x *WatchTenantEventsResponse) GetPosition() string {
+	if x != nil {
+		return x.Position
+	}
+	return ""
+}
+
+// PollTenantEventsRequest selects the next tenant events.
+type PollTenantEventsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The tenant's path, such as /ws/1. Specify either this or tenant_pattern.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// Return only the grants, memberships and stops of this principal, and the changes to this group
+	// and its members.
+	PrincipalId string `protobuf:"bytes,3,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
+	// Return only changes on or below this resource.
+	ResourceUri string `protobuf:"bytes,4,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// Return only changes to and grants of this role, by name or ID.
+	Role string `protobuf:"bytes,5,opt,name=role,proto3" json:"role,omitempty"`
+	// Return only changes that name this permission, by name or ID.
+	Permission string `protobuf:"bytes,6,opt,name=permission,proto3" json:"permission,omitempty"`
+	// Return only changes made on behalf of this person.
+	OnBehalfOf string `protobuf:"bytes,7,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	// Return only privilege escalations.
+	Escalations bool `protobuf:"varint,8,opt,name=escalations,proto3" json:"escalations,omitempty"`
+	// A pattern that matches the paths of all tenants, such as /ws/*. A call that changed several
+	// tenants results in one event for each.
+	TenantPattern string `protobuf:"bytes,9,opt,name=tenant_pattern,json=tenantPattern,proto3" json:"tenant_pattern,omitempty"`
+	// The position or revision token to start after. If empty, starts from now. If events after it
+	// are no longer retained, the call fails with HISTORY_NOT_KEPT.
+	After string `protobuf:"bytes,10,opt,name=after,proto3" json:"after,omitempty"`
+	// If after is empty, start from the oldest retained event.
+	FromOldest    bool `protobuf:"varint,11,opt,name=from_oldest,json=fromOldest,proto3" json:"from_oldest,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PollTenantEventsRequest) Reset() {
+	*x = PollTenantEventsRequest{}
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PollTenantEventsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PollTenantEventsRequest) ProtoMessage() {}
+
+func (x *PollTenantEventsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PollTenantEventsRequest.ProtoReflect.Descriptor instead.
+func (*PollTenantEventsRequest) Descriptor() ([]byte, []int) {
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *PollTenantEventsRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *PollTenantEventsRequest) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *PollTenantEventsRequest) GetPrincipalId() string {
+	if x != nil {
+		return x.PrincipalId
+	}
+	return ""
+}
+
+func (x *PollTenantEventsRequest) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *PollTenantEventsRequest) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *PollTenantEventsRequest) GetPermission() string {
+	if x != nil {
+		return x.Permission
+	}
+	return ""
+}
+
+func (x *PollTenantEventsRequest) GetOnBehalfOf() string {
+	if x != nil {
+		return x.OnBehalfOf
+	}
+	return ""
+}
+
+func (x *PollTenantEventsRequest) GetEscalations() bool {
+	if x != nil {
+		return x.Escalations
+	}
+	return false
+}
+
+func (x *PollTenantEventsRequest) GetTenantPattern() string {
+	if x != nil {
+		return x.TenantPattern
+	}
+	return ""
+}
+
+func (x *PollTenantEventsRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *PollTenantEventsRequest) GetFromOldest() bool {
+	if x != nil {
+		return x.FromOldest
+	}
+	return false
+}
+
+// PollTenantEventsResponse contains the next events.
+type PollTenantEventsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The events, oldest first. Can be empty, in which case only the position has advanced.
+	Events []*TenantEvent `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
+	// The position to resume from, after all of these events.
+	Position      string `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PollTenantEventsResponse) Reset() {
+	*x = PollTenantEventsResponse{}
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PollTenantEventsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PollTenantEventsResponse) ProtoMessage() {}
+
+func (x *PollTenantEventsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PollTenantEventsResponse.ProtoReflect.Descriptor instead.
+func (*PollTenantEventsResponse) Descriptor() ([]byte, []int) {
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *PollTenantEventsResponse) GetEvents() []*TenantEvent {
+	if x != nil {
+		return x.Events
+	}
+	return nil
+}
+
+func (x *PollTenantEventsResponse) GetPosition() string {
+	if x != nil {
+		return x.Position
+	}
+	return ""
+}
+
 var File_proto_history_v1_history_service_proto protoreflect.FileDescriptor
 
 const file_proto_history_v1_history_service_proto_rawDesc = "" +
@@ -2303,7 +3006,83 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\x13ListRefusalsRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\"G\n" +
 	"\x14ListRefusalsResponse\x12/\n" +
-	"\brefusals\x18\x01 \x03(\v2\x13.history.v1.RefusalR\brefusals*\xcc\x01\n" +
+	"\brefusals\x18\x01 \x03(\v2\x13.history.v1.RefusalR\brefusals\"\xde\x01\n" +
+	"\vTenantEvent\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12.\n" +
+	"\x04time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12 \n" +
+	"\fon_behalf_of\x18\x04 \x01(\tR\n" +
+	"onBehalfOf\x12,\n" +
+	"\achanges\x18\x05 \x03(\v2\x12.history.v1.ChangeR\achanges\x12'\n" +
+	"\x0fomitted_changes\x18\x06 \x01(\x05R\x0eomittedChanges\"\xed\x03\n" +
+	"\x17ListTenantEventsRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12!\n" +
+	"\fprincipal_id\x18\x03 \x01(\tR\vprincipalId\x12!\n" +
+	"\fresource_uri\x18\x04 \x01(\tR\vresourceUri\x12\x12\n" +
+	"\x04role\x18\x05 \x01(\tR\x04role\x12\x1e\n" +
+	"\n" +
+	"permission\x18\x06 \x01(\tR\n" +
+	"permission\x12 \n" +
+	"\fon_behalf_of\x18\a \x01(\tR\n" +
+	"onBehalfOf\x12 \n" +
+	"\vescalations\x18\b \x01(\bR\vescalations\x120\n" +
+	"\x05since\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x120\n" +
+	"\x05until\x18\n" +
+	" \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x1f\n" +
+	"\vmax_changes\x18\v \x01(\rR\n" +
+	"maxChanges\x12E\n" +
+	"\n" +
+	"pagination\x18\f \x01(\v2 .pagination.v1.PaginationRequestH\x00R\n" +
+	"pagination\x88\x01\x01B\r\n" +
+	"\v_pagination\"\xde\x01\n" +
+	"\x18ListTenantEventsResponse\x12/\n" +
+	"\x06events\x18\x01 \x03(\v2\x17.history.v1.TenantEventR\x06events\x12A\n" +
+	"\n" +
+	"pagination\x18\x02 \x01(\v2!.pagination.v1.PaginationResponseR\n" +
+	"pagination\x122\n" +
+	"\x06begins\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06begins\x12\x1a\n" +
+	"\bposition\x18\x04 \x01(\tR\bposition\"\xf1\x02\n" +
+	"\x18WatchTenantEventsRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12!\n" +
+	"\fprincipal_id\x18\x03 \x01(\tR\vprincipalId\x12!\n" +
+	"\fresource_uri\x18\x04 \x01(\tR\vresourceUri\x12\x12\n" +
+	"\x04role\x18\x05 \x01(\tR\x04role\x12\x1e\n" +
+	"\n" +
+	"permission\x18\x06 \x01(\tR\n" +
+	"permission\x12 \n" +
+	"\fon_behalf_of\x18\a \x01(\tR\n" +
+	"onBehalfOf\x12 \n" +
+	"\vescalations\x18\b \x01(\bR\vescalations\x12%\n" +
+	"\x0etenant_pattern\x18\t \x01(\tR\rtenantPattern\x12\x14\n" +
+	"\x05after\x18\n" +
+	" \x01(\tR\x05after\x12\x1f\n" +
+	"\vfrom_oldest\x18\v \x01(\bR\n" +
+	"fromOldest\"h\n" +
+	"\x19WatchTenantEventsResponse\x12/\n" +
+	"\x06events\x18\x01 \x03(\v2\x17.history.v1.TenantEventR\x06events\x12\x1a\n" +
+	"\bposition\x18\x02 \x01(\tR\bposition\"\xf0\x02\n" +
+	"\x17PollTenantEventsRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12!\n" +
+	"\fprincipal_id\x18\x03 \x01(\tR\vprincipalId\x12!\n" +
+	"\fresource_uri\x18\x04 \x01(\tR\vresourceUri\x12\x12\n" +
+	"\x04role\x18\x05 \x01(\tR\x04role\x12\x1e\n" +
+	"\n" +
+	"permission\x18\x06 \x01(\tR\n" +
+	"permission\x12 \n" +
+	"\fon_behalf_of\x18\a \x01(\tR\n" +
+	"onBehalfOf\x12 \n" +
+	"\vescalations\x18\b \x01(\bR\vescalations\x12%\n" +
+	"\x0etenant_pattern\x18\t \x01(\tR\rtenantPattern\x12\x14\n" +
+	"\x05after\x18\n" +
+	" \x01(\tR\x05after\x12\x1f\n" +
+	"\vfrom_oldest\x18\v \x01(\bR\n" +
+	"fromOldest\"g\n" +
+	"\x18PollTenantEventsResponse\x12/\n" +
+	"\x06events\x18\x01 \x03(\v2\x17.history.v1.TenantEventR\x06events\x12\x1a\n" +
+	"\bposition\x18\x02 \x01(\tR\bposition*\xcc\x01\n" +
 	"\x06Action\x12\x16\n" +
 	"\x12ACTION_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aCREATED\x10\x01\x12\v\n" +
@@ -2359,7 +3138,7 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\x10RESOURCE_REMOVED\x10\x02\x12\x15\n" +
 	"\x11PRINCIPAL_RENAMED\x10\x03\x12\x15\n" +
 	"\x11PRINCIPAL_REMOVED\x10\x04\x12#\n" +
-	"\x1fPRINCIPAL_REMOVED_FROM_RESOURCE\x10\x052\x9f\x03\n" +
+	"\x1fPRINCIPAL_REMOVED_FROM_RESOURCE\x10\x052\xc1\x05\n" +
 	"\x0eHistoryService\x12K\n" +
 	"\n" +
 	"ListEvents\x12\x1d.history.v1.ListEventsRequest\x1a\x1e.history.v1.ListEventsResponse\x12P\n" +
@@ -2367,7 +3146,10 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\n" +
 	"PollEvents\x12\x1d.history.v1.PollEventsRequest\x1a\x1e.history.v1.PollEventsResponse\x12N\n" +
 	"\vAwaitChange\x12\x1e.history.v1.AwaitChangeRequest\x1a\x1f.history.v1.AwaitChangeResponse\x12Q\n" +
-	"\fListRefusals\x12\x1f.history.v1.ListRefusalsRequest\x1a .history.v1.ListRefusalsResponseBI\n" +
+	"\fListRefusals\x12\x1f.history.v1.ListRefusalsRequest\x1a .history.v1.ListRefusalsResponse\x12]\n" +
+	"\x10ListTenantEvents\x12#.history.v1.ListTenantEventsRequest\x1a$.history.v1.ListTenantEventsResponse\x12b\n" +
+	"\x11WatchTenantEvents\x12$.history.v1.WatchTenantEventsRequest\x1a%.history.v1.WatchTenantEventsResponse0\x01\x12]\n" +
+	"\x10PollTenantEvents\x12#.history.v1.PollTenantEventsRequest\x1a$.history.v1.PollTenantEventsResponseBI\n" +
 	"\x11permio.history.v1Z4github.com/remit-io/remit/proto/history/v1;historyv1b\x06proto3"
 
 var (
@@ -2383,40 +3165,47 @@ func file_proto_history_v1_history_service_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_history_v1_history_service_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_proto_history_v1_history_service_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_proto_history_v1_history_service_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_proto_history_v1_history_service_proto_goTypes = []any{
-	(Action)(0),                    // 0: history.v1.Action
-	(RecordType)(0),                // 1: history.v1.RecordType
-	(CauseType)(0),                 // 2: history.v1.CauseType
-	(*Event)(nil),                  // 3: history.v1.Event
-	(*Change)(nil),                 // 4: history.v1.Change
-	(*Cause)(nil),                  // 5: history.v1.Cause
-	(*Record)(nil),                 // 6: history.v1.Record
-	(*RequiredPermission)(nil),     // 7: history.v1.RequiredPermission
-	(*Review)(nil),                 // 8: history.v1.Review
-	(*NamedRecord)(nil),            // 9: history.v1.NamedRecord
-	(*ListEventsRequest)(nil),      // 10: history.v1.ListEventsRequest
-	(*ListEventsResponse)(nil),     // 11: history.v1.ListEventsResponse
-	(*WatchEventsRequest)(nil),     // 12: history.v1.WatchEventsRequest
-	(*WatchEventsResponse)(nil),    // 13: history.v1.WatchEventsResponse
-	(*PollEventsRequest)(nil),      // 14: history.v1.PollEventsRequest
-	(*PollEventsResponse)(nil),     // 15: history.v1.PollEventsResponse
-	(*AwaitChangeRequest)(nil),     // 16: history.v1.AwaitChangeRequest
-	(*AwaitChangeResponse)(nil),    // 17: history.v1.AwaitChangeResponse
-	(*Refusal)(nil),                // 18: history.v1.Refusal
-	(*ListRefusalsRequest)(nil),    // 19: history.v1.ListRefusalsRequest
-	(*ListRefusalsResponse)(nil),   // 20: history.v1.ListRefusalsResponse
-	nil,                            // 21: history.v1.Refusal.ErrorMetadataEntry
-	(*timestamppb.Timestamp)(nil),  // 22: google.protobuf.Timestamp
-	(*v1.Quotas)(nil),              // 23: organisation.v1.Quotas
-	(*v11.HistoryLimits)(nil),      // 24: cluster.v1.HistoryLimits
-	(*v1.RateLimits)(nil),          // 25: organisation.v1.RateLimits
-	(*v12.PaginationRequest)(nil),  // 26: pagination.v1.PaginationRequest
-	(v1.Consistency)(0),            // 27: organisation.v1.Consistency
-	(*v12.PaginationResponse)(nil), // 28: pagination.v1.PaginationResponse
+	(Action)(0),                       // 0: history.v1.Action
+	(RecordType)(0),                   // 1: history.v1.RecordType
+	(CauseType)(0),                    // 2: history.v1.CauseType
+	(*Event)(nil),                     // 3: history.v1.Event
+	(*Change)(nil),                    // 4: history.v1.Change
+	(*Cause)(nil),                     // 5: history.v1.Cause
+	(*Record)(nil),                    // 6: history.v1.Record
+	(*RequiredPermission)(nil),        // 7: history.v1.RequiredPermission
+	(*Review)(nil),                    // 8: history.v1.Review
+	(*NamedRecord)(nil),               // 9: history.v1.NamedRecord
+	(*ListEventsRequest)(nil),         // 10: history.v1.ListEventsRequest
+	(*ListEventsResponse)(nil),        // 11: history.v1.ListEventsResponse
+	(*WatchEventsRequest)(nil),        // 12: history.v1.WatchEventsRequest
+	(*WatchEventsResponse)(nil),       // 13: history.v1.WatchEventsResponse
+	(*PollEventsRequest)(nil),         // 14: history.v1.PollEventsRequest
+	(*PollEventsResponse)(nil),        // 15: history.v1.PollEventsResponse
+	(*AwaitChangeRequest)(nil),        // 16: history.v1.AwaitChangeRequest
+	(*AwaitChangeResponse)(nil),       // 17: history.v1.AwaitChangeResponse
+	(*Refusal)(nil),                   // 18: history.v1.Refusal
+	(*ListRefusalsRequest)(nil),       // 19: history.v1.ListRefusalsRequest
+	(*ListRefusalsResponse)(nil),      // 20: history.v1.ListRefusalsResponse
+	(*TenantEvent)(nil),               // 21: history.v1.TenantEvent
+	(*ListTenantEventsRequest)(nil),   // 22: history.v1.ListTenantEventsRequest
+	(*ListTenantEventsResponse)(nil),  // 23: history.v1.ListTenantEventsResponse
+	(*WatchTenantEventsRequest)(nil),  // 24: history.v1.WatchTenantEventsRequest
+	(*WatchTenantEventsResponse)(nil), // 25: history.v1.WatchTenantEventsResponse
+	(*PollTenantEventsRequest)(nil),   // 26: history.v1.PollTenantEventsRequest
+	(*PollTenantEventsResponse)(nil),  // 27: history.v1.PollTenantEventsResponse
+	nil,                               // 28: history.v1.Refusal.ErrorMetadataEntry
+	(*timestamppb.Timestamp)(nil),     // 29: google.protobuf.Timestamp
+	(*v1.Quotas)(nil),                 // 30: organisation.v1.Quotas
+	(*v11.HistoryLimits)(nil),         // 31: cluster.v1.HistoryLimits
+	(*v1.RateLimits)(nil),             // 32: organisation.v1.RateLimits
+	(*v12.PaginationRequest)(nil),     // 33: pagination.v1.PaginationRequest
+	(v1.Consistency)(0),               // 34: organisation.v1.Consistency
+	(*v12.PaginationResponse)(nil),    // 35: pagination.v1.PaginationResponse
 }
 var file_proto_history_v1_history_service_proto_depIdxs = []int32{
-	22, // 0: history.v1.Event.time:type_name -> google.protobuf.Timestamp
+	29, // 0: history.v1.Event.time:type_name -> google.protobuf.Timestamp
 	4,  // 1: history.v1.Event.changes:type_name -> history.v1.Change
 	0,  // 2: history.v1.Change.action:type_name -> history.v1.Action
 	1,  // 3: history.v1.Change.type:type_name -> history.v1.RecordType
@@ -2428,41 +3217,57 @@ var file_proto_history_v1_history_service_proto_depIdxs = []int32{
 	9,  // 9: history.v1.Change.removed_roles:type_name -> history.v1.NamedRecord
 	5,  // 10: history.v1.Change.cause:type_name -> history.v1.Cause
 	2,  // 11: history.v1.Cause.type:type_name -> history.v1.CauseType
-	23, // 12: history.v1.Record.quotas:type_name -> organisation.v1.Quotas
-	24, // 13: history.v1.Record.history_limits:type_name -> cluster.v1.HistoryLimits
-	25, // 14: history.v1.Record.rate_limits:type_name -> organisation.v1.RateLimits
+	30, // 12: history.v1.Record.quotas:type_name -> organisation.v1.Quotas
+	31, // 13: history.v1.Record.history_limits:type_name -> cluster.v1.HistoryLimits
+	32, // 14: history.v1.Record.rate_limits:type_name -> organisation.v1.RateLimits
 	8,  // 15: history.v1.Record.review:type_name -> history.v1.Review
-	22, // 16: history.v1.Record.until:type_name -> google.protobuf.Timestamp
+	29, // 16: history.v1.Record.until:type_name -> google.protobuf.Timestamp
 	7,  // 17: history.v1.Record.requirements:type_name -> history.v1.RequiredPermission
-	22, // 18: history.v1.NamedRecord.until:type_name -> google.protobuf.Timestamp
-	26, // 19: history.v1.ListEventsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	22, // 20: history.v1.ListEventsRequest.since:type_name -> google.protobuf.Timestamp
-	22, // 21: history.v1.ListEventsRequest.until:type_name -> google.protobuf.Timestamp
-	27, // 22: history.v1.ListEventsRequest.consistency:type_name -> organisation.v1.Consistency
+	29, // 18: history.v1.NamedRecord.until:type_name -> google.protobuf.Timestamp
+	33, // 19: history.v1.ListEventsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	29, // 20: history.v1.ListEventsRequest.since:type_name -> google.protobuf.Timestamp
+	29, // 21: history.v1.ListEventsRequest.until:type_name -> google.protobuf.Timestamp
+	34, // 22: history.v1.ListEventsRequest.consistency:type_name -> organisation.v1.Consistency
 	3,  // 23: history.v1.ListEventsResponse.events:type_name -> history.v1.Event
-	28, // 24: history.v1.ListEventsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	22, // 25: history.v1.ListEventsResponse.begins:type_name -> google.protobuf.Timestamp
+	35, // 24: history.v1.ListEventsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	29, // 25: history.v1.ListEventsResponse.begins:type_name -> google.protobuf.Timestamp
 	3,  // 26: history.v1.WatchEventsResponse.events:type_name -> history.v1.Event
 	3,  // 27: history.v1.PollEventsResponse.events:type_name -> history.v1.Event
-	22, // 28: history.v1.Refusal.first_time:type_name -> google.protobuf.Timestamp
-	22, // 29: history.v1.Refusal.last_time:type_name -> google.protobuf.Timestamp
-	21, // 30: history.v1.Refusal.error_metadata:type_name -> history.v1.Refusal.ErrorMetadataEntry
+	29, // 28: history.v1.Refusal.first_time:type_name -> google.protobuf.Timestamp
+	29, // 29: history.v1.Refusal.last_time:type_name -> google.protobuf.Timestamp
+	28, // 30: history.v1.Refusal.error_metadata:type_name -> history.v1.Refusal.ErrorMetadataEntry
 	18, // 31: history.v1.ListRefusalsResponse.refusals:type_name -> history.v1.Refusal
-	10, // 32: history.v1.HistoryService.ListEvents:input_type -> history.v1.ListEventsRequest
-	12, // 33: history.v1.HistoryService.WatchEvents:input_type -> history.v1.WatchEventsRequest
-	14, // 34: history.v1.HistoryService.PollEvents:input_type -> history.v1.PollEventsRequest
-	16, // 35: history.v1.HistoryService.AwaitChange:input_type -> history.v1.AwaitChangeRequest
-	19, // 36: history.v1.HistoryService.ListRefusals:input_type -> history.v1.ListRefusalsRequest
-	11, // 37: history.v1.HistoryService.ListEvents:output_type -> history.v1.ListEventsResponse
-	13, // 38: history.v1.HistoryService.WatchEvents:output_type -> history.v1.WatchEventsResponse
-	15, // 39: history.v1.HistoryService.PollEvents:output_type -> history.v1.PollEventsResponse
-	17, // 40: history.v1.HistoryService.AwaitChange:output_type -> history.v1.AwaitChangeResponse
-	20, // 41: history.v1.HistoryService.ListRefusals:output_type -> history.v1.ListRefusalsResponse
-	37, // [37:42] is the sub-list for method output_type
-	32, // [32:37] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	29, // 32: history.v1.TenantEvent.time:type_name -> google.protobuf.Timestamp
+	4,  // 33: history.v1.TenantEvent.changes:type_name -> history.v1.Change
+	29, // 34: history.v1.ListTenantEventsRequest.since:type_name -> google.protobuf.Timestamp
+	29, // 35: history.v1.ListTenantEventsRequest.until:type_name -> google.protobuf.Timestamp
+	33, // 36: history.v1.ListTenantEventsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	21, // 37: history.v1.ListTenantEventsResponse.events:type_name -> history.v1.TenantEvent
+	35, // 38: history.v1.ListTenantEventsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	29, // 39: history.v1.ListTenantEventsResponse.begins:type_name -> google.protobuf.Timestamp
+	21, // 40: history.v1.WatchTenantEventsResponse.events:type_name -> history.v1.TenantEvent
+	21, // 41: history.v1.PollTenantEventsResponse.events:type_name -> history.v1.TenantEvent
+	10, // 42: history.v1.HistoryService.ListEvents:input_type -> history.v1.ListEventsRequest
+	12, // 43: history.v1.HistoryService.WatchEvents:input_type -> history.v1.WatchEventsRequest
+	14, // 44: history.v1.HistoryService.PollEvents:input_type -> history.v1.PollEventsRequest
+	16, // 45: history.v1.HistoryService.AwaitChange:input_type -> history.v1.AwaitChangeRequest
+	19, // 46: history.v1.HistoryService.ListRefusals:input_type -> history.v1.ListRefusalsRequest
+	22, // 47: history.v1.HistoryService.ListTenantEvents:input_type -> history.v1.ListTenantEventsRequest
+	24, // 48: history.v1.HistoryService.WatchTenantEvents:input_type -> history.v1.WatchTenantEventsRequest
+	26, // 49: history.v1.HistoryService.PollTenantEvents:input_type -> history.v1.PollTenantEventsRequest
+	11, // 50: history.v1.HistoryService.ListEvents:output_type -> history.v1.ListEventsResponse
+	13, // 51: history.v1.HistoryService.WatchEvents:output_type -> history.v1.WatchEventsResponse
+	15, // 52: history.v1.HistoryService.PollEvents:output_type -> history.v1.PollEventsResponse
+	17, // 53: history.v1.HistoryService.AwaitChange:output_type -> history.v1.AwaitChangeResponse
+	20, // 54: history.v1.HistoryService.ListRefusals:output_type -> history.v1.ListRefusalsResponse
+	23, // 55: history.v1.HistoryService.ListTenantEvents:output_type -> history.v1.ListTenantEventsResponse
+	25, // 56: history.v1.HistoryService.WatchTenantEvents:output_type -> history.v1.WatchTenantEventsResponse
+	27, // 57: history.v1.HistoryService.PollTenantEvents:output_type -> history.v1.PollTenantEventsResponse
+	50, // [50:58] is the sub-list for method output_type
+	42, // [42:50] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_proto_history_v1_history_service_proto_init() }
@@ -2474,13 +3279,14 @@ func file_proto_history_v1_history_service_proto_init() {
 	file_proto_history_v1_history_service_proto_msgTypes[3].OneofWrappers = []any{}
 	file_proto_history_v1_history_service_proto_msgTypes[6].OneofWrappers = []any{}
 	file_proto_history_v1_history_service_proto_msgTypes[7].OneofWrappers = []any{}
+	file_proto_history_v1_history_service_proto_msgTypes[19].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_history_v1_history_service_proto_rawDesc), len(file_proto_history_v1_history_service_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   19,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -21,11 +21,14 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	HistoryService_ListEvents_FullMethodName   = "/history.v1.HistoryService/ListEvents"
-	HistoryService_WatchEvents_FullMethodName  = "/history.v1.HistoryService/WatchEvents"
-	HistoryService_PollEvents_FullMethodName   = "/history.v1.HistoryService/PollEvents"
-	HistoryService_AwaitChange_FullMethodName  = "/history.v1.HistoryService/AwaitChange"
-	HistoryService_ListRefusals_FullMethodName = "/history.v1.HistoryService/ListRefusals"
+	HistoryService_ListEvents_FullMethodName        = "/history.v1.HistoryService/ListEvents"
+	HistoryService_WatchEvents_FullMethodName       = "/history.v1.HistoryService/WatchEvents"
+	HistoryService_PollEvents_FullMethodName        = "/history.v1.HistoryService/PollEvents"
+	HistoryService_AwaitChange_FullMethodName       = "/history.v1.HistoryService/AwaitChange"
+	HistoryService_ListRefusals_FullMethodName      = "/history.v1.HistoryService/ListRefusals"
+	HistoryService_ListTenantEvents_FullMethodName  = "/history.v1.HistoryService/ListTenantEvents"
+	HistoryService_WatchTenantEvents_FullMethodName = "/history.v1.HistoryService/WatchTenantEvents"
+	HistoryService_PollTenantEvents_FullMethodName  = "/history.v1.HistoryService/PollTenantEvents"
 )
 
 // HistoryServiceClient is the client API for HistoryService service.
@@ -53,6 +56,14 @@ type HistoryServiceClient interface {
 	// rejections are aggregated. Requires audit.get. Each node keeps its own list, which starts when
 	// the node does.
 	ListRefusals(ctx context.Context, in *ListRefusalsRequest, opts ...grpc.CallOption) (*ListRefusalsResponse, error)
+	// ListTenantEvents lists one tenant's view of the history, newest first. The response is safe to
+	// show to the tenant's admins. It includes all writes that were acknowledged before the call.
+	ListTenantEvents(ctx context.Context, in *ListTenantEventsRequest, opts ...grpc.CallOption) (*ListTenantEventsResponse, error)
+	// WatchTenantEvents streams the view of one tenant, or of all that match a pattern, in order and
+	// exactly once. If the stream ends, resume from the last position.
+	WatchTenantEvents(ctx context.Context, in *WatchTenantEventsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchTenantEventsResponse], error)
+	// PollTenantEvents is WatchTenantEvents by long polling.
+	PollTenantEvents(ctx context.Context, in *PollTenantEventsRequest, opts ...grpc.CallOption) (*PollTenantEventsResponse, error)
 }
 
 type historyServiceClient struct {
@@ -122,6 +133,45 @@ func (c *historyServiceClient) ListRefusals(ctx context.Context, in *ListRefusal
 	return out, nil
 }
 
+func (c *historyServiceClient) ListTenantEvents(ctx context.Context, in *ListTenantEventsRequest, opts ...grpc.CallOption) (*ListTenantEventsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListTenantEventsResponse)
+	err := c.cc.Invoke(ctx, HistoryService_ListTenantEvents_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *historyServiceClient) WatchTenantEvents(ctx context.Context, in *WatchTenantEventsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchTenantEventsResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &HistoryService_ServiceDesc.Streams[1], HistoryService_WatchTenantEvents_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[WatchTenantEventsRequest, WatchTenantEventsResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type HistoryService_WatchTenantEventsClient = grpc.ServerStreamingClient[WatchTenantEventsResponse]
+
+func (c *historyServiceClient) PollTenantEvents(ctx context.Context, in *PollTenantEventsRequest, opts ...grpc.CallOption) (*PollTenantEventsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PollTenantEventsResponse)
+	err := c.cc.Invoke(ctx, HistoryService_PollTenantEvents_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // HistoryServiceServer is the server API for HistoryService service.
 // All implementations should embed UnimplementedHistoryServiceServer
 // for forward compatibility.
@@ -147,6 +197,14 @@ type HistoryServiceServer interface {
 	// rejections are aggregated. Requires audit.get. Each node keeps its own list, which starts when
 	// the node does.
 	ListRefusals(context.Context, *ListRefusalsRequest) (*ListRefusalsResponse, error)
+	// ListTenantEvents lists one tenant's view of the history, newest first. The response is safe to
+	// show to the tenant's admins. It includes all writes that were acknowledged before the call.
+	ListTenantEvents(context.Context, *ListTenantEventsRequest) (*ListTenantEventsResponse, error)
+	// WatchTenantEvents streams the view of one tenant, or of all that match a pattern, in order and
+	// exactly once. If the stream ends, resume from the last position.
+	WatchTenantEvents(*WatchTenantEventsRequest, grpc.ServerStreamingServer[WatchTenantEventsResponse]) error
+	// PollTenantEvents is WatchTenantEvents by long polling.
+	PollTenantEvents(context.Context, *PollTenantEventsRequest) (*PollTenantEventsResponse, error)
 }
 
 // UnimplementedHistoryServiceServer should be embedded to have
@@ -170,6 +228,15 @@ func (UnimplementedHistoryServiceServer) AwaitChange(context.Context, *AwaitChan
 }
 func (UnimplementedHistoryServiceServer) ListRefusals(context.Context, *ListRefusalsRequest) (*ListRefusalsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListRefusals not implemented")
+}
+func (UnimplementedHistoryServiceServer) ListTenantEvents(context.Context, *ListTenantEventsRequest) (*ListTenantEventsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListTenantEvents not implemented")
+}
+func (UnimplementedHistoryServiceServer) WatchTenantEvents(*WatchTenantEventsRequest, grpc.ServerStreamingServer[WatchTenantEventsResponse]) error {
+	return status.Error(codes.Unimplemented, "method WatchTenantEvents not implemented")
+}
+func (UnimplementedHistoryServiceServer) PollTenantEvents(context.Context, *PollTenantEventsRequest) (*PollTenantEventsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PollTenantEvents not implemented")
 }
 func (UnimplementedHistoryServiceServer) testEmbeddedByValue() {}
 
@@ -274,6 +341,53 @@ func _HistoryService_ListRefusals_Handler(srv interface{}, ctx context.Context, 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _HistoryService_ListTenantEvents_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListTenantEventsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HistoryServiceServer).ListTenantEvents(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HistoryService_ListTenantEvents_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HistoryServiceServer).ListTenantEvents(ctx, req.(*ListTenantEventsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _HistoryService_WatchTenantEvents_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(WatchTenantEventsRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(HistoryServiceServer).WatchTenantEvents(m, &grpc.GenericServerStream[WatchTenantEventsRequest, WatchTenantEventsResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type HistoryService_WatchTenantEventsServer = grpc.ServerStreamingServer[WatchTenantEventsResponse]
+
+func _HistoryService_PollTenantEvents_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PollTenantEventsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HistoryServiceServer).PollTenantEvents(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HistoryService_PollTenantEvents_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HistoryServiceServer).PollTenantEvents(ctx, req.(*PollTenantEventsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // HistoryService_ServiceDesc is the grpc.ServiceDesc for HistoryService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -297,11 +411,24 @@ var HistoryService_ServiceDesc = grpc.ServiceDesc{
 			MethodName: "ListRefusals",
 			Handler:    _HistoryService_ListRefusals_Handler,
 		},
+		{
+			MethodName: "ListTenantEvents",
+			Handler:    _HistoryService_ListTenantEvents_Handler,
+		},
+		{
+			MethodName: "PollTenantEvents",
+			Handler:    _HistoryService_PollTenantEvents_Handler,
+		},
 	},
 	Streams: []grpc.StreamDesc{
 		{
 			StreamName:    "WatchEvents",
 			Handler:       _HistoryService_WatchEvents_Handler,
+			ServerStreams: true,
+		},
+		{
+			StreamName:    "WatchTenantEvents",
+			Handler:       _HistoryService_WatchTenantEvents_Handler,
 			ServerStreams: true,
 		},
 	},

@@ -22,7 +22,7 @@ type testCase struct {
 	Name  string
 	Given []change
 	Steps []step
-	// NodeOnly is for what the Python and TypeScript doubles lack.
+	// NodeOnly skips the Python and TypeScript doubles, which lack what the case uses. Go's is the server.
 	NodeOnly bool `json:"node_only"`
 }
 
@@ -88,7 +88,7 @@ func (t trial) playCases(ctx context.Context, n *tlsNode, kinds []kind) error {
 				p.must(command{Op: "apply", Changes: withPermissions(c.Given)})
 			}
 			atNode := c.play(p, "the node")
-			if !c.NodeOnly {
+			if !c.NodeOnly || p.name == "go" {
 				p.must(command{Op: "double", Changes: c.Given})
 				c.compare(p, "the double", c.play(p, "the double"), "the node", atNode)
 			}

@@ -47,6 +47,9 @@ type command struct {
 	//	remove_resource                 Resource, RemoveStops, origin: the token
 	//	move_resource                   Resource, To, origin: the token
 	//	watch                           Token, OnBehalfOf: the reasons of the events after that token, up to Reason
+	//	tenant_history                  Scope, Principal, Resource, OnBehalfOf: for each change of all pages, a line with its tenant, person,
+	//	                                action, type, principal, name, resource and parent
+	//	watch_tenant_history            Scope (a tenant or a pattern), Token (none: from the oldest): those lines for the first batch
 	//	token                           the client's token, or ""
 	//	resource                        Names: the resource that has them as its segments
 	//	scoped_name                     Name, Scope: the full name

@@ -153,6 +153,9 @@ var (
 	LimitWrong  = reason.New(codes.InvalidArgument, "INVALID_LIMIT", "limit %s is out of range: expected 1 to %s", "limit", "highest")
 	CursorWrong = reason.New(codes.InvalidArgument, "INVALID_CURSOR",
 		"invalid cursor %q: send next_cursor from the previous response unchanged, with the same project and search, or omit it to start over", "cursor")
+	TenantWrong   = reason.New(codes.InvalidArgument, "INVALID_TENANT", "invalid tenant %q: %s", "tenant", "")
+	PositionWrong = reason.New(codes.InvalidArgument, "INVALID_POSITION",
+		"invalid position %q: send the position from a response about this project unchanged, or a revision token", "position")
 	NamesJoined = reason.New(codes.InvalidArgument, "NAMES_JOINED",
 		"%q is treated as a single name, which does not exist, although %q does: send each name separately", "name", "")
 	ConsistencyWrong = reason.New(codes.InvalidArgument, "INVALID_CONSISTENCY",

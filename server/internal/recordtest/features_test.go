@@ -27,6 +27,7 @@ const (
 	history              feature = "history (server/events)"
 	visibility           feature = "who may see an event (server/events)"
 	filters              feature = "history filters (server/events)"
+	tenants              feature = "a tenant's view of the history (server/internal/tenantview)"
 	preview              feature = "previews (fsm.EffectOf)"
 	unchangedSince       feature = "unchanged_since (fsm.recordTypes)"
 	effectUnchangedSince feature = "effect_unchanged_since (fsm.Trial.EffectUnchanged)"
@@ -54,7 +55,7 @@ var features = []struct {
 	{history, (*run).history}, {filters, (*run).filters}, {preview, (*run).preview}, {unchangedSince, (*run).unchangedSince},
 	{effectUnchangedSince, (*run).effectUnchangedSince}, {digest, (*run).digest}, {snapshot, (*run).snapshot}, {explain, (*run).explain},
 	{export, (*run).export}, {caches, (*run).caches}, {lists, (*run).lists}, {usage, (*run).usage}, {moves, (*run).moves},
-	{restores, (*run).restores}, {quotas, (*run).quotas}, {replicas, (*run).replicas},
+	{restores, (*run).restores}, {quotas, (*run).quotas}, {replicas, (*run).replicas}, {tenants, (*run).tenants},
 	// These write, so they come last.
 	{undo, (*run).undo}, {undoConflicts, (*run).undoConflicts}, {visibility, (*run).visibility},
 }

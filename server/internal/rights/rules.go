@@ -68,6 +68,7 @@ const ofReserved = "for a [reserved permission](../concepts/admin-permissions.md
 var (
 	totals        = Rule{Reach: InProject, Rights: []Right{{"permission.list", organisation}, {"role.list", organisation}, {"principal.list", organisation}}}
 	wholeProject  = Rule{Reach: InProject, Rights: append([]Right{{"principal.assignment.list", organisation}}, totals.Rights...)}
+	tenantHistory = Rule{Reach: InProject, Rights: []Right{{"audit.get", projectInPath.or(askedTenant)}}}
 	unimplemented = Rule{Note: "it fails with `UNIMPLEMENTED`"}
 )
 
@@ -151,6 +152,10 @@ var Rules = map[string]Rule{
 	"HistoryService/PollEvents":   {Reach: InProject, Note: seen},
 	"HistoryService/AwaitChange":  {Reach: InProject},
 	"HistoryService/ListRefusals": {Reach: InProject, Rights: []Right{{"audit.get", projectOrOrganisation}}},
+
+	"HistoryService/ListTenantEvents":  tenantHistory,
+	"HistoryService/WatchTenantEvents": tenantHistory,
+	"HistoryService/PollTenantEvents":  tenantHistory,
 
 	"ReplicaService/Follow":    wholeProject,
 	"ReplicaService/ReportUse": wholeProject,

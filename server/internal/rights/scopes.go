@@ -29,6 +29,14 @@ const onScope = "on its scope, if it has one"
 var (
 	askedResource = subtree{"the resource asked about", func(c Call, p *fsm.Project, _ string) []string { return c.resourcesAsked(p) }}
 
+	askedTenant = subtree{"the tenant or pattern", func(c Call, _ *fsm.Project, _ string) []string {
+		all := unlessEmpty(c.Request.(interface{ GetTenant() string }).GetTenant())
+		if r, ok := c.Request.(interface{ GetTenantPattern() string }); ok {
+			all = append(all, unlessEmpty(r.GetTenantPattern())...)
+		}
+		return all
+	}}
+
 	groupScope = subtree{"the group's scope", func(c Call, p *fsm.Project, _ string) []string {
 		return unlessEmpty(p.ScopeOfPrincipal(c.Request.(interface{ GetName() string }).GetName()))
 	}}

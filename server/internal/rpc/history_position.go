@@ -5,7 +5,6 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/remit-io/remit/fsm"
-	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/tokens"
@@ -28,15 +27,23 @@ func StepsToRead(stored fsm.StoredEntry, principals int) int {
 // HistoryStart returns the time of the oldest event, if older ones are gone.
 func HistoryStart(state *fsm.State) *timestamppb.Timestamp {
 	if _, revision := state.HistoryStart(); revision > 0 {
-		if oldest, ok := state.OldestEntry(); ok {
-			return convert.Timestamp(oldest.Time)
+		return OldestEventTime(state)
+	}
+	return nil
+}
+
+// OldestEventTime returns the time of the oldest event, if there is one.
+func OldestEventTime(state *fsm.State) *timestamppb.Timestamp {
+	if entries, complete := state.HistoryAfter(state.HistoryStart()); complete {
+		for oldest := range entries {
+			return convert.Timestamp(oldest.Header().Time)
 		}
 	}
 	return nil
 }
 
-// sentEvents and sentBytes limit the events of one response.
-const sentEvents, sentBytes = 100, 64 << 10
+// SentEvents and sentBytes limit the events of one response.
+const SentEvents, sentBytes = 100, 64 << 10
 
 // A HistoryPosition is a revision up to which somebody has heard of all events.
 type HistoryPosition struct {
@@ -49,31 +56,30 @@ func (p HistoryPosition) Token(cluster fsm.ID) string {
 }
 
 // An EventSearch says which events to send.
-type EventSearch struct {
-	Query  *fsm.HistoryQuery                      // finds their entries; nil for all
-	Event  func(fsm.StoredEntry) *historyv1.Event // returns nil to send nothing
+type EventSearch[E proto.Message] struct {
+	Query  *fsm.HistoryQuery         // finds their entries; nil for all
+	Events func(fsm.StoredEntry) []E // of one entry, which all go into one response
 	Budget *fsm.Budget
+	Scale  int // how many times the usual size a response may have; 0 is like 1
 }
 
-// Advance returns the next events of a state, and advances past them.
-func (p *HistoryPosition) Advance(state *fsm.State, search EventSearch) (all []*historyv1.Event, err error) {
+// Advance returns the next events of a state after a position, and moves it past them.
+func (search EventSearch[E]) Advance(p *HistoryPosition, state *fsm.State) (all []E, err error) {
 	entries, complete := state.SearchAfter(search.Query, p.Epoch, p.Revision, search.Budget)
 	if !complete {
 		return nil, reason.HistoryNotKept.With()
 	}
-	bytes := 0
+	bytes, scale := 0, max(search.Scale, 1)
 	for stored := range entries {
-		event := search.Event(stored)
+		events := search.Events(stored)
 		if search.Budget.Err() != nil {
 			break
 		}
 		p.Epoch, p.Revision = stored.Place()
-		if event == nil {
-			continue
+		for _, event := range events {
+			all, bytes = append(all, event), bytes+proto.Size(event)
 		}
-		event.Token = p.Token(state.Cluster)
-		all = append(all, event)
-		if bytes += proto.Size(event); len(all) == sentEvents || bytes > sentBytes {
+		if len(all) >= scale*SentEvents || bytes > scale*sentBytes {
 			return all, nil
 		}
 	}

@@ -84,6 +84,7 @@ from ._records import (
 from ._resources import resource
 from ._scopes import ScopedGroup, ScopedRole, scoped_name
 from ._stops import RemainingAccess, ResourceStop, StopResult
+from ._tenant_history import AsyncTenantWatch, TenantBatch, TenantEvent, TenantHistoryPage, TenantWatch
 from ._watch import AsyncWatch, Event, EventChange, Watch
 from ._where import Where
 
@@ -92,6 +93,7 @@ __all__ = [
     "AddMembers",
     "AlreadyExistsError",
     "AsyncRemit",
+    "AsyncTenantWatch",
     "AsyncWatch",
     "Cache",
     "ChainEnd",
@@ -170,6 +172,10 @@ __all__ = [
     "StoredGrant",
     "Subject",
     "TableDescription",
+    "TenantBatch",
+    "TenantEvent",
+    "TenantHistoryPage",
+    "TenantWatch",
     "TypeMismatch",
     "UnauthenticatedError",
     "UnavailableError",

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, overload
 
 import httpx
 
-from . import _queries
+from . import _queries, _tenant_history
 from ._async_runner import AsyncRunner
 from ._cache import Cache
 from ._changes import (
@@ -37,7 +37,8 @@ from ._records import PrincipalDescription
 from ._settings import DEFAULT_TIMEOUT, Authority, read_settings
 from ._steps import Steps
 from ._stops import StopResult
-from ._watch import AsyncWatch, WatchFilters
+from ._tenant_history import AsyncTenantWatch, TenantFilters, poll_tenants
+from ._watch import AsyncWatch, WatchFilters, poll_events
 from ._where import Where
 
 if TYPE_CHECKING:
@@ -259,12 +260,25 @@ class AsyncRemit:
     scoped_roles = _method(_queries.scoped_roles)
     scoped_groups = _method(_queries.scoped_groups)
     linked_children = _method(_queries.linked_children)
+    tenant_history = _method(_tenant_history.tenant_history)
     dry_run = _method(_queries.dry_run)
     request = _method(_queries.request)
 
     def watch(self, *, after: str | None = None, **filters: Unpack[WatchFilters]) -> AsyncWatch:
         """Iterate with `async for` over the events after a revision token. To stop, cancel the task."""
-        return AsyncWatch(self._run, self._core, after, filters)
+        return AsyncWatch(self._run, poll_events(self._core, filters), after)
+
+    def watch_tenant_history(
+        self,
+        tenant: str | None = None,
+        *,
+        pattern: str | None = None,
+        after: str | None = None,
+        from_oldest: bool = False,
+        **filters: Unpack[TenantFilters],
+    ) -> AsyncTenantWatch:
+        """Iterate over batches of the events that `tenant_history` lists, in order and exactly once."""
+        return AsyncTenantWatch(self._run, poll_tenants(self._core, tenant, pattern, filters, from_oldest), after)
 
     async def grant(
         self,

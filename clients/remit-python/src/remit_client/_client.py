@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, overload
 
 import httpx
 
-from . import _queries
+from . import _queries, _tenant_history
 from ._cache import Cache
 from ._changes import (
     Change,
@@ -36,7 +36,8 @@ from ._settings import DEFAULT_TIMEOUT, Authority, read_settings
 from ._steps import Steps
 from ._stops import StopResult
 from ._sync_runner import SyncRunner
-from ._watch import Watch, WatchFilters
+from ._tenant_history import TenantFilters, TenantWatch, poll_tenants
+from ._watch import Watch, WatchFilters, poll_events
 from ._where import Where
 
 if TYPE_CHECKING:
@@ -301,6 +302,7 @@ class Remit:
     scoped_roles = _method(_queries.scoped_roles)
     scoped_groups = _method(_queries.scoped_groups)
     linked_children = _method(_queries.linked_children)
+    tenant_history = _method(_tenant_history.tenant_history)
     dry_run = _method(_queries.dry_run)
     request = _method(_queries.request)
 
@@ -310,7 +312,28 @@ class Remit:
         It keeps retrying while nodes fail. `principal`, `resource`, `role` and `permission` select the changes that
         can affect them. To resume in another process, store the iterator's `position`.
         """
-        return Watch(self._run, self._core, after, filters)
+        return Watch(self._run, poll_events(self._core, filters), after)
+
+    def watch_tenant_history(
+        self,
+        tenant: str | None = None,
+        *,
+        pattern: str | None = None,
+        after: str | None = None,
+        from_oldest: bool = False,
+        **filters: Unpack[TenantFilters],
+    ) -> TenantWatch:
+        """Iterate over batches of the events that `tenant_history` lists, in order and exactly once.
+
+        Store each batch and its position in one transaction, even an empty one: an old position can fall out of the
+        history. The watch keeps retrying while nodes fail, and raises `HISTORY_NOT_KEPT` after a gap.
+
+        Args:
+            pattern: Instead of one tenant, all that match a pattern such as `/ws/*`.
+            after: The position or revision token to start after. Default: the first iteration.
+            from_oldest: Without `after`, start at the oldest retained event.
+        """
+        return TenantWatch(self._run, poll_tenants(self._core, tenant, pattern, filters, from_oldest), after)
 
     def grant(
         self,

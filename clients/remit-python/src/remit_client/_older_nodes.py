@@ -23,6 +23,7 @@ _FEATURES = {
         "resources/stop",
         "resource-stops",
     ),
+    "tenant history": ("tenant-events", "tenant-events/next"),
 }
 
 

@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from datetime import datetime
 from queue import SimpleQueue
-from typing import TypeAlias, TypedDict
+from typing import TYPE_CHECKING, Generic, TypeAlias, TypedDict, TypeVar
 
 from ._answers import field, objects_in, token_in
 from ._attempts import LONGEST_PAUSE, Call, is_worth_retry
@@ -18,6 +18,11 @@ from ._queries import filters
 from ._questions import Everyone, Json
 from ._records import names_in, number_in, principal_in, requirements_in, time_in
 from ._steps import Sleep, Steps
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+T = TypeVar("T")
 
 AWAIT_CHANGE = "/history-service/v1/change"
 POLL_EVENTS = "/history-service/v1/events/next"
@@ -71,75 +76,87 @@ class Event:
     operation: str
 
 
-_Batch: TypeAlias = tuple[list[Event], str]
+Polled: TypeAlias = tuple[list[tuple[T, str]], str]
+"""The items of a poll, each with the position after it, and the position after all of them."""
+Poll: TypeAlias = Callable[[str], Steps[Polled[T]]]
 
 
-class _Feed:
-    def __init__(self, core: Core, after: str | None, selected: WatchFilters) -> None:
-        reject_unknown(selected, WatchFilters, "watches")
+def position_now(core: Core) -> Steps[str]:
+    """Return where a watch starts. A retried poll "from now" would skip the events between its attempts."""
+    return str(token_in((yield from core.send(Call(AWAIT_CHANGE, {}, "GET"), core.deadline(None)))))
+
+
+def long_poll(core: Core, path: str, fields: Json) -> Steps[Json | None]:
+    """Return the response, or None if the poll has to be repeated."""
+    call = Call(path, fields, "GET", extra_seconds=POLL_SECONDS, is_poll=True)
+    try:
+        # This leaves time for a whole poll after one to a hung node.
+        return (yield from core.send(call, core.deadline(None, 2 * POLL_SECONDS)))
+    except RemitError as error:
+        if not is_worth_retry(error):
+            raise
+    yield Sleep(LONGEST_PAUSE)
+    return None
+
+
+def poll_events(core: Core, selected: WatchFilters) -> Poll[Event]:
+    reject_unknown(selected, WatchFilters, "watches")
+    query = filters(
+        principal_id=selected.get("principal"),
+        resource_uri=selected.get("resource"),
+        role=selected.get("role"),
+        permission=selected.get("permission"),
+        key=selected.get("key"),
+        on_behalf_of=selected.get("on_behalf_of"),
+    ) | {"escalations": bool(selected.get("escalations"))}
+
+    def poll(position: str) -> Steps[Polled[Event]]:
+        if not position:
+            return [], (yield from position_now(core))
+        if (message := (yield from long_poll(core, POLL_EVENTS, {**query, "after": position}))) is None:
+            return [], position
+        events = map(_event_in, field(message, "events", list))
+        return [(event, event.token) for event in events], str(token_in(message))
+
+    return poll
+
+
+class _Feed(Generic[T]):
+    def __init__(self, poll: Poll[T], after: str | None) -> None:
         self.position = after or ""
-        """The token to resume from. It covers the events that have been returned, and no others."""
-        self._core = core
-        self._query = filters(
-            principal_id=selected.get("principal"),
-            resource_uri=selected.get("resource"),
-            role=selected.get("role"),
-            permission=selected.get("permission"),
-            key=selected.get("key"),
-            on_behalf_of=selected.get("on_behalf_of"),
-        ) | {"escalations": bool(selected.get("escalations"))}
-        self._events: deque[Event] = deque()
+        """Where to resume from. It covers the events that have been returned, and no others."""
+        self._poll = poll
+        self._items: deque[tuple[T, str]] = deque()
 
-    def _poll(self) -> Steps[_Batch]:
-        if not self.position:  # a retried poll "from now" would skip the events between its attempts
-            message = yield from self._core.send(Call(AWAIT_CHANGE, {}, "GET"), self._core.deadline(None))
-            return [], str(token_in(message))
-        fields = {**self._query, "after": self.position}
-        call = Call(POLL_EVENTS, fields, "GET", extra_seconds=POLL_SECONDS, is_poll=True)
-        try:
-            # This leaves time for a whole poll after one to a hung node.
-            message = yield from self._core.send(call, self._core.deadline(None, 2 * POLL_SECONDS))
-        except RemitError as error:
-            if not is_worth_retry(error):
-                raise
-            yield Sleep(LONGEST_PAUSE)
-            return [], self.position
-        return list(map(_event_in, field(message, "events", list))), str(token_in(message))
+    def _add(self, polled: Polled[T]) -> None:
+        items, position = polled
+        self._items += items
+        if not items:
+            self.position = position
 
-    def _add(self, batch: _Batch) -> None:
-        events, token = batch
-        self._events += events
-        if not events:
-            self.position = token
-
-    def _pop(self) -> Event:
-        event = self._events.popleft()
-        self.position = event.token
-        return event
+    def _pop(self) -> T:
+        item, self.position = self._items.popleft()
+        return item
 
 
-class Watch(_Feed):
-    """An iterator of events, which `Remit.watch` returns."""
-
-    def __init__(
-        self, run: Callable[[Steps[_Batch]], _Batch], core: Core, after: str | None, selected: WatchFilters
-    ) -> None:
-        super().__init__(core, after, selected)
+class SyncFeed(_Feed[T]):
+    def __init__(self, run: Callable[[Steps[Polled[T]]], Polled[T]], poll: Poll[T], after: str | None) -> None:
+        super().__init__(poll, after)
         self._run = run
         self._closed = self._polling = False
-        self._results: SimpleQueue[_Batch | Exception | None] = SimpleQueue()
+        self._results: SimpleQueue[Polled[T] | Exception | None] = SimpleQueue()
 
     def close(self) -> None:
         """End the iteration immediately. Any thread can call this."""
         self._closed = True
         self._results.put(None)
 
-    def __iter__(self) -> "Watch":
+    def __iter__(self) -> "Self":
         return self
 
-    def __next__(self) -> Event:
+    def __next__(self) -> T:
         while not self._closed:
-            if self._events:
+            if self._items:
                 return self._pop()
             if not self._polling:  # in a thread, because close cannot interrupt a blocking read
                 self._polling = True
@@ -153,27 +170,33 @@ class Watch(_Feed):
 
     def _fetch(self) -> None:
         try:
-            self._results.put(self._run(self._poll()))
+            self._results.put(self._run(self._poll(self.position)))
         except Exception as error:
             self._results.put(error)
 
 
-class AsyncWatch(_Feed):
-    """An asynchronous iterator of events, which `AsyncRemit.watch` returns. Cancelling it loses no event."""
-
+class AsyncFeed(_Feed[T]):
     def __init__(
-        self, run: Callable[[Steps[_Batch]], Awaitable[_Batch]], core: Core, after: str | None, selected: WatchFilters
+        self, run: Callable[[Steps[Polled[T]]], Awaitable[Polled[T]]], poll: Poll[T], after: str | None
     ) -> None:
-        super().__init__(core, after, selected)
+        super().__init__(poll, after)
         self._run = run
 
-    def __aiter__(self) -> "AsyncWatch":
+    def __aiter__(self) -> "Self":
         return self
 
-    async def __anext__(self) -> Event:
-        while not self._events:
-            self._add(await self._run(self._poll()))
+    async def __anext__(self) -> T:
+        while not self._items:
+            self._add(await self._run(self._poll(self.position)))
         return self._pop()
+
+
+class Watch(SyncFeed[Event]):
+    """An iterator of events, which `Remit.watch` returns."""
+
+
+class AsyncWatch(AsyncFeed[Event]):
+    """An asynchronous iterator of events, which `AsyncRemit.watch` returns. Cancelling it loses no event."""
 
 
 def _event_in(message: Json) -> Event:
@@ -181,7 +204,7 @@ def _event_in(message: Json) -> Event:
         token=str(token_in(message)),
         revision=number_in(message, "revision"),
         time=time_in(message, "time"),
-        changes=tuple(map(_change_in, objects_in(message, "changes"))),
+        changes=tuple(map(change_in, objects_in(message, "changes"))),
         key_name=field(message, "key_name", str),
         reason=field(message, "reason", str),
         on_behalf_of=field(message, "on_behalf_of", str),
@@ -190,7 +213,7 @@ def _event_in(message: Json) -> Event:
     )
 
 
-def _change_in(message: Json) -> EventChange:
+def change_in(message: Json) -> EventChange:
     record = field(message, "record", dict) if message.get("record") else {}
     return EventChange(
         action=field(message, "action", str),

@@ -9,6 +9,7 @@ import (
 	"log"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/remit-io/remit/clients/remit"
@@ -239,6 +240,23 @@ func (c *fields) do(ctx context.Context, client *remit.Client) (any, error) {
 			}
 		}
 		return reasons, nil
+	case "tenant_history":
+		var events []remit.TenantEvent
+		query := remit.TenantHistoryQuery{Limit: 2, Filter: remit.TenantFilter{Principal: c.Principal, Resource: c.Resource, OnBehalfOf: c.OnBehalfOf}}
+		for {
+			page, err := client.TenantHistory(ctx, c.Scope, query)
+			if events, query.Cursor = append(events, page.Events...), page.NextCursor; query.Cursor == "" {
+				return tenantLines(events), err
+			}
+		}
+	case "watch_tenant_history":
+		watch := remit.TenantWatch{Tenant: c.Scope, After: c.Token, FromOldest: true}
+		if strings.Contains(c.Scope, "*") {
+			watch.Tenant, watch.Pattern = "", c.Scope
+		}
+		for batch, err := range client.WatchTenantHistory(ctx, watch) {
+			return tenantLines(batch.Events), err
+		}
 	case "token":
 		return client.Token(), nil
 	case "resource": // in Go, the call that gets a wrong one fails
@@ -305,4 +323,14 @@ func (c *fields) changes() (all []remit.Change) {
 		}[c.Kind])
 	}
 	return all
+}
+
+func tenantLines(events []remit.TenantEvent) []string {
+	lines := []string{}
+	for _, e := range events {
+		for _, c := range e.Changes {
+			lines = append(lines, strings.Join([]string{e.Tenant, e.OnBehalfOf, c.Action.String(), c.Type.String(), c.Principal, c.Name, c.Resource, c.Parent}, "|"))
+		}
+	}
+	return lines
 }

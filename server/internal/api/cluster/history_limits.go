@@ -2,11 +2,11 @@ package cluster
 
 import (
 	"context"
+	"time"
 
 	"github.com/remit-io/remit/fsm"
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	"github.com/remit-io/remit/server/events"
-	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
@@ -14,11 +14,10 @@ import (
 // GetHistoryLimits returns how much history the cluster keeps, and what it has.
 func (s *Service) GetHistoryLimits(ctx context.Context, _ *clusterv1.GetHistoryLimitsRequest) (*clusterv1.GetHistoryLimitsResponse, error) {
 	state := rpc.CallOf(ctx).State
-	resp := &clusterv1.GetHistoryLimitsResponse{Limits: events.HistoryLimits(state.HistoryLimits()), Bytes: state.HistoryBytes()}
-	if oldest, ok := state.OldestEntry(); ok {
-		resp.Oldest = convert.Timestamp(oldest.Time)
-	}
-	return resp, nil
+	return &clusterv1.GetHistoryLimitsResponse{
+		Limits: events.HistoryLimits(state.HistoryLimits()), Bytes: state.HistoryBytes(), Oldest: rpc.OldestEventTime(state),
+		Forecast: forecastOf(state, time.Now()),
+	}, nil
 }
 
 // UpdateHistoryLimits replaces these limits.

@@ -106,13 +106,15 @@ func (s *Service) ListEvents(ctx context.Context, req *historyv1.ListEventsReque
 	return resp, err
 }
 
+const placeBytes = len(fsm.Epoch{}) + 8
+
 // placeOf returns the place of an entry as a cursor has it.
 func placeOf(epoch fsm.Epoch, revision uint64) string {
 	return string(binary.BigEndian.AppendUint64(epoch[:], revision))
 }
 
 func parsePlace(place string) (epoch fsm.Epoch, revision uint64) {
-	if len(place) != len(epoch)+8 {
+	if len(place) != placeBytes {
 		return fsm.Epoch{}, 0
 	}
 	return fsm.Epoch([]byte(place[:len(epoch)])), binary.BigEndian.Uint64([]byte(place[len(epoch):]))

@@ -30,5 +30,9 @@ func (s *Service) Operations() rpc.Operations {
 		"PollEvents":   {},
 		"AwaitChange":  {Pairs: rpc.OnePair}, // which a cache calls in place of checks
 		"ListRefusals": {},
+
+		"ListTenantEvents":  {},
+		"WatchTenantEvents": {},
+		"PollTenantEvents":  {},
 	}
 }
