@@ -56,7 +56,13 @@ type Holdings struct {
 	// These caches have at most maxKept entries.
 	givers map[[2]string]givers   // by pattern and class
 	first  map[index.Grant]string // what firstOn found for a principal and a pattern
-	kept   int
+	// inherits has, for a principal and a linked resource, a grant that it inherits there. That hides all grants after it, of which a
+	// member of many teams has one for each parent.
+	inherits map[[2]string]index.Grant
+	kept     int
+
+	patternsOf string   // the last URI of holdersOn
+	patterns   []string // that it inherits through links
 }
 
 // givers are the groups whose members have the permission through a grant on one pattern. Each maps to the first group that was granted it:
@@ -92,7 +98,7 @@ func (p *Project) Holdings(of Subject, parent string, wanted *Permission) *Holdi
 // keep makes room for more entries.
 func (l *Holdings) keep(entries int) {
 	if l.kept += entries; l.kept > maxKept || l.givers == nil {
-		l.givers, l.first, l.kept = map[[2]string]givers{}, map[index.Grant]string{}, entries
+		l.givers, l.first, l.inherits, l.kept = map[[2]string]givers{}, map[index.Grant]string{}, map[[2]string]index.Grant{}, entries
 	}
 }
 
@@ -164,6 +170,15 @@ func (l *Holdings) OfGrantee(g Grantee) (h Holding, ok bool) {
 	if g.Principal == "" || !l.project.budget.Spend(HoldingSteps) || !isAny && !l.project.givesOn(l.subjectFor(g.Principal), by.Principal, by.Pattern, l.wanted) {
 		return h, false
 	}
+	key := [2]string{g.Principal, g.InheritedOn}
+	if earlier, isKnown := l.inherits[key]; isKnown && isBefore(earlier.Pattern, earlier.Principal, by) {
+		return h, false
+	}
+	hiddenBy := func(earlier index.Grant) (Holding, bool) {
+		l.keep(1)
+		l.inherits[key] = earlier
+		return Holding{}, false
+	}
 	h.Principal, h.URI = g.Principal, g.InheritedOn
 	holders, isOpen := l.holdersOf(g.Principal, h.URI, index.Grant{})
 	if !isOpen {
@@ -177,11 +192,13 @@ func (l *Holdings) OfGrantee(g Grantee) (h Holding, ok bool) {
 		switch {
 		case l.isAbove(source, h.URI):
 			if l.hidesBelow(source) {
-				return Holding{}, false
+				return hiddenBy(index.Grant{})
 			}
 		case source.isRepeated:
-		case source.entry == "" || isBefore(source.URI, source.Principal, by):
-			return Holding{}, false
+		case source.entry == "":
+			return hiddenBy(index.Grant{})
+		case isBefore(source.URI, source.Principal, by):
+			return hiddenBy(index.Grant{Principal: source.Principal, Pattern: source.URI})
 		default:
 			ok = ok || isAny || source.URI == by.Pattern && source.Principal == by.Principal
 		}
@@ -264,8 +281,11 @@ func (l *Holdings) fewHolders() *holders {
 // given one.
 func (l *Holdings) holdersOn(uri string, by index.Grant) (h *holders, ok bool) {
 	var on []givers
+	if l.patternsOf != uri {
+		l.patternsOf, l.patterns = uri, l.project.inheritedPatterns(uri, l.subject.Parents)
+	}
 	patterns := 0
-	for pattern := range base.Chained(l.project.patternsAbove(uri), slices.Values(l.project.inheritedPatterns(uri, l.subject.Parents))) {
+	for pattern := range base.Chained(l.project.patternsAbove(uri), slices.Values(l.patterns)) {
 		g := l.giversOn(pattern)
 		if patterns++; patterns > index.MaxCovering || g == nil { // too many to examine
 			return l.project.holdersOn(l.subject, l.ancestry), true

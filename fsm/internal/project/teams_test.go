@@ -241,6 +241,31 @@ func TestCheckWithManyParentsAndTeams(t *testing.T) {
 	}
 }
 
+// TestWhoWithManyParentsAndTeams: a member of every parent's team is examined once, and not for each of them.
+func TestWhoWithManyParentsAndTeams(t *testing.T) {
+	c := newConsulting(t, 200)
+	var links []fsm.Body
+	for _, tenant := range c.tenants {
+		links = append(links, &fsm.LinkResource{Scope: c.Scope, URI: "/shared", Parent: tenant + "/folder"})
+	}
+	c.Must(links...)
+	listed := 0
+	steps := c.steps(func(p *fsm.Project) {
+		holdings := p.Holdings(fsm.Subject{}, "/shared", base.Must(p.Permission("doc.read")))
+		for g := range p.InheritedGrantees(fsm.Inheritance{URI: "/shared", Expands: func(index.Grant) bool { return true }}, fsm.Grantee{}) {
+			if g.Principal != manyDirectly {
+				continue
+			}
+			if _, ok := holdings.OfGrantee(g); ok {
+				listed++
+			}
+		}
+	})
+	if n := len(c.tenants); listed != 1 || steps > 8*n*n {
+		t.Errorf("it is listed %d times, in %d steps", listed, steps)
+	}
+}
+
 // BenchmarkTeamsInManyTenants reports the time of a check for a principal with teams in ten tenants and in 10,000, and their ratio. Each is
 // checked in all of its tenants in turn, so the second also pays for cache misses.
 func BenchmarkTeamsInManyTenants(b *testing.B) {
