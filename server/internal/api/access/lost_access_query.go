@@ -66,7 +66,11 @@ func (l *pastLinks) linksOf(holders []string, roles []fsm.ID) *fsm.HistoryQuery 
 	for _, id := range roles {
 		q.Record(id)
 	}
-	return q.Both(from, l.ancestry.above(q.New()).Unscoped(fsm.TypeMembership, fsm.TypePushedMembership).Scoped(fsm.TypeMembership))
+	to := l.ancestry.above(q.New()).Unscoped(fsm.TypeMembership, fsm.TypePushedMembership)
+	if !l.project.UsesScopes() { // otherwise the groups of other tenants do not matter, and a consultant can be in all of them
+		to.Scoped(fsm.TypeMembership)
+	}
+	return q.Both(from, to)
 }
 
 // follow adds what changes have linked the first holders and roles to, or unlinked them from.
