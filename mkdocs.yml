@@ -51,6 +51,7 @@ nav:
       - guides/reverse-proxy.md
       - guides/console.md
       - guides/policy-files.md
+      - guides/changing-permissions.md
       - guides/access-queries.md
       - guides/dry-runs-and-undo.md
       - guides/offboarding.md

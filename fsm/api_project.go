@@ -112,6 +112,12 @@ type (
 	ReplicaUpdate = project.ReplicaUpdate
 	// A NamedResource is a canonical URI with its display name.
 	NamedResource = project.NamedResource
+	// An UnfinishedSplit is a split whose new permission does not exist yet.
+	UnfinishedSplit = project.UnfinishedSplit
+	// SplitProgress says how far a split has come.
+	SplitProgress = project.SplitProgress
+	// SplitCounts are the records that named the old permission when a split passed them.
+	SplitCounts = project.SplitCounts
 	// A RequiredPermission is a requirement as it is stored.
 	RequiredPermission = project.RequiredPermission
 	// A Term is one of the things that a permission takes besides a grant of it.
@@ -226,6 +232,9 @@ func ParseCondition(text string) (Condition, error) { return project.ParseCondit
 
 // IsAddress reports whether a text is an IP address that Within and NotWithin accept.
 func IsAddress(text string) bool { return project.IsAddress(text) }
+
+// SplitFrom returns the ID and the name of the permission that the one in a change was split from.
+func SplitFrom(c *Content) (id ID, name string, ok bool) { return project.SplitFrom(c) }
 
 // RequirementsIn parses Content.Requirements.
 func RequirementsIn(c *Content) []RequiredPermission { return project.RequirementsIn(c) }

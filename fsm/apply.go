@@ -21,12 +21,13 @@ type Result struct {
 	Project      *Project
 	Key          *Key
 	Pushed       *Pushed
-	Received     uint64   // by RestoreChunk: how many bytes of the backup have arrived
-	Parts        []Result // of a transaction
-	Removed      int      // how many grants and memberships a removal ended, or moved
-	More         bool     // whether there are more: one command removes a limited number
-	isRemoval    bool     // these two count
-	IsClosed     bool     // whether a linked resource is closed, so that the link has no effect
+	Received     uint64       // by RestoreChunk: how many bytes of the backup have arrived
+	Parts        []Result     // of a transaction
+	Split        *SplitCounts // so far, after a step of a split
+	Removed      int          // how many grants and memberships a removal ended, or moved
+	More         bool         // whether there are more: one command removes a limited number
+	isRemoval    bool         // these two count
+	IsClosed     bool         // whether a linked resource is closed, so that the link has no effect
 	// Repeated says that this request was applied before. The command changed nothing this time,
 	// and Outcome is that of the first time.
 	Repeated bool

@@ -24,6 +24,7 @@ func (b *batch) changeExpiries(o *project.OrganisationDraft, d *project.Draft, p
 	for _, n := range numbers {
 		d.SetExpiry(project.GrantExpiry(principal, pattern, n), b.until)
 	}
+	d.FollowSplit(principal, pattern) // every grant ends here, too
 }
 
 // validateExpiry fails if what the command gives cannot expire when it says.

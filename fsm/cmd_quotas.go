@@ -34,7 +34,12 @@ func (b *batch) checkQuotas(o *project.OrganisationDraft, growth Usage) *Error {
 	if b.state.Level < base.LevelOfQuotas {
 		return nil
 	}
-	used, quotas := o.Usage(), o.Quotas()
+	return checkGrowth(o, o.Usage(), growth)
+}
+
+// checkGrowth is checkQuotas from an earlier usage, for a command that can be rolled back.
+func checkGrowth(o *project.OrganisationDraft, used, growth Usage) *Error {
+	quotas := o.Quotas()
 	for _, f := range [...]struct {
 		used, growth, quota int64
 		name                string

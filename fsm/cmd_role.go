@@ -23,7 +23,8 @@ func (c *PutPermission) apply(b *batch) Result {
 
 // putPermission stores a permission in place of the old one, which may be nil.
 func (b *batch) putPermission(o *project.OrganisationDraft, p *project.Draft, old, permission *Permission, sensitive *bool) Result {
-	err := base.FirstOf(b.markSensitive(p, permission, sensitive), b.checkQuotas(o, Usage{Bytes: p.PermissionTable().Growth(permission)}))
+	growth := Usage{Bytes: p.PermissionTable().Growth(permission)}
+	err := base.FirstOf(requireNotSplitting(p, permission.Name), b.markSensitive(p, permission, sensitive), b.checkQuotas(o, growth))
 	if err == nil && old == nil {
 		err = p.NumberPermission(permission)
 	}
@@ -64,20 +65,28 @@ func (c *UpdatePermission) apply(b *batch) Result {
 	return b.putPermission(o, p, old, &permission, c.Sensitive)
 }
 
-func (c *DeletePermission) apply(b *batch) Result {
-	o, p, err := b.editableProject(c.Scope)
+func (c *DeletePermission) apply(b *batch) Result { return b.deletePermission(c.Scope, c.ID, false) }
+
+// deletePermission also cancels the unfinished split if the permission is its old or its new one. With dropsStops, it deletes for good.
+func (b *batch) deletePermission(scope Scope, id ID, dropsStops bool) Result {
+	o, p, err := b.editableProject(scope)
 	if err != nil {
 		return failed(err)
 	}
-	if err := b.requireNamed("permission.delete", c.Scope, p, []ID{c.ID}); err != nil {
+	if err := b.requireNamed("permission.delete", scope, p, []ID{id}); err != nil {
 		return failed(err)
 	}
-	permission, ok := p.PermissionTable().ByID(c.ID)
-	if !ok {
-		b.noOp(p.ID, Record{Type: TypePermission, ID: c.ID})
+	permission, ok := p.PermissionTable().ByID(id)
+	split := p.UnfinishedSplit()
+	if !ok && split != nil && split.ID == id {
+		b.state.horizon().CancelSplit(p)
 		return Result{}
 	}
-	if err := b.requireUnused(o, p, permission); err != nil {
+	if !ok {
+		b.noOp(p.ID, Record{Type: TypePermission, ID: id})
+		return Result{}
+	}
+	if err := b.requireUnused(o, p, permission, dropsStops); err != nil {
 		return failed(err)
 	}
 	content := p.PermissionContent(permission)
@@ -88,9 +97,15 @@ func (c *DeletePermission) apply(b *batch) Result {
 		}
 		p.SetRequirements(change)
 	}
-	p.RemovePermission(permission)
-	b.state.horizon().KeepDeletion(p, &project.Deletion{Revision: b.revision, Number: project.NumberOf(permission), ID: c.ID, Reserved: permission.Reserved})
-	b.changed(Change{Action: Deleted, Type: TypePermission, Scope: c.Scope, ID: c.ID, Content: content, Escalation: permission.Sensitive})
+	if p.RemovePermission(permission); split != nil && split.Like == permission {
+		b.state.horizon().CancelSplit(p)
+	}
+	if dropsStops {
+		b.state.horizon().Discard(p, project.NumberOf(permission))
+	} else {
+		b.state.horizon().KeepDeletion(p, &project.Deletion{Revision: b.revision, Number: project.NumberOf(permission), ID: id, Reserved: permission.Reserved})
+	}
+	b.changed(Change{Action: Deleted, Type: TypePermission, Scope: scope, ID: id, Content: content, Escalation: permission.Sensitive})
 	return Result{}
 }
 

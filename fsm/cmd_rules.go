@@ -84,11 +84,11 @@ func (b *batch) changeRequirements(
 
 // requireUnused fails if a restriction refers to a permission. Deleting it would drop that restriction, and a new permission with its name
 // would be without it.
-func (b *batch) requireUnused(o *project.OrganisationDraft, p *project.Draft, permission *Permission) *Error {
+func (b *batch) requireUnused(o *project.OrganisationDraft, p *project.Draft, permission *Permission, dropsStops bool) *Error {
 	if by := p.RequiredBy(permission); by != nil {
 		return b.hidePermissions(o, base.PermissionRequired.With(permission.Name, by.Name), permission.Name)
 	}
-	if p.StopsNaming(permission) > 0 {
+	if p.StopsNaming(permission) > 0 && !dropsStops {
 		return base.PermissionStopped.With(permission.Name)
 	}
 	return nil

@@ -91,7 +91,7 @@ func (b *batch) checkStopQuota(o *project.OrganisationDraft, p *project.Draft, g
 
 // storeResourceStop replaces a principal's stop on a canonical URI, and returns the old one.
 func storeResourceStop(p *project.Draft, principal, uri string, next eval.Stop) (old eval.Stop) {
-	if old = p.StopOn(principal, uri); old != next {
+	if old, next = p.StopOn(principal, uri), p.AsStored(next); old != next {
 		p.RestartCopies(principal, uri, old, next)
 		_ = p.SetResourceStop(principal, uri, next, func(Usage) *Error { return nil }) // only that function can fail it
 	}

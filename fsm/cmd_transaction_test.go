@@ -225,7 +225,7 @@ func TestPartsOfTransactions(t *testing.T) {
 			}
 		}
 	}
-	if possible != 36 {
+	if possible != 37 {
 		t.Errorf("%d kinds can be parts", possible)
 	}
 }

@@ -55,6 +55,9 @@ func (c *UndeletePermission) apply(b *batch) Result {
 	if _, exists := p.PermissionTable().Named(c.Name); exists {
 		return failed(base.PermissionExists.With(c.Name))
 	}
+	if err := requireNotSplitting(p, c.Name); err != nil {
+		return failed(err)
+	}
 	var rules PermissionRules
 	if c.Rules != nil {
 		rules = *c.Rules

@@ -68,6 +68,8 @@ const (
 	KindSetResourceTypes
 	KindSetPrincipalName
 	KindCreateBackupKey
+	KindSplitPermission
+	KindUnsplitPermission
 )
 
 // A commandTrait is a rule that apply follows for some kinds of commands.
@@ -146,6 +148,8 @@ var commandTypes = [...]struct {
 	KindSetResourceTypes:    {new(SetResourceTypes), inTransaction},
 	KindSetPrincipalName:    {new(SetPrincipalName), inTransaction},
 	KindCreateBackupKey:     {new(CreateBackupKey), inTransaction | withExpiry},
+	KindSplitPermission:     {new(SplitPermission), 0},
+	KindUnsplitPermission:   {new(UnsplitPermission), inTransaction},
 }
 
 var kindsByType = func() map[reflect.Type]Kind {

@@ -259,7 +259,10 @@ func goldenLogOfParts(t testing.TB, level uint32) (log []*Command) {
 	if log = append(log, goldenLogOfLevel27()...); level == 27 {
 		return log
 	}
-	return append(log, goldenLogOfLevel28()...)
+	if log = append(log, goldenLogOfLevel28()...); level == 28 {
+		return log
+	}
+	return append(log, goldenLogOfSplits()...)
 }
 
 // goldenLogFile compares a log with the dump in a file and returns the commands of the dump. See goldenCommand.

@@ -146,6 +146,8 @@ var goldenCommands = map[string]Body{
 	"59_set_resource_types_enforced": &SetResourceTypes{goldenScope, nil, new(false)},
 	"60_set_principal_name":          &SetPrincipalName{goldenScope, "zoë", "Zoë Ödegaard"},
 	"61_create_backup_key":           &CreateBackupKey{goldenScope, goldenID(0x47), "nächtlich", [32]byte{0x47, 31: 0x74}},
+	"62_split_permission":            &SplitPermission{goldenScope, goldenID(0x48), "doc.assign", "Zuweisen", goldenID(0x49), 500},
+	"63_unsplit_permission":          &UnsplitPermission{goldenScope, goldenID(0x48)},
 	"40_change_grants": &ChangeGrants{
 		Scope: goldenScope,
 		Rights: []SharedRights{
@@ -500,7 +502,7 @@ func TestGoldenSnapshots(t *testing.T) {
 		"_of_level_18": goldenStateOfLevel18(t), "_of_level_19": goldenStateOfLevel19(t), "_of_level_20": goldenStateOfLevel20(t),
 		"_of_level_21": goldenStateOfLevel21(t), "_of_level_22": goldenStateOfLevel22(t), "_of_level_23": goldenStateOfLevel23(t),
 		"_of_level_24": goldenStateOfLevel24(t), "_of_level_25": goldenStateOfLevel25(t), "_of_level_26": goldenStateOfLevel26(t),
-		"_of_level_27": goldenStateOfLevel27(t), "_of_level_28": goldenStateOfLevel28(t),
+		"_of_level_27": goldenStateOfLevel27(t), "_of_level_28": goldenStateOfLevel28(t), "_of_level_29": goldenStateOfSplits(t),
 	} {
 		newest = max(newest, want.Level)
 		written := snapshotOf(t, want)

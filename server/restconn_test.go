@@ -127,6 +127,7 @@ var routes = map[string]struct{ verb, path string }{
 	"StopOnResource":        {"POST", "/resources/stop"},
 	"StartOnResource":       {"POST", "/resources/start"},
 	"ListResourceStops":     {"GET", "/resource-stops"},
+	"SplitPermission":       {"POST", "/permissions/{permission}/split"},
 	"UpdatePermissionRules": {"POST", "/permissions/{permission}/rules"},
 	"CreateGroup":           {"POST", "/groups"},
 	"GetGroup":              {"GET", "/groups/{name}"},

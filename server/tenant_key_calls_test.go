@@ -168,6 +168,7 @@ var tenantCalls = map[string][]tenantCall{
 	"AccessService/GetGroup":              {own(`"name": "group:eng@{ws}"`, "group:eng@/ws/1"), {forbidden, `"name": "group:staff"`, ""}},
 	"AccessService/DeleteGroup":           {own(`"name": "group:eng@{ws}"`, ""), {forbidden, `"name": "group:staff"`, ""}},
 	"AccessService/ListGroups":            append(denied(``), denied(`"member": "anna"`)...),
+	"AccessService/SplitPermission":       denied(`"permission": "write", "newName": "assign"`),
 	"AccessService/UpdatePermissionRules": denied(`"permission": "write", "addRequirements": [{"permission": "read"}]`),
 	"AccessService/StopOnResource": {
 		own(`"principalId": "anna", "resourceUri": "{ws}/f/1"`, `"changed":true`),

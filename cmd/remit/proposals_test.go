@@ -274,7 +274,8 @@ var comparedProposals = []string{
 	"access/explain_restrictions.go start",                          // TestExplainRestrictions
 	"internal/sources/stops.go stop",                                // TestStopOnResource
 	"api/types.go type list", "internal/resourcetype/show.go check", // TestShow
-	"access/closing_rules.go grant", // TestKeepCopiesNoRuleOfEveryone
+	"access/closing_rules.go grant",                                      // TestKeepCopiesNoRuleOfEveryone
+	"role/split.go permission create", "role/split.go permission delete", // TestInterruptedSplit
 }
 
 // A new proposal needs a line in the lists above.

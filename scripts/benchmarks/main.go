@@ -56,6 +56,7 @@ var sections = []section{
 	{"hang", "A hung disk", measureHangs, 0},
 	{"imports", "Imports", measureImports, 1_000_000},
 	{"scopes", "Tenants in one project", measureScopes, 0},
+	{"split", "Splitting a permission", measureSplit, 1_000_000},
 	{"large", "A large data set", measureLarge, 10_000_000},
 	{"tenants", "Many organisations", measureOrganisations, 0},
 }
@@ -73,7 +74,7 @@ func main() {
 	flag.IntVar(&s.rounds, "rounds", 10, "rounds of each comparison")
 	flag.DurationVar(&s.slice, "slice", 2*time.Second, "scales the duration of each measurement in a round")
 	flag.IntVar(&s.grants, "grants", 0, "grants in the data set (the default depends on the section)")
-	flag.IntVar(&s.tenants, "tenants", 100_000, "scopes: tenants in the large project")
+	flag.IntVar(&s.tenants, "tenants", 100_000, "scopes and split: tenants in the large project")
 	flag.IntVar(&s.organisations, "organisations", 1000, "tenants: organisations to create")
 	flag.IntVar(&s.connections, "connections", 8, fmt.Sprintf("throughput: connections, each with %d concurrent calls", streamsAtATime))
 	flag.BoolVar(&s.smoke, "smoke", false, "only test that the benchmarks work, at tiny sizes")

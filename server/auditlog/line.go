@@ -107,6 +107,7 @@ type record struct {
 	Until         string         `json:"until,omitempty"`      // when a grant, a membership or a key ends by itself
 	Parent        string         `json:"parent,omitempty"`     // of a link
 	Backup        bool           `json:"backup,omitempty"`     // of a key
+	Like          string         `json:"like,omitempty"`       // what a permission was split from
 	// These are the rules of a permission. A requirement is the required permission's name, followed by " on " and its pattern if it has one.
 	Requirements []string `json:"requirements,omitempty"`
 	Reserved     bool     `json:"reserved,omitempty"`
@@ -192,6 +193,7 @@ func recordOf(r *historyv1.Record) record {
 	all := record{
 		Name: r.GetName(), Description: r.GetDescription(), Sensitive: r.GetSensitive(),
 		Conditions: r.GetConditions(), Actor: r.GetActorId(), Parent: r.GetParentUri(), Reserved: r.GetReserved(), Backup: r.GetBackup(),
+		Like: r.GetLike().GetName(),
 	}
 	for _, required := range r.GetRequirements() {
 		text := required.GetName()

@@ -21,6 +21,8 @@ var calls = map[fsm.Kind]string{
 	fsm.KindPutPermission:       "CreatePermission",
 	fsm.KindUpdatePermission:    "UpdatePermission",
 	fsm.KindDeletePermission:    "DeletePermission",
+	fsm.KindSplitPermission:     "SplitPermission",
+	fsm.KindUnsplitPermission:   "DeletePermission",
 	fsm.KindPutRole:             "CreateRole",
 	fsm.KindUpdateRole:          "UpdateRole",
 	fsm.KindDeleteRole:          "DeleteRole",
@@ -161,6 +163,9 @@ func recordMessage(c fsm.Content) *historyv1.Record {
 	m.Reserved, m.Backup = convert.OnlyTrue(c.Reserved), convert.OnlyTrue(c.Backup)
 	for _, r := range fsm.RequirementsIn(&c) {
 		m.Requirements = append(m.Requirements, &historyv1.RequiredPermission{Id: text(r.ID), Name: r.Name, On: r.On})
+	}
+	if id, name, ok := fsm.SplitFrom(&c); ok {
+		m.Like = &historyv1.NamedRecord{Id: text(id), Name: name}
 	}
 	if c.Types != "" || c.Enforced {
 		m.ResourceTypes, m.Enforced = new(c.Types), new(c.Enforced)

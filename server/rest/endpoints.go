@@ -126,6 +126,7 @@ func accessRoutes(conn grpc.ClientConnInterface) []route {
 	s.handle("POST /resources/start", unary(client.StartOnResource))
 	s.handle("GET /resource-stops", unary(client.ListResourceStops))
 	s.handle("POST /permissions/{permission}/rules", unary(client.UpdatePermissionRules))
+	s.handle("POST /permissions/{permission}/split", unary(client.SplitPermission))
 	s.handle("POST /scoped-roles", unary(client.CreateScopedRole))
 	s.handle("GET /scoped-roles", unary(client.ListScopedRoles))
 	s.handle("POST /scoped-groups", unary(client.CreateScopedGroup))

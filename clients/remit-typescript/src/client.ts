@@ -1,4 +1,4 @@
-import { type Answer, field, isObjects, isString } from './answer.js';
+import { type Answer, field, isBoolean, isObjects, isString } from './answer.js';
 import { type Change, changeFields, type Grant, rejectMisplaced, removalFields, type Revocation } from './changes.js';
 import { dryRun, type DryRunOptions, type Effect } from './effect.js';
 import { hasReason, invalid, numbered, type RemitError } from './errors.js';
@@ -291,6 +291,25 @@ export class Remit extends Queries {
   /** Adds and removes requirements of a permission, and sets whether it is reserved. */
   updatePermissionRules(update: RulesUpdate, options?: WriteOptions): Promise<string> {
     return this.apply([{ ...update, kind: 'update_permission_rules' }], options);
+  }
+
+  /**
+   * Creates a permission that is allowed exactly where an existing one is. It takes many short steps in a large
+   * project, each with its own timeout. The new permission exists only after the last. After an error, call it again
+   * to finish, or delete the new permission to cancel.
+   */
+  async splitPermission(
+    split: { name: string; like: string; description?: string },
+    options: WriteOptions = {},
+  ): Promise<string> {
+    if (options.everywhere) throw invalid('INCOMPLETE_REQUEST', 'a split does not support everywhere');
+    const like = name(split.like, 'like');
+    const fields = { new_name: name(split.name, 'name'), description: split.description };
+    let answer = await this.#session.split(like, fields, options);
+    while (field(answer, 'more', isBoolean)) {
+      answer = await this.#session.split(like, fields, { ...options, requestId: undefined });
+    }
+    return field(answer, 'token', isString);
   }
 
   /** Suspends a principal, or everyone, on and below a resource, and waits until that is in effect on all nodes. */

@@ -14,6 +14,7 @@ const features = {
   'fixed columns': ['fixed_columns'],
   'principal names': ['set_principal_name', 'principal-descriptions'],
   requirements: ['update_permission_rules'],
+  splits: ['split'],
   'resource stops': ['stop_on_resource', 'start_on_resource', 'remove_stops', 'resources/stop', 'resource-stops'],
   'tenant history': ['tenant-events', 'tenant-events/next'],
 };

@@ -127,6 +127,18 @@ export class Session {
     return answer;
   }
 
+  /** Takes one step of a split. */
+  async split(like: string, fields: object, options: WriteOptions): Promise<Answer> {
+    const call = {
+      path: `access-service/v1/permissions/${encodeURIComponent(like)}/split`,
+      body: { project_name: this.project, ...fields, reason: options.reason, on_behalf_of: options.onBehalfOf },
+      requestId: requestIdOf(options),
+    };
+    const answer = await this.send(call, this.begin(options));
+    this.keep(tokenOf(answer));
+    return answer;
+  }
+
   /** Makes a call as it is, with failover. */
   async send(call: Call, limits: Limits): Promise<Answer> {
     const { answer } = await this.#attempts.call(call, limits).catch(explainOlderNode);

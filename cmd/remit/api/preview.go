@@ -38,6 +38,9 @@ func (p *Preview) AddFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&p.dryRun, "dry-run", false, usage)
 }
 
+// IsDryRun reports whether --dry-run is given.
+func (p *Preview) IsDryRun() bool { return p.dryRun }
+
 // Only tries changes if --dry-run asks for that, shows the effect, and then the command is done. Otherwise, it does nothing.
 func (p *Preview) Only(c *Connection, cmd *cobra.Command, changes ...*changesv1.Change) (done bool, err error) {
 	if !p.dryRun || len(changes) == 0 {

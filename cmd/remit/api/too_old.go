@@ -31,6 +31,8 @@ func featureOf(request any) string {
 		return names
 	case *accessv1.CreateScopedRoleRequest, *accessv1.CreateScopedGroupRequest, *accessv1.ListScopedRolesRequest, *accessv1.ListScopedGroupsRequest:
 		return scopes
+	case *accessv1.SplitPermissionRequest:
+		return "splits of permissions"
 	case *accessv1.UpdatePermissionRulesRequest:
 		return rules
 	case *accessv1.StopOnResourceRequest, *accessv1.StartOnResourceRequest, *accessv1.ListResourceStopsRequest:

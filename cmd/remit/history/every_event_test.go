@@ -103,6 +103,8 @@ var eventWords = map[string]string{
 	"stop a principal":                   "stopped anna",
 	"stop a principal on a resource":     "stopped anna on /docs/1",
 	"stop everyone on a resource":        "stopped everyone on /docs/1",
+	"split a permission":                 "created permission doc.list like doc.read, in all roles, grants and stops that had it",
+	"undo a split":                       "deleted permission doc.list",
 	"undelete a permission":              "created permission doc.read",
 	"undelete a role":                    "created role reader (+doc.read)",
 	"unlink a resource":                  "unlinked /docs/1 from /folders/1",

@@ -232,6 +232,9 @@ func whatChanged(c *historyv1.Change) string {
 	if conditions := c.GetRecord().GetConditions(); len(conditions) > 0 {
 		end = " limited to " + cli.Conditions(conditions)
 	}
+	if like := c.GetRecord().GetLike(); like != nil {
+		end = " like " + cli.ShellWord(like.GetName()) + ", in all roles, grants and stops that had it"
+	}
 	return strings.ToLower(c.GetAction().String()) + " " + recordName(c, c.GetRecord()) + changedPermissions(c) + end + rulesWords(c.GetRecord())
 }
 

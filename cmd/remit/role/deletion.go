@@ -38,6 +38,7 @@ type target struct {
 	change  *changesv1.Change
 	get     func(count bool) (grantCount, error) // count asks how many grants have it
 	holders func(found grantCount) sample
+	isSplit func() bool // whether an unfinished split is creating it; nil for a role
 	delete  func() (deleted, error)
 }
 
@@ -73,7 +74,7 @@ func newDeletion(
 			defer api.HintAtFullName(c, cmd, "ROLE", args[0])
 		}
 		defer d.preview.HintAtUndo(c, cmd, response.GetToken())
-		if d.sight != absent && !d.Yes && !d.asks(cmd) {
+		if d.sight != absent && d.sight != splitting && !d.Yes && !d.asks(cmd) {
 			cmd.PrintErrf("confirmation skipped (no terminal): %s\n", d.done(name))
 		}
 		return c.Say(cmd, response, "%s", d.done(name))
@@ -91,6 +92,7 @@ const (
 	unseen sight = iota // nobody looked, or the key may not see it
 	absent
 	present
+	splitting // an unfinished split is creating it
 )
 
 // maxLooked bounds how far a deletion looks for roles that have a permission.
@@ -140,7 +142,9 @@ func (d *deletion) look(cmd *cobra.Command, t target) error {
 	case api.IsDenied(err):
 		return nil
 	case status.Code(err) == codes.NotFound:
-		d.sight = absent
+		if d.sight = absent; t.isSplit != nil && t.isSplit() {
+			d.sight = splitting
+		}
 		return nil
 	case err != nil:
 		return err
@@ -222,7 +226,7 @@ func (d *deletion) asks(cmd *cobra.Command) bool { return !d.Yes && cli.IsTermin
 
 // confirm returns nil once somebody agreed. Nobody is asked about what does not exist.
 func (d *deletion) confirm(cmd *cobra.Command, name string) error {
-	if d.sight == absent || !d.asks(cmd) {
+	if d.sight == absent || d.sight == splitting || !d.asks(cmd) {
 		return nil
 	}
 	deed := fmt.Sprintf("deletes %s %s and removes it from %s", d.kind, name, cmp.Or(d.grants, "all grants"))
@@ -244,6 +248,8 @@ func (d *deletion) done(name string) string {
 	switch {
 	case d.sight == absent:
 		return fmt.Sprintf("%s %s does not exist: nothing changed", d.kind, name)
+	case d.sight == splitting:
+		return fmt.Sprintf("cancelled the unfinished split of %s", name)
 	case d.sight == unseen:
 		return fmt.Sprintf("%s %s does not exist now; this key is not allowed to see whether it existed", d.kind, name)
 	}

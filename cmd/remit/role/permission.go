@@ -7,15 +7,18 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
 
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/proto/reason"
 )
 
 // NewPermissionCommand returns the commands for permissions.
@@ -93,11 +96,11 @@ func (s *sensitivity) given(cmd *cobra.Command) *bool {
 
 func newPermissionCreateCommand(c *api.Connection) *cobra.Command {
 	var (
-		description string
-		sensitive   sensitivity
-		rules       ruleChange
-		replace     bool
-		preview     api.Preview
+		description, like string
+		sensitive         sensitivity
+		rules             ruleChange
+		replace           bool
+		preview           api.Preview
 	)
 	cmd := &cobra.Command{
 		Use:   "create NAME",
@@ -106,13 +109,20 @@ func newPermissionCreateCommand(c *api.Connection) *cobra.Command {
 which replaces its description and keeps its requirements.
 
 A name starts with a letter or digit, followed by up to 255 letters, digits, periods, underscores,
-colons and hyphens.` + rulesText,
+colons and hyphens.` + likeText + rulesText,
 		Example: `  remit permission create document.read --description "Read documents"
   remit permission create invoice.pay --sensitive -o json
+  remit permission create issue.assign --like issue.edit --dry-run
   remit permission create plan.insights --reserved
   remit permission create insights.view --add-requirement 'plan.insights on /ws/*'`,
 		Args: cli.ExactArgs("NAME"),
 		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
+			if cmd.Flags().Changed("like") {
+				namecheck.WarnOfLookAlikes(c, cmd, "permission", args[0], "", permissionsNamed(c, client))
+				return split(c, cmd, client, &accessv1.SplitPermissionRequest{
+					ProjectName: c.Project, Permission: like, NewName: args[0], Description: description, DryRun: preview.IsDryRun(),
+				})
+			}
 			if !replace {
 				_, err := currentPermission(c, cmd, client, args[0], false)
 				if found, err := cli.Exists(err); err != nil {
@@ -150,6 +160,7 @@ colons and hyphens.` + rulesText,
 	sensitive.addFlag(cmd)
 	rules.addFlags(cmd)
 	cmd.Flags().StringVar(&description, "description", "", "`text` that describes what the permission allows")
+	cmd.Flags().StringVar(&like, "like", "", "existing `permission` to split: everyone who has it also gets the new one")
 	cmd.Flags().BoolVar(&replace, "replace", false, "if the permission exists, replace its description")
 	return cmd
 }
@@ -167,7 +178,13 @@ func NewPermissionGetCommand(c *api.Connection) *cobra.Command {
 		Args: cli.ExactArgs("NAME"),
 		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
 			request := &permissionsv1.GetPermissionRequest{ProjectName: c.Project, Name: args[0], Consistency: fresh.Consistency, Token: fresh.Token}
-			return api.Send(c, cmd, client.GetPermission, request, printPermission)
+			err := api.Send(c, cmd, client.GetPermission, request, printPermission)
+			if reason.Of(err) == "PERMISSION_NOT_FOUND" {
+				if s := unfinishedSplit(c, cmd, client); s.GetName() == args[0] {
+					warnOfSplit(c, cmd, s)
+				}
+			}
+			return err
 		}),
 	}
 	fresh.AddFlags(cmd)
@@ -257,7 +274,8 @@ func newPermissionDeleteCommand(c *api.Connection) *cobra.Command {
 		Short: "Delete a permission and remove it from all roles and grants",
 		Long: `Deletes a permission and immediately removes it from all roles and grants. Deleting a permission
 that does not exist is not an error. If you later create a permission with the same name, no one has
-it. A permission that another one requires, or that a stop names, cannot be deleted.
+it. A permission that another one requires, or that a stop names, cannot be deleted. Deleting either
+permission of an unfinished split cancels the split.
 
 In a terminal, the command first shows which roles and how many grants contain the permission, and
 asks for confirmation.`,
@@ -270,6 +288,7 @@ asks for confirmation.`,
 			change:  &changesv1.Change{Change: &changesv1.Change_DeletePermission{DeletePermission: request}},
 			get:     func(count bool) (grantCount, error) { return currentPermission(c, cmd, client, name, count) },
 			holders: func(grantCount) sample { return rolesWith(c, cmd, client, name) },
+			isSplit: func() bool { return unfinishedSplit(c, cmd, client).GetName() == name },
 			delete:  func() (deleted, error) { return client.DeletePermission(cmd.Context(), request) },
 		}
 	})
@@ -288,14 +307,26 @@ func NewPermissionListCommand(c *api.Connection) *cobra.Command {
 		Args: cli.ExactArgs(),
 		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, _ []string) error {
 			request := &permissionsv1.ListPermissionsRequest{ProjectName: c.Project}
-			return api.List(c, cmd, &list, client.ListPermissions, request, api.Table[*permissionsv1.Permission]{
+			var unfinished *permissionsv1.UnfinishedSplit
+			page := func(ctx context.Context, r *permissionsv1.ListPermissionsRequest, o ...grpc.CallOption) (*permissionsv1.ListPermissionsResponse, error) {
+				response, err := client.ListPermissions(ctx, r, o...)
+				unfinished = response.GetUnfinishedSplit()
+				return response, err
+			}
+			all, err := api.Collect(cmd.Context(), &list, page, request)
+			if err != nil {
+				return err
+			}
+			all.UnfinishedSplit = unfinished
+			defer warnOfSplit(c, cmd, unfinished)
+			return api.Table[*permissionsv1.Permission]{
 				Header:  []string{"NAME", "DESCRIPTION", "[SENSITIVE]", "[RESERVED]", "[REQUIRES]"},
 				Nothing: "No permissions yet. Create one: " + c.Command("permission create", []string{"document.read"}),
 				Row: func(p *permissionsv1.Permission) []string {
 					requires := strings.Join(cli.Map(p.GetRequirements(), requirementWords), ", ")
 					return []string{p.GetName(), p.GetDescription(), yesIf(p.GetSensitive()), yesIf(p.GetReserved()), requires}
 				},
-			})
+			}.Show(c, cmd, &list, all, all.GetPermissions())
 		}),
 	}
 	list.AddFlags(cmd)

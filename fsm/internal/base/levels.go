@@ -1,7 +1,7 @@
 package base
 
 // MaxLevel is the highest level that this version supports. The level is the cluster's feature version: it selects formats and semantics.
-const MaxLevel = 28
+const MaxLevel = 29
 
 // These are the levels that introduce each feature. Level 1 is a single node.
 const (
@@ -51,6 +51,8 @@ const (
 	// LevelOfTenantLimits counts memberships and the nesting of groups per scope, allows MaxResourceParents, and leaves the number of a
 	// project's keys and cursors to the quotas. Local replicas learn whether a project uses scopes.
 	LevelOfTenantLimits = 28
+
+	LevelOfSplits = 29 // SplitPermission, UnsplitPermission
 )
 
 // RequireLevel fails if the current level is below the required one.

@@ -399,6 +399,10 @@ var (
 		"cannot delete permission %q, because %q requires it: remove that requirement first", "permission_name", "required_by")
 	PermissionStopped = newProblem("PERMISSION_IN_USE.STOPPED", CodeFailedPrecondition,
 		"cannot delete permission %q, because stops on resources name it: list the stops of that permission, and lift them first", "permission_name")
+	SplitUnfinished = newProblem("SPLIT_UNFINISHED", CodeFailedPrecondition,
+		"the split of permission %q from %q is unfinished: repeat it to finish it, or delete the new permission to cancel it", "permission_name", "like")
+	SplitRoleFull = newProblem("LIMIT_REACHED.SPLIT_ROLE", CodeResourceExhausted,
+		"role %q has %s permissions, so it has no room for the one that is split from %q: remove one from the role", "role_name", "limit", "like")
 	RootNotStopped = newProblem("INVALID_STOP.ROOT", CodeInvalidArgument,
 		"a stop cannot be placed on '/': specify a resource below it, or stop the principal in the whole project")
 	KeyNotStoppedOn = newProblem("INVALID_STOP.API_KEY", CodeInvalidArgument,

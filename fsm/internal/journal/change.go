@@ -29,7 +29,8 @@ type Change struct {
 	// Escalation is set if a principal was given a sensitive permission or an admin permission, if a name no longer refers to a sensitive
 	// permission, or if the limits of the history were lowered.
 	Escalation bool
-	// undeleted says that a created permission or role is back in the roles and grants that had it. From level 24 on.
+	// undeleted says that a created permission or role is back in the roles and grants that had it, or was put there by a split.
+	// From level 24 on.
 	undeleted bool
 	// kept has the encoded memberships and grants of a deleted group. KeptChanges decodes it.
 	kept []byte

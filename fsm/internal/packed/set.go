@@ -37,6 +37,16 @@ func (s Set) Next(prev Number) (Number, Set) {
 	}
 }
 
+// Has reports whether the set has a number.
+func (s Set) Has(wanted Number) bool {
+	for n := Number(0); s != ""; {
+		if n, s = s.Next(n); n >= wanted {
+			return n == wanted
+		}
+	}
+	return false
+}
+
 // Numbers returns them all.
 func (s Set) Numbers() []Number {
 	var all []Number

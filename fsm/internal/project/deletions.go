@@ -88,6 +88,16 @@ func (d *deletions) queueOf(one *Deletion) *btree.Map[uint64, *Deletion] {
 // add adds the newest deletion.
 func (d *deletions) add(one *Deletion) {
 	one.place, d.places = d.places, d.places+1
+	d.put(one)
+}
+
+// replace replaces a deletion by a copy with other content.
+func (d *deletions) replace(old, next *Deletion) {
+	d.size -= old.bytes()
+	d.put(next)
+}
+
+func (d *deletions) put(one *Deletion) {
 	d.queueOf(one).Set(one.place, one)
 	d.numbers.Set(one.Number, one)
 	d.ids.Tree.Set(one.idKey(), one)

@@ -114,6 +114,11 @@ func digestProject(d base.Digest, p *Project, level uint32) {
 	for _, r := range p.copies() {
 		d.Add("stop copy", []byte(r.From), []byte(r.To), fmt.Append(nil, r.OfPrincipal), []byte(r.Principal), []byte(r.URI))
 	}
+	if s := p.split(); s != nil {
+		at, counts := s.Progress, s.Progress.Counts
+		d.Add("split", s.ID[:], []byte(s.Name), []byte(at.Principal), []byte(at.URI),
+			fmt.Appendln(nil, s.Number, s.Like, at.Phase, at.Role, counts.Roles, counts.ScopedRoles, counts.Grants, counts.Stops))
+	}
 	for uri := range p.ClosedBelow("/", "") {
 		d.Add("closed", []byte(uri))
 	}

@@ -99,6 +99,7 @@ func (d *Draft) SetItems(principal, pattern string, left []number) {
 	} else {
 		d.Builder.Put(principal, pattern, string(packed.Make(left)))
 	}
+	d.FollowSplit(principal, pattern)
 }
 
 // A Share is the part of a grant that one command handles: all of it, unless it is too large.

@@ -154,7 +154,8 @@ func (d *Draft) recreate(role *Role, deleted *Deletion, level uint32) (err *Erro
 	case d.includes(role.includes, role.number): // by way of a role that was changed since
 		return base.RoleInItself.With(role.Name)
 	}
-	if err = base.FirstOf(d.RequireNesting(role), d.RequireIncludersFit(role, level)); err == nil && level < base.LevelOfScopes {
+	err = base.FirstOf(d.RequireNesting(role), d.RequireIncludersFit(role, level), d.RequireRoomForSplit(role.Name, role.own))
+	if err == nil && level < base.LevelOfScopes {
 		err = d.requireFits(role)
 	}
 	return err

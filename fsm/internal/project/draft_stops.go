@@ -143,8 +143,9 @@ func (d *Draft) NextCopyStep(c StopCopy, room *StopRoom) (step CopyStep) {
 	}
 	step.IsLast = true
 	for s := range base.Mapped(all, storedStop) {
+		s.Stop = d.AsStored(s.Stop)
 		target := c.Of(s)
-		there := d.StopOn(target.Principal, target.URI)
+		there := d.AsStored(d.StopOn(target.Principal, target.URI))
 		// A rename stops all permissions where it cannot name more.
 		isMissing := MergeStops(there, s.Stop) != there && !(c.OfPrincipal && there.All && MergeStops(there, s.Stop).Permissions.Len() > base.MaxStoppedPermissions)
 		if room.Examined >= maxExaminedStops || isMissing && !room.take(StoredStop{target.Principal, s.URI + target.URI, s.Stop}) {
@@ -175,10 +176,10 @@ func (d *Draft) RecordCopyStep(step CopyStep) {
 
 // copies returns the positions of the unfinished copies, the least recent first.
 func (p *Project) copies() []StopCopyRecord {
-	if p.stopCopies == nil {
+	if p.jobs == nil {
 		return nil
 	}
-	return *p.stopCopies
+	return p.jobs.copies
 }
 
 func (p *Project) addCopy(position StopCopyRecord) {
@@ -186,7 +187,7 @@ func (p *Project) addCopy(position StopCopyRecord) {
 	if len(others) == maxStopCopies {
 		others = others[1:] // the one that has waited longest
 	}
-	p.stopCopies = new(append(slices.Clip(others), position))
+	p.setJobs(append(slices.Clip(others), position), p.split())
 }
 
 // IsCopying reports whether the project has the position of a copy.
@@ -201,7 +202,7 @@ func (d *Draft) EndCopy(c StopCopy) {
 
 // RestartCopies drops the positions that a change of a stop invalidates: the source of the copy has gained something, or its target lost.
 func (d *Draft) RestartCopies(principal, uri string, old, next eval.Stop) {
-	if d.stopCopies == nil {
+	if len(d.copies()) == 0 {
 		return
 	}
 	both := MergeStops(old, next)
@@ -214,9 +215,7 @@ func (d *Draft) dropCopies(isDropped func(StopCopyRecord) bool) {
 	if !slices.ContainsFunc(d.copies(), isDropped) {
 		return
 	}
-	if d.stopCopies = new(slices.DeleteFunc(slices.Clone(d.copies()), isDropped)); len(d.copies()) == 0 {
-		d.stopCopies = nil
-	}
+	d.setJobs(slices.DeleteFunc(slices.Clone(d.copies()), isDropped), d.split())
 }
 
 // GrowthByStops returns how many bytes it would add to set some stops, and to lift others completely.
@@ -237,13 +236,14 @@ func (d *Draft) MergeResourceStops(all iter.Seq[StoredStop]) {
 	for s := range all {
 		value, _ := builder.Get(s.Principal, s.URI)
 		old := eval.StopIn(value)
-		if merged := MergeStops(old, s.Stop); merged != old {
+		if merged := d.AsStored(MergeStops(old, s.Stop)); merged != old && !merged.IsEmpty() {
 			next.count(old, -1)
 			next.count(merged, 1)
 			builder.Put(s.Principal, s.URI, merged.Value())
 		}
 	}
 	if next.index = builder.Index(); next.index.Len() > 0 {
-		d.resourceStops, d.stopCopies = next, nil
+		d.resourceStops = next
+		d.setJobs(nil, d.split())
 	}
 }

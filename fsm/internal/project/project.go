@@ -49,10 +49,10 @@ type Project struct {
 	nextNumber     number                        // the next free one
 	toEveryone     bool                          // whether everyone was granted something
 	stopped        stops
-	resourceStops  *resourceStops    // nil if there are none
-	stopCopies     *[]StopCopyRecord // nil if there are none; a pointer, since projectBytes limits the size of a project
-	requirements   *requirements     // nil if there are none
-	providers      *providers        // of its organisation; nil if it has none
+	resourceStops  *resourceStops // nil if there are none
+	jobs           *jobs          // one pointer, since projectBytes limits the size of a project
+	requirements   *requirements  // nil if there are none
+	providers      *providers     // of its organisation; nil if it has none
 	sweep          sweep
 	budget         *eval.Budget  // limits one read; nil in a published state
 	members        *memberFilter // of one read; nil in a published state

@@ -11,6 +11,7 @@ import (
 
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/delta"
+	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/index"
 )
@@ -68,8 +69,8 @@ func (d *DeltaRecords) Undelete(id ID) {
 	}
 }
 
-// TouchHolders touches the roles and grants that have an undeleted permission or role, and reports whether they fit. A replica cannot know
-// them: it does not track the numbers of deleted permissions and roles.
+// TouchHolders touches the roles, grants and stops that have an undeleted or split permission or role, and reports whether they fit. A
+// replica cannot know them: it does not track the numbers of deleted permissions and roles.
 func (d *DeltaRecords) TouchHolders(budget *Budget) (ok bool) {
 	for scope, numbers := range d.undeleted {
 		roles, grants := d.project.WithBudget(budget).having(scope, slices.Sorted(slices.Values(numbers)))
@@ -83,6 +84,18 @@ func (d *DeltaRecords) TouchHolders(budget *Budget) (ok bool) {
 			if d.Touch(delta.Grant, g.Principal, g.Pattern); d.IsTooLarge() {
 				return false
 			}
+		}
+	}
+	stopped := slices.DeleteFunc(slices.Clone(d.undeleted[""]), func(n number) bool { return d.project.stopsNaming(n) == 0 })
+	if len(stopped) == 0 {
+		return true
+	}
+	for g := range d.project.resourceStops.index.Grants(index.Grant{}) {
+		if slices.ContainsFunc(stopped, eval.StopIn(g.Value).Permissions.Has) {
+			d.Touch(delta.ResourceStop, g.Principal, g.Pattern)
+		}
+		if d.IsTooLarge() || !budget.Spend(len(stopped)*(1+len(g.Value)/16)) {
+			return false
 		}
 	}
 	return true

@@ -25,7 +25,8 @@ type ResourceStop struct {
 type resourceStops struct {
 	// index has the resource as the pattern, and an eval.Stop as the value.
 	index index.Index
-	// named counts the stops that are limited to each permission. Such a permission cannot be deleted, so stops have no dead numbers.
+	// named counts the stops that are limited to each permission. Such a permission cannot be deleted, so only a split leaves dead
+	// numbers in stops: see AsStored.
 	named *btree.Map[number, int]
 }
 
@@ -92,9 +93,9 @@ func (s ResourceStop) StopsAnything() bool { return s.All || len(s.Permissions) 
 // ResourceStops yields the stops on the canonical URI and below it, by resource and principal, starting after one of them.
 func (p *Project) ResourceStops(uri string, after ResourceStop) iter.Seq[ResourceStop] {
 	all := withinAfter(p.resourceStops.orEmpty().index, uri, index.Grant{Principal: after.Principal, Pattern: after.URI})
-	return base.Mapped(Metered(p, HoldingSteps, all), func(g index.Grant) ResourceStop {
+	return base.Where(base.Mapped(Metered(p, HoldingSteps, all), func(g index.Grant) ResourceStop {
 		return p.resolveStop(g.Principal, g.Pattern, eval.StopIn(g.Value))
-	})
+	}), ResourceStop.StopsAnything)
 }
 
 // ResourceStopsAbove yields the stops strictly above the canonical URI, in the same order.
@@ -105,7 +106,7 @@ func (p *Project) ResourceStopsAbove(uri string) iter.Seq[ResourceStop] {
 				continue
 			}
 			for principal := range Metered(p, HoldingSteps, p.resourceStops.index.On(uri[:end], "")) {
-				if !yield(p.ResourceStop(principal, uri[:end])) {
+				if stop := p.ResourceStop(principal, uri[:end]); stop.StopsAnything() && !yield(stop) {
 					return
 				}
 			}
@@ -124,7 +125,10 @@ func (p *Project) ResourceStopsOf(principal, uri, after string) iter.Seq[Resourc
 			prefix += "/"
 		}
 		for on, value := range p.resourceStops.orEmpty().index.Held(principal, max(prefix, after)) {
-			if !index.Covers(uri, on) || !p.budget.Spend(LookSteps) || !yield(p.resolveStop(principal, on, eval.StopIn(value))) {
+			if !index.Covers(uri, on) || !p.budget.Spend(LookSteps) {
+				return
+			}
+			if stop := p.resolveStop(principal, on, eval.StopIn(value)); stop.StopsAnything() && !yield(stop) {
 				return
 			}
 		}
@@ -141,9 +145,11 @@ func (p View) StopOn(principal, uri string) eval.Stop {
 func (p View) ResourceStopIndex() *index.Index { return &p.resourceStops.orEmpty().index }
 
 // StopsNaming returns how many stops are limited to permissions that include this one.
-func (p View) StopsNaming(permission *Permission) (count int) {
+func (p View) StopsNaming(permission *Permission) int { return p.stopsNaming(permission.number) }
+
+func (p *Project) stopsNaming(n number) (count int) {
 	if p.resourceStops != nil {
-		count, _ = p.resourceStops.named.Get(permission.number)
+		count, _ = p.resourceStops.named.Get(n)
 	}
 	return count
 }

@@ -80,6 +80,9 @@ func (p *Project) storeRole(r *Role) {
 	if len(r.includes) == 0 {
 		r.includes = nil // as in a state from a snapshot
 	}
+	if s := p.split(); s != nil {
+		r.own = s.in(r.own)
+	}
 	old, ok := p.roles.ByNumber(r.number)
 	if !ok {
 		old = &Role{}

@@ -178,7 +178,7 @@ func (d *Draft) Compose(role, old *Role, permissions []ID, includes *IncludedRol
 			return base.RoleTooLarge.With(role.Name, n, base.MaxRolePermissions)
 		}
 	}
-	return nil
+	return d.RequireRoomForSplit(role.Name, role.own)
 }
 
 // included returns the numbers of the roles that a role is to include. The old role has no number if it is new.

@@ -32,6 +32,7 @@ type ProjectRecord struct {
 	// DeletedGroups still have members or grants. From level 7 to 17.
 	DeletedGroups []string `msgpack:"deleted_groups,omitempty"`
 	Scopes        bool     `msgpack:"scopes,omitempty"` // from level 18 on
+	Split         *Split   `msgpack:"split,omitempty"`  // from LevelOfSplits on
 }
 
 // A PermissionRecord is a permission in a snapshot.
@@ -121,7 +122,7 @@ func WriteOrganisation(w *codec.RecordWriter, o *Organisation, level uint32) {
 }
 
 func writeProject(w *codec.RecordWriter, p *Project, level uint32) {
-	r := ProjectRecord{p.ID, p.Name, p.Created, p.nextNumber, p.sweep, nil, nil, p.UsesScopes()}
+	r := ProjectRecord{p.ID, p.Name, p.Created, p.nextNumber, p.sweep, nil, nil, p.UsesScopes(), p.split()}
 	if level < base.LevelOfScopes {
 		r.Deletions, r.DeletedGroups = p.deletions.record(), slices.Collect(p.deletedGroups())
 	}

@@ -171,6 +171,7 @@ func (b *Loader) addProject(r *ProjectRecord) error {
 			return fmt.Errorf("project %q: %w", r.Name, err)
 		}
 	}
+	p.setJobs(nil, r.Split)
 	if len(b.keys[p.ID]) > 0 {
 		p.keys = p.keys.copy()
 	}
@@ -468,7 +469,7 @@ func (b *Loader) finishProject() error {
 		return nil
 	}
 	p := b.project
-	if err := cmp.Or(p.finishRoles(), b.finishRules()); err != nil {
+	if err := cmp.Or(p.finishRoles(), b.finishRules(), b.validateSplit()); err != nil {
 		return err
 	}
 	if err := b.finishIndexes(); err != nil {

@@ -86,8 +86,13 @@ func (b *Loader) addResourceStop(r *ResourceStopRecord) error {
 	}
 	uri, err := index.ParseURI(r.URI)
 	stop := eval.Stop{All: r.All, Permissions: packed.Make(slices.Clone(r.Permissions))}
+	isInvalid := func(n number) bool {
+		split := b.project.split()
+		mayBeDead := b.level >= base.LevelOfSplits && b.project.sweep.Stops && b.given(n) || split != nil && n == split.Number
+		return n.IsRole() || b.project.isDeleted(n) && !mayBeDead
+	}
 	if err != nil || uri != r.URI || uri == "/" || stop.IsEmpty() || !b.rules.index.IsBefore(r.Principal, uri) ||
-		len(b.project.permissions.Existing(stop.Permissions.Numbers())) != len(r.Permissions) {
+		stop.Permissions.Len() != len(r.Permissions) || slices.ContainsFunc(r.Permissions, isInvalid) {
 		return fmt.Errorf("invalid or misplaced stop of %q on %q", base.Excerpt(r.Principal), base.Excerpt(r.URI))
 	}
 	if b.rules.stops == nil {

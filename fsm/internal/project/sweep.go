@@ -14,10 +14,11 @@ import (
 // Reads ignore deleted numbers and need not wait for it.
 type sweep struct {
 	Active bool   `msgpack:"active"`
-	Again  bool   `msgpack:"again"` // start again at the end, for what was deleted meanwhile
-	Roles  bool   `msgpack:"roles"` // all roles are done
-	Role   number `msgpack:"role"`  // the next one, if not
-	// The last grant that is done.
+	Again  bool   `msgpack:"again"`           // start again at the end, for what was deleted meanwhile
+	Roles  bool   `msgpack:"roles"`           // all roles are done
+	Stops  bool   `msgpack:"stops,omitempty"` // the stops on resources come first, and are not done. From LevelOfSplits on
+	Role   number `msgpack:"role"`            // the next one, if not
+	// The last stop or grant that is done.
 	Principal string `msgpack:"principal"`
 	URI       string `msgpack:"uri"`
 	// Scoped runs beside the sweep of the whole project. From level 18 on.
@@ -62,6 +63,10 @@ func (h Horizon) Sweep(d *Draft, budget int, all bool) {
 		d.sweepGroups(budget)
 	}
 	if !d.sweep.Active {
+		return
+	}
+	if d.sweep.Stops {
+		d.sweepStops(budget)
 		return
 	}
 	if !d.sweep.Roles {
@@ -188,6 +193,31 @@ func (h Horizon) KeepDeletion(d *Draft, one *Deletion) {
 		}
 	}
 	d.editDeletions(h.Epoch).add(one)
+}
+
+// Discard has a sweep remove a number that is neither in the catalogue nor kept. Stops on resources may have it.
+func (h Horizon) Discard(d *Draft, n number) {
+	if d.stopsNaming(n) > 0 {
+		d.sweep = sweep{Active: true, Stops: true, Scoped: d.sweep.Scoped} // from the start, so it covers what a running one had left
+	} else {
+		h.startSweep(d)
+	}
+}
+
+func (d *Draft) sweepStops(budget int) {
+	var found []StoredStop
+	for g := range d.ResourceStopIndex().Grants(index.Grant{Principal: d.sweep.Principal, Pattern: d.sweep.URI}) {
+		stop := storedStop(g)
+		if d.AsStored(stop.Stop) != stop.Stop {
+			found = append(found, stop)
+		}
+		if d.sweep.Principal, d.sweep.URI, budget = g.Principal, g.Pattern, budget-1-stop.Permissions.Len(); budget <= 0 {
+			break
+		}
+	}
+	if d.updateStops(found); budget > 0 {
+		d.sweep.Stops, d.sweep.Principal, d.sweep.URI = false, "", ""
+	}
 }
 
 // sweepRoles sweeps the next roles, and returns the rest of the budget.

@@ -6989,6 +6989,292 @@ func (x *UpdatePermissionRulesRequest) GetOnBehalfOf() string {
 	return ""
 }
 
+// SplitPermissionRequest names the old permission and the new one. A project can have one unfinished
+// split, which any request with the same two continues.
+type SplitPermissionRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The name or ID of the existing permission.
+	Permission string `protobuf:"bytes,2,opt,name=permission,proto3" json:"permission,omitempty"`
+	// The name of the new permission. If it exists, the call fails, unless the history shows that it was
+	// split from the same permission. The call changes nothing then.
+	NewName string `protobuf:"bytes,3,opt,name=new_name,json=newName,proto3" json:"new_name,omitempty"`
+	// The description of the new permission.
+	Description string `protobuf:"bytes,4,opt,name=description,proto3" json:"description,omitempty"`
+	// Whether to only count what would be copied. It fails where the split would.
+	DryRun bool `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// For a dry run, the `next_cursor` of the previous response.
+	Cursor string `protobuf:"bytes,6,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// The reason for the change, up to 256 bytes. Recorded in the history.
+	Reason string `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    string `protobuf:"bytes,8,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SplitPermissionRequest) Reset() {
+	*x = SplitPermissionRequest{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[76]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SplitPermissionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SplitPermissionRequest) ProtoMessage() {}
+
+func (x *SplitPermissionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[76]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SplitPermissionRequest.ProtoReflect.Descriptor instead.
+func (*SplitPermissionRequest) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{76}
+}
+
+func (x *SplitPermissionRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *SplitPermissionRequest) GetPermission() string {
+	if x != nil {
+		return x.Permission
+	}
+	return ""
+}
+
+func (x *SplitPermissionRequest) GetNewName() string {
+	if x != nil {
+		return x.NewName
+	}
+	return ""
+}
+
+func (x *SplitPermissionRequest) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *SplitPermissionRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+func (x *SplitPermissionRequest) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
+func (x *SplitPermissionRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *SplitPermissionRequest) GetOnBehalfOf() string {
+	if x != nil {
+		return x.OnBehalfOf
+	}
+	return ""
+}
+
+// SplitPermissionResponse says how far the split has come.
+type SplitPermissionResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether the call must be repeated.
+	More bool `protobuf:"varint,1,opt,name=more,proto3" json:"more,omitempty"`
+	// For a dry run with `more`, the cursor for the next request.
+	NextCursor string `protobuf:"bytes,2,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
+	// What all steps so far have copied. Unset if this call took no step: it is a retry, or the split was
+	// already finished.
+	Counts *SplitCounts `protobuf:"bytes,3,opt,name=counts,proto3" json:"counts,omitempty"`
+	// The new permission, once it exists.
+	Permission *v1.Permission `protobuf:"bytes,4,opt,name=permission,proto3" json:"permission,omitempty"`
+	// The revision of the event that created it, which Undo accepts.
+	Revision uint64 `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`
+	// With the last step, what names the old permission but was not copied: resource types and admin
+	// permissions.
+	Warnings []string `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The revision token of this step.
+	Token         string `protobuf:"bytes,7,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SplitPermissionResponse) Reset() {
+	*x = SplitPermissionResponse{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[77]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SplitPermissionResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SplitPermissionResponse) ProtoMessage() {}
+
+func (x *SplitPermissionResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[77]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SplitPermissionResponse.ProtoReflect.Descriptor instead.
+func (*SplitPermissionResponse) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{77}
+}
+
+func (x *SplitPermissionResponse) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *SplitPermissionResponse) GetNextCursor() string {
+	if x != nil {
+		return x.NextCursor
+	}
+	return ""
+}
+
+func (x *SplitPermissionResponse) GetCounts() *SplitCounts {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+func (x *SplitPermissionResponse) GetPermission() *v1.Permission {
+	if x != nil {
+		return x.Permission
+	}
+	return nil
+}
+
+func (x *SplitPermissionResponse) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *SplitPermissionResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+func (x *SplitPermissionResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// SplitCounts are the records that named the old permission when the split reached them.
+type SplitCounts struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The roles without a scope that list it. Roles that include those get it through them.
+	Roles int64 `protobuf:"varint,1,opt,name=roles,proto3" json:"roles,omitempty"`
+	// The scoped roles that list it.
+	ScopedRoles int64 `protobuf:"varint,2,opt,name=scoped_roles,json=scopedRoles,proto3" json:"scoped_roles,omitempty"`
+	// The grants that name it directly.
+	Grants int64 `protobuf:"varint,3,opt,name=grants,proto3" json:"grants,omitempty"`
+	// The stops on resources that name it.
+	Stops         int64 `protobuf:"varint,4,opt,name=stops,proto3" json:"stops,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SplitCounts) Reset() {
+	*x = SplitCounts{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[78]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SplitCounts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SplitCounts) ProtoMessage() {}
+
+func (x *SplitCounts) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[78]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SplitCounts.ProtoReflect.Descriptor instead.
+func (*SplitCounts) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{78}
+}
+
+func (x *SplitCounts) GetRoles() int64 {
+	if x != nil {
+		return x.Roles
+	}
+	return 0
+}
+
+func (x *SplitCounts) GetScopedRoles() int64 {
+	if x != nil {
+		return x.ScopedRoles
+	}
+	return 0
+}
+
+func (x *SplitCounts) GetGrants() int64 {
+	if x != nil {
+		return x.Grants
+	}
+	return 0
+}
+
+func (x *SplitCounts) GetStops() int64 {
+	if x != nil {
+		return x.Stops
+	}
+	return 0
+}
+
 // UpdatePermissionRulesResponse contains the permission.
 type UpdatePermissionRulesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -7006,7 +7292,7 @@ type UpdatePermissionRulesResponse struct {
 
 func (x *UpdatePermissionRulesResponse) Reset() {
 	*x = UpdatePermissionRulesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[76]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7018,7 +7304,7 @@ func (x *UpdatePermissionRulesResponse) String() string {
 func (*UpdatePermissionRulesResponse) ProtoMessage() {}
 
 func (x *UpdatePermissionRulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[76]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7031,7 +7317,7 @@ func (x *UpdatePermissionRulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePermissionRulesResponse.ProtoReflect.Descriptor instead.
 func (*UpdatePermissionRulesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{76}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *UpdatePermissionRulesResponse) GetPermission() *v1.Permission {
@@ -7087,7 +7373,7 @@ type RequirementResult struct {
 
 func (x *RequirementResult) Reset() {
 	*x = RequirementResult{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[77]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7099,7 +7385,7 @@ func (x *RequirementResult) String() string {
 func (*RequirementResult) ProtoMessage() {}
 
 func (x *RequirementResult) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[77]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7112,7 +7398,7 @@ func (x *RequirementResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequirementResult.ProtoReflect.Descriptor instead.
 func (*RequirementResult) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{77}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *RequirementResult) GetPermission() string {
@@ -7182,7 +7468,7 @@ type ResourceStop struct {
 
 func (x *ResourceStop) Reset() {
 	*x = ResourceStop{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[78]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7194,7 +7480,7 @@ func (x *ResourceStop) String() string {
 func (*ResourceStop) ProtoMessage() {}
 
 func (x *ResourceStop) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[78]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7207,7 +7493,7 @@ func (x *ResourceStop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceStop.ProtoReflect.Descriptor instead.
 func (*ResourceStop) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{78}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ResourceStop) GetPrincipalId() string {
@@ -7252,7 +7538,7 @@ type HolderException struct {
 
 func (x *HolderException) Reset() {
 	*x = HolderException{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[79]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7264,7 +7550,7 @@ func (x *HolderException) String() string {
 func (*HolderException) ProtoMessage() {}
 
 func (x *HolderException) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[79]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7277,7 +7563,7 @@ func (x *HolderException) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HolderException.ProtoReflect.Descriptor instead.
 func (*HolderException) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{79}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *HolderException) GetPrincipalId() string {
@@ -7318,7 +7604,7 @@ type StopOnResourceRequest struct {
 
 func (x *StopOnResourceRequest) Reset() {
 	*x = StopOnResourceRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[80]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7330,7 +7616,7 @@ func (x *StopOnResourceRequest) String() string {
 func (*StopOnResourceRequest) ProtoMessage() {}
 
 func (x *StopOnResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[80]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7343,7 +7629,7 @@ func (x *StopOnResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopOnResourceRequest.ProtoReflect.Descriptor instead.
 func (*StopOnResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{80}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *StopOnResourceRequest) GetProjectName() string {
@@ -7420,7 +7706,7 @@ type StopOnResourceResponse struct {
 
 func (x *StopOnResourceResponse) Reset() {
 	*x = StopOnResourceResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[81]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7432,7 +7718,7 @@ func (x *StopOnResourceResponse) String() string {
 func (*StopOnResourceResponse) ProtoMessage() {}
 
 func (x *StopOnResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[81]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7445,7 +7731,7 @@ func (x *StopOnResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopOnResourceResponse.ProtoReflect.Descriptor instead.
 func (*StopOnResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{81}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *StopOnResourceResponse) GetChanged() bool {
@@ -7510,7 +7796,7 @@ type RemainingAccess struct {
 
 func (x *RemainingAccess) Reset() {
 	*x = RemainingAccess{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[82]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7522,7 +7808,7 @@ func (x *RemainingAccess) String() string {
 func (*RemainingAccess) ProtoMessage() {}
 
 func (x *RemainingAccess) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[82]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7535,7 +7821,7 @@ func (x *RemainingAccess) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemainingAccess.ProtoReflect.Descriptor instead.
 func (*RemainingAccess) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{82}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *RemainingAccess) GetResourceUri() string {
@@ -7578,7 +7864,7 @@ type StartOnResourceRequest struct {
 
 func (x *StartOnResourceRequest) Reset() {
 	*x = StartOnResourceRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[83]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7590,7 +7876,7 @@ func (x *StartOnResourceRequest) String() string {
 func (*StartOnResourceRequest) ProtoMessage() {}
 
 func (x *StartOnResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[83]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7603,7 +7889,7 @@ func (x *StartOnResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartOnResourceRequest.ProtoReflect.Descriptor instead.
 func (*StartOnResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{83}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *StartOnResourceRequest) GetProjectName() string {
@@ -7675,7 +7961,7 @@ type StartOnResourceResponse struct {
 
 func (x *StartOnResourceResponse) Reset() {
 	*x = StartOnResourceResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[84]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7687,7 +7973,7 @@ func (x *StartOnResourceResponse) String() string {
 func (*StartOnResourceResponse) ProtoMessage() {}
 
 func (x *StartOnResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[84]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7700,7 +7986,7 @@ func (x *StartOnResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartOnResourceResponse.ProtoReflect.Descriptor instead.
 func (*StartOnResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{84}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *StartOnResourceResponse) GetChanged() bool {
@@ -7744,7 +8030,7 @@ type ListResourceStopsRequest struct {
 
 func (x *ListResourceStopsRequest) Reset() {
 	*x = ListResourceStopsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[85]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7756,7 +8042,7 @@ func (x *ListResourceStopsRequest) String() string {
 func (*ListResourceStopsRequest) ProtoMessage() {}
 
 func (x *ListResourceStopsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[85]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7769,7 +8055,7 @@ func (x *ListResourceStopsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResourceStopsRequest.ProtoReflect.Descriptor instead.
 func (*ListResourceStopsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{85}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ListResourceStopsRequest) GetProjectName() string {
@@ -7850,7 +8136,7 @@ type ListResourceStopsResponse struct {
 
 func (x *ListResourceStopsResponse) Reset() {
 	*x = ListResourceStopsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[86]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7862,7 +8148,7 @@ func (x *ListResourceStopsResponse) String() string {
 func (*ListResourceStopsResponse) ProtoMessage() {}
 
 func (x *ListResourceStopsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[86]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7875,7 +8161,7 @@ func (x *ListResourceStopsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResourceStopsResponse.ProtoReflect.Descriptor instead.
 func (*ListResourceStopsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{86}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ListResourceStopsResponse) GetStops() []*ResourceStop {
@@ -7913,7 +8199,7 @@ type ResourceTypes struct {
 
 func (x *ResourceTypes) Reset() {
 	*x = ResourceTypes{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[87]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7925,7 +8211,7 @@ func (x *ResourceTypes) String() string {
 func (*ResourceTypes) ProtoMessage() {}
 
 func (x *ResourceTypes) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[87]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7938,7 +8224,7 @@ func (x *ResourceTypes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceTypes.ProtoReflect.Descriptor instead.
 func (*ResourceTypes) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{87}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ResourceTypes) GetTypes() []*ResourceType {
@@ -7979,7 +8265,7 @@ type ResourceType struct {
 
 func (x *ResourceType) Reset() {
 	*x = ResourceType{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[88]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7991,7 +8277,7 @@ func (x *ResourceType) String() string {
 func (*ResourceType) ProtoMessage() {}
 
 func (x *ResourceType) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[88]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8004,7 +8290,7 @@ func (x *ResourceType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceType.ProtoReflect.Descriptor instead.
 func (*ResourceType) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{88}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ResourceType) GetName() string {
@@ -8079,7 +8365,7 @@ type TypeError struct {
 
 func (x *TypeError) Reset() {
 	*x = TypeError{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[89]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8091,7 +8377,7 @@ func (x *TypeError) String() string {
 func (*TypeError) ProtoMessage() {}
 
 func (x *TypeError) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[89]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8104,7 +8390,7 @@ func (x *TypeError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TypeError.ProtoReflect.Descriptor instead.
 func (*TypeError) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{89}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *TypeError) GetKind() TypeErrorKind {
@@ -8173,7 +8459,7 @@ type ChainEnd struct {
 
 func (x *ChainEnd) Reset() {
 	*x = ChainEnd{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[90]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8185,7 +8471,7 @@ func (x *ChainEnd) String() string {
 func (*ChainEnd) ProtoMessage() {}
 
 func (x *ChainEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[90]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8198,7 +8484,7 @@ func (x *ChainEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainEnd.ProtoReflect.Descriptor instead.
 func (*ChainEnd) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{90}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ChainEnd) GetResourceUri() string {
@@ -8244,7 +8530,7 @@ type GetResourceTypesRequest struct {
 
 func (x *GetResourceTypesRequest) Reset() {
 	*x = GetResourceTypesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[91]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8256,7 +8542,7 @@ func (x *GetResourceTypesRequest) String() string {
 func (*GetResourceTypesRequest) ProtoMessage() {}
 
 func (x *GetResourceTypesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[91]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8269,7 +8555,7 @@ func (x *GetResourceTypesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResourceTypesRequest.ProtoReflect.Descriptor instead.
 func (*GetResourceTypesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{91}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *GetResourceTypesRequest) GetProjectName() string {
@@ -8308,7 +8594,7 @@ type GetResourceTypesResponse struct {
 
 func (x *GetResourceTypesResponse) Reset() {
 	*x = GetResourceTypesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[92]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8320,7 +8606,7 @@ func (x *GetResourceTypesResponse) String() string {
 func (*GetResourceTypesResponse) ProtoMessage() {}
 
 func (x *GetResourceTypesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[92]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8333,7 +8619,7 @@ func (x *GetResourceTypesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResourceTypesResponse.ProtoReflect.Descriptor instead.
 func (*GetResourceTypesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{92}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *GetResourceTypesResponse) GetResourceTypes() *ResourceTypes {
@@ -8377,7 +8663,7 @@ type SetResourceTypesRequest struct {
 
 func (x *SetResourceTypesRequest) Reset() {
 	*x = SetResourceTypesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[93]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8389,7 +8675,7 @@ func (x *SetResourceTypesRequest) String() string {
 func (*SetResourceTypesRequest) ProtoMessage() {}
 
 func (x *SetResourceTypesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[93]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8402,7 +8688,7 @@ func (x *SetResourceTypesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetResourceTypesRequest.ProtoReflect.Descriptor instead.
 func (*SetResourceTypesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{93}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SetResourceTypesRequest) GetProjectName() string {
@@ -8453,7 +8739,7 @@ type SetResourceTypesResponse struct {
 
 func (x *SetResourceTypesResponse) Reset() {
 	*x = SetResourceTypesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[94]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8465,7 +8751,7 @@ func (x *SetResourceTypesResponse) String() string {
 func (*SetResourceTypesResponse) ProtoMessage() {}
 
 func (x *SetResourceTypesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[94]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8478,7 +8764,7 @@ func (x *SetResourceTypesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetResourceTypesResponse.ProtoReflect.Descriptor instead.
 func (*SetResourceTypesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{94}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *SetResourceTypesResponse) GetChanged() bool {
@@ -8515,7 +8801,7 @@ type ListStoredTypeErrorsRequest struct {
 
 func (x *ListStoredTypeErrorsRequest) Reset() {
 	*x = ListStoredTypeErrorsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[95]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8527,7 +8813,7 @@ func (x *ListStoredTypeErrorsRequest) String() string {
 func (*ListStoredTypeErrorsRequest) ProtoMessage() {}
 
 func (x *ListStoredTypeErrorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[95]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8540,7 +8826,7 @@ func (x *ListStoredTypeErrorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStoredTypeErrorsRequest.ProtoReflect.Descriptor instead.
 func (*ListStoredTypeErrorsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{95}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ListStoredTypeErrorsRequest) GetProjectName() string {
@@ -8593,7 +8879,7 @@ type ListStoredTypeErrorsResponse struct {
 
 func (x *ListStoredTypeErrorsResponse) Reset() {
 	*x = ListStoredTypeErrorsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[96]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8605,7 +8891,7 @@ func (x *ListStoredTypeErrorsResponse) String() string {
 func (*ListStoredTypeErrorsResponse) ProtoMessage() {}
 
 func (x *ListStoredTypeErrorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[96]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8618,7 +8904,7 @@ func (x *ListStoredTypeErrorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStoredTypeErrorsResponse.ProtoReflect.Descriptor instead.
 func (*ListStoredTypeErrorsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{96}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ListStoredTypeErrorsResponse) GetErrors() []*StoredTypeError {
@@ -8660,7 +8946,7 @@ type StoredTypeError struct {
 
 func (x *StoredTypeError) Reset() {
 	*x = StoredTypeError{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[97]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8672,7 +8958,7 @@ func (x *StoredTypeError) String() string {
 func (*StoredTypeError) ProtoMessage() {}
 
 func (x *StoredTypeError) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[97]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8685,7 +8971,7 @@ func (x *StoredTypeError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredTypeError.ProtoReflect.Descriptor instead.
 func (*StoredTypeError) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{97}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *StoredTypeError) GetError() *TypeError {
@@ -8733,7 +9019,7 @@ type DescribePrincipalsRequest struct {
 
 func (x *DescribePrincipalsRequest) Reset() {
 	*x = DescribePrincipalsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[98]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8745,7 +9031,7 @@ func (x *DescribePrincipalsRequest) String() string {
 func (*DescribePrincipalsRequest) ProtoMessage() {}
 
 func (x *DescribePrincipalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[98]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8758,7 +9044,7 @@ func (x *DescribePrincipalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribePrincipalsRequest.ProtoReflect.Descriptor instead.
 func (*DescribePrincipalsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{98}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *DescribePrincipalsRequest) GetProjectName() string {
@@ -8802,7 +9088,7 @@ type DescribePrincipalsResponse struct {
 
 func (x *DescribePrincipalsResponse) Reset() {
 	*x = DescribePrincipalsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[99]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8814,7 +9100,7 @@ func (x *DescribePrincipalsResponse) String() string {
 func (*DescribePrincipalsResponse) ProtoMessage() {}
 
 func (x *DescribePrincipalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[99]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8827,7 +9113,7 @@ func (x *DescribePrincipalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribePrincipalsResponse.ProtoReflect.Descriptor instead.
 func (*DescribePrincipalsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{99}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *DescribePrincipalsResponse) GetPrincipals() []*NamedPrincipal {
@@ -8857,7 +9143,7 @@ type NamedPrincipal struct {
 
 func (x *NamedPrincipal) Reset() {
 	*x = NamedPrincipal{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[100]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8869,7 +9155,7 @@ func (x *NamedPrincipal) String() string {
 func (*NamedPrincipal) ProtoMessage() {}
 
 func (x *NamedPrincipal) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[100]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8882,7 +9168,7 @@ func (x *NamedPrincipal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedPrincipal.ProtoReflect.Descriptor instead.
 func (*NamedPrincipal) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{100}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *NamedPrincipal) GetPrincipalId() string {
@@ -9601,7 +9887,35 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\a \x01(\tR\n" +
 	"onBehalfOfB\v\n" +
-	"\t_reserved\"\xb8\x01\n" +
+	"\t_reserved\"\x83\x02\n" +
+	"\x16SplitPermissionRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x1e\n" +
+	"\n" +
+	"permission\x18\x02 \x01(\tR\n" +
+	"permission\x12\x19\n" +
+	"\bnew_name\x18\x03 \x01(\tR\anewName\x12 \n" +
+	"\vdescription\x18\x04 \x01(\tR\vdescription\x12\x17\n" +
+	"\adry_run\x18\x05 \x01(\bR\x06dryRun\x12\x16\n" +
+	"\x06cursor\x18\x06 \x01(\tR\x06cursor\x12\x16\n" +
+	"\x06reason\x18\a \x01(\tR\x06reason\x12 \n" +
+	"\fon_behalf_of\x18\b \x01(\tR\n" +
+	"onBehalfOf\"\x88\x02\n" +
+	"\x17SplitPermissionResponse\x12\x12\n" +
+	"\x04more\x18\x01 \x01(\bR\x04more\x12\x1f\n" +
+	"\vnext_cursor\x18\x02 \x01(\tR\n" +
+	"nextCursor\x12.\n" +
+	"\x06counts\x18\x03 \x01(\v2\x16.access.v1.SplitCountsR\x06counts\x12:\n" +
+	"\n" +
+	"permission\x18\x04 \x01(\v2\x1a.permissions.v1.PermissionR\n" +
+	"permission\x12\x1a\n" +
+	"\brevision\x18\x05 \x01(\x04R\brevision\x12\x1a\n" +
+	"\bwarnings\x18\x06 \x03(\tR\bwarnings\x12\x14\n" +
+	"\x05token\x18\a \x01(\tR\x05token\"t\n" +
+	"\vSplitCounts\x12\x14\n" +
+	"\x05roles\x18\x01 \x01(\x03R\x05roles\x12!\n" +
+	"\fscoped_roles\x18\x02 \x01(\x03R\vscopedRoles\x12\x16\n" +
+	"\x06grants\x18\x03 \x01(\x03R\x06grants\x12\x14\n" +
+	"\x05stops\x18\x04 \x01(\x03R\x05stops\"\xb8\x01\n" +
 	"\x1dUpdatePermissionRulesResponse\x12:\n" +
 	"\n" +
 	"permission\x18\x01 \x01(\v2\x1a.permissions.v1.PermissionR\n" +
@@ -9826,7 +10140,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\n" +
 	"WRONG_LINK\x10\x02\x12\x13\n" +
 	"\x0fWRONG_CONDITION\x10\x03\x12\x0f\n" +
-	"\vWRONG_VALUE\x10\x042\xa5\x19\n" +
+	"\vWRONG_VALUE\x10\x042\xff\x19\n" +
 	"\rAccessService\x12I\n" +
 	"\n" +
 	"BatchCheck\x12\x1c.access.v1.BatchCheckRequest\x1a\x1d.access.v1.BatchCheckResponse\x12=\n" +
@@ -9860,7 +10174,8 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x11DescribeResources\x12#.access.v1.DescribeResourcesRequest\x1a$.access.v1.DescribeResourcesResponse\x12F\n" +
 	"\tListLinks\x12\x1b.access.v1.ListLinksRequest\x1a\x1c.access.v1.ListLinksResponse\x12R\n" +
 	"\rGetListFilter\x12\x1f.access.v1.GetListFilterRequest\x1a .access.v1.GetListFilterResponse\x12j\n" +
-	"\x15UpdatePermissionRules\x12'.access.v1.UpdatePermissionRulesRequest\x1a(.access.v1.UpdatePermissionRulesResponse\x12U\n" +
+	"\x15UpdatePermissionRules\x12'.access.v1.UpdatePermissionRulesRequest\x1a(.access.v1.UpdatePermissionRulesResponse\x12X\n" +
+	"\x0fSplitPermission\x12!.access.v1.SplitPermissionRequest\x1a\".access.v1.SplitPermissionResponse\x12U\n" +
 	"\x0eStopOnResource\x12 .access.v1.StopOnResourceRequest\x1a!.access.v1.StopOnResourceResponse\x12X\n" +
 	"\x0fStartOnResource\x12!.access.v1.StartOnResourceRequest\x1a\".access.v1.StartOnResourceResponse\x12^\n" +
 	"\x11ListResourceStops\x12#.access.v1.ListResourceStopsRequest\x1a$.access.v1.ListResourceStopsResponse\x12[\n" +
@@ -9882,7 +10197,7 @@ func file_proto_access_v1_access_service_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_access_v1_access_service_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 113)
+var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 116)
 var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(DenialReason)(0),                     // 0: access.v1.DenialReason
 	(Operator)(0),                         // 1: access.v1.Operator
@@ -9964,298 +10279,305 @@ var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(*Expression)(nil),                    // 77: access.v1.Expression
 	(*Column)(nil),                        // 78: access.v1.Column
 	(*UpdatePermissionRulesRequest)(nil),  // 79: access.v1.UpdatePermissionRulesRequest
-	(*UpdatePermissionRulesResponse)(nil), // 80: access.v1.UpdatePermissionRulesResponse
-	(*RequirementResult)(nil),             // 81: access.v1.RequirementResult
-	(*ResourceStop)(nil),                  // 82: access.v1.ResourceStop
-	(*HolderException)(nil),               // 83: access.v1.HolderException
-	(*StopOnResourceRequest)(nil),         // 84: access.v1.StopOnResourceRequest
-	(*StopOnResourceResponse)(nil),        // 85: access.v1.StopOnResourceResponse
-	(*RemainingAccess)(nil),               // 86: access.v1.RemainingAccess
-	(*StartOnResourceRequest)(nil),        // 87: access.v1.StartOnResourceRequest
-	(*StartOnResourceResponse)(nil),       // 88: access.v1.StartOnResourceResponse
-	(*ListResourceStopsRequest)(nil),      // 89: access.v1.ListResourceStopsRequest
-	(*ListResourceStopsResponse)(nil),     // 90: access.v1.ListResourceStopsResponse
-	(*ResourceTypes)(nil),                 // 91: access.v1.ResourceTypes
-	(*ResourceType)(nil),                  // 92: access.v1.ResourceType
-	(*TypeError)(nil),                     // 93: access.v1.TypeError
-	(*ChainEnd)(nil),                      // 94: access.v1.ChainEnd
-	(*GetResourceTypesRequest)(nil),       // 95: access.v1.GetResourceTypesRequest
-	(*GetResourceTypesResponse)(nil),      // 96: access.v1.GetResourceTypesResponse
-	(*SetResourceTypesRequest)(nil),       // 97: access.v1.SetResourceTypesRequest
-	(*SetResourceTypesResponse)(nil),      // 98: access.v1.SetResourceTypesResponse
-	(*ListStoredTypeErrorsRequest)(nil),   // 99: access.v1.ListStoredTypeErrorsRequest
-	(*ListStoredTypeErrorsResponse)(nil),  // 100: access.v1.ListStoredTypeErrorsResponse
-	(*StoredTypeError)(nil),               // 101: access.v1.StoredTypeError
-	(*DescribePrincipalsRequest)(nil),     // 102: access.v1.DescribePrincipalsRequest
-	(*DescribePrincipalsResponse)(nil),    // 103: access.v1.DescribePrincipalsResponse
-	(*NamedPrincipal)(nil),                // 104: access.v1.NamedPrincipal
-	nil,                                   // 105: access.v1.Question.ValuesEntry
-	nil,                                   // 106: access.v1.Problem.MetadataEntry
-	nil,                                   // 107: access.v1.FilterRequest.ValuesEntry
-	nil,                                   // 108: access.v1.ExplainRequest.ValuesEntry
-	nil,                                   // 109: access.v1.ListHoldersRequest.ValuesEntry
-	nil,                                   // 110: access.v1.ListResourcesRequest.ValuesEntry
-	nil,                                   // 111: access.v1.ListHeldPermissionsRequest.ValuesEntry
-	nil,                                   // 112: access.v1.GetListFilterRequest.ValueTemplatesEntry
-	nil,                                   // 113: access.v1.GetListFilterRequest.ValuesEntry
-	nil,                                   // 114: access.v1.GetListFilterRequest.FixedColumnsEntry
-	nil,                                   // 115: access.v1.ResourceTypes.RequestValuesEntry
-	nil,                                   // 116: access.v1.ResourceType.ValuesEntry
-	(v1.Consistency)(0),                   // 117: permissions.v1.Consistency
-	(*v1.Acting)(nil),                     // 118: permissions.v1.Acting
-	(*v1.Link)(nil),                       // 119: permissions.v1.Link
-	(*v1.Omitted)(nil),                    // 120: permissions.v1.Omitted
-	(*v11.NamedRecord)(nil),               // 121: history.v1.NamedRecord
-	(*v11.Event)(nil),                     // 122: history.v1.Event
-	(*timestamppb.Timestamp)(nil),         // 123: google.protobuf.Timestamp
-	(*v12.PaginationRequest)(nil),         // 124: pagination.v1.PaginationRequest
-	(*v12.PaginationResponse)(nil),        // 125: pagination.v1.PaginationResponse
-	(*v1.Role)(nil),                       // 126: permissions.v1.Role
-	(*v1.IncludedRoles)(nil),              // 127: permissions.v1.IncludedRoles
-	(*v1.Requirement)(nil),                // 128: permissions.v1.Requirement
-	(*v1.Permission)(nil),                 // 129: permissions.v1.Permission
-	(v11.RecordType)(0),                   // 130: history.v1.RecordType
+	(*SplitPermissionRequest)(nil),        // 80: access.v1.SplitPermissionRequest
+	(*SplitPermissionResponse)(nil),       // 81: access.v1.SplitPermissionResponse
+	(*SplitCounts)(nil),                   // 82: access.v1.SplitCounts
+	(*UpdatePermissionRulesResponse)(nil), // 83: access.v1.UpdatePermissionRulesResponse
+	(*RequirementResult)(nil),             // 84: access.v1.RequirementResult
+	(*ResourceStop)(nil),                  // 85: access.v1.ResourceStop
+	(*HolderException)(nil),               // 86: access.v1.HolderException
+	(*StopOnResourceRequest)(nil),         // 87: access.v1.StopOnResourceRequest
+	(*StopOnResourceResponse)(nil),        // 88: access.v1.StopOnResourceResponse
+	(*RemainingAccess)(nil),               // 89: access.v1.RemainingAccess
+	(*StartOnResourceRequest)(nil),        // 90: access.v1.StartOnResourceRequest
+	(*StartOnResourceResponse)(nil),       // 91: access.v1.StartOnResourceResponse
+	(*ListResourceStopsRequest)(nil),      // 92: access.v1.ListResourceStopsRequest
+	(*ListResourceStopsResponse)(nil),     // 93: access.v1.ListResourceStopsResponse
+	(*ResourceTypes)(nil),                 // 94: access.v1.ResourceTypes
+	(*ResourceType)(nil),                  // 95: access.v1.ResourceType
+	(*TypeError)(nil),                     // 96: access.v1.TypeError
+	(*ChainEnd)(nil),                      // 97: access.v1.ChainEnd
+	(*GetResourceTypesRequest)(nil),       // 98: access.v1.GetResourceTypesRequest
+	(*GetResourceTypesResponse)(nil),      // 99: access.v1.GetResourceTypesResponse
+	(*SetResourceTypesRequest)(nil),       // 100: access.v1.SetResourceTypesRequest
+	(*SetResourceTypesResponse)(nil),      // 101: access.v1.SetResourceTypesResponse
+	(*ListStoredTypeErrorsRequest)(nil),   // 102: access.v1.ListStoredTypeErrorsRequest
+	(*ListStoredTypeErrorsResponse)(nil),  // 103: access.v1.ListStoredTypeErrorsResponse
+	(*StoredTypeError)(nil),               // 104: access.v1.StoredTypeError
+	(*DescribePrincipalsRequest)(nil),     // 105: access.v1.DescribePrincipalsRequest
+	(*DescribePrincipalsResponse)(nil),    // 106: access.v1.DescribePrincipalsResponse
+	(*NamedPrincipal)(nil),                // 107: access.v1.NamedPrincipal
+	nil,                                   // 108: access.v1.Question.ValuesEntry
+	nil,                                   // 109: access.v1.Problem.MetadataEntry
+	nil,                                   // 110: access.v1.FilterRequest.ValuesEntry
+	nil,                                   // 111: access.v1.ExplainRequest.ValuesEntry
+	nil,                                   // 112: access.v1.ListHoldersRequest.ValuesEntry
+	nil,                                   // 113: access.v1.ListResourcesRequest.ValuesEntry
+	nil,                                   // 114: access.v1.ListHeldPermissionsRequest.ValuesEntry
+	nil,                                   // 115: access.v1.GetListFilterRequest.ValueTemplatesEntry
+	nil,                                   // 116: access.v1.GetListFilterRequest.ValuesEntry
+	nil,                                   // 117: access.v1.GetListFilterRequest.FixedColumnsEntry
+	nil,                                   // 118: access.v1.ResourceTypes.RequestValuesEntry
+	nil,                                   // 119: access.v1.ResourceType.ValuesEntry
+	(v1.Consistency)(0),                   // 120: permissions.v1.Consistency
+	(*v1.Acting)(nil),                     // 121: permissions.v1.Acting
+	(*v1.Link)(nil),                       // 122: permissions.v1.Link
+	(*v1.Omitted)(nil),                    // 123: permissions.v1.Omitted
+	(*v11.NamedRecord)(nil),               // 124: history.v1.NamedRecord
+	(*v11.Event)(nil),                     // 125: history.v1.Event
+	(*timestamppb.Timestamp)(nil),         // 126: google.protobuf.Timestamp
+	(*v12.PaginationRequest)(nil),         // 127: pagination.v1.PaginationRequest
+	(*v12.PaginationResponse)(nil),        // 128: pagination.v1.PaginationResponse
+	(*v1.Role)(nil),                       // 129: permissions.v1.Role
+	(*v1.IncludedRoles)(nil),              // 130: permissions.v1.IncludedRoles
+	(*v1.Requirement)(nil),                // 131: permissions.v1.Requirement
+	(*v1.Permission)(nil),                 // 132: permissions.v1.Permission
+	(v11.RecordType)(0),                   // 133: history.v1.RecordType
 }
 var file_proto_access_v1_access_service_proto_depIdxs = []int32{
 	5,   // 0: access.v1.BatchCheckRequest.checks:type_name -> access.v1.Question
-	117, // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
-	118, // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
-	105, // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
-	119, // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
+	120, // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
+	121, // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
+	108, // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
+	122, // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
 	7,   // 5: access.v1.BatchCheckResponse.results:type_name -> access.v1.Answer
 	8,   // 6: access.v1.Answer.error:type_name -> access.v1.Problem
-	106, // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
-	117, // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
-	118, // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
-	107, // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
-	119, // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
-	117, // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
-	118, // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
-	108, // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
-	119, // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
+	109, // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
+	120, // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
+	121, // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
+	110, // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
+	122, // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
+	120, // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
+	121, // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
+	111, // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
+	122, // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
 	13,  // 16: access.v1.ExplainResponse.sources:type_name -> access.v1.Source
 	14,  // 17: access.v1.ExplainResponse.denial:type_name -> access.v1.Denial
 	12,  // 18: access.v1.ExplainResponse.actor:type_name -> access.v1.ExplainResponse
-	81,  // 19: access.v1.ExplainResponse.requirements:type_name -> access.v1.RequirementResult
-	120, // 20: access.v1.ExplainResponse.omitted:type_name -> permissions.v1.Omitted
-	93,  // 21: access.v1.ExplainResponse.type_error:type_name -> access.v1.TypeError
-	121, // 22: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
-	121, // 23: access.v1.Source.roles:type_name -> history.v1.NamedRecord
-	122, // 24: access.v1.Source.granted:type_name -> history.v1.Event
-	121, // 25: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
-	123, // 26: access.v1.Source.until:type_name -> google.protobuf.Timestamp
-	119, // 27: access.v1.Source.links:type_name -> permissions.v1.Link
+	84,  // 19: access.v1.ExplainResponse.requirements:type_name -> access.v1.RequirementResult
+	123, // 20: access.v1.ExplainResponse.omitted:type_name -> permissions.v1.Omitted
+	96,  // 21: access.v1.ExplainResponse.type_error:type_name -> access.v1.TypeError
+	124, // 22: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
+	124, // 23: access.v1.Source.roles:type_name -> history.v1.NamedRecord
+	125, // 24: access.v1.Source.granted:type_name -> history.v1.Event
+	124, // 25: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
+	126, // 26: access.v1.Source.until:type_name -> google.protobuf.Timestamp
+	122, // 27: access.v1.Source.links:type_name -> permissions.v1.Link
 	0,   // 28: access.v1.Denial.reason:type_name -> access.v1.DenialReason
-	121, // 29: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
-	122, // 30: access.v1.Denial.revoked:type_name -> history.v1.Event
+	124, // 29: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
+	125, // 30: access.v1.Denial.revoked:type_name -> history.v1.Event
 	13,  // 31: access.v1.Denial.closed_off:type_name -> access.v1.Source
 	16,  // 32: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
 	15,  // 33: access.v1.Denial.closed_parent:type_name -> access.v1.ClosedParent
-	82,  // 34: access.v1.Denial.stop:type_name -> access.v1.ResourceStop
+	85,  // 34: access.v1.Denial.stop:type_name -> access.v1.ResourceStop
 	13,  // 35: access.v1.Denial.blocked:type_name -> access.v1.Source
-	94,  // 36: access.v1.Denial.chain_ends:type_name -> access.v1.ChainEnd
+	97,  // 36: access.v1.Denial.chain_ends:type_name -> access.v1.ChainEnd
 	13,  // 37: access.v1.ClosedParent.source:type_name -> access.v1.Source
-	121, // 38: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
-	124, // 39: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	117, // 40: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
-	109, // 41: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
-	119, // 42: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
+	124, // 38: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
+	127, // 39: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	120, // 40: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
+	112, // 41: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
+	122, // 42: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
 	19,  // 43: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
-	125, // 44: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	120, // 45: access.v1.ListHoldersResponse.omitted:type_name -> permissions.v1.Omitted
-	93,  // 46: access.v1.ListHoldersResponse.type_error:type_name -> access.v1.TypeError
+	128, // 44: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	123, // 45: access.v1.ListHoldersResponse.omitted:type_name -> permissions.v1.Omitted
+	96,  // 46: access.v1.ListHoldersResponse.type_error:type_name -> access.v1.TypeError
 	13,  // 47: access.v1.Holder.sources:type_name -> access.v1.Source
-	83,  // 48: access.v1.Holder.exceptions:type_name -> access.v1.HolderException
-	124, // 49: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	117, // 50: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	118, // 51: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
-	110, // 52: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
-	119, // 53: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
-	125, // 54: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	86,  // 48: access.v1.Holder.exceptions:type_name -> access.v1.HolderException
+	127, // 49: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	120, // 50: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	121, // 51: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
+	113, // 52: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
+	122, // 53: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
+	128, // 54: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	19,  // 55: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
-	124, // 56: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	117, // 57: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
-	118, // 58: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
-	111, // 59: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
-	119, // 60: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
-	125, // 61: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	127, // 56: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	120, // 57: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
+	121, // 58: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
+	114, // 59: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
+	122, // 60: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
+	128, // 61: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	25,  // 62: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
-	117, // 63: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
+	120, // 63: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
 	27,  // 64: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
-	123, // 65: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
-	122, // 66: access.v1.GrantDescription.granted:type_name -> history.v1.Event
-	123, // 67: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
-	117, // 68: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
+	126, // 65: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
+	125, // 66: access.v1.GrantDescription.granted:type_name -> history.v1.Event
+	126, // 67: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
+	120, // 68: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
 	72,  // 69: access.v1.SearchResponse.named_resources:type_name -> access.v1.Resource
-	104, // 70: access.v1.SearchResponse.named_principals:type_name -> access.v1.NamedPrincipal
-	124, // 71: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	117, // 72: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	125, // 73: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	124, // 74: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	117, // 75: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
+	107, // 70: access.v1.SearchResponse.named_principals:type_name -> access.v1.NamedPrincipal
+	127, // 71: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	120, // 72: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	128, // 73: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	127, // 74: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	120, // 75: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
 	34,  // 76: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
-	125, // 77: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	123, // 78: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
-	121, // 79: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
-	121, // 80: access.v1.Ending.role:type_name -> history.v1.NamedRecord
-	123, // 81: access.v1.Group.until:type_name -> google.protobuf.Timestamp
+	128, // 77: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	126, // 78: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
+	124, // 79: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
+	124, // 80: access.v1.Ending.role:type_name -> history.v1.NamedRecord
+	126, // 81: access.v1.Group.until:type_name -> google.protobuf.Timestamp
 	37,  // 82: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
-	117, // 83: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
+	120, // 83: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
 	37,  // 84: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
-	124, // 85: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	117, // 86: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	127, // 85: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	120, // 86: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
 	37,  // 87: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
-	125, // 88: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	123, // 89: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	123, // 90: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	124, // 91: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	117, // 92: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
+	128, // 88: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	126, // 89: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	126, // 90: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	127, // 91: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	120, // 92: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
 	52,  // 93: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
-	125, // 94: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	123, // 95: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
-	126, // 96: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
+	128, // 94: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	126, // 95: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
+	129, // 96: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
 	57,  // 97: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
-	123, // 98: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
-	124, // 99: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	117, // 100: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	125, // 101: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	127, // 102: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
-	126, // 103: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
-	124, // 104: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	117, // 105: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
-	126, // 106: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
-	125, // 107: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	126, // 98: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
+	127, // 99: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	120, // 100: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	128, // 101: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	130, // 102: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
+	129, // 103: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
+	127, // 104: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	120, // 105: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
+	129, // 106: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
+	128, // 107: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	37,  // 108: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
-	124, // 109: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	117, // 110: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	127, // 109: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	120, // 110: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
 	37,  // 111: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
-	125, // 112: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	117, // 113: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	128, // 112: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	120, // 113: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
 	72,  // 114: access.v1.DescribeResourcesResponse.resources:type_name -> access.v1.Resource
-	124, // 115: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	117, // 116: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
-	119, // 117: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
-	125, // 118: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	119, // 119: access.v1.GetListFilterRequest.parent_templates:type_name -> permissions.v1.Link
-	112, // 120: access.v1.GetListFilterRequest.value_templates:type_name -> access.v1.GetListFilterRequest.ValueTemplatesEntry
-	113, // 121: access.v1.GetListFilterRequest.values:type_name -> access.v1.GetListFilterRequest.ValuesEntry
-	118, // 122: access.v1.GetListFilterRequest.acting:type_name -> permissions.v1.Acting
-	117, // 123: access.v1.GetListFilterRequest.consistency:type_name -> permissions.v1.Consistency
-	114, // 124: access.v1.GetListFilterRequest.fixed_columns:type_name -> access.v1.GetListFilterRequest.FixedColumnsEntry
+	127, // 115: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	120, // 116: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
+	122, // 117: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
+	128, // 118: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	122, // 119: access.v1.GetListFilterRequest.parent_templates:type_name -> permissions.v1.Link
+	115, // 120: access.v1.GetListFilterRequest.value_templates:type_name -> access.v1.GetListFilterRequest.ValueTemplatesEntry
+	116, // 121: access.v1.GetListFilterRequest.values:type_name -> access.v1.GetListFilterRequest.ValuesEntry
+	121, // 122: access.v1.GetListFilterRequest.acting:type_name -> permissions.v1.Acting
+	120, // 123: access.v1.GetListFilterRequest.consistency:type_name -> permissions.v1.Consistency
+	117, // 124: access.v1.GetListFilterRequest.fixed_columns:type_name -> access.v1.GetListFilterRequest.FixedColumnsEntry
 	77,  // 125: access.v1.GetListFilterResponse.filter:type_name -> access.v1.Expression
 	77,  // 126: access.v1.GetListFilterResponse.candidates:type_name -> access.v1.Expression
 	1,   // 127: access.v1.Expression.operator:type_name -> access.v1.Operator
 	77,  // 128: access.v1.Expression.operands:type_name -> access.v1.Expression
 	78,  // 129: access.v1.Expression.columns:type_name -> access.v1.Column
 	2,   // 130: access.v1.Column.type:type_name -> access.v1.ColumnType
-	128, // 131: access.v1.UpdatePermissionRulesRequest.add_requirements:type_name -> permissions.v1.Requirement
-	128, // 132: access.v1.UpdatePermissionRulesRequest.remove_requirements:type_name -> permissions.v1.Requirement
-	129, // 133: access.v1.UpdatePermissionRulesResponse.permission:type_name -> permissions.v1.Permission
-	13,  // 134: access.v1.RequirementResult.sources:type_name -> access.v1.Source
-	14,  // 135: access.v1.RequirementResult.denial:type_name -> access.v1.Denial
-	57,  // 136: access.v1.StopOnResourceResponse.nodes:type_name -> access.v1.StopReceipt
-	86,  // 137: access.v1.StopOnResourceResponse.remaining:type_name -> access.v1.RemainingAccess
-	124, // 138: access.v1.ListResourceStopsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	117, // 139: access.v1.ListResourceStopsRequest.consistency:type_name -> permissions.v1.Consistency
-	82,  // 140: access.v1.ListResourceStopsResponse.stops:type_name -> access.v1.ResourceStop
-	125, // 141: access.v1.ListResourceStopsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	92,  // 142: access.v1.ResourceTypes.types:type_name -> access.v1.ResourceType
-	115, // 143: access.v1.ResourceTypes.request_values:type_name -> access.v1.ResourceTypes.RequestValuesEntry
-	119, // 144: access.v1.ResourceType.parents:type_name -> permissions.v1.Link
-	116, // 145: access.v1.ResourceType.values:type_name -> access.v1.ResourceType.ValuesEntry
-	3,   // 146: access.v1.TypeError.kind:type_name -> access.v1.TypeErrorKind
-	119, // 147: access.v1.ChainEnd.links:type_name -> permissions.v1.Link
-	117, // 148: access.v1.GetResourceTypesRequest.consistency:type_name -> permissions.v1.Consistency
-	91,  // 149: access.v1.GetResourceTypesResponse.resource_types:type_name -> access.v1.ResourceTypes
-	91,  // 150: access.v1.SetResourceTypesRequest.resource_types:type_name -> access.v1.ResourceTypes
-	91,  // 151: access.v1.ListStoredTypeErrorsRequest.resource_types:type_name -> access.v1.ResourceTypes
-	124, // 152: access.v1.ListStoredTypeErrorsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	117, // 153: access.v1.ListStoredTypeErrorsRequest.consistency:type_name -> permissions.v1.Consistency
-	101, // 154: access.v1.ListStoredTypeErrorsResponse.errors:type_name -> access.v1.StoredTypeError
-	125, // 155: access.v1.ListStoredTypeErrorsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	93,  // 156: access.v1.StoredTypeError.error:type_name -> access.v1.TypeError
-	130, // 157: access.v1.StoredTypeError.record_type:type_name -> history.v1.RecordType
-	117, // 158: access.v1.DescribePrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	104, // 159: access.v1.DescribePrincipalsResponse.principals:type_name -> access.v1.NamedPrincipal
-	4,   // 160: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
-	9,   // 161: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
-	11,  // 162: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
-	17,  // 163: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
-	20,  // 164: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
-	22,  // 165: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
-	24,  // 166: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
-	28,  // 167: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
-	30,  // 168: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
-	32,  // 169: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
-	35,  // 170: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
-	38,  // 171: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
-	40,  // 172: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
-	42,  // 173: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
-	44,  // 174: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
-	46,  // 175: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
-	48,  // 176: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
-	50,  // 177: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
-	53,  // 178: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
-	55,  // 179: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
-	58,  // 180: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
-	60,  // 181: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
-	62,  // 182: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
-	64,  // 183: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
-	66,  // 184: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
-	68,  // 185: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
-	70,  // 186: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
-	73,  // 187: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
-	75,  // 188: access.v1.AccessService.GetListFilter:input_type -> access.v1.GetListFilterRequest
-	79,  // 189: access.v1.AccessService.UpdatePermissionRules:input_type -> access.v1.UpdatePermissionRulesRequest
-	84,  // 190: access.v1.AccessService.StopOnResource:input_type -> access.v1.StopOnResourceRequest
-	87,  // 191: access.v1.AccessService.StartOnResource:input_type -> access.v1.StartOnResourceRequest
-	89,  // 192: access.v1.AccessService.ListResourceStops:input_type -> access.v1.ListResourceStopsRequest
-	95,  // 193: access.v1.AccessService.GetResourceTypes:input_type -> access.v1.GetResourceTypesRequest
-	97,  // 194: access.v1.AccessService.SetResourceTypes:input_type -> access.v1.SetResourceTypesRequest
-	99,  // 195: access.v1.AccessService.ListStoredTypeErrors:input_type -> access.v1.ListStoredTypeErrorsRequest
-	102, // 196: access.v1.AccessService.DescribePrincipals:input_type -> access.v1.DescribePrincipalsRequest
-	6,   // 197: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
-	10,  // 198: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
-	12,  // 199: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
-	18,  // 200: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
-	21,  // 201: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
-	23,  // 202: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
-	26,  // 203: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
-	29,  // 204: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
-	31,  // 205: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
-	33,  // 206: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
-	36,  // 207: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
-	39,  // 208: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
-	41,  // 209: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
-	43,  // 210: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
-	45,  // 211: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
-	47,  // 212: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
-	49,  // 213: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
-	51,  // 214: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
-	54,  // 215: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
-	56,  // 216: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
-	59,  // 217: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
-	61,  // 218: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
-	63,  // 219: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
-	65,  // 220: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
-	67,  // 221: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
-	69,  // 222: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
-	71,  // 223: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
-	74,  // 224: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
-	76,  // 225: access.v1.AccessService.GetListFilter:output_type -> access.v1.GetListFilterResponse
-	80,  // 226: access.v1.AccessService.UpdatePermissionRules:output_type -> access.v1.UpdatePermissionRulesResponse
-	85,  // 227: access.v1.AccessService.StopOnResource:output_type -> access.v1.StopOnResourceResponse
-	88,  // 228: access.v1.AccessService.StartOnResource:output_type -> access.v1.StartOnResourceResponse
-	90,  // 229: access.v1.AccessService.ListResourceStops:output_type -> access.v1.ListResourceStopsResponse
-	96,  // 230: access.v1.AccessService.GetResourceTypes:output_type -> access.v1.GetResourceTypesResponse
-	98,  // 231: access.v1.AccessService.SetResourceTypes:output_type -> access.v1.SetResourceTypesResponse
-	100, // 232: access.v1.AccessService.ListStoredTypeErrors:output_type -> access.v1.ListStoredTypeErrorsResponse
-	103, // 233: access.v1.AccessService.DescribePrincipals:output_type -> access.v1.DescribePrincipalsResponse
-	197, // [197:234] is the sub-list for method output_type
-	160, // [160:197] is the sub-list for method input_type
-	160, // [160:160] is the sub-list for extension type_name
-	160, // [160:160] is the sub-list for extension extendee
-	0,   // [0:160] is the sub-list for field type_name
+	131, // 131: access.v1.UpdatePermissionRulesRequest.add_requirements:type_name -> permissions.v1.Requirement
+	131, // 132: access.v1.UpdatePermissionRulesRequest.remove_requirements:type_name -> permissions.v1.Requirement
+	82,  // 133: access.v1.SplitPermissionResponse.counts:type_name -> access.v1.SplitCounts
+	132, // 134: access.v1.SplitPermissionResponse.permission:type_name -> permissions.v1.Permission
+	132, // 135: access.v1.UpdatePermissionRulesResponse.permission:type_name -> permissions.v1.Permission
+	13,  // 136: access.v1.RequirementResult.sources:type_name -> access.v1.Source
+	14,  // 137: access.v1.RequirementResult.denial:type_name -> access.v1.Denial
+	57,  // 138: access.v1.StopOnResourceResponse.nodes:type_name -> access.v1.StopReceipt
+	89,  // 139: access.v1.StopOnResourceResponse.remaining:type_name -> access.v1.RemainingAccess
+	127, // 140: access.v1.ListResourceStopsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	120, // 141: access.v1.ListResourceStopsRequest.consistency:type_name -> permissions.v1.Consistency
+	85,  // 142: access.v1.ListResourceStopsResponse.stops:type_name -> access.v1.ResourceStop
+	128, // 143: access.v1.ListResourceStopsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	95,  // 144: access.v1.ResourceTypes.types:type_name -> access.v1.ResourceType
+	118, // 145: access.v1.ResourceTypes.request_values:type_name -> access.v1.ResourceTypes.RequestValuesEntry
+	122, // 146: access.v1.ResourceType.parents:type_name -> permissions.v1.Link
+	119, // 147: access.v1.ResourceType.values:type_name -> access.v1.ResourceType.ValuesEntry
+	3,   // 148: access.v1.TypeError.kind:type_name -> access.v1.TypeErrorKind
+	122, // 149: access.v1.ChainEnd.links:type_name -> permissions.v1.Link
+	120, // 150: access.v1.GetResourceTypesRequest.consistency:type_name -> permissions.v1.Consistency
+	94,  // 151: access.v1.GetResourceTypesResponse.resource_types:type_name -> access.v1.ResourceTypes
+	94,  // 152: access.v1.SetResourceTypesRequest.resource_types:type_name -> access.v1.ResourceTypes
+	94,  // 153: access.v1.ListStoredTypeErrorsRequest.resource_types:type_name -> access.v1.ResourceTypes
+	127, // 154: access.v1.ListStoredTypeErrorsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	120, // 155: access.v1.ListStoredTypeErrorsRequest.consistency:type_name -> permissions.v1.Consistency
+	104, // 156: access.v1.ListStoredTypeErrorsResponse.errors:type_name -> access.v1.StoredTypeError
+	128, // 157: access.v1.ListStoredTypeErrorsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	96,  // 158: access.v1.StoredTypeError.error:type_name -> access.v1.TypeError
+	133, // 159: access.v1.StoredTypeError.record_type:type_name -> history.v1.RecordType
+	120, // 160: access.v1.DescribePrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	107, // 161: access.v1.DescribePrincipalsResponse.principals:type_name -> access.v1.NamedPrincipal
+	4,   // 162: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
+	9,   // 163: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
+	11,  // 164: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
+	17,  // 165: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
+	20,  // 166: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
+	22,  // 167: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
+	24,  // 168: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
+	28,  // 169: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
+	30,  // 170: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
+	32,  // 171: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
+	35,  // 172: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
+	38,  // 173: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
+	40,  // 174: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
+	42,  // 175: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
+	44,  // 176: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
+	46,  // 177: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
+	48,  // 178: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
+	50,  // 179: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
+	53,  // 180: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
+	55,  // 181: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
+	58,  // 182: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
+	60,  // 183: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
+	62,  // 184: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
+	64,  // 185: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
+	66,  // 186: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
+	68,  // 187: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
+	70,  // 188: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
+	73,  // 189: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
+	75,  // 190: access.v1.AccessService.GetListFilter:input_type -> access.v1.GetListFilterRequest
+	79,  // 191: access.v1.AccessService.UpdatePermissionRules:input_type -> access.v1.UpdatePermissionRulesRequest
+	80,  // 192: access.v1.AccessService.SplitPermission:input_type -> access.v1.SplitPermissionRequest
+	87,  // 193: access.v1.AccessService.StopOnResource:input_type -> access.v1.StopOnResourceRequest
+	90,  // 194: access.v1.AccessService.StartOnResource:input_type -> access.v1.StartOnResourceRequest
+	92,  // 195: access.v1.AccessService.ListResourceStops:input_type -> access.v1.ListResourceStopsRequest
+	98,  // 196: access.v1.AccessService.GetResourceTypes:input_type -> access.v1.GetResourceTypesRequest
+	100, // 197: access.v1.AccessService.SetResourceTypes:input_type -> access.v1.SetResourceTypesRequest
+	102, // 198: access.v1.AccessService.ListStoredTypeErrors:input_type -> access.v1.ListStoredTypeErrorsRequest
+	105, // 199: access.v1.AccessService.DescribePrincipals:input_type -> access.v1.DescribePrincipalsRequest
+	6,   // 200: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
+	10,  // 201: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
+	12,  // 202: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
+	18,  // 203: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
+	21,  // 204: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
+	23,  // 205: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
+	26,  // 206: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
+	29,  // 207: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
+	31,  // 208: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
+	33,  // 209: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
+	36,  // 210: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
+	39,  // 211: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
+	41,  // 212: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
+	43,  // 213: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
+	45,  // 214: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
+	47,  // 215: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
+	49,  // 216: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
+	51,  // 217: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
+	54,  // 218: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
+	56,  // 219: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
+	59,  // 220: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
+	61,  // 221: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
+	63,  // 222: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
+	65,  // 223: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
+	67,  // 224: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
+	69,  // 225: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
+	71,  // 226: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
+	74,  // 227: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
+	76,  // 228: access.v1.AccessService.GetListFilter:output_type -> access.v1.GetListFilterResponse
+	83,  // 229: access.v1.AccessService.UpdatePermissionRules:output_type -> access.v1.UpdatePermissionRulesResponse
+	81,  // 230: access.v1.AccessService.SplitPermission:output_type -> access.v1.SplitPermissionResponse
+	88,  // 231: access.v1.AccessService.StopOnResource:output_type -> access.v1.StopOnResourceResponse
+	91,  // 232: access.v1.AccessService.StartOnResource:output_type -> access.v1.StartOnResourceResponse
+	93,  // 233: access.v1.AccessService.ListResourceStops:output_type -> access.v1.ListResourceStopsResponse
+	99,  // 234: access.v1.AccessService.GetResourceTypes:output_type -> access.v1.GetResourceTypesResponse
+	101, // 235: access.v1.AccessService.SetResourceTypes:output_type -> access.v1.SetResourceTypesResponse
+	103, // 236: access.v1.AccessService.ListStoredTypeErrors:output_type -> access.v1.ListStoredTypeErrorsResponse
+	106, // 237: access.v1.AccessService.DescribePrincipals:output_type -> access.v1.DescribePrincipalsResponse
+	200, // [200:238] is the sub-list for method output_type
+	162, // [162:200] is the sub-list for method input_type
+	162, // [162:162] is the sub-list for extension type_name
+	162, // [162:162] is the sub-list for extension extendee
+	0,   // [0:162] is the sub-list for field type_name
 }
 
 func init() { file_proto_access_v1_access_service_proto_init() }
@@ -10306,23 +10628,23 @@ func file_proto_access_v1_access_service_proto_init() {
 	file_proto_access_v1_access_service_proto_msgTypes[70].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[71].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[75].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[76].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[77].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[81].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[79].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[80].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[84].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[85].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[86].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[93].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[94].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[95].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[87].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[88].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[89].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[96].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[97].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[98].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[99].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_access_v1_access_service_proto_rawDesc), len(file_proto_access_v1_access_service_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   113,
+			NumMessages:   116,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -51,6 +51,7 @@ const (
 	AccessService_ListLinks_FullMethodName             = "/access.v1.AccessService/ListLinks"
 	AccessService_GetListFilter_FullMethodName         = "/access.v1.AccessService/GetListFilter"
 	AccessService_UpdatePermissionRules_FullMethodName = "/access.v1.AccessService/UpdatePermissionRules"
+	AccessService_SplitPermission_FullMethodName       = "/access.v1.AccessService/SplitPermission"
 	AccessService_StopOnResource_FullMethodName        = "/access.v1.AccessService/StopOnResource"
 	AccessService_StartOnResource_FullMethodName       = "/access.v1.AccessService/StartOnResource"
 	AccessService_ListResourceStops_FullMethodName     = "/access.v1.AccessService/ListResourceStops"
@@ -157,6 +158,11 @@ type AccessServiceClient interface {
 	// UpdatePermissionRules atomically adds and removes requirements of a permission, and marks it as
 	// reserved or not. A principal has a permission only if it also has each one that it requires.
 	UpdatePermissionRules(ctx context.Context, in *UpdatePermissionRulesRequest, opts ...grpc.CallOption) (*UpdatePermissionRulesResponse, error)
+	// SplitPermission creates a permission that is allowed exactly where an existing one is. It copies
+	// that one's place in all roles, grants and stops, with the expiries, and its requirements and
+	// flags. Each call takes one short step, so repeat it while `more` is set. The new permission does
+	// not exist until the last step. To cancel an unfinished split, delete the new permission.
+	SplitPermission(ctx context.Context, in *SplitPermissionRequest, opts ...grpc.CallOption) (*SplitPermissionResponse, error)
 	// StopOnResource stops (suspends) a principal, or everyone, on and below one resource, for all
 	// permissions or only some. They also inherit nothing through that resource by links. Their grants
 	// remain, and apply again after StartOnResource. It has the guarantee of StopPrincipal.
@@ -487,6 +493,16 @@ func (c *accessServiceClient) UpdatePermissionRules(ctx context.Context, in *Upd
 	return out, nil
 }
 
+func (c *accessServiceClient) SplitPermission(ctx context.Context, in *SplitPermissionRequest, opts ...grpc.CallOption) (*SplitPermissionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SplitPermissionResponse)
+	err := c.cc.Invoke(ctx, AccessService_SplitPermission_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *accessServiceClient) StopOnResource(ctx context.Context, in *StopOnResourceRequest, opts ...grpc.CallOption) (*StopOnResourceResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(StopOnResourceResponse)
@@ -654,6 +670,11 @@ type AccessServiceServer interface {
 	// UpdatePermissionRules atomically adds and removes requirements of a permission, and marks it as
 	// reserved or not. A principal has a permission only if it also has each one that it requires.
 	UpdatePermissionRules(context.Context, *UpdatePermissionRulesRequest) (*UpdatePermissionRulesResponse, error)
+	// SplitPermission creates a permission that is allowed exactly where an existing one is. It copies
+	// that one's place in all roles, grants and stops, with the expiries, and its requirements and
+	// flags. Each call takes one short step, so repeat it while `more` is set. The new permission does
+	// not exist until the last step. To cancel an unfinished split, delete the new permission.
+	SplitPermission(context.Context, *SplitPermissionRequest) (*SplitPermissionResponse, error)
 	// StopOnResource stops (suspends) a principal, or everyone, on and below one resource, for all
 	// permissions or only some. They also inherit nothing through that resource by links. Their grants
 	// remain, and apply again after StartOnResource. It has the guarantee of StopPrincipal.
@@ -772,6 +793,9 @@ func (UnimplementedAccessServiceServer) GetListFilter(context.Context, *GetListF
 }
 func (UnimplementedAccessServiceServer) UpdatePermissionRules(context.Context, *UpdatePermissionRulesRequest) (*UpdatePermissionRulesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method UpdatePermissionRules not implemented")
+}
+func (UnimplementedAccessServiceServer) SplitPermission(context.Context, *SplitPermissionRequest) (*SplitPermissionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SplitPermission not implemented")
 }
 func (UnimplementedAccessServiceServer) StopOnResource(context.Context, *StopOnResourceRequest) (*StopOnResourceResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method StopOnResource not implemented")
@@ -1354,6 +1378,24 @@ func _AccessService_UpdatePermissionRules_Handler(srv interface{}, ctx context.C
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AccessService_SplitPermission_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SplitPermissionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServiceServer).SplitPermission(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccessService_SplitPermission_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServiceServer).SplitPermission(ctx, req.(*SplitPermissionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AccessService_StopOnResource_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(StopOnResourceRequest)
 	if err := dec(in); err != nil {
@@ -1606,6 +1648,10 @@ var AccessService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "UpdatePermissionRules",
 			Handler:    _AccessService_UpdatePermissionRules_Handler,
+		},
+		{
+			MethodName: "SplitPermission",
+			Handler:    _AccessService_SplitPermission_Handler,
 		},
 		{
 			MethodName: "StopOnResource",

@@ -790,7 +790,10 @@ type Record struct {
 	// For resource types, whether they are enforced.
 	Enforced *bool `protobuf:"varint,15,opt,name=enforced,proto3,oneof" json:"enforced,omitempty"`
 	// For a key, whether it is a backup key.
-	Backup        *bool `protobuf:"varint,16,opt,name=backup,proto3,oneof" json:"backup,omitempty"`
+	Backup *bool `protobuf:"varint,16,opt,name=backup,proto3,oneof" json:"backup,omitempty"`
+	// For a permission that a split created, the permission that it copies. It is in all roles, grants
+	// and stops that had that one, which have no changes of their own.
+	Like          *NamedRecord `protobuf:"bytes,17,opt,name=like,proto3,oneof" json:"like,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -935,6 +938,13 @@ func (x *Record) GetBackup() bool {
 		return *x.Backup
 	}
 	return false
+}
+
+func (x *Record) GetLike() *NamedRecord {
+	if x != nil {
+		return x.Like
+	}
+	return nil
 }
 
 // RequiredPermission is a requirement of a permission.
@@ -2866,7 +2876,7 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\x05Cause\x12)\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x15.history.v1.CauseTypeR\x04type\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
-	"\x02to\x18\x03 \x01(\tR\x02to\"\xef\x05\n" +
+	"\x02to\x18\x03 \x01(\tR\x02to\"\xaa\x06\n" +
 	"\x06Record\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x1c\n" +
@@ -2888,13 +2898,15 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\breserved\x18\r \x01(\bH\x02R\breserved\x88\x01\x01\x12*\n" +
 	"\x0eresource_types\x18\x0e \x01(\tH\x03R\rresourceTypes\x88\x01\x01\x12\x1f\n" +
 	"\benforced\x18\x0f \x01(\bH\x04R\benforced\x88\x01\x01\x12\x1b\n" +
-	"\x06backup\x18\x10 \x01(\bH\x05R\x06backup\x88\x01\x01B\b\n" +
+	"\x06backup\x18\x10 \x01(\bH\x05R\x06backup\x88\x01\x01\x120\n" +
+	"\x04like\x18\x11 \x01(\v2\x17.history.v1.NamedRecordH\x06R\x04like\x88\x01\x01B\b\n" +
 	"\x06_untilB\r\n" +
 	"\v_parent_uriB\v\n" +
 	"\t_reservedB\x11\n" +
 	"\x0f_resource_typesB\v\n" +
 	"\t_enforcedB\t\n" +
-	"\a_backup\"H\n" +
+	"\a_backupB\a\n" +
+	"\x05_like\"H\n" +
 	"\x12RequiredPermission\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x0e\n" +
@@ -3223,51 +3235,52 @@ var file_proto_history_v1_history_service_proto_depIdxs = []int32{
 	8,  // 15: history.v1.Record.review:type_name -> history.v1.Review
 	29, // 16: history.v1.Record.until:type_name -> google.protobuf.Timestamp
 	7,  // 17: history.v1.Record.requirements:type_name -> history.v1.RequiredPermission
-	29, // 18: history.v1.NamedRecord.until:type_name -> google.protobuf.Timestamp
-	33, // 19: history.v1.ListEventsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	29, // 20: history.v1.ListEventsRequest.since:type_name -> google.protobuf.Timestamp
-	29, // 21: history.v1.ListEventsRequest.until:type_name -> google.protobuf.Timestamp
-	34, // 22: history.v1.ListEventsRequest.consistency:type_name -> organisation.v1.Consistency
-	3,  // 23: history.v1.ListEventsResponse.events:type_name -> history.v1.Event
-	35, // 24: history.v1.ListEventsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	29, // 25: history.v1.ListEventsResponse.begins:type_name -> google.protobuf.Timestamp
-	3,  // 26: history.v1.WatchEventsResponse.events:type_name -> history.v1.Event
-	3,  // 27: history.v1.PollEventsResponse.events:type_name -> history.v1.Event
-	29, // 28: history.v1.Refusal.first_time:type_name -> google.protobuf.Timestamp
-	29, // 29: history.v1.Refusal.last_time:type_name -> google.protobuf.Timestamp
-	28, // 30: history.v1.Refusal.error_metadata:type_name -> history.v1.Refusal.ErrorMetadataEntry
-	18, // 31: history.v1.ListRefusalsResponse.refusals:type_name -> history.v1.Refusal
-	29, // 32: history.v1.TenantEvent.time:type_name -> google.protobuf.Timestamp
-	4,  // 33: history.v1.TenantEvent.changes:type_name -> history.v1.Change
-	29, // 34: history.v1.ListTenantEventsRequest.since:type_name -> google.protobuf.Timestamp
-	29, // 35: history.v1.ListTenantEventsRequest.until:type_name -> google.protobuf.Timestamp
-	33, // 36: history.v1.ListTenantEventsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	21, // 37: history.v1.ListTenantEventsResponse.events:type_name -> history.v1.TenantEvent
-	35, // 38: history.v1.ListTenantEventsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	29, // 39: history.v1.ListTenantEventsResponse.begins:type_name -> google.protobuf.Timestamp
-	21, // 40: history.v1.WatchTenantEventsResponse.events:type_name -> history.v1.TenantEvent
-	21, // 41: history.v1.PollTenantEventsResponse.events:type_name -> history.v1.TenantEvent
-	10, // 42: history.v1.HistoryService.ListEvents:input_type -> history.v1.ListEventsRequest
-	12, // 43: history.v1.HistoryService.WatchEvents:input_type -> history.v1.WatchEventsRequest
-	14, // 44: history.v1.HistoryService.PollEvents:input_type -> history.v1.PollEventsRequest
-	16, // 45: history.v1.HistoryService.AwaitChange:input_type -> history.v1.AwaitChangeRequest
-	19, // 46: history.v1.HistoryService.ListRefusals:input_type -> history.v1.ListRefusalsRequest
-	22, // 47: history.v1.HistoryService.ListTenantEvents:input_type -> history.v1.ListTenantEventsRequest
-	24, // 48: history.v1.HistoryService.WatchTenantEvents:input_type -> history.v1.WatchTenantEventsRequest
-	26, // 49: history.v1.HistoryService.PollTenantEvents:input_type -> history.v1.PollTenantEventsRequest
-	11, // 50: history.v1.HistoryService.ListEvents:output_type -> history.v1.ListEventsResponse
-	13, // 51: history.v1.HistoryService.WatchEvents:output_type -> history.v1.WatchEventsResponse
-	15, // 52: history.v1.HistoryService.PollEvents:output_type -> history.v1.PollEventsResponse
-	17, // 53: history.v1.HistoryService.AwaitChange:output_type -> history.v1.AwaitChangeResponse
-	20, // 54: history.v1.HistoryService.ListRefusals:output_type -> history.v1.ListRefusalsResponse
-	23, // 55: history.v1.HistoryService.ListTenantEvents:output_type -> history.v1.ListTenantEventsResponse
-	25, // 56: history.v1.HistoryService.WatchTenantEvents:output_type -> history.v1.WatchTenantEventsResponse
-	27, // 57: history.v1.HistoryService.PollTenantEvents:output_type -> history.v1.PollTenantEventsResponse
-	50, // [50:58] is the sub-list for method output_type
-	42, // [42:50] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	9,  // 18: history.v1.Record.like:type_name -> history.v1.NamedRecord
+	29, // 19: history.v1.NamedRecord.until:type_name -> google.protobuf.Timestamp
+	33, // 20: history.v1.ListEventsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	29, // 21: history.v1.ListEventsRequest.since:type_name -> google.protobuf.Timestamp
+	29, // 22: history.v1.ListEventsRequest.until:type_name -> google.protobuf.Timestamp
+	34, // 23: history.v1.ListEventsRequest.consistency:type_name -> organisation.v1.Consistency
+	3,  // 24: history.v1.ListEventsResponse.events:type_name -> history.v1.Event
+	35, // 25: history.v1.ListEventsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	29, // 26: history.v1.ListEventsResponse.begins:type_name -> google.protobuf.Timestamp
+	3,  // 27: history.v1.WatchEventsResponse.events:type_name -> history.v1.Event
+	3,  // 28: history.v1.PollEventsResponse.events:type_name -> history.v1.Event
+	29, // 29: history.v1.Refusal.first_time:type_name -> google.protobuf.Timestamp
+	29, // 30: history.v1.Refusal.last_time:type_name -> google.protobuf.Timestamp
+	28, // 31: history.v1.Refusal.error_metadata:type_name -> history.v1.Refusal.ErrorMetadataEntry
+	18, // 32: history.v1.ListRefusalsResponse.refusals:type_name -> history.v1.Refusal
+	29, // 33: history.v1.TenantEvent.time:type_name -> google.protobuf.Timestamp
+	4,  // 34: history.v1.TenantEvent.changes:type_name -> history.v1.Change
+	29, // 35: history.v1.ListTenantEventsRequest.since:type_name -> google.protobuf.Timestamp
+	29, // 36: history.v1.ListTenantEventsRequest.until:type_name -> google.protobuf.Timestamp
+	33, // 37: history.v1.ListTenantEventsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	21, // 38: history.v1.ListTenantEventsResponse.events:type_name -> history.v1.TenantEvent
+	35, // 39: history.v1.ListTenantEventsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	29, // 40: history.v1.ListTenantEventsResponse.begins:type_name -> google.protobuf.Timestamp
+	21, // 41: history.v1.WatchTenantEventsResponse.events:type_name -> history.v1.TenantEvent
+	21, // 42: history.v1.PollTenantEventsResponse.events:type_name -> history.v1.TenantEvent
+	10, // 43: history.v1.HistoryService.ListEvents:input_type -> history.v1.ListEventsRequest
+	12, // 44: history.v1.HistoryService.WatchEvents:input_type -> history.v1.WatchEventsRequest
+	14, // 45: history.v1.HistoryService.PollEvents:input_type -> history.v1.PollEventsRequest
+	16, // 46: history.v1.HistoryService.AwaitChange:input_type -> history.v1.AwaitChangeRequest
+	19, // 47: history.v1.HistoryService.ListRefusals:input_type -> history.v1.ListRefusalsRequest
+	22, // 48: history.v1.HistoryService.ListTenantEvents:input_type -> history.v1.ListTenantEventsRequest
+	24, // 49: history.v1.HistoryService.WatchTenantEvents:input_type -> history.v1.WatchTenantEventsRequest
+	26, // 50: history.v1.HistoryService.PollTenantEvents:input_type -> history.v1.PollTenantEventsRequest
+	11, // 51: history.v1.HistoryService.ListEvents:output_type -> history.v1.ListEventsResponse
+	13, // 52: history.v1.HistoryService.WatchEvents:output_type -> history.v1.WatchEventsResponse
+	15, // 53: history.v1.HistoryService.PollEvents:output_type -> history.v1.PollEventsResponse
+	17, // 54: history.v1.HistoryService.AwaitChange:output_type -> history.v1.AwaitChangeResponse
+	20, // 55: history.v1.HistoryService.ListRefusals:output_type -> history.v1.ListRefusalsResponse
+	23, // 56: history.v1.HistoryService.ListTenantEvents:output_type -> history.v1.ListTenantEventsResponse
+	25, // 57: history.v1.HistoryService.WatchTenantEvents:output_type -> history.v1.WatchTenantEventsResponse
+	27, // 58: history.v1.HistoryService.PollTenantEvents:output_type -> history.v1.PollTenantEventsResponse
+	51, // [51:59] is the sub-list for method output_type
+	43, // [43:51] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_proto_history_v1_history_service_proto_init() }

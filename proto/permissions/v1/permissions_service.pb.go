@@ -1575,9 +1575,11 @@ type ListPermissionsResponse struct {
 	// The cursor for the next page.
 	Pagination *v1.PaginationResponse `protobuf:"bytes,2,opt,name=pagination,proto3" json:"pagination,omitempty"`
 	// The revision token of the data that was read.
-	Token         string `protobuf:"bytes,110,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,110,opt,name=token,proto3" json:"token,omitempty"`
+	// The split that was started but not finished, if there is one. Its new permission does not exist yet.
+	UnfinishedSplit *UnfinishedSplit `protobuf:"bytes,111,opt,name=unfinished_split,json=unfinishedSplit,proto3,oneof" json:"unfinished_split,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ListPermissionsResponse) Reset() {
@@ -1631,6 +1633,68 @@ func (x *ListPermissionsResponse) GetToken() string {
 	return ""
 }
 
+func (x *ListPermissionsResponse) GetUnfinishedSplit() *UnfinishedSplit {
+	if x != nil {
+		return x.UnfinishedSplit
+	}
+	return nil
+}
+
+// UnfinishedSplit names the permissions of an unfinished SplitPermission.
+type UnfinishedSplit struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the new permission.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The name of the permission that it copies.
+	Like          string `protobuf:"bytes,2,opt,name=like,proto3" json:"like,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnfinishedSplit) Reset() {
+	*x = UnfinishedSplit{}
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnfinishedSplit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnfinishedSplit) ProtoMessage() {}
+
+func (x *UnfinishedSplit) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnfinishedSplit.ProtoReflect.Descriptor instead.
+func (*UnfinishedSplit) Descriptor() ([]byte, []int) {
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *UnfinishedSplit) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *UnfinishedSplit) GetLike() string {
+	if x != nil {
+		return x.Like
+	}
+	return ""
+}
+
 // CreateRoleRequest describes the role to create or update.
 type CreateRoleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1657,7 +1721,7 @@ type CreateRoleRequest struct {
 
 func (x *CreateRoleRequest) Reset() {
 	*x = CreateRoleRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[18]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1669,7 +1733,7 @@ func (x *CreateRoleRequest) String() string {
 func (*CreateRoleRequest) ProtoMessage() {}
 
 func (x *CreateRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[18]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1682,7 +1746,7 @@ func (x *CreateRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRoleRequest.ProtoReflect.Descriptor instead.
 func (*CreateRoleRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{18}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CreateRoleRequest) GetProjectName() string {
@@ -1765,7 +1829,7 @@ type CreateRoleResponse struct {
 
 func (x *CreateRoleResponse) Reset() {
 	*x = CreateRoleResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[19]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1777,7 +1841,7 @@ func (x *CreateRoleResponse) String() string {
 func (*CreateRoleResponse) ProtoMessage() {}
 
 func (x *CreateRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[19]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1790,7 +1854,7 @@ func (x *CreateRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRoleResponse.ProtoReflect.Descriptor instead.
 func (*CreateRoleResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{19}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CreateRoleResponse) GetId() string {
@@ -1882,7 +1946,7 @@ type GetRoleRequest struct {
 
 func (x *GetRoleRequest) Reset() {
 	*x = GetRoleRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[20]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1894,7 +1958,7 @@ func (x *GetRoleRequest) String() string {
 func (*GetRoleRequest) ProtoMessage() {}
 
 func (x *GetRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[20]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1907,7 +1971,7 @@ func (x *GetRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRoleRequest.ProtoReflect.Descriptor instead.
 func (*GetRoleRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{20}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *GetRoleRequest) GetProjectName() string {
@@ -1981,7 +2045,7 @@ type GetRoleResponse struct {
 
 func (x *GetRoleResponse) Reset() {
 	*x = GetRoleResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[21]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1993,7 +2057,7 @@ func (x *GetRoleResponse) String() string {
 func (*GetRoleResponse) ProtoMessage() {}
 
 func (x *GetRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[21]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2006,7 +2070,7 @@ func (x *GetRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRoleResponse.ProtoReflect.Descriptor instead.
 func (*GetRoleResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{21}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GetRoleResponse) GetId() string {
@@ -2118,7 +2182,7 @@ type UpdateRoleRequest struct {
 
 func (x *UpdateRoleRequest) Reset() {
 	*x = UpdateRoleRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[22]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2130,7 +2194,7 @@ func (x *UpdateRoleRequest) String() string {
 func (*UpdateRoleRequest) ProtoMessage() {}
 
 func (x *UpdateRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[22]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2143,7 +2207,7 @@ func (x *UpdateRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRoleRequest.ProtoReflect.Descriptor instead.
 func (*UpdateRoleRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{22}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *UpdateRoleRequest) GetProjectName() string {
@@ -2233,7 +2297,7 @@ type UpdateRoleResponse struct {
 
 func (x *UpdateRoleResponse) Reset() {
 	*x = UpdateRoleResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[23]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2245,7 +2309,7 @@ func (x *UpdateRoleResponse) String() string {
 func (*UpdateRoleResponse) ProtoMessage() {}
 
 func (x *UpdateRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[23]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2258,7 +2322,7 @@ func (x *UpdateRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRoleResponse.ProtoReflect.Descriptor instead.
 func (*UpdateRoleResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{23}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *UpdateRoleResponse) GetId() string {
@@ -2348,7 +2412,7 @@ type DeleteRoleRequest struct {
 
 func (x *DeleteRoleRequest) Reset() {
 	*x = DeleteRoleRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[24]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2360,7 +2424,7 @@ func (x *DeleteRoleRequest) String() string {
 func (*DeleteRoleRequest) ProtoMessage() {}
 
 func (x *DeleteRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[24]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2373,7 +2437,7 @@ func (x *DeleteRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRoleRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{24}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DeleteRoleRequest) GetProjectName() string {
@@ -2415,7 +2479,7 @@ type DeleteRoleResponse struct {
 
 func (x *DeleteRoleResponse) Reset() {
 	*x = DeleteRoleResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[25]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2427,7 +2491,7 @@ func (x *DeleteRoleResponse) String() string {
 func (*DeleteRoleResponse) ProtoMessage() {}
 
 func (x *DeleteRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[25]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2440,7 +2504,7 @@ func (x *DeleteRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoleResponse.ProtoReflect.Descriptor instead.
 func (*DeleteRoleResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{25}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DeleteRoleResponse) GetToken() string {
@@ -2470,7 +2534,7 @@ type ListRolesRequest struct {
 
 func (x *ListRolesRequest) Reset() {
 	*x = ListRolesRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[26]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2482,7 +2546,7 @@ func (x *ListRolesRequest) String() string {
 func (*ListRolesRequest) ProtoMessage() {}
 
 func (x *ListRolesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[26]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2495,7 +2559,7 @@ func (x *ListRolesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRolesRequest.ProtoReflect.Descriptor instead.
 func (*ListRolesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{26}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListRolesRequest) GetProjectName() string {
@@ -2548,7 +2612,7 @@ type ListRolesResponse struct {
 
 func (x *ListRolesResponse) Reset() {
 	*x = ListRolesResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[27]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2560,7 +2624,7 @@ func (x *ListRolesResponse) String() string {
 func (*ListRolesResponse) ProtoMessage() {}
 
 func (x *ListRolesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[27]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2573,7 +2637,7 @@ func (x *ListRolesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRolesResponse.ProtoReflect.Descriptor instead.
 func (*ListRolesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListRolesResponse) GetRoles() []*Role {
@@ -2624,7 +2688,7 @@ type GrantUserPermissionsAndRolesOnResourceRequest struct {
 
 func (x *GrantUserPermissionsAndRolesOnResourceRequest) Reset() {
 	*x = GrantUserPermissionsAndRolesOnResourceRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[28]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2636,7 +2700,7 @@ func (x *GrantUserPermissionsAndRolesOnResourceRequest) String() string {
 func (*GrantUserPermissionsAndRolesOnResourceRequest) ProtoMessage() {}
 
 func (x *GrantUserPermissionsAndRolesOnResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[28]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2649,7 +2713,7 @@ func (x *GrantUserPermissionsAndRolesOnResourceRequest) ProtoReflect() protorefl
 
 // Deprecated: Use GrantUserPermissionsAndRolesOnResourceRequest.ProtoReflect.Descriptor instead.
 func (*GrantUserPermissionsAndRolesOnResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *GrantUserPermissionsAndRolesOnResourceRequest) GetProjectName() string {
@@ -2725,7 +2789,7 @@ type GrantUserPermissionsAndRolesOnResourceResponse struct {
 
 func (x *GrantUserPermissionsAndRolesOnResourceResponse) Reset() {
 	*x = GrantUserPermissionsAndRolesOnResourceResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[29]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2737,7 +2801,7 @@ func (x *GrantUserPermissionsAndRolesOnResourceResponse) String() string {
 func (*GrantUserPermissionsAndRolesOnResourceResponse) ProtoMessage() {}
 
 func (x *GrantUserPermissionsAndRolesOnResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[29]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2750,7 +2814,7 @@ func (x *GrantUserPermissionsAndRolesOnResourceResponse) ProtoReflect() protoref
 
 // Deprecated: Use GrantUserPermissionsAndRolesOnResourceResponse.ProtoReflect.Descriptor instead.
 func (*GrantUserPermissionsAndRolesOnResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GrantUserPermissionsAndRolesOnResourceResponse) GetToken() string {
@@ -2799,7 +2863,7 @@ type RevokeUserPermissionsAndRolesOnResourceRequest struct {
 
 func (x *RevokeUserPermissionsAndRolesOnResourceRequest) Reset() {
 	*x = RevokeUserPermissionsAndRolesOnResourceRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[30]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2811,7 +2875,7 @@ func (x *RevokeUserPermissionsAndRolesOnResourceRequest) String() string {
 func (*RevokeUserPermissionsAndRolesOnResourceRequest) ProtoMessage() {}
 
 func (x *RevokeUserPermissionsAndRolesOnResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[30]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2824,7 +2888,7 @@ func (x *RevokeUserPermissionsAndRolesOnResourceRequest) ProtoReflect() protoref
 
 // Deprecated: Use RevokeUserPermissionsAndRolesOnResourceRequest.ProtoReflect.Descriptor instead.
 func (*RevokeUserPermissionsAndRolesOnResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RevokeUserPermissionsAndRolesOnResourceRequest) GetProjectName() string {
@@ -2900,7 +2964,7 @@ type RevokeUserPermissionsAndRolesOnResourceResponse struct {
 
 func (x *RevokeUserPermissionsAndRolesOnResourceResponse) Reset() {
 	*x = RevokeUserPermissionsAndRolesOnResourceResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[31]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2912,7 +2976,7 @@ func (x *RevokeUserPermissionsAndRolesOnResourceResponse) String() string {
 func (*RevokeUserPermissionsAndRolesOnResourceResponse) ProtoMessage() {}
 
 func (x *RevokeUserPermissionsAndRolesOnResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[31]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2925,7 +2989,7 @@ func (x *RevokeUserPermissionsAndRolesOnResourceResponse) ProtoReflect() protore
 
 // Deprecated: Use RevokeUserPermissionsAndRolesOnResourceResponse.ProtoReflect.Descriptor instead.
 func (*RevokeUserPermissionsAndRolesOnResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{31}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RevokeUserPermissionsAndRolesOnResourceResponse) GetToken() string {
@@ -2974,7 +3038,7 @@ type GetUserPermissionsAndRolesOnResourceRequest struct {
 
 func (x *GetUserPermissionsAndRolesOnResourceRequest) Reset() {
 	*x = GetUserPermissionsAndRolesOnResourceRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[32]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2986,7 +3050,7 @@ func (x *GetUserPermissionsAndRolesOnResourceRequest) String() string {
 func (*GetUserPermissionsAndRolesOnResourceRequest) ProtoMessage() {}
 
 func (x *GetUserPermissionsAndRolesOnResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[32]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2999,7 +3063,7 @@ func (x *GetUserPermissionsAndRolesOnResourceRequest) ProtoReflect() protoreflec
 
 // Deprecated: Use GetUserPermissionsAndRolesOnResourceRequest.ProtoReflect.Descriptor instead.
 func (*GetUserPermissionsAndRolesOnResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *GetUserPermissionsAndRolesOnResourceRequest) GetProjectName() string {
@@ -3090,7 +3154,7 @@ type GetUserPermissionsAndRolesOnResourceResponse struct {
 
 func (x *GetUserPermissionsAndRolesOnResourceResponse) Reset() {
 	*x = GetUserPermissionsAndRolesOnResourceResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[33]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3102,7 +3166,7 @@ func (x *GetUserPermissionsAndRolesOnResourceResponse) String() string {
 func (*GetUserPermissionsAndRolesOnResourceResponse) ProtoMessage() {}
 
 func (x *GetUserPermissionsAndRolesOnResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[33]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3115,7 +3179,7 @@ func (x *GetUserPermissionsAndRolesOnResourceResponse) ProtoReflect() protorefle
 
 // Deprecated: Use GetUserPermissionsAndRolesOnResourceResponse.ProtoReflect.Descriptor instead.
 func (*GetUserPermissionsAndRolesOnResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{33}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *GetUserPermissionsAndRolesOnResourceResponse) GetProjectName() string {
@@ -3208,7 +3272,7 @@ type ListPrincipalsRequest struct {
 
 func (x *ListPrincipalsRequest) Reset() {
 	*x = ListPrincipalsRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[34]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3220,7 +3284,7 @@ func (x *ListPrincipalsRequest) String() string {
 func (*ListPrincipalsRequest) ProtoMessage() {}
 
 func (x *ListPrincipalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[34]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3233,7 +3297,7 @@ func (x *ListPrincipalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPrincipalsRequest.ProtoReflect.Descriptor instead.
 func (*ListPrincipalsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{34}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ListPrincipalsRequest) GetProjectName() string {
@@ -3286,7 +3350,7 @@ type ListPrincipalsResponse struct {
 
 func (x *ListPrincipalsResponse) Reset() {
 	*x = ListPrincipalsResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[35]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3298,7 +3362,7 @@ func (x *ListPrincipalsResponse) String() string {
 func (*ListPrincipalsResponse) ProtoMessage() {}
 
 func (x *ListPrincipalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[35]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3311,7 +3375,7 @@ func (x *ListPrincipalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPrincipalsResponse.ProtoReflect.Descriptor instead.
 func (*ListPrincipalsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{35}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListPrincipalsResponse) GetPrincipals() []string {
@@ -3358,7 +3422,7 @@ type GetAllAssignmentsForPrincipalRequest struct {
 
 func (x *GetAllAssignmentsForPrincipalRequest) Reset() {
 	*x = GetAllAssignmentsForPrincipalRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[36]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3370,7 +3434,7 @@ func (x *GetAllAssignmentsForPrincipalRequest) String() string {
 func (*GetAllAssignmentsForPrincipalRequest) ProtoMessage() {}
 
 func (x *GetAllAssignmentsForPrincipalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[36]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3383,7 +3447,7 @@ func (x *GetAllAssignmentsForPrincipalRequest) ProtoReflect() protoreflect.Messa
 
 // Deprecated: Use GetAllAssignmentsForPrincipalRequest.ProtoReflect.Descriptor instead.
 func (*GetAllAssignmentsForPrincipalRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{36}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *GetAllAssignmentsForPrincipalRequest) GetProjectName() string {
@@ -3450,7 +3514,7 @@ type GetAllAssignmentsForPrincipalResponse struct {
 
 func (x *GetAllAssignmentsForPrincipalResponse) Reset() {
 	*x = GetAllAssignmentsForPrincipalResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[37]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3462,7 +3526,7 @@ func (x *GetAllAssignmentsForPrincipalResponse) String() string {
 func (*GetAllAssignmentsForPrincipalResponse) ProtoMessage() {}
 
 func (x *GetAllAssignmentsForPrincipalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[37]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3475,7 +3539,7 @@ func (x *GetAllAssignmentsForPrincipalResponse) ProtoReflect() protoreflect.Mess
 
 // Deprecated: Use GetAllAssignmentsForPrincipalResponse.ProtoReflect.Descriptor instead.
 func (*GetAllAssignmentsForPrincipalResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{37}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *GetAllAssignmentsForPrincipalResponse) GetAssignments() []*Assignment {
@@ -3515,7 +3579,7 @@ type Acting struct {
 
 func (x *Acting) Reset() {
 	*x = Acting{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[38]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3527,7 +3591,7 @@ func (x *Acting) String() string {
 func (*Acting) ProtoMessage() {}
 
 func (x *Acting) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[38]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3540,7 +3604,7 @@ func (x *Acting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acting.ProtoReflect.Descriptor instead.
 func (*Acting) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{38}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Acting) GetPrincipalId() string {
@@ -3603,7 +3667,7 @@ type CheckPermissionRequest struct {
 
 func (x *CheckPermissionRequest) Reset() {
 	*x = CheckPermissionRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[39]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3615,7 +3679,7 @@ func (x *CheckPermissionRequest) String() string {
 func (*CheckPermissionRequest) ProtoMessage() {}
 
 func (x *CheckPermissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[39]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3628,7 +3692,7 @@ func (x *CheckPermissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckPermissionRequest.ProtoReflect.Descriptor instead.
 func (*CheckPermissionRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{39}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *CheckPermissionRequest) GetProjectName() string {
@@ -3730,7 +3794,7 @@ type CheckPermissionResponse struct {
 
 func (x *CheckPermissionResponse) Reset() {
 	*x = CheckPermissionResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[40]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3742,7 +3806,7 @@ func (x *CheckPermissionResponse) String() string {
 func (*CheckPermissionResponse) ProtoMessage() {}
 
 func (x *CheckPermissionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[40]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3755,7 +3819,7 @@ func (x *CheckPermissionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckPermissionResponse.ProtoReflect.Descriptor instead.
 func (*CheckPermissionResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{40}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *CheckPermissionResponse) GetPassed() bool {
@@ -3792,7 +3856,7 @@ type Link struct {
 
 func (x *Link) Reset() {
 	*x = Link{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[41]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3804,7 +3868,7 @@ func (x *Link) String() string {
 func (*Link) ProtoMessage() {}
 
 func (x *Link) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[41]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3817,7 +3881,7 @@ func (x *Link) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Link.ProtoReflect.Descriptor instead.
 func (*Link) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{41}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Link) GetResourceUri() string {
@@ -3853,7 +3917,7 @@ type Omitted struct {
 
 func (x *Omitted) Reset() {
 	*x = Omitted{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[42]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3865,7 +3929,7 @@ func (x *Omitted) String() string {
 func (*Omitted) ProtoMessage() {}
 
 func (x *Omitted) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[42]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3878,7 +3942,7 @@ func (x *Omitted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Omitted.ProtoReflect.Descriptor instead.
 func (*Omitted) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{42}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Omitted) GetType() string {
@@ -4062,13 +4126,18 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\vconsistency\x18n \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
 	"\x05token\x18o \x01(\tR\x05tokenB\r\n" +
 	"\v_paginationB\t\n" +
-	"\a_search\"\xb0\x01\n" +
+	"\a_search\"\x96\x02\n" +
 	"\x17ListPermissionsResponse\x12<\n" +
 	"\vpermissions\x18\x01 \x03(\v2\x1a.permissions.v1.PermissionR\vpermissions\x12A\n" +
 	"\n" +
 	"pagination\x18\x02 \x01(\v2!.pagination.v1.PaginationResponseR\n" +
 	"pagination\x12\x14\n" +
-	"\x05token\x18n \x01(\tR\x05token\"\xa6\x02\n" +
+	"\x05token\x18n \x01(\tR\x05token\x12O\n" +
+	"\x10unfinished_split\x18o \x01(\v2\x1f.permissions.v1.UnfinishedSplitH\x00R\x0funfinishedSplit\x88\x01\x01B\x13\n" +
+	"\x11_unfinished_split\"9\n" +
+	"\x0fUnfinishedSplit\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04like\x18\x02 \x01(\tR\x04like\"\xa6\x02\n" +
 	"\x11CreateRoleRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -4339,7 +4408,7 @@ func file_proto_permissions_v1_permissions_service_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_permissions_v1_permissions_service_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_proto_permissions_v1_permissions_service_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
+var file_proto_permissions_v1_permissions_service_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_proto_permissions_v1_permissions_service_proto_goTypes = []any{
 	(Consistency)(0),                                        // 0: permissions.v1.Consistency
 	(*Permission)(nil),                                      // 1: permissions.v1.Permission
@@ -4360,126 +4429,128 @@ var file_proto_permissions_v1_permissions_service_proto_goTypes = []any{
 	(*DeletePermissionResponse)(nil),                        // 16: permissions.v1.DeletePermissionResponse
 	(*ListPermissionsRequest)(nil),                          // 17: permissions.v1.ListPermissionsRequest
 	(*ListPermissionsResponse)(nil),                         // 18: permissions.v1.ListPermissionsResponse
-	(*CreateRoleRequest)(nil),                               // 19: permissions.v1.CreateRoleRequest
-	(*CreateRoleResponse)(nil),                              // 20: permissions.v1.CreateRoleResponse
-	(*GetRoleRequest)(nil),                                  // 21: permissions.v1.GetRoleRequest
-	(*GetRoleResponse)(nil),                                 // 22: permissions.v1.GetRoleResponse
-	(*UpdateRoleRequest)(nil),                               // 23: permissions.v1.UpdateRoleRequest
-	(*UpdateRoleResponse)(nil),                              // 24: permissions.v1.UpdateRoleResponse
-	(*DeleteRoleRequest)(nil),                               // 25: permissions.v1.DeleteRoleRequest
-	(*DeleteRoleResponse)(nil),                              // 26: permissions.v1.DeleteRoleResponse
-	(*ListRolesRequest)(nil),                                // 27: permissions.v1.ListRolesRequest
-	(*ListRolesResponse)(nil),                               // 28: permissions.v1.ListRolesResponse
-	(*GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 29: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	(*GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 30: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	(*RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 31: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	(*RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 32: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	(*GetUserPermissionsAndRolesOnResourceRequest)(nil),     // 33: permissions.v1.GetUserPermissionsAndRolesOnResourceRequest
-	(*GetUserPermissionsAndRolesOnResourceResponse)(nil),    // 34: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse
-	(*ListPrincipalsRequest)(nil),                           // 35: permissions.v1.ListPrincipalsRequest
-	(*ListPrincipalsResponse)(nil),                          // 36: permissions.v1.ListPrincipalsResponse
-	(*GetAllAssignmentsForPrincipalRequest)(nil),            // 37: permissions.v1.GetAllAssignmentsForPrincipalRequest
-	(*GetAllAssignmentsForPrincipalResponse)(nil),           // 38: permissions.v1.GetAllAssignmentsForPrincipalResponse
-	(*Acting)(nil),                                          // 39: permissions.v1.Acting
-	(*CheckPermissionRequest)(nil),                          // 40: permissions.v1.CheckPermissionRequest
-	(*CheckPermissionResponse)(nil),                         // 41: permissions.v1.CheckPermissionResponse
-	(*Link)(nil),                                            // 42: permissions.v1.Link
-	(*Omitted)(nil),                                         // 43: permissions.v1.Omitted
-	nil,                                                     // 44: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry
-	nil,                                                     // 45: permissions.v1.CheckPermissionRequest.ValuesEntry
-	(*timestamppb.Timestamp)(nil),                           // 46: google.protobuf.Timestamp
-	(*v1.PaginationRequest)(nil),                            // 47: pagination.v1.PaginationRequest
-	(*v1.PaginationResponse)(nil),                           // 48: pagination.v1.PaginationResponse
+	(*UnfinishedSplit)(nil),                                 // 19: permissions.v1.UnfinishedSplit
+	(*CreateRoleRequest)(nil),                               // 20: permissions.v1.CreateRoleRequest
+	(*CreateRoleResponse)(nil),                              // 21: permissions.v1.CreateRoleResponse
+	(*GetRoleRequest)(nil),                                  // 22: permissions.v1.GetRoleRequest
+	(*GetRoleResponse)(nil),                                 // 23: permissions.v1.GetRoleResponse
+	(*UpdateRoleRequest)(nil),                               // 24: permissions.v1.UpdateRoleRequest
+	(*UpdateRoleResponse)(nil),                              // 25: permissions.v1.UpdateRoleResponse
+	(*DeleteRoleRequest)(nil),                               // 26: permissions.v1.DeleteRoleRequest
+	(*DeleteRoleResponse)(nil),                              // 27: permissions.v1.DeleteRoleResponse
+	(*ListRolesRequest)(nil),                                // 28: permissions.v1.ListRolesRequest
+	(*ListRolesResponse)(nil),                               // 29: permissions.v1.ListRolesResponse
+	(*GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 30: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	(*GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 31: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	(*RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 32: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	(*RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 33: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	(*GetUserPermissionsAndRolesOnResourceRequest)(nil),     // 34: permissions.v1.GetUserPermissionsAndRolesOnResourceRequest
+	(*GetUserPermissionsAndRolesOnResourceResponse)(nil),    // 35: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse
+	(*ListPrincipalsRequest)(nil),                           // 36: permissions.v1.ListPrincipalsRequest
+	(*ListPrincipalsResponse)(nil),                          // 37: permissions.v1.ListPrincipalsResponse
+	(*GetAllAssignmentsForPrincipalRequest)(nil),            // 38: permissions.v1.GetAllAssignmentsForPrincipalRequest
+	(*GetAllAssignmentsForPrincipalResponse)(nil),           // 39: permissions.v1.GetAllAssignmentsForPrincipalResponse
+	(*Acting)(nil),                                          // 40: permissions.v1.Acting
+	(*CheckPermissionRequest)(nil),                          // 41: permissions.v1.CheckPermissionRequest
+	(*CheckPermissionResponse)(nil),                         // 42: permissions.v1.CheckPermissionResponse
+	(*Link)(nil),                                            // 43: permissions.v1.Link
+	(*Omitted)(nil),                                         // 44: permissions.v1.Omitted
+	nil,                                                     // 45: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry
+	nil,                                                     // 46: permissions.v1.CheckPermissionRequest.ValuesEntry
+	(*timestamppb.Timestamp)(nil),                           // 47: google.protobuf.Timestamp
+	(*v1.PaginationRequest)(nil),                            // 48: pagination.v1.PaginationRequest
+	(*v1.PaginationResponse)(nil),                           // 49: pagination.v1.PaginationResponse
 }
 var file_proto_permissions_v1_permissions_service_proto_depIdxs = []int32{
-	46, // 0: permissions.v1.Permission.until:type_name -> google.protobuf.Timestamp
+	47, // 0: permissions.v1.Permission.until:type_name -> google.protobuf.Timestamp
 	2,  // 1: permissions.v1.Permission.requirements:type_name -> permissions.v1.Requirement
 	1,  // 2: permissions.v1.Role.permissions:type_name -> permissions.v1.Permission
 	4,  // 3: permissions.v1.Role.included_roles:type_name -> permissions.v1.IncludedRoles
-	46, // 4: permissions.v1.Role.until:type_name -> google.protobuf.Timestamp
+	47, // 4: permissions.v1.Role.until:type_name -> google.protobuf.Timestamp
 	1,  // 5: permissions.v1.Assignment.permissions:type_name -> permissions.v1.Permission
 	3,  // 6: permissions.v1.Assignment.roles:type_name -> permissions.v1.Role
 	1,  // 7: permissions.v1.InheritedPermission.permission:type_name -> permissions.v1.Permission
 	3,  // 8: permissions.v1.InheritedRole.role:type_name -> permissions.v1.Role
-	43, // 9: permissions.v1.MissingPermission.omitted:type_name -> permissions.v1.Omitted
+	44, // 9: permissions.v1.MissingPermission.omitted:type_name -> permissions.v1.Omitted
 	2,  // 10: permissions.v1.CreatePermissionResponse.requirements:type_name -> permissions.v1.Requirement
 	0,  // 11: permissions.v1.GetPermissionRequest.consistency:type_name -> permissions.v1.Consistency
 	2,  // 12: permissions.v1.GetPermissionResponse.requirements:type_name -> permissions.v1.Requirement
 	2,  // 13: permissions.v1.UpdatePermissionResponse.requirements:type_name -> permissions.v1.Requirement
-	47, // 14: permissions.v1.ListPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	48, // 14: permissions.v1.ListPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	0,  // 15: permissions.v1.ListPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
 	1,  // 16: permissions.v1.ListPermissionsResponse.permissions:type_name -> permissions.v1.Permission
-	48, // 17: permissions.v1.ListPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	4,  // 18: permissions.v1.CreateRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
-	1,  // 19: permissions.v1.CreateRoleResponse.permissions:type_name -> permissions.v1.Permission
-	4,  // 20: permissions.v1.CreateRoleResponse.included_roles:type_name -> permissions.v1.IncludedRoles
-	0,  // 21: permissions.v1.GetRoleRequest.consistency:type_name -> permissions.v1.Consistency
-	1,  // 22: permissions.v1.GetRoleResponse.permissions:type_name -> permissions.v1.Permission
-	4,  // 23: permissions.v1.GetRoleResponse.included_roles:type_name -> permissions.v1.IncludedRoles
-	4,  // 24: permissions.v1.UpdateRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
-	1,  // 25: permissions.v1.UpdateRoleResponse.permissions:type_name -> permissions.v1.Permission
-	4,  // 26: permissions.v1.UpdateRoleResponse.included_roles:type_name -> permissions.v1.IncludedRoles
-	47, // 27: permissions.v1.ListRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	0,  // 28: permissions.v1.ListRolesRequest.consistency:type_name -> permissions.v1.Consistency
-	3,  // 29: permissions.v1.ListRolesResponse.roles:type_name -> permissions.v1.Role
-	48, // 30: permissions.v1.ListRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	46, // 31: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse.until:type_name -> google.protobuf.Timestamp
-	46, // 32: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse.until:type_name -> google.protobuf.Timestamp
-	0,  // 33: permissions.v1.GetUserPermissionsAndRolesOnResourceRequest.consistency:type_name -> permissions.v1.Consistency
-	6,  // 34: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.inherited_permissions:type_name -> permissions.v1.InheritedPermission
-	7,  // 35: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.inherited_roles:type_name -> permissions.v1.InheritedRole
-	44, // 36: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.until:type_name -> permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry
-	47, // 37: permissions.v1.ListPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	0,  // 38: permissions.v1.ListPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	48, // 39: permissions.v1.ListPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	47, // 40: permissions.v1.GetAllAssignmentsForPrincipalRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	0,  // 41: permissions.v1.GetAllAssignmentsForPrincipalRequest.consistency:type_name -> permissions.v1.Consistency
-	5,  // 42: permissions.v1.GetAllAssignmentsForPrincipalResponse.assignments:type_name -> permissions.v1.Assignment
-	48, // 43: permissions.v1.GetAllAssignmentsForPrincipalResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	0,  // 44: permissions.v1.CheckPermissionRequest.consistency:type_name -> permissions.v1.Consistency
-	39, // 45: permissions.v1.CheckPermissionRequest.acting:type_name -> permissions.v1.Acting
-	45, // 46: permissions.v1.CheckPermissionRequest.values:type_name -> permissions.v1.CheckPermissionRequest.ValuesEntry
-	42, // 47: permissions.v1.CheckPermissionRequest.parents:type_name -> permissions.v1.Link
-	8,  // 48: permissions.v1.CheckPermissionResponse.missing_permissions:type_name -> permissions.v1.MissingPermission
-	42, // 49: permissions.v1.Omitted.parents:type_name -> permissions.v1.Link
-	46, // 50: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry.value:type_name -> google.protobuf.Timestamp
-	9,  // 51: permissions.v1.PermissionsService.CreatePermission:input_type -> permissions.v1.CreatePermissionRequest
-	11, // 52: permissions.v1.PermissionsService.GetPermission:input_type -> permissions.v1.GetPermissionRequest
-	13, // 53: permissions.v1.PermissionsService.UpdatePermission:input_type -> permissions.v1.UpdatePermissionRequest
-	15, // 54: permissions.v1.PermissionsService.DeletePermission:input_type -> permissions.v1.DeletePermissionRequest
-	17, // 55: permissions.v1.PermissionsService.ListPermissions:input_type -> permissions.v1.ListPermissionsRequest
-	19, // 56: permissions.v1.PermissionsService.CreateRole:input_type -> permissions.v1.CreateRoleRequest
-	21, // 57: permissions.v1.PermissionsService.GetRole:input_type -> permissions.v1.GetRoleRequest
-	23, // 58: permissions.v1.PermissionsService.UpdateRole:input_type -> permissions.v1.UpdateRoleRequest
-	25, // 59: permissions.v1.PermissionsService.DeleteRole:input_type -> permissions.v1.DeleteRoleRequest
-	27, // 60: permissions.v1.PermissionsService.ListRoles:input_type -> permissions.v1.ListRolesRequest
-	29, // 61: permissions.v1.PermissionsService.GrantUserPermissionsAndRolesOnResource:input_type -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	31, // 62: permissions.v1.PermissionsService.RevokeUserPermissionsAndRolesOnResource:input_type -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	33, // 63: permissions.v1.PermissionsService.GetUserPermissionsAndRolesOnResource:input_type -> permissions.v1.GetUserPermissionsAndRolesOnResourceRequest
-	35, // 64: permissions.v1.PermissionsService.ListPrincipals:input_type -> permissions.v1.ListPrincipalsRequest
-	37, // 65: permissions.v1.PermissionsService.GetAllAssignmentsForPrincipal:input_type -> permissions.v1.GetAllAssignmentsForPrincipalRequest
-	40, // 66: permissions.v1.PermissionsService.Check:input_type -> permissions.v1.CheckPermissionRequest
-	10, // 67: permissions.v1.PermissionsService.CreatePermission:output_type -> permissions.v1.CreatePermissionResponse
-	12, // 68: permissions.v1.PermissionsService.GetPermission:output_type -> permissions.v1.GetPermissionResponse
-	14, // 69: permissions.v1.PermissionsService.UpdatePermission:output_type -> permissions.v1.UpdatePermissionResponse
-	16, // 70: permissions.v1.PermissionsService.DeletePermission:output_type -> permissions.v1.DeletePermissionResponse
-	18, // 71: permissions.v1.PermissionsService.ListPermissions:output_type -> permissions.v1.ListPermissionsResponse
-	20, // 72: permissions.v1.PermissionsService.CreateRole:output_type -> permissions.v1.CreateRoleResponse
-	22, // 73: permissions.v1.PermissionsService.GetRole:output_type -> permissions.v1.GetRoleResponse
-	24, // 74: permissions.v1.PermissionsService.UpdateRole:output_type -> permissions.v1.UpdateRoleResponse
-	26, // 75: permissions.v1.PermissionsService.DeleteRole:output_type -> permissions.v1.DeleteRoleResponse
-	28, // 76: permissions.v1.PermissionsService.ListRoles:output_type -> permissions.v1.ListRolesResponse
-	30, // 77: permissions.v1.PermissionsService.GrantUserPermissionsAndRolesOnResource:output_type -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	32, // 78: permissions.v1.PermissionsService.RevokeUserPermissionsAndRolesOnResource:output_type -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	34, // 79: permissions.v1.PermissionsService.GetUserPermissionsAndRolesOnResource:output_type -> permissions.v1.GetUserPermissionsAndRolesOnResourceResponse
-	36, // 80: permissions.v1.PermissionsService.ListPrincipals:output_type -> permissions.v1.ListPrincipalsResponse
-	38, // 81: permissions.v1.PermissionsService.GetAllAssignmentsForPrincipal:output_type -> permissions.v1.GetAllAssignmentsForPrincipalResponse
-	41, // 82: permissions.v1.PermissionsService.Check:output_type -> permissions.v1.CheckPermissionResponse
-	67, // [67:83] is the sub-list for method output_type
-	51, // [51:67] is the sub-list for method input_type
-	51, // [51:51] is the sub-list for extension type_name
-	51, // [51:51] is the sub-list for extension extendee
-	0,  // [0:51] is the sub-list for field type_name
+	49, // 17: permissions.v1.ListPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	19, // 18: permissions.v1.ListPermissionsResponse.unfinished_split:type_name -> permissions.v1.UnfinishedSplit
+	4,  // 19: permissions.v1.CreateRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
+	1,  // 20: permissions.v1.CreateRoleResponse.permissions:type_name -> permissions.v1.Permission
+	4,  // 21: permissions.v1.CreateRoleResponse.included_roles:type_name -> permissions.v1.IncludedRoles
+	0,  // 22: permissions.v1.GetRoleRequest.consistency:type_name -> permissions.v1.Consistency
+	1,  // 23: permissions.v1.GetRoleResponse.permissions:type_name -> permissions.v1.Permission
+	4,  // 24: permissions.v1.GetRoleResponse.included_roles:type_name -> permissions.v1.IncludedRoles
+	4,  // 25: permissions.v1.UpdateRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
+	1,  // 26: permissions.v1.UpdateRoleResponse.permissions:type_name -> permissions.v1.Permission
+	4,  // 27: permissions.v1.UpdateRoleResponse.included_roles:type_name -> permissions.v1.IncludedRoles
+	48, // 28: permissions.v1.ListRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	0,  // 29: permissions.v1.ListRolesRequest.consistency:type_name -> permissions.v1.Consistency
+	3,  // 30: permissions.v1.ListRolesResponse.roles:type_name -> permissions.v1.Role
+	49, // 31: permissions.v1.ListRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	47, // 32: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse.until:type_name -> google.protobuf.Timestamp
+	47, // 33: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse.until:type_name -> google.protobuf.Timestamp
+	0,  // 34: permissions.v1.GetUserPermissionsAndRolesOnResourceRequest.consistency:type_name -> permissions.v1.Consistency
+	6,  // 35: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.inherited_permissions:type_name -> permissions.v1.InheritedPermission
+	7,  // 36: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.inherited_roles:type_name -> permissions.v1.InheritedRole
+	45, // 37: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.until:type_name -> permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry
+	48, // 38: permissions.v1.ListPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	0,  // 39: permissions.v1.ListPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	49, // 40: permissions.v1.ListPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	48, // 41: permissions.v1.GetAllAssignmentsForPrincipalRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	0,  // 42: permissions.v1.GetAllAssignmentsForPrincipalRequest.consistency:type_name -> permissions.v1.Consistency
+	5,  // 43: permissions.v1.GetAllAssignmentsForPrincipalResponse.assignments:type_name -> permissions.v1.Assignment
+	49, // 44: permissions.v1.GetAllAssignmentsForPrincipalResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	0,  // 45: permissions.v1.CheckPermissionRequest.consistency:type_name -> permissions.v1.Consistency
+	40, // 46: permissions.v1.CheckPermissionRequest.acting:type_name -> permissions.v1.Acting
+	46, // 47: permissions.v1.CheckPermissionRequest.values:type_name -> permissions.v1.CheckPermissionRequest.ValuesEntry
+	43, // 48: permissions.v1.CheckPermissionRequest.parents:type_name -> permissions.v1.Link
+	8,  // 49: permissions.v1.CheckPermissionResponse.missing_permissions:type_name -> permissions.v1.MissingPermission
+	43, // 50: permissions.v1.Omitted.parents:type_name -> permissions.v1.Link
+	47, // 51: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry.value:type_name -> google.protobuf.Timestamp
+	9,  // 52: permissions.v1.PermissionsService.CreatePermission:input_type -> permissions.v1.CreatePermissionRequest
+	11, // 53: permissions.v1.PermissionsService.GetPermission:input_type -> permissions.v1.GetPermissionRequest
+	13, // 54: permissions.v1.PermissionsService.UpdatePermission:input_type -> permissions.v1.UpdatePermissionRequest
+	15, // 55: permissions.v1.PermissionsService.DeletePermission:input_type -> permissions.v1.DeletePermissionRequest
+	17, // 56: permissions.v1.PermissionsService.ListPermissions:input_type -> permissions.v1.ListPermissionsRequest
+	20, // 57: permissions.v1.PermissionsService.CreateRole:input_type -> permissions.v1.CreateRoleRequest
+	22, // 58: permissions.v1.PermissionsService.GetRole:input_type -> permissions.v1.GetRoleRequest
+	24, // 59: permissions.v1.PermissionsService.UpdateRole:input_type -> permissions.v1.UpdateRoleRequest
+	26, // 60: permissions.v1.PermissionsService.DeleteRole:input_type -> permissions.v1.DeleteRoleRequest
+	28, // 61: permissions.v1.PermissionsService.ListRoles:input_type -> permissions.v1.ListRolesRequest
+	30, // 62: permissions.v1.PermissionsService.GrantUserPermissionsAndRolesOnResource:input_type -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	32, // 63: permissions.v1.PermissionsService.RevokeUserPermissionsAndRolesOnResource:input_type -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	34, // 64: permissions.v1.PermissionsService.GetUserPermissionsAndRolesOnResource:input_type -> permissions.v1.GetUserPermissionsAndRolesOnResourceRequest
+	36, // 65: permissions.v1.PermissionsService.ListPrincipals:input_type -> permissions.v1.ListPrincipalsRequest
+	38, // 66: permissions.v1.PermissionsService.GetAllAssignmentsForPrincipal:input_type -> permissions.v1.GetAllAssignmentsForPrincipalRequest
+	41, // 67: permissions.v1.PermissionsService.Check:input_type -> permissions.v1.CheckPermissionRequest
+	10, // 68: permissions.v1.PermissionsService.CreatePermission:output_type -> permissions.v1.CreatePermissionResponse
+	12, // 69: permissions.v1.PermissionsService.GetPermission:output_type -> permissions.v1.GetPermissionResponse
+	14, // 70: permissions.v1.PermissionsService.UpdatePermission:output_type -> permissions.v1.UpdatePermissionResponse
+	16, // 71: permissions.v1.PermissionsService.DeletePermission:output_type -> permissions.v1.DeletePermissionResponse
+	18, // 72: permissions.v1.PermissionsService.ListPermissions:output_type -> permissions.v1.ListPermissionsResponse
+	21, // 73: permissions.v1.PermissionsService.CreateRole:output_type -> permissions.v1.CreateRoleResponse
+	23, // 74: permissions.v1.PermissionsService.GetRole:output_type -> permissions.v1.GetRoleResponse
+	25, // 75: permissions.v1.PermissionsService.UpdateRole:output_type -> permissions.v1.UpdateRoleResponse
+	27, // 76: permissions.v1.PermissionsService.DeleteRole:output_type -> permissions.v1.DeleteRoleResponse
+	29, // 77: permissions.v1.PermissionsService.ListRoles:output_type -> permissions.v1.ListRolesResponse
+	31, // 78: permissions.v1.PermissionsService.GrantUserPermissionsAndRolesOnResource:output_type -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	33, // 79: permissions.v1.PermissionsService.RevokeUserPermissionsAndRolesOnResource:output_type -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	35, // 80: permissions.v1.PermissionsService.GetUserPermissionsAndRolesOnResource:output_type -> permissions.v1.GetUserPermissionsAndRolesOnResourceResponse
+	37, // 81: permissions.v1.PermissionsService.ListPrincipals:output_type -> permissions.v1.ListPrincipalsResponse
+	39, // 82: permissions.v1.PermissionsService.GetAllAssignmentsForPrincipal:output_type -> permissions.v1.GetAllAssignmentsForPrincipalResponse
+	42, // 83: permissions.v1.PermissionsService.Check:output_type -> permissions.v1.CheckPermissionResponse
+	68, // [68:84] is the sub-list for method output_type
+	52, // [52:68] is the sub-list for method input_type
+	52, // [52:52] is the sub-list for extension type_name
+	52, // [52:52] is the sub-list for extension extendee
+	0,  // [0:52] is the sub-list for field type_name
 }
 
 func init() { file_proto_permissions_v1_permissions_service_proto_init() }
@@ -4496,24 +4567,25 @@ func file_proto_permissions_v1_permissions_service_proto_init() {
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[12].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[13].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[16].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[18].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[17].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[19].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[21].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[20].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[22].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[23].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[26].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[29].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[31].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[34].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[36].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[39].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[24].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[27].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[30].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[32].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[35].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[37].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[40].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_permissions_v1_permissions_service_proto_rawDesc), len(file_proto_permissions_v1_permissions_service_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   45,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

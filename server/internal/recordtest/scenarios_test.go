@@ -180,6 +180,8 @@ var recordTypes = map[fsm.RecordType]recordType{
 			}},
 			{"undelete a permission", fsm.Created, gains, commands{grant("anna", "/docs"), deleteRead},
 				&fsm.UndeletePermission{Scope: production, ID: read, Name: "doc.read"}, nil},
+			{"split a permission", fsm.Created, same, annaReads, splitRead, nil},
+			{"undo a split", fsm.Deleted, same, commands{splitRead}, &fsm.UnsplitPermission{Scope: production, ID: newID}, nil},
 		},
 	},
 	fsm.TypeRole: {
@@ -349,6 +351,7 @@ var (
 	stop         = &fsm.Stop{Scope: production, Principal: "anna"}
 	requireWrite = &fsm.UpdateRules{Scope: production, Permission: read, Add: []fsm.RequiredPermission{{ID: write}}}
 	reserveWrite = &fsm.UpdateRules{Scope: production, Permission: write, Reserved: new(true)}
+	splitRead    = &fsm.SplitPermission{Scope: production, ID: newID, Name: "doc.list", Like: read}
 	deleteRead   = &fsm.DeletePermission{Scope: production, ID: read}
 	deleteReader = &fsm.DeleteRole{Scope: production, ID: reader}
 	invalidate   = &fsm.InvalidateKey{Scope: production, ID: ciKey}

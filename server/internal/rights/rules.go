@@ -210,6 +210,10 @@ var Rules = map[string]Rule{
 	}},
 	"AccessService/UpdatePermissionRules": {Reach: InProject, Rights: []Right{{"permission.update", permissionInBody}, {"permission.get", requiredPermissions}},
 		Note: "to remove a requirement, also `permission.get` on the permission and on those that require it"},
+	"AccessService/SplitPermission": {Reach: InProject, Rights: []Right{
+		{"permission.create", organisation}, {"permission.get", organisation}, {"permission.update", organisation}, {"role.update", organisation},
+		{grant, allResources}, {"principal.assignment.delete", allResources},
+	}},
 
 	"AccessService/CreateGroup": {Reach: InProject, Rights: []Right{{"group.update", group}}},
 	"AccessService/GetGroup":    {Reach: InProject, Rights: []Right{{"principal.assignment.list", groupAsPrincipal}}},

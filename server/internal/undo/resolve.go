@@ -121,6 +121,7 @@ func (p *Plan) resolve() {
 	for _, u := range p.units {
 		p.isHeldBack(u)
 	}
+	p.reportCopies()
 	p.blockMoves()
 	p.markRest()
 }

@@ -139,6 +139,8 @@ func definitionSteps(u *unit, scope fsm.Scope) (steps []Step) {
 	switch {
 	case !u.want.exists() && isRole:
 		return add(&permissionsv1.DeleteRoleRequest{Id: id}, nil)
+	case !u.want.exists() && u.isSplit():
+		return add(&permissionsv1.DeletePermissionRequest{Name: id}, &fsm.UnsplitPermission{Scope: scope, ID: u.ID})
 	case !u.want.exists():
 		return add(&permissionsv1.DeletePermissionRequest{Name: id}, nil)
 	case !u.have.exists() && !isRole:

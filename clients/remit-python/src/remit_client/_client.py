@@ -393,6 +393,14 @@ class Remit:
         )
         return self.apply([update], **options)
 
+    def split_permission(self, name: str, *, like: str, description: str = "", **options: Unpack[WriteOptions]) -> str:
+        """Create a permission that is allowed exactly where an existing one is, and return the revision token.
+
+        It takes many short steps in a large project, each with its own timeout. The new permission exists only after
+        the last. After an error, call it again to finish, or delete the new permission to cancel.
+        """
+        return self._run(self._core.split_permission(name, like, description, options))
+
     def stop_on_resource(
         self,
         principal: str | Everyone,

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from itertools import compress
 from typing import TypeAlias, TypeVar, cast
+from urllib.parse import quote
 
 from ._answers import error_in, field, texts, token_in, unexpected
 from ._attempts import FIRST_PAUSE, Attempts, Call, encode
@@ -285,6 +286,20 @@ class Core:
         message = yield from self.send(call, deadline)
         self._own.keep(token_in(message))
         return stop_result_in(message)
+
+    def split_permission(self, name: str, like: str, description: str, options: WriteOptions) -> Steps[str]:
+        if not like or options.get("everywhere"):
+            raise InvalidArgumentError("INCOMPLETE_REQUEST", "a split requires like, and does not support everywhere")
+        request_id, deadline = self._begin_write(options)
+        path = f"/access-service/v1/permissions/{quote(like, safe='')}/split"
+        fields: Json = {"new_name": name, "description": description}
+        fields |= {key: v for key in ("reason", "on_behalf_of") if (v := options.get(key))}
+        while True:
+            message = yield from self.send(Call(path, fields, request_id=request_id), deadline)
+            self._own.keep(token_in(message))
+            if not field(message, "more", bool):
+                return field(message, "token", str)
+            request_id, deadline = str(uuid.uuid4()), self.deadline(options.get("timeout"))
 
     def remove_principal(self, principal: str, options: WriteOptions) -> Steps[str]:
         return self._write_in_parts("remove_principal", principal_fields(principal), "removed", options)

@@ -16,6 +16,7 @@ _FEATURES = {
     "fixed columns": ("fixed_columns",),
     "principal names": ("set_principal_name", "principal-descriptions"),
     "requirements": ("update_permission_rules",),
+    "splits": ("split",),
     "resource stops": (
         "stop_on_resource",
         "start_on_resource",

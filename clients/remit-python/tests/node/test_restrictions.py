@@ -31,6 +31,13 @@ def test_requirements(remit):
     assert [(d.principal, d.unmet_requirement) for d in effect.unmet_differences] == [("ben", "plan")]
 
 
+def test_split(remit):
+    remit.grant("anna", "/ws", roles="reader")
+    remit.stop_on_resource("anna", "/ws/2", permissions="read")
+    assert remit.split_permission("list", like="read", reason="why") == remit.token
+    assert remit.filter("anna", "list", [DOC, "/ws/2/doc"]) == [DOC]
+
+
 def test_stops(remit):
     before = remit.grant(rc.EVERYONE, "/ws", roles="reader")
     assert remit.stop_on_resource("anna", "/ws/1", permissions="read", reason="why").token == remit.token

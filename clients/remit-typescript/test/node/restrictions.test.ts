@@ -31,6 +31,13 @@ test('stops in events, explanations and holders', async () => {
   assert.deepEqual((await remit.who('/public', 'read')).items[0]?.exceptions, []);
 });
 
+test('a split copies grants and stops', async () => {
+  await remit.grant(reader('sam', '/split'));
+  await remit.stopOnResource({ principal: 'sam', resource: '/split/2', permissions: ['read'] });
+  assert.equal(await remit.splitPermission({ name: 'split.read', like: 'read' }, { reason: 'why' }), remit.token);
+  assert.deepEqual(await remit.filter('sam', 'split.read', ['/split/1', '/split/2']), ['/split/1']);
+});
+
 test('requirements in permissions, events, explanations, dry runs and holders', async () => {
   const plan = { permission: 'plan', on: '/ws/*' };
   const before = await remit.apply([{ kind: 'create_permission', name: 'plan' }, reader('anna', doc)]);

@@ -25,13 +25,16 @@ func (s scenario) requirements() {
 	unmet := why.Requirements[0]
 	s.equal([]any{unmet.Requirement, unmet.RequiredBy, unmet.Resource, unmet.Met, unmet.Denial != nil}, []any{plan, "read", "/ws/1", false, true})
 
+	must(s.SplitPermission(s.ctx, remit.SplitPermission{Name: "skim", Like: "read"}))
+	s.equal(must(s.Explain(s.ctx, anna, "skim", doc)).Denial.Reason, accessv1.DenialReason_REQUIREMENT_NOT_MET)
+
 	s.apply("", remit.Grant{Principal: "group:directory", Resource: "/ws/1", Permissions: []string{"plan"}})
 	_, err := s.Who(s.ctx, doc, "read")
 	s.equal(remit.Reason(err), remit.ListIncomplete)
 	holders := must(s.Who(s.ctx, doc, "read", remit.AcceptIncomplete()))
 	s.equal([]any{len(holders.Items), holders.Incomplete, holders.PartialGroups}, []any{0, true, []string{"group:directory"}})
 
-	s.apply("", remit.UpdatePermissionRules{Name: "read", AddRequirements: []remit.Requirement{{Permission: "plan"}}})
+	s.apply("", remit.DeletePermission{Name: "skim"}, remit.UpdatePermissionRules{Name: "read", AddRequirements: []remit.Requirement{{Permission: "plan"}}})
 	s.equal(must(s.DryRun(s.ctx, []remit.Change{reads("ben", doc)})).UnmetDifferences,
 		[]remit.Difference{{Principal: "ben", Permission: "read", Resource: doc, Gained: true, UnmetRequirement: "plan"}})
 }

@@ -109,6 +109,8 @@ export interface HistoryRecord extends End {
   resource_types?: string | null;
   enforced?: boolean | null;
   backup?: boolean | null;
+  /** The permission that this one was split from. */
+  like?: Named | null;
 }
 
 export interface Review {

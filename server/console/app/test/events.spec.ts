@@ -66,6 +66,8 @@ const words: Record<string, string> = {
   'mark a permission as sensitive': 'Updated permission doc.write',
   'delete a permission': 'Deleted permission doc.read (restorable)',
   'undelete a permission': 'Created permission doc.read',
+  'split a permission': 'Created permission doc.list like doc.read, in all roles, grants and stops that had it',
+  'undo a split': 'Deleted permission doc.list (restorable)',
   'stop a principal': 'Stopped anna: all its checks are denied',
   'start a principal': 'Started anna: its grants apply again',
   'add a requirement': 'Updated permission doc.read + requires doc.write',

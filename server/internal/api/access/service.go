@@ -49,6 +49,7 @@ func (s *Service) Operations() rpc.Operations {
 		"ListEndings":           {Needs: rpc.ProjectWork},
 
 		"SignReview":            {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken},
+		"SplitPermission":       {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replaySplitPermission), Share: shareOfSplit},
 		"SetRoleConditions":     {Change: rpc.AsChange("set_role_conditions", s.SetRoleConditions), Replay: rpc.ReplayWith(replaySetRoleConditions)},
 		"StopPrincipal":         {Change: rpc.AsChange("stop_principal", s.StopPrincipal), Replay: rpc.ReplayToken, Finish: s.confirmStop},
 		"StartPrincipal":        {Change: rpc.AsChange("start_principal", s.StartPrincipal), Replay: rpc.ReplayToken},

@@ -92,6 +92,8 @@ func (s *Service) DeletePermission(ctx context.Context, req *permissionsv1.Delet
 	var id fsm.ID
 	if permission, ok := v.Project.Permission(req.Name); ok {
 		id = permission.ID
+	} else if split := v.Project.UnfinishedSplit(); split != nil && split.Name == req.Name {
+		id = split.ID // which cancels it
 	} else if _, isID := fsm.ParseID(req.Name); !isID {
 		if err := fsm.ValidatePermissionName(req.Name); err != nil {
 			return nil, err
@@ -113,5 +115,9 @@ func (s *Service) ListPermissions(ctx context.Context, req *permissionsv1.ListPe
 		Keep:  func(p *fsm.Permission) bool { return match(p.Name) && isUsable(p.Name) },
 		Weigh: v.WeighPermission,
 	})
-	return &permissionsv1.ListPermissionsResponse{Permissions: convert.All(taken, v.PermissionMessage), Pagination: next, Token: s.TokenOf(v.State)}, err
+	resp := &permissionsv1.ListPermissionsResponse{Permissions: convert.All(taken, v.PermissionMessage), Pagination: next, Token: s.TokenOf(v.State)}
+	if split := v.Project.UnfinishedSplit(); split != nil && isUsable(split.Name) && isUsable(split.Like.Name) {
+		resp.UnfinishedSplit = &permissionsv1.UnfinishedSplit{Name: split.Name, Like: split.Like.Name}
+	}
+	return resp, err
 }

@@ -75,6 +75,7 @@ function Recorded({ change, record = change.record }: { change: Change; record?:
       return (
         <>
           permission <PermissionName name={name} />
+          {record?.like && withNames` like ${record.like.name}, in all roles, grants and stops that had it`}
         </>
       );
     case 'ROLE':

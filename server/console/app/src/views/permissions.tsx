@@ -38,6 +38,13 @@ export function PermissionsView() {
       limit: 100,
     }),
   );
+  const split = useRead('split', (signal) =>
+    api.get<{ unfinished_split?: { name: string; like: string } | null }>(
+      '/permissions-service/v1/permissions',
+      { project_name: project, limit: 1 },
+      signal,
+    ),
+  ).data?.unfinished_split;
   const create = can('permission.create') && tenants.length === 0 && (
     <Button label="New permission" icon={Plus} class="primary" onClick={() => setCreating(true)} />
   );
@@ -46,6 +53,11 @@ export function PermissionsView() {
       <Head title="Permissions" hint="A permission is an action that your applications check.">
         {create}
       </Head>
+      {split && (
+        <p class="banner warn">
+          {withNames`The split of ${split.name} from ${split.like} is unfinished. Run its command again to finish it.`}
+        </p>
+      )}
       <div class="filters">
         <Filter {...field('search')} />
       </div>

@@ -1,0 +1,142 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/scripts/framework/harness"
+	"github.com/remit-io/remit/scripts/framework/harness/fixture"
+)
+
+// newPermission is split from customPermission, which every custom role lists.
+const newPermission = "document.react"
+
+// measureSplit splits a permission and undoes that, while another client writes and a third verifies checks.
+func measureSplit(ctx context.Context, s settings) error {
+	backup, err := s.makeBackup(ctx, s.remit, func(file, organisation string) error {
+		if err := withTenants(s.tenants)(file, organisation); err != nil {
+			return err
+		}
+		return fixture.PopulateDirect(file, organisation, project, customPermission, s.tenants, s.grants)
+	})
+	if err != nil {
+		return err
+	}
+	c, err := s.startCluster(ctx, layout{flags: []string{"--snapshot-interval", "1s"}})
+	if err != nil {
+		return err
+	}
+	defer c.stop()
+	if _, err := c.restoreAndRestart(ctx, backup); err != nil {
+		return err
+	}
+	var rows []*row
+	var output string
+	cli := func(args ...string) (err error) {
+		_, output, err = c.timeCLI(ctx, args...)
+		return err
+	}
+	create := []string{"permission", "create", newPermission, "--like", customPermission}
+	for _, phase := range []struct {
+		name     string
+		had, has bool // whether the new permission exists before and after
+		run      func() error
+	}{
+		{"nothing", false, false, func() error { return harness.Sleep(ctx, 5*s.slice) }},
+		{"dry run", false, false, func() error { return cli(append(create, "--dry-run")...) }},
+		{"split", false, true, func() error { return cli(append(create, "-o", "json")...) }},
+		{"undo", true, false, func() error {
+			revision := regexp.MustCompile(`"revision":\s*"?(\d+)`).FindStringSubmatch(output)
+			if revision == nil {
+				return fmt.Errorf("the split printed no revision: %s", output)
+			}
+			return cli("undo", revision[1], "--yes")
+		}},
+		{"the sweep after it", false, false, func() error { return harness.Sleep(ctx, 5*s.slice) }},
+	} {
+		progress(phase.name)
+		measured, err := besideSplit(ctx, c.leader, s.tenants, phase.had, phase.has, phase.run)
+		if err != nil {
+			return fmt.Errorf("%s: %w", phase.name, err)
+		}
+		if rows = append(rows, &row{name: phase.name, rounds: []metrics{measured}}); phase.name == "dry run" {
+			fmt.Println(output)
+		}
+	}
+	printTable(rows)
+	return nil
+}
+
+// besideSplit measures the writes of one client while a function runs, and fails if a check is wrong.
+func besideSplit(ctx context.Context, n *harness.Node, tenants int, had, has bool, run func() error) (metrics, error) {
+	var (
+		others             sync.WaitGroup
+		isDone             atomic.Bool
+		latencies          []time.Duration
+		checks             int
+		writeErr, checkErr error
+	)
+	others.Go(func() {
+		for caller, i := newNumber(), 0; writeErr == nil && !isDone.Load(); i++ {
+			principal, uri := granted(caller, i)
+			started := time.Now()
+			writeErr = n.Grant(ctx, principal, uri)
+			latencies = append(latencies, time.Since(started))
+		}
+	})
+	others.Go(func() {
+		exists := had
+		for isLast := false; checkErr == nil && !isLast; checks++ {
+			isLast = isDone.Load()
+			var now bool
+			if now, checkErr = verifySplit(ctx, n, checks*7919%tenants); checkErr == nil && now != has && (now != exists || isLast) {
+				checkErr = fmt.Errorf("the new permission exists: %t, want %t", now, has)
+			}
+			exists = now
+			checkErr = cmp.Or(checkErr, harness.Sleep(ctx, time.Millisecond))
+		}
+	})
+	started := time.Now()
+	err := run()
+	seconds := time.Since(started).Seconds()
+	isDone.Store(true)
+	others.Wait()
+	if err := errors.Join(err, writeErr, checkErr); err != nil || len(latencies) == 0 {
+		return nil, cmp.Or(err, errors.New("there was no time for a write"))
+	}
+	slices.Sort(latencies)
+	return metrics{
+		{"duration, s", seconds}, {"writes", float64(len(latencies))}, {"median write, ms", milliseconds(latencies[len(latencies)/2])},
+		{"99th percentile, ms", milliseconds(latencies[len(latencies)*99/100])}, {"longest write, ms", milliseconds(latencies[len(latencies)-1])},
+		{"verified checks", float64(checks)},
+	}, nil
+}
+
+// verifySplit checks both permissions at one revision, for a member of a tenant. The old one must be as the fixture has it, and the new one
+// either the same or denied everywhere. It reports which.
+func verifySplit(ctx context.Context, n *harness.Node, tenant int) (exists bool, err error) {
+	t := fixture.NewTenant(tenant)
+	byRole, withoutIt := t.Resources[0], t.Resources[1] // the folders of the member's group, and of another
+	stopped := byRole + fixture.StoppedBelow
+	request := n.CheckRequest(t.Members[0], byRole, withoutIt, stopped)
+	request.Permissions, request.Consistency = []string{customPermission, newPermission}, permissionsv1.Consistency_FULLY_CONSISTENT
+	response, err := n.Permissions().Check(ctx, request)
+	missing := map[string]int{}
+	for _, m := range response.GetMissingPermissions() {
+		if missing[m.GetResourceUri()] = len(m.GetMissingPermissions()); len(m.GetMissingPermissions()) == 1 && m.GetMissingPermissions()[0] != newPermission {
+			missing[m.GetResourceUri()] = -1
+		}
+	}
+	if err == nil && (missing[byRole] != 0 && missing[byRole] != 1 || missing[withoutIt] != 2 || missing[stopped] != 2) {
+		err = fmt.Errorf("a check is wrong: %v", response)
+	}
+	return missing[byRole] == 0, err
+}
