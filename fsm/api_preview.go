@@ -11,7 +11,22 @@ type (
 	Effect = preview.Effect
 	// An Impact has the differences of one principal.
 	Impact = preview.Impact
+	// A Direction says which way changes can alter access.
+	Direction = preview.Direction
+	// A RoleDifference is a permission that one role gains or loses, or that a number of roles do.
+	RoleDifference = preview.RoleDifference
 )
+
+// DirectionOf returns the direction of changes that led from one version of an organisation to another. It does not cover what a moved
+// resource inherits.
+func DirectionOf(before, after *Organisation, changes []Change, budget *Budget) Direction {
+	return preview.DirectionOf(before, after, changes, budget)
+}
+
+// RoleDifferences returns what the visible roles gain and lose by changes that led from one version of a project to another.
+func RoleDifferences(before, after *Project, changes []Change, isVisible func(*Role) bool) (all []RoleDifference, isComplete bool) {
+	return preview.RoleDifferences(before, after, changes, isVisible)
+}
 
 // EffectOf returns the effect of changes that led from one version of a project to another.
 func EffectOf(before, after *Project, changes []Change) *Effect {

@@ -85,19 +85,31 @@ func runEffectHistory(t testing.TB, seed uint64) (differences int, err error) {
 	}
 	play(h.setUp())
 	for range 25 {
-		was, before := model.clone(), m.project()
+		was, before, organisation := model.clone(), m.project(), m.organisation()
 		operations := make([]projectOperation, 1+h.r.IntN(4))
 		for i := range operations {
 			operations[i] = h.next(model)
 		}
 		changes := play(operations)
 		n, err := checkEffect(h, was, model, before, m.project(), changes)
+		if err == nil { // the effect has just been shown to agree with the model
+			err = checkDirection(DirectionOf(organisation, m.organisation(), changes, nil), EffectOf(before, m.project(), changes))
+		}
 		if err != nil {
 			return 0, fmt.Errorf("after %s, %w", wordsOf(operations), err)
 		}
 		differences += n
 	}
 	return differences, nil
+}
+
+func checkDirection(direction Direction, e *Effect) error {
+	for d := range e.Differences("") {
+		if d.Gained && !direction.MayAdd || !d.Gained && !direction.MayRemove {
+			return fmt.Errorf("the direction is %+v, but the effect has %s", direction, describeDifferences(d))
+		}
+	}
+	return nil
 }
 
 // checkEffect compares the effect of changes with checks before and after them, by the model.

@@ -151,7 +151,7 @@ func TestDryRunOfALargeRemoval(t *testing.T) {
 		tried, err := changesv1.NewChangesServiceClient(api.conn).Apply(api.ctx, &changesv1.ApplyRequest{
 			ProjectName: project, Changes: []*changesv1.Change{remove}, DryRun: true,
 		})
-		if err != nil || tried.Effect.Losing != 1000 || tried.Effect.More != want {
+		if err != nil || tried.Effect.Losing != 1000 || tried.Effect.More != want || !tried.Effect.GetOnlyRemoves() || tried.Effect.GetOnlyAdds() {
 			t.Errorf("%d lose access, more: %v, %v", tried.GetEffect().GetLosing(), tried.GetEffect().GetMore(), err)
 		}
 		api.apply(grants[1000])

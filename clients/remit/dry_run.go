@@ -27,6 +27,13 @@ type Effect struct {
 	// More means that the effect may be incomplete: it is too large, the API key cannot see all of it, or
 	// writes kept arriving between its pages.
 	More bool
+	// OnlyAdds means that the changes cannot take access away, and OnlyRemoves that they cannot give any. That holds
+	// even with More. Older nodes set neither.
+	OnlyAdds, OnlyRemoves bool
+	// RoleDifferences say what edited roles, and those that include them, gain and lose. MoreRoles means that they are
+	// incomplete.
+	RoleDifferences []RoleDifference
+	MoreRoles       bool
 	// Token is the revision token of the first page, for [RequireEffectUnchanged].
 	Token string
 }
@@ -49,6 +56,24 @@ func differenceOf(m *changesv1.Difference) Difference {
 		Principal: m.PrincipalId, Everyone: m.Everyone, Permission: m.Permission, Resource: m.ResourceUri, Gained: m.Gained,
 		Conditions: m.Conditions, OtherConditions: m.OtherConditions, PreviousResource: m.GetPreviousResourceUri(),
 		Until: timeOf(cmp.Or(m.Until, m.GainedUntil)), PreviousUntil: timeOf(m.PreviousUntil), UnmetRequirement: m.GetUnmetRequirement(),
+	}
+}
+
+// A RoleDifference is a permission that one role would gain or lose, or that a number of roles would.
+type RoleDifference struct {
+	Role            string // the full name; empty if the roles are only counted
+	Count           int64
+	Scoped          bool // as tenants' custom roles are
+	Permission      string
+	Gained          bool // otherwise it is lost
+	Conditions      []string
+	OtherConditions []string // those on the other side of the change, if only the conditions differ
+}
+
+func roleDifferenceOf(m *changesv1.RoleDifference) RoleDifference {
+	return RoleDifference{
+		Role: m.Role, Count: m.Count, Scoped: m.Scoped, Permission: m.Permission, Gained: m.Gained,
+		Conditions: m.Conditions, OtherConditions: m.OtherConditions,
 	}
 }
 
@@ -89,8 +114,10 @@ func (c *Client) DryRun(ctx context.Context, changes []Change) (Effect, error) {
 			effect = Effect{
 				Gaining: m.Gaining, Losing: m.Losing, ExpiringEarlier: m.ExpiringEarlier, ExpiringLater: m.ExpiringLater,
 				EveryoneGains: m.EveryoneGains, EveryoneLoses: m.EveryoneLoses, Token: response.Token,
+				OnlyAdds: m.GetOnlyAdds(), OnlyRemoves: m.GetOnlyRemoves(), MoreRoles: m.GetMoreRoles(),
 			}
 		}
+		effect.RoleDifferences = append(effect.RoleDifferences, mapSlice(m.RoleDifferences, roleDifferenceOf)...)
 		effect.Differences = append(effect.Differences, mapSlice(m.Differences, differenceOf)...)
 		effect.MovedDifferences = append(effect.MovedDifferences, mapSlice(m.MovedDifferences, differenceOf)...)
 		effect.ExpiryDifferences = append(effect.ExpiryDifferences, mapSlice(m.ExpiryDifferences, differenceOf)...)

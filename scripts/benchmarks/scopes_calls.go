@@ -54,6 +54,7 @@ var tenantCalls = []tenantCall{
 	{"preview of a role edit", 11, previewOf(func(t fixture.Tenant) *changesv1.Change {
 		return &changesv1.Change{Change: &changesv1.Change_UpdateRole{UpdateRole: &permissionsv1.UpdateRoleRequest{Id: t.Roles[0]}}}
 	})},
+	{"preview of a standard role edit", 1, previewOfStandardRole},
 	{"preview of deleting the tenant", fixture.TenantMembers, previewOf(func(t fixture.Tenant) *changesv1.Change {
 		return &changesv1.Change{Change: &changesv1.Change_RemoveResource{RemoveResource: &changesv1.RemoveResourceRequest{ResourceUri: t.Path}}}
 	})},
@@ -114,6 +115,19 @@ func previewOf(change func(fixture.Tenant) *changesv1.Change) func(context.Conte
 		}
 		return int(resp.GetEffect().GetLosing()), err
 	}
+}
+
+// previewOfStandardRole adds a permission to the role that all custom roles include. It is the one call that concerns every tenant.
+func previewOfStandardRole(ctx context.Context, n *harness.Node, _ fixture.Tenant) (int, error) {
+	const added = "document.pin"
+	resp, err := changesv1.NewChangesServiceClient(n).Apply(ctx, &changesv1.ApplyRequest{ProjectName: project, DryRun: true, Changes: []*changesv1.Change{
+		{Change: &changesv1.Change_CreatePermission{CreatePermission: &permissionsv1.CreatePermissionRequest{Name: added}}},
+		{Change: &changesv1.Change_UpdateRole{UpdateRole: &permissionsv1.UpdateRoleRequest{Id: role, Permissions: []string{permission, added}}}},
+	}})
+	if e := resp.GetEffect(); err == nil && (!e.GetOnlyAdds() || e.GetGaining() == 0 || len(e.GetRoleDifferences()) != 2 || e.GetMoreRoles()) {
+		return 0, fmt.Errorf("%d principals gain access, only_adds is %t, and the roles are %v", e.GetGaining(), e.GetOnlyAdds(), e.GetRoleDifferences())
+	}
+	return 1, err
 }
 
 type paged interface {

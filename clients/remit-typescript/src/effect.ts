@@ -53,6 +53,14 @@ export interface Effect {
    * or repeated writes between its pages.
    */
   more: boolean;
+  /** Whether the changes cannot take access away. That holds even with `more`. Older nodes never set it. */
+  onlyAdds: boolean;
+  /** Whether the changes cannot give access. */
+  onlyRemoves: boolean;
+  /** What edited roles, and those that include them, gain and lose. */
+  roleDifferences: RoleDifference[];
+  /** Whether `roleDifferences` is incomplete. */
+  moreRoles: boolean;
   /** Pass it to `require_effect_unchanged` to apply what was previewed. */
   token: string;
 }
@@ -72,6 +80,20 @@ export interface Difference {
   previousResource: string | undefined;
   /** In `unmetDifferences`, the required permission that the principal lacks. */
   unmetRequirement: string | undefined;
+}
+
+/** A permission that one role would gain or lose, or that a number of roles would. */
+export interface RoleDifference {
+  /** The full name, unless the roles are only counted. */
+  role: string | undefined;
+  count: number;
+  /** Whether the roles have a scope, as tenants' custom roles do. */
+  scoped: boolean;
+  permission: string;
+  gained: boolean;
+  conditions: string[];
+  /** If only the conditions change, those on the other side of the change. */
+  otherConditions: string[];
 }
 
 export async function dryRun(session: Session, changes: readonly Change[], options: DryRunOptions): Promise<Effect> {
@@ -128,7 +150,24 @@ function parseEffect(effect: Answer, token: string): Effect {
     unmetDifferences: (optional(effect, 'unmet_differences', isObjects) ?? []).map(parseDifference),
     dependsOnGroups: effect.depends_on_groups === true,
     more: field(effect, 'more', isBoolean),
+    onlyAdds: effect.only_adds === true,
+    onlyRemoves: effect.only_removes === true,
+    roleDifferences: (optional(effect, 'role_differences', isObjects) ?? []).map(parseRoleDifference),
+    moreRoles: effect.more_roles === true,
     token,
+  };
+}
+
+function parseRoleDifference(record: Answer): RoleDifference {
+  const role = field(record, 'role', isString);
+  return {
+    role: role === '' ? undefined : role,
+    count: Number(field(record, 'count', isDigits)),
+    scoped: field(record, 'scoped', isBoolean),
+    permission: field(record, 'permission', isString),
+    gained: field(record, 'gained', isBoolean),
+    conditions: optional(record, 'conditions', isStrings) ?? [],
+    otherConditions: optional(record, 'other_conditions', isStrings) ?? [],
   };
 }
 

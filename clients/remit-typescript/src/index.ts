@@ -17,7 +17,7 @@ export type {
 export type { Change, Grant, Precondition, Revocation } from './changes.js';
 export { type PrincipalDescription, type Question, Remit } from './client.js';
 export type { Group, Member, Permission, Role } from './definitions.js';
-export type { Difference, DryRunOptions, Effect } from './effect.js';
+export type { Difference, DryRunOptions, Effect, RoleDifference } from './effect.js';
 export { type Code, RemitError } from './errors.js';
 export type { EventChange, EventRecord, HistoryEvent } from './events.js';
 export type { Fetch } from './fetch-transport.js';

@@ -42,14 +42,34 @@ func EffectWords(e *changesv1.Effect) string {
 	expiries := expiryWords(e)
 	switch {
 	case len(parts) > 0:
-	case e.GetMore():
+	case e.GetMore() && e.GetOnlyAdds() && !e.GetOnlyRemoves():
+		parts = []string{"an unknown number of principals gain access"}
+	case e.GetMore() && e.GetOnlyRemoves() && !e.GetOnlyAdds():
+		parts = []string{unknownLoss}
+	case e.GetMore() && !e.GetOnlyAdds():
 		parts = []string{"nobody is known to gain or lose access, but the preview is incomplete"}
 	case len(expiries) > 0:
 		parts = []string{"nobody gains or loses access now"}
 	default:
 		parts = []string{"nobody gains or loses access"}
 	}
-	return strings.Join(append(parts, expiries...), ", ")
+	words := strings.Join(append(parts, expiries...), ", ")
+	if e.GetMore() && e.GetOnlyAdds() && !e.GetOnlyRemoves() && !Loses(e) {
+		words += "; the change only adds access"
+	}
+	return words
+}
+
+const unknownLoss = "an unknown number of principals lose access"
+
+// MarkUntried notes in an effect that further changes were not tried. onlyAdd says that those cannot take access away.
+func MarkUntried(e *changesv1.Effect, onlyAdd bool) {
+	if e.More, e.OnlyRemoves = true, nil; !onlyAdd {
+		e.OnlyAdds = nil
+	}
+	if len(e.RoleDifferences) > 0 {
+		e.MoreRoles = new(true)
+	}
 }
 
 // Loses reports whether a principal or a group would lose access, at least in some requests.
@@ -109,9 +129,9 @@ func expiryWords(e *changesv1.Effect) (parts []string) {
 // MoreDifferences is the line behind differences that are not all.
 const MoreDifferences = "  … --dry-run -o json shows more"
 
-// EffectLines says the same, and who gains or loses what, as far as the page has it.
+// EffectLines says the same, and which roles and principals gain or lose what, as far as the page has it.
 func EffectLines(e *changesv1.Effect) []string {
-	lines := []string{EffectWords(e)}
+	lines := append([]string{EffectWords(e)}, roleLines(e)...)
 	for _, d := range slices.Concat(e.GetMovedDifferences(), e.GetDifferences(), e.GetExpiryDifferences(), e.GetUnmetDifferences()) {
 		lines = append(lines, "  "+differenceWords(d))
 	}
@@ -148,13 +168,7 @@ func differenceWords(d *changesv1.Difference) string {
 	if d.PreviousResourceUri != nil {
 		line += " (moved from " + cli.Name(d.GetPreviousResourceUri()) + ")"
 	}
-	line += cli.AndUntil(d.GetGainedUntil())
-	if len(d.GetConditions()) > 0 {
-		line += " if " + strings.Join(d.Conditions, " and ")
-	}
-	if len(d.GetOtherConditions()) > 0 {
-		line += map[bool]string{true: ", and previously had it if ", false: ", and keeps it if "}[d.Gained] + strings.Join(d.OtherConditions, " and ")
-	}
+	line += cli.AndUntil(d.GetGainedUntil()) + conditionWords(d, true)
 	if isExpiry {
 		const permanent = " without expiry"
 		line += cmp.Or(cli.AndUntil(d.GetUntil()), permanent) + " (before:" + cmp.Or(cli.AndUntil(d.GetPreviousUntil()), permanent) + ")"
@@ -163,6 +177,28 @@ func differenceWords(d *changesv1.Difference) string {
 		line += ", but only in requests that meet the requirement " + cli.Name(d.GetUnmetRequirement())
 	}
 	return line
+}
+
+// conditionWords returns the end of a line about one principal or role, or about several, that gain or lose something on conditions.
+func conditionWords(d interface {
+	GetGained() bool
+	GetConditions() []string
+	GetOtherConditions() []string
+}, isOne bool,
+) (words string) {
+	if len(d.GetConditions()) > 0 {
+		words = " if " + strings.Join(d.GetConditions(), " and ")
+	}
+	other := strings.Join(d.GetOtherConditions(), " and ")
+	switch {
+	case other == "":
+		return words
+	case d.GetGained():
+		return words + ", and previously had it if " + other
+	case isOne:
+		return words + ", and keeps it if " + other
+	}
+	return words + ", and keep it if " + other
 }
 
 // How many differences a dry run shows to people and, as JSON, to programs: those are the most that a call returns.

@@ -23,6 +23,8 @@ type Preview struct {
 	Warned bool
 	// Lifts is whether the change lifts a restriction. Then Agree also asks about access that is gained.
 	Lifts bool
+	// OnlyAdds is whether the command knows that none of its changes takes access away. It speaks for those that a node did not preview.
+	OnlyAdds bool
 	// MeetsRequirement is whether all that everyone gains is a permission that others require, which makes nothing public.
 	MeetsRequirement bool
 	dryRun           bool
@@ -68,14 +70,14 @@ func (p *Preview) Try(c *Connection, cmd *cobra.Command, changes ...*changesv1.C
 	}
 	tried, err := changesv1.NewChangesServiceClient(c.node).Apply(ctx, request)
 	if len(first) < len(changes) && tried.GetEffect() != nil {
-		tried.Effect.More = true
+		MarkUntried(tried.Effect, p.OnlyAdds)
 	}
 	if !p.Warned {
 		WarnOfUndoSize(cmd, tried.GetEffect().GetTooLargeToUndo())
 	}
 	if !p.dryRun {
 		if p.effect = tried.GetEffect(); reason.Of(err) == "TIMED_OUT" {
-			p.effect = &changesv1.Effect{More: true, TimedOut: true}
+			p.effect = &changesv1.Effect{More: true, TimedOut: true, OnlyAdds: &p.OnlyAdds}
 		}
 		return false, nil
 	}
@@ -119,18 +121,24 @@ func (p *Preview) IsTooLargeToUndo() bool {
 	return large != nil && (len(large.Groups) > 0 || !large.Incomplete)
 }
 
-// Loss says how many principals lose access, or else which groups, or nothing if nobody does.
+// Loss says how many principals lose access, or else which groups. It returns nothing if nobody does. An incomplete preview shows that only
+// if the node says that the change only adds access, which older nodes never do.
 func (p *Preview) Loss() string {
-	if p.effect.GetLosing() == 0 && p.effect.GetTimedOut() {
-		return "an unknown number of principals lose access (the preview timed out)"
+	e := p.effect
+	known := cmp.Or(groupWords(e, false, "lose"), unmetWords(e, false, "lose"))
+	switch {
+	case e.GetLosing() > 0:
+		return EffectWords(&changesv1.Effect{Losing: e.GetLosing(), EveryoneLoses: e.GetEveryoneLoses(), More: e.GetMore()})
+	case e.GetOnlyAdds():
+		return known
+	case e.GetTimedOut():
+		return unknownLoss + " (the preview timed out)"
+	case known == "" && e.GetRedacted():
+		return unknownLoss + " (the preview is redacted)"
+	case known == "" && e.GetMore():
+		return unknownLoss + " (the preview is incomplete)"
 	}
-	if !Loses(p.effect) && p.effect.GetRedacted() {
-		return "an unknown number of principals lose access (the preview is redacted)"
-	}
-	if p.effect.GetLosing() == 0 {
-		return cmp.Or(groupWords(p.effect, false, "lose"), unmetWords(p.effect, false, "lose"))
-	}
-	return EffectWords(&changesv1.Effect{Losing: p.effect.GetLosing(), EveryoneLoses: p.effect.GetEveryoneLoses(), More: p.effect.GetMore()})
+	return known
 }
 
 // Agree asks at a terminal if somebody loses access. Without one, it says so: scripts are older than the question.

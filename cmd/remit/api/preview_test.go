@@ -28,7 +28,7 @@ func TestDryRunOfWhatIsNew(t *testing.T) {
 		"permission update a --rename b":                   "would rename permission a to b\n" + nobody,
 		"permission update a --description All":            "would change permission a\n" + nobody,
 		"role create reader --permission a":                "would create role reader\n" + nobody,
-		"role create editor --replace":                     "would create or replace role editor\n" + nobody,
+		"role create editor --replace":                     "would create or replace role editor\n" + nobody + "  role editor loses a\n",
 		"role update editor --rename writer":               "would rename role editor to writer\n" + nobody,
 		"group create crew":                                "would create group:crew\n" + nobody,
 		"group create crew anna ben":                       "would create group:crew with 2 members\n" + nobody,
@@ -96,7 +96,7 @@ func TestReplacedRoleAsks(t *testing.T) {
 	f := clitest.StartProxy(t)
 	const full = "role create editor --permission a --replace"
 	clitest.Stage(t, "permission create a", full, "grant anna --role editor --on /a", "grant ben --role editor --on /b")
-	clitest.Prints(t, "would create or replace role editor\n2 principals lose access\n  anna loses a on /a\n  ben loses a on /b\n",
+	clitest.Prints(t, "would create or replace role editor\n2 principals lose access\n  role editor loses a\n  anna loses a on /a\n  ben loses a on /b\n",
 		"role", "create", "editor", "--replace", "--dry-run")
 	if got := clitest.Last[*changesv1.ApplyRequest](t, f).GetPagination(); got.GetLimit() != 100 {
 		t.Errorf("it asked for the page %v", got)

@@ -46,7 +46,7 @@ func TestLossIsSaid(t *testing.T) {
 		if got := clitest.AtTerminal(t, "no\n", strings.Fields(args)...); got.Code != cli.ExitError || !strings.Contains(got.Stderr, loss) || !strings.Contains(got.Stderr, "nothing changed") {
 			t.Errorf("%s, at a terminal: %+v", args, got)
 		}
-		if got := clitest.Remit(t, strings.Fields(args+" --dry-run")...); got.Code != cli.ExitOK || !strings.Contains(got.Stdout, loss+"\n  anna loses ") {
+		if got := clitest.Remit(t, strings.Fields(args+" --dry-run")...); got.Code != cli.ExitOK || !strings.Contains(got.Stdout, loss+"\n") || !strings.Contains(got.Stdout, "\n  anna loses ") {
 			t.Errorf("%s --dry-run: %+v", args, got)
 		}
 	}
@@ -66,7 +66,7 @@ func TestLossIsSaid(t *testing.T) {
 	if got := clitest.Remit(t, "revoke", "dora", "--on", "/", "--below", "--dry-run"); got.Code != cli.ExitOK || !strings.Contains(got.Stdout, "nothing changed") {
 		t.Errorf("a dry run of nothing: %+v", got)
 	}
-	if got := clitest.AtTerminal(t, "no\n", "role", "update", "editor", "--remove-permission", "b"); !strings.HasPrefix(got.Stderr, "  anna loses b on /x\n  group:team loses b on /x\nWith this change, "+loss) {
+	if got := clitest.AtTerminal(t, "no\n", "role", "update", "editor", "--remove-permission", "b"); !strings.HasPrefix(got.Stderr, "  role editor loses b\n  anna loses b on /x\n  group:team loses b on /x\nWith this change, "+loss) {
 		t.Errorf("it does not say first who: %+v", got)
 	}
 	if got := clitest.Remit(t, "role", "update", "editor", "--remove-permission", "b"); got.Code != cli.ExitOK || !strings.Contains(got.Stderr, loss) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -77,13 +78,14 @@ func (p *plan) make(cmd *cobra.Command, c *api.Connection, node grpc.ClientConnI
 		}
 		return nil
 	}
+	preview.OnlyAdds = !p.takesAway()
 	if done, err := preview.Try(c, cmd, p.changes...); done || err != nil {
 		return err
 	}
 	if err := preview.Agree(cmd, confirm); err != nil {
 		return err
 	}
-	if preview.IsUnknown() && p.takesAway() && cli.IsTerminal(cmd.InOrStdin()) && c.Output != cli.AsJSON {
+	if preview.IsUnknown() && !preview.OnlyAdds && cli.IsTerminal(cmd.InOrStdin()) && c.Output != cli.AsJSON {
 		if err := confirm.Agree(cmd, "The preview could not determine who loses access.", "some principals may lose access"); err != nil {
 			return err
 		}
@@ -125,8 +127,11 @@ func changedAnything(applied *changesv1.ApplyResponse) (changed, isKnown bool) {
 	return changed, changed || isKnown
 }
 
-// takesAway reports whether a plan does more than to add, or adds a requirement or a stop.
+// takesAway reports whether a plan may take access away. A saved plan has only its lines and changes to tell by.
 func (p *plan) takesAway() bool {
+	if !p.isSaved {
+		return len(p.strays) > 0 || slices.ContainsFunc(p.comparison.SplitRoles(p.differences), (*planner.Difference).Restricts)
+	}
 	return slices.ContainsFunc(p.lines, func(line string) bool { return !strings.HasPrefix(line, "+") }) || slices.ContainsFunc(p.changes, isRuleChange)
 }
 

@@ -97,7 +97,7 @@ func (p *plan) try(ctx context.Context, c *api.Connection, node grpc.ClientConnI
 		ProjectName: p.project, Changes: first, DryRun: true, Pagination: c.DifferencePage(),
 	})
 	if err == nil && len(first) < len(p.changes) && tried.GetEffect() != nil {
-		tried.Effect.More = true
+		api.MarkUntried(tried.Effect, !p.takesAway())
 	}
 	return tried.GetEffect(), err
 }

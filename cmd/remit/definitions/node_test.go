@@ -160,6 +160,7 @@ grants: {/workspace: {carl: [reader, {role: editor, until: 2099-01-01}]}}
 + carl: role reader on /workspace
 `
 	effect := `1 principal loses access, access expires earlier for 1 principal, access lasts longer for 1 principal
+  role editor loses write
   carl loses write on /workspace
   anna keeps read on /workspace until 2099-01-02T00:00:00Z (before: without expiry)
   ben keeps read on /workspace without expiry (before: until 2099-01-02T00:00:00Z)

@@ -102,7 +102,7 @@ func (w *writer) try(cmd *cobra.Command, definitions [][]*changesv1.Change, entr
 	w.bar.end()
 	e := all.GetEffect()
 	if isPartial {
-		e.More = true
+		api.MarkUntried(e, false)
 		cmd.PrintErrln("note: the file is too large to preview the effect of all its links, so the access shown is incomplete")
 	}
 	return e.GetGaining()+e.GetLosing() > 0 || len(e.GetDifferences())+len(e.GetUnmetDifferences()) > 0 || e.GetTimedOut(), w.c.Print(cmd, all, func() error {
@@ -147,7 +147,16 @@ func (p prerequisites) before(entries []entry) []*changesv1.Change {
 
 // add adds the effect of more entries, with so many differences at most. The cursor goes: there is no call that has all entries.
 func add(all, tried *changesv1.ApplyResponse, limit int) (cut bool) {
-	e, more := all.Effect, tried.GetEffect()
+	e, more := all.Effect, cmp.Or(tried.GetEffect(), &changesv1.Effect{})
+	if all.Token == "" { // each call repeats the definitions
+		e.OnlyAdds, e.OnlyRemoves, e.RoleDifferences, e.MoreRoles = more.OnlyAdds, more.OnlyRemoves, more.RoleDifferences, more.MoreRoles
+	}
+	if !more.GetOnlyAdds() {
+		e.OnlyAdds = nil
+	}
+	if !more.GetOnlyRemoves() {
+		e.OnlyRemoves = nil
+	}
 	all.Token = tried.Token
 	e.Gaining, e.Losing, e.More = e.Gaining+more.GetGaining(), e.Losing+more.GetLosing(), e.More || more.GetMore()
 	e.EveryoneGains, e.EveryoneLoses = e.EveryoneGains || more.GetEveryoneGains(), e.EveryoneLoses || more.GetEveryoneLoses()

@@ -4,7 +4,11 @@ import "slices"
 
 const EffectSteps = effectSteps
 
-var EffectWithin = effectWithin
+var EffectWithSample = effectWithin
+
+func EffectWithin(before, after *Project, changes []Change, steps int) *Effect {
+	return effectWithin(before, after, changes, steps, sampleSteps)
+}
 
 // CompareAllOf makes an effect compare all grants of one principal, and nobody else's. It reports whether the changes concern the principal.
 func CompareAllOf(e *Effect, principal string) bool {

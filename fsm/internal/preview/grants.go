@@ -176,7 +176,7 @@ func (e *Effect) given(s *side, value string) []limited {
 // itemGives returns all that one permission or role gives.
 func (e *Effect) itemGives(s *side, item number) []limited {
 	value := packed.Make([]number{item})
-	return cached(s.items, value, func() []limited { return e.gives(s, value, func(number) bool { return true }) })
+	return cached(s.items, value, func() []limited { return e.gives(s, value, anyPermission) })
 }
 
 // gives returns those of the wanted permissions that the value of a grant gives, in order.

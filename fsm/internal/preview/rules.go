@@ -107,7 +107,7 @@ func (s *effectSearch) addReruled(id ID) (found bool) {
 			continue
 		}
 		for _, n := range side.withDependents(project.NumberOf(permission)) {
-			if n/2 < s.before.project.NextNumber() && !slices.EqualFunc(s.before.termsOf(n), s.after.termsOf(n), term.isSame) {
+			if !s.isNew(n) && !slices.EqualFunc(s.before.termsOf(n), s.after.termsOf(n), term.isSame) {
 				s.reruled[n], s.concerned[n], found = true, true, true
 			}
 		}

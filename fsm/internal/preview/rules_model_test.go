@@ -49,7 +49,7 @@ func TestEffectAgreesWithRulesModel(t *testing.T) {
 	t.Logf("%d histories: %v", histories, seen)
 	for _, name := range []string{
 		"with requirements", "with combined conditions", "unmet", "through a link", "unlike everyone", "by a stop", "by a requirement",
-		"depends on groups", "moved", "conflict", "no conflict",
+		"depends on groups", "moved", "conflict", "no conflict", "direction: adds", "direction: removes", "direction: both",
 	} {
 		if seen[name] == 0 && histories >= 300 {
 			t.Errorf("no history had the case %q", name)
@@ -199,6 +199,7 @@ func (r *rulesTest) compareEffect() {
 	for _, d := range all {
 		r.requireTrue(all, d)
 	}
+	r.compareDirection(all)
 	dependsOnGroups := e.DependsOnGroups()
 	if r.count("depends on groups", dependsOnGroups); !dependsOnGroups {
 		r.requireSentGroupsCovered(all, Pick(r.Rand, RulesPermissions[:3]))

@@ -9,7 +9,6 @@ import (
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/journal"
-	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
 )
@@ -24,7 +23,11 @@ type effectSearch struct {
 	listed  map[sideName]bool // patterns whose principals were added
 	// lastStep is the step of the budget by which all holders should be compared, or 0 if the search must find them all.
 	lastStep int
+	// isSample says that the search has skipped grants on purpose. Unlike after isPartial, its later steps still run.
+	isSample    bool
+	sampleSteps int
 
+	redefined    []number        // roles and permissions that give something else now
 	scopes       []string        // in which grants may give different permissions now
 	relinked     map[string]bool // resources that are linked, unlinked, closed or opened
 	reruled      map[number]bool // permissions whose terms differ
@@ -53,13 +56,13 @@ func newSearch(e *Effect) *effectSearch {
 
 // EffectOf returns the effect of changes that led from one version of a project to another.
 func EffectOf(before, after *Project, changes []Change) *Effect {
-	return effectWithin(before, after, changes, effectSteps)
+	return effectWithin(before, after, changes, effectSteps, sampleSteps)
 }
 
-func effectWithin(before, after *Project, changes []Change, steps int) *Effect {
+func effectWithin(before, after *Project, changes []Change, steps, sample int) *Effect {
 	e := newEffect(before, after)
 	s := newSearch(e)
-	if e.steps = steps; s.budget != nil {
+	if e.steps, s.sampleSteps = steps, sample; s.budget != nil {
 		s.lastStep = s.budget.Used() + steps
 	}
 	for i := range changes {
@@ -75,12 +78,13 @@ func effectWithin(before, after *Project, changes []Change, steps int) *Effect {
 	}
 	if s.addClosed(); e.rules != nil {
 		s.finishWithRules(hasTerms || s.changesStops, hasTerms)
-		return e
+	} else {
+		s.addAncestors()
+		if e.principals = s.principals(); s.found != nil && !e.isPartial && s.budget.Spend(project.SortSteps*len(s.found)) {
+			s.setPlaces()
+		}
 	}
-	s.addAncestors()
-	if e.principals = s.principals(); s.found != nil && !e.isPartial && s.budget.Spend(project.SortSteps*len(s.found)) {
-		s.setPlaces()
-	}
+	e.isPartial = e.isPartial || s.isSample
 	return e
 }
 
@@ -99,8 +103,8 @@ func (s *effectSearch) addChange(c *Change) {
 	case c.Type == journal.TypeKey && c.Action == journal.Invalidated:
 		s.addAll(project.KeyPrincipal(c.ID), project.KeyPrincipal(c.ID))
 	case c.Type == journal.TypeRole || c.Type == journal.TypePermission:
-		if scope, ok := s.concernRecord(c); ok {
-			s.scopes = append(s.scopes, scope)
+		if n, scope, ok := s.concernRecord(c); ok {
+			s.redefined, s.scopes = append(s.redefined, n), append(s.scopes, scope)
 		}
 		if c.Type == journal.TypePermission && s.addReruled(c.ID) {
 			s.scopes = append(s.scopes, "/")
@@ -150,11 +154,10 @@ func (e *Effect) concern(g Grant) {
 	}
 }
 
-// concernRecord notes the permissions that a role or a permission gives on one side only. If there are any, it returns the subtree that
-// contains all grants of the record, including those of the roles that include a scoped role.
-func (e *Effect) concernRecord(c *Change) (scope string, ok bool) {
+// concernRecord notes the permissions that a role or a permission gives on one side only. If there are any, it returns its number, and the
+// subtree that contains all grants of the record, including those of the roles that include a scoped role.
+func (e *Effect) concernRecord(c *Change) (n number, scope string, ok bool) {
 	for _, p := range []project.View{e.before.project, e.after.project} {
-		var n number
 		if role, exists := p.RoleTable().ByID(c.ID); exists && c.Type == journal.TypeRole {
 			n, scope = project.NumberOf(role), p.ScopeOf(role.Name)
 		} else if permission, exists := p.PermissionTable().ByID(c.ID); exists && c.Type == journal.TypePermission {
@@ -162,8 +165,8 @@ func (e *Effect) concernRecord(c *Change) (scope string, ok bool) {
 		} else {
 			continue
 		}
-		if n/2 >= e.before.project.NextNumber() { // it is new, so its grants are among the changes
-			return "", false
+		if e.isNew(n) {
+			return n, "", false
 		}
 		had, has := e.itemGives(&e.before, n), e.itemGives(&e.after, n)
 		for _, lists := range [][2][]limited{{had, has}, {has, had}} {
@@ -175,7 +178,7 @@ func (e *Effect) concernRecord(c *Change) (scope string, ok bool) {
 		}
 		break
 	}
-	return cmp.Or(scope, "/"), ok
+	return n, cmp.Or(scope, "/"), ok
 }
 
 // hasRoom spends steps, and reports whether the search can go on.
@@ -216,31 +219,6 @@ func (s *effectSearch) addAll(holder, principal string) {
 					return
 				}
 				s.addPlace(pattern)
-			}
-		}
-	}
-}
-
-// addRedefined adds the grants in the scopes whose permissions have changed, or require something else now. A principal that got such a
-// grant only now is added by the change of that grant.
-func (s *effectSearch) addRedefined() {
-	slices.SortFunc(s.scopes, project.ByAncestry)
-	differs, last := map[string]bool{}, "" // many grants have the same value
-	for _, scope := range s.scopes {
-		if last != "" && index.Covers(last, scope) {
-			continue
-		}
-		last = scope
-		for g := range s.before.project.GrantEntriesWithin(scope) {
-			is := cached(differs, g.Value, func() bool {
-				return !slices.Equal(s.gives(&s.before, packed.Set(g.Value), s.isConcerned), s.gives(&s.after, packed.Set(g.Value), s.isConcerned)) ||
-					s.givesReruled(g.Value)
-			})
-			if !s.hasRoom(0) {
-				return
-			}
-			if is {
-				s.add(g.Principal, g.Pattern)
 			}
 		}
 	}

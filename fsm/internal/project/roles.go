@@ -67,6 +67,11 @@ func (x *roleIndexes) includersOf(n number) iter.Seq[number] {
 	}
 }
 
+// Includers yields the roles that directly include the one with this number.
+func (p View) Includers(n number) iter.Seq[*Role] {
+	return base.Mapped(p.includersOf(n), func(includer number) *Role { return base.Must(p.roles.ByNumber(includer)) })
+}
+
 // Including returns a role that includes the one with this number, or nil.
 func (p View) Including(n number) *Role {
 	for includer := range p.includersOf(n) {

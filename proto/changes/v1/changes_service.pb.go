@@ -1187,8 +1187,21 @@ type Effect struct {
 	// True if other principals may gain or lose access, because it depends on several groups that are
 	// sent with a request. The effect is then exact only for stored memberships, and more is true.
 	DependsOnGroups *bool `protobuf:"varint,16,opt,name=depends_on_groups,json=dependsOnGroups,proto3,oneof" json:"depends_on_groups,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// True if the changes cannot take access from anybody, now or through an earlier expiry. It follows
+	// from the records that change, so it holds even if more is true. If it is not set, as by older
+	// nodes, an incomplete effect can hide losses.
+	OnlyAdds *bool `protobuf:"varint,17,opt,name=only_adds,json=onlyAdds,proto3,oneof" json:"only_adds,omitempty"`
+	// True if the changes cannot give anybody access, now or through a later expiry. Both this and
+	// only_adds are true if they cannot affect access at all.
+	OnlyRemoves *bool `protobuf:"varint,18,opt,name=only_removes,json=onlyRemoves,proto3,oneof" json:"only_removes,omitempty"`
+	// The permissions that edited roles gain and lose, and so the roles that include them or a deleted
+	// role. It does not depend on who holds the roles. Only the first page has it.
+	RoleDifferences []*RoleDifference `protobuf:"bytes,19,rep,name=role_differences,json=roleDifferences,proto3" json:"role_differences,omitempty"`
+	// True if role_differences is incomplete, because it is too large or the caller may not read a role
+	// or a permission. Its counts are then lower bounds.
+	MoreRoles     *bool `protobuf:"varint,20,opt,name=more_roles,json=moreRoles,proto3,oneof" json:"more_roles,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Effect) Reset() {
@@ -1333,6 +1346,144 @@ func (x *Effect) GetDependsOnGroups() bool {
 	return false
 }
 
+func (x *Effect) GetOnlyAdds() bool {
+	if x != nil && x.OnlyAdds != nil {
+		return *x.OnlyAdds
+	}
+	return false
+}
+
+func (x *Effect) GetOnlyRemoves() bool {
+	if x != nil && x.OnlyRemoves != nil {
+		return *x.OnlyRemoves
+	}
+	return false
+}
+
+func (x *Effect) GetRoleDifferences() []*RoleDifference {
+	if x != nil {
+		return x.RoleDifferences
+	}
+	return nil
+}
+
+func (x *Effect) GetMoreRoles() bool {
+	if x != nil && x.MoreRoles != nil {
+		return *x.MoreRoles
+	}
+	return false
+}
+
+// A RoleDifference is a permission that one role gains or loses, or that a number of roles do.
+type RoleDifference struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The full name of the role. It is empty for roles that are only counted: the scoped roles that
+	// include an unscoped one, and all after the first 50 unscoped and 10 scoped roles.
+	Role string `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
+	// The number of roles, which is 1 for a named role. A named role is not counted again.
+	Count int64 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	// Whether the roles have a scope, like tenants' custom roles.
+	Scoped bool `protobuf:"varint,3,opt,name=scoped,proto3" json:"scoped,omitempty"`
+	// The name of the permission.
+	Permission string `protobuf:"bytes,4,opt,name=permission,proto3" json:"permission,omitempty"`
+	// Whether the permission is gained. Otherwise it is lost.
+	Gained bool `protobuf:"varint,5,opt,name=gained,proto3" json:"gained,omitempty"`
+	// The conditions under which the roles give the permission, or gave it, including their own.
+	Conditions []string `protobuf:"bytes,6,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	// If the roles give the permission on both sides of the change, the conditions on the other side.
+	OtherConditions []string `protobuf:"bytes,7,rep,name=other_conditions,json=otherConditions,proto3" json:"other_conditions,omitempty"`
+	// The project of the roles.
+	ProjectName   string `protobuf:"bytes,8,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RoleDifference) Reset() {
+	*x = RoleDifference{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RoleDifference) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RoleDifference) ProtoMessage() {}
+
+func (x *RoleDifference) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RoleDifference.ProtoReflect.Descriptor instead.
+func (*RoleDifference) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *RoleDifference) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *RoleDifference) GetCount() int64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *RoleDifference) GetScoped() bool {
+	if x != nil {
+		return x.Scoped
+	}
+	return false
+}
+
+func (x *RoleDifference) GetPermission() string {
+	if x != nil {
+		return x.Permission
+	}
+	return ""
+}
+
+func (x *RoleDifference) GetGained() bool {
+	if x != nil {
+		return x.Gained
+	}
+	return false
+}
+
+func (x *RoleDifference) GetConditions() []string {
+	if x != nil {
+		return x.Conditions
+	}
+	return nil
+}
+
+func (x *RoleDifference) GetOtherConditions() []string {
+	if x != nil {
+		return x.OtherConditions
+	}
+	return nil
+}
+
+func (x *RoleDifference) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
 // TooLargeToUndo says why changes could not be undone.
 type TooLargeToUndo struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1352,7 +1503,7 @@ type TooLargeToUndo struct {
 
 func (x *TooLargeToUndo) Reset() {
 	*x = TooLargeToUndo{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1364,7 +1515,7 @@ func (x *TooLargeToUndo) String() string {
 func (*TooLargeToUndo) ProtoMessage() {}
 
 func (x *TooLargeToUndo) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1377,7 +1528,7 @@ func (x *TooLargeToUndo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TooLargeToUndo.ProtoReflect.Descriptor instead.
 func (*TooLargeToUndo) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{6}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *TooLargeToUndo) GetHistoryMaxBytes() int64 {
@@ -1448,7 +1599,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1460,7 +1611,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1473,7 +1624,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{7}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Difference) GetPrincipalId() string {
@@ -1618,7 +1769,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1630,7 +1781,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1643,7 +1794,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{8}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Result) GetResult() isResult_Result {
@@ -2271,7 +2422,7 @@ type RemovePrincipalRequest struct {
 
 func (x *RemovePrincipalRequest) Reset() {
 	*x = RemovePrincipalRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2283,7 +2434,7 @@ func (x *RemovePrincipalRequest) String() string {
 func (*RemovePrincipalRequest) ProtoMessage() {}
 
 func (x *RemovePrincipalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2296,7 +2447,7 @@ func (x *RemovePrincipalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePrincipalRequest.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{9}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RemovePrincipalRequest) GetProjectName() string {
@@ -2350,7 +2501,7 @@ type RemovePrincipalResponse struct {
 
 func (x *RemovePrincipalResponse) Reset() {
 	*x = RemovePrincipalResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2362,7 +2513,7 @@ func (x *RemovePrincipalResponse) String() string {
 func (*RemovePrincipalResponse) ProtoMessage() {}
 
 func (x *RemovePrincipalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2375,7 +2526,7 @@ func (x *RemovePrincipalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePrincipalResponse.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{10}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RemovePrincipalResponse) GetRemoved() int32 {
@@ -2422,7 +2573,7 @@ type RemovePrincipalFromResourceRequest struct {
 
 func (x *RemovePrincipalFromResourceRequest) Reset() {
 	*x = RemovePrincipalFromResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2434,7 +2585,7 @@ func (x *RemovePrincipalFromResourceRequest) String() string {
 func (*RemovePrincipalFromResourceRequest) ProtoMessage() {}
 
 func (x *RemovePrincipalFromResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2447,7 +2598,7 @@ func (x *RemovePrincipalFromResourceRequest) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use RemovePrincipalFromResourceRequest.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalFromResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{11}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RemovePrincipalFromResourceRequest) GetProjectName() string {
@@ -2507,7 +2658,7 @@ type RemovePrincipalFromResourceResponse struct {
 
 func (x *RemovePrincipalFromResourceResponse) Reset() {
 	*x = RemovePrincipalFromResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2519,7 +2670,7 @@ func (x *RemovePrincipalFromResourceResponse) String() string {
 func (*RemovePrincipalFromResourceResponse) ProtoMessage() {}
 
 func (x *RemovePrincipalFromResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2532,7 +2683,7 @@ func (x *RemovePrincipalFromResourceResponse) ProtoReflect() protoreflect.Messag
 
 // Deprecated: Use RemovePrincipalFromResourceResponse.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalFromResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{12}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RemovePrincipalFromResourceResponse) GetRemoved() int32 {
@@ -2580,7 +2731,7 @@ type RemoveResourceRequest struct {
 
 func (x *RemoveResourceRequest) Reset() {
 	*x = RemoveResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2592,7 +2743,7 @@ func (x *RemoveResourceRequest) String() string {
 func (*RemoveResourceRequest) ProtoMessage() {}
 
 func (x *RemoveResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2605,7 +2756,7 @@ func (x *RemoveResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResourceRequest.ProtoReflect.Descriptor instead.
 func (*RemoveResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{13}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RemoveResourceRequest) GetProjectName() string {
@@ -2677,7 +2828,7 @@ type RemoveResourceResponse struct {
 
 func (x *RemoveResourceResponse) Reset() {
 	*x = RemoveResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2689,7 +2840,7 @@ func (x *RemoveResourceResponse) String() string {
 func (*RemoveResourceResponse) ProtoMessage() {}
 
 func (x *RemoveResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2702,7 +2853,7 @@ func (x *RemoveResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResourceResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{14}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RemoveResourceResponse) GetRemoved() int32 {
@@ -2784,7 +2935,7 @@ type MoveResourceRequest struct {
 
 func (x *MoveResourceRequest) Reset() {
 	*x = MoveResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2796,7 +2947,7 @@ func (x *MoveResourceRequest) String() string {
 func (*MoveResourceRequest) ProtoMessage() {}
 
 func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2809,7 +2960,7 @@ func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveResourceRequest.ProtoReflect.Descriptor instead.
 func (*MoveResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{15}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *MoveResourceRequest) GetProjectName() string {
@@ -2870,7 +3021,7 @@ type MoveResourceResponse struct {
 
 func (x *MoveResourceResponse) Reset() {
 	*x = MoveResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2882,7 +3033,7 @@ func (x *MoveResourceResponse) String() string {
 func (*MoveResourceResponse) ProtoMessage() {}
 
 func (x *MoveResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2895,7 +3046,7 @@ func (x *MoveResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveResourceResponse.ProtoReflect.Descriptor instead.
 func (*MoveResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{16}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *MoveResourceResponse) GetMoved() int32 {
@@ -2936,7 +3087,7 @@ type CloseResourceRequest struct {
 
 func (x *CloseResourceRequest) Reset() {
 	*x = CloseResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2948,7 +3099,7 @@ func (x *CloseResourceRequest) String() string {
 func (*CloseResourceRequest) ProtoMessage() {}
 
 func (x *CloseResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2961,7 +3112,7 @@ func (x *CloseResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseResourceRequest.ProtoReflect.Descriptor instead.
 func (*CloseResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{17}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CloseResourceRequest) GetProjectName() string {
@@ -3005,7 +3156,7 @@ type CloseResourceResponse struct {
 
 func (x *CloseResourceResponse) Reset() {
 	*x = CloseResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3017,7 +3168,7 @@ func (x *CloseResourceResponse) String() string {
 func (*CloseResourceResponse) ProtoMessage() {}
 
 func (x *CloseResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3030,7 +3181,7 @@ func (x *CloseResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseResourceResponse.ProtoReflect.Descriptor instead.
 func (*CloseResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{18}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CloseResourceResponse) GetChanged() bool {
@@ -3064,7 +3215,7 @@ type OpenResourceRequest struct {
 
 func (x *OpenResourceRequest) Reset() {
 	*x = OpenResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3076,7 +3227,7 @@ func (x *OpenResourceRequest) String() string {
 func (*OpenResourceRequest) ProtoMessage() {}
 
 func (x *OpenResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3089,7 +3240,7 @@ func (x *OpenResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResourceRequest.ProtoReflect.Descriptor instead.
 func (*OpenResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{19}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *OpenResourceRequest) GetProjectName() string {
@@ -3133,7 +3284,7 @@ type OpenResourceResponse struct {
 
 func (x *OpenResourceResponse) Reset() {
 	*x = OpenResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3145,7 +3296,7 @@ func (x *OpenResourceResponse) String() string {
 func (*OpenResourceResponse) ProtoMessage() {}
 
 func (x *OpenResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3158,7 +3309,7 @@ func (x *OpenResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResourceResponse.ProtoReflect.Descriptor instead.
 func (*OpenResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{20}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *OpenResourceResponse) GetChanged() bool {
@@ -3223,7 +3374,7 @@ type UndoRequest struct {
 
 func (x *UndoRequest) Reset() {
 	*x = UndoRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3235,7 +3386,7 @@ func (x *UndoRequest) String() string {
 func (*UndoRequest) ProtoMessage() {}
 
 func (x *UndoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3248,7 +3399,7 @@ func (x *UndoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoRequest.ProtoReflect.Descriptor instead.
 func (*UndoRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{21}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *UndoRequest) GetProjectName() string {
@@ -3370,7 +3521,7 @@ type UndoResponse struct {
 
 func (x *UndoResponse) Reset() {
 	*x = UndoResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3382,7 +3533,7 @@ func (x *UndoResponse) String() string {
 func (*UndoResponse) ProtoMessage() {}
 
 func (x *UndoResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3395,7 +3546,7 @@ func (x *UndoResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoResponse.ProtoReflect.Descriptor instead.
 func (*UndoResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{22}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *UndoResponse) GetUndone() []*v14.Event {
@@ -3470,7 +3621,7 @@ type Conflict struct {
 
 func (x *Conflict) Reset() {
 	*x = Conflict{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3482,7 +3633,7 @@ func (x *Conflict) String() string {
 func (*Conflict) ProtoMessage() {}
 
 func (x *Conflict) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3495,7 +3646,7 @@ func (x *Conflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conflict.ProtoReflect.Descriptor instead.
 func (*Conflict) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{23}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Conflict) GetRevision() uint64 {
@@ -3543,7 +3694,7 @@ type UndeleteRequest struct {
 
 func (x *UndeleteRequest) Reset() {
 	*x = UndeleteRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3555,7 +3706,7 @@ func (x *UndeleteRequest) String() string {
 func (*UndeleteRequest) ProtoMessage() {}
 
 func (x *UndeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3568,7 +3719,7 @@ func (x *UndeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndeleteRequest.ProtoReflect.Descriptor instead.
 func (*UndeleteRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{24}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *UndeleteRequest) GetProjectName() string {
@@ -3610,7 +3761,7 @@ type UndeleteResponse struct {
 
 func (x *UndeleteResponse) Reset() {
 	*x = UndeleteResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3622,7 +3773,7 @@ func (x *UndeleteResponse) String() string {
 func (*UndeleteResponse) ProtoMessage() {}
 
 func (x *UndeleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3635,7 +3786,7 @@ func (x *UndeleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndeleteResponse.ProtoReflect.Descriptor instead.
 func (*UndeleteResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{25}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *UndeleteResponse) GetToken() string {
@@ -3694,7 +3845,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3706,7 +3857,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3719,7 +3870,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{26}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ExportRequest) GetProjectName() string {
@@ -3840,7 +3991,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3852,7 +4003,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3865,7 +4016,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ExportResponse) GetRows() []*Row {
@@ -3957,7 +4108,7 @@ type Restrictions struct {
 
 func (x *Restrictions) Reset() {
 	*x = Restrictions{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3969,7 +4120,7 @@ func (x *Restrictions) String() string {
 func (*Restrictions) ProtoMessage() {}
 
 func (x *Restrictions) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3982,7 +4133,7 @@ func (x *Restrictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restrictions.ProtoReflect.Descriptor instead.
 func (*Restrictions) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Restrictions) GetClosedResources() []string {
@@ -4052,7 +4203,7 @@ type ImportRequest struct {
 
 func (x *ImportRequest) Reset() {
 	*x = ImportRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4064,7 +4215,7 @@ func (x *ImportRequest) String() string {
 func (*ImportRequest) ProtoMessage() {}
 
 func (x *ImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4077,7 +4228,7 @@ func (x *ImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRequest.ProtoReflect.Descriptor instead.
 func (*ImportRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ImportRequest) GetProjectName() string {
@@ -4140,7 +4291,7 @@ type ImportResponse struct {
 
 func (x *ImportResponse) Reset() {
 	*x = ImportResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4152,7 +4303,7 @@ func (x *ImportResponse) String() string {
 func (*ImportResponse) ProtoMessage() {}
 
 func (x *ImportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4165,7 +4316,7 @@ func (x *ImportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportResponse.ProtoReflect.Descriptor instead.
 func (*ImportResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ImportResponse) GetRows() int32 {
@@ -4228,7 +4379,7 @@ type Line struct {
 
 func (x *Line) Reset() {
 	*x = Line{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4240,7 +4391,7 @@ func (x *Line) String() string {
 func (*Line) ProtoMessage() {}
 
 func (x *Line) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4253,7 +4404,7 @@ func (x *Line) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Line.ProtoReflect.Descriptor instead.
 func (*Line) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{31}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Line) GetPrincipal() string {
@@ -4365,7 +4516,7 @@ type Definitions struct {
 
 func (x *Definitions) Reset() {
 	*x = Definitions{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4377,7 +4528,7 @@ func (x *Definitions) String() string {
 func (*Definitions) ProtoMessage() {}
 
 func (x *Definitions) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4390,7 +4541,7 @@ func (x *Definitions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definitions.ProtoReflect.Descriptor instead.
 func (*Definitions) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Definitions) GetPermissions() []*v11.CreatePermissionRequest {
@@ -4490,7 +4641,7 @@ type NamedResource struct {
 
 func (x *NamedResource) Reset() {
 	*x = NamedResource{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4502,7 +4653,7 @@ func (x *NamedResource) String() string {
 func (*NamedResource) ProtoMessage() {}
 
 func (x *NamedResource) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4515,7 +4666,7 @@ func (x *NamedResource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedResource.ProtoReflect.Descriptor instead.
 func (*NamedResource) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{33}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *NamedResource) GetResourceUri() string {
@@ -4547,7 +4698,7 @@ type ScopedRoleDefinition struct {
 
 func (x *ScopedRoleDefinition) Reset() {
 	*x = ScopedRoleDefinition{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4559,7 +4710,7 @@ func (x *ScopedRoleDefinition) String() string {
 func (*ScopedRoleDefinition) ProtoMessage() {}
 
 func (x *ScopedRoleDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4572,7 +4723,7 @@ func (x *ScopedRoleDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScopedRoleDefinition.ProtoReflect.Descriptor instead.
 func (*ScopedRoleDefinition) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{34}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ScopedRoleDefinition) GetRole() *v11.CreateRoleRequest {
@@ -4609,7 +4760,7 @@ type ScopedGroupDefinition struct {
 
 func (x *ScopedGroupDefinition) Reset() {
 	*x = ScopedGroupDefinition{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4621,7 +4772,7 @@ func (x *ScopedGroupDefinition) String() string {
 func (*ScopedGroupDefinition) ProtoMessage() {}
 
 func (x *ScopedGroupDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4634,7 +4785,7 @@ func (x *ScopedGroupDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScopedGroupDefinition.ProtoReflect.Descriptor instead.
 func (*ScopedGroupDefinition) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{35}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ScopedGroupDefinition) GetGroup() *v12.CreateGroupRequest {
@@ -4664,7 +4815,7 @@ type ConditionalRole struct {
 
 func (x *ConditionalRole) Reset() {
 	*x = ConditionalRole{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4676,7 +4827,7 @@ func (x *ConditionalRole) String() string {
 func (*ConditionalRole) ProtoMessage() {}
 
 func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4689,7 +4840,7 @@ func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConditionalRole.ProtoReflect.Descriptor instead.
 func (*ConditionalRole) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{36}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ConditionalRole) GetRole() *v11.CreateRoleRequest {
@@ -4739,7 +4890,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4751,7 +4902,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4764,7 +4915,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{37}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Row) GetPrincipalId() string {
@@ -4858,7 +5009,7 @@ type LinkResourceRequest struct {
 
 func (x *LinkResourceRequest) Reset() {
 	*x = LinkResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4870,7 +5021,7 @@ func (x *LinkResourceRequest) String() string {
 func (*LinkResourceRequest) ProtoMessage() {}
 
 func (x *LinkResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4883,7 +5034,7 @@ func (x *LinkResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkResourceRequest.ProtoReflect.Descriptor instead.
 func (*LinkResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{38}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *LinkResourceRequest) GetProjectName() string {
@@ -4943,7 +5094,7 @@ type LinkResourceResponse struct {
 
 func (x *LinkResourceResponse) Reset() {
 	*x = LinkResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4955,7 +5106,7 @@ func (x *LinkResourceResponse) String() string {
 func (*LinkResourceResponse) ProtoMessage() {}
 
 func (x *LinkResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4968,7 +5119,7 @@ func (x *LinkResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkResourceResponse.ProtoReflect.Descriptor instead.
 func (*LinkResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{39}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *LinkResourceResponse) GetChanged() bool {
@@ -5011,7 +5162,7 @@ type UnlinkResourceRequest struct {
 
 func (x *UnlinkResourceRequest) Reset() {
 	*x = UnlinkResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5023,7 +5174,7 @@ func (x *UnlinkResourceRequest) String() string {
 func (*UnlinkResourceRequest) ProtoMessage() {}
 
 func (x *UnlinkResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5036,7 +5187,7 @@ func (x *UnlinkResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlinkResourceRequest.ProtoReflect.Descriptor instead.
 func (*UnlinkResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{40}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *UnlinkResourceRequest) GetProjectName() string {
@@ -5087,7 +5238,7 @@ type UnlinkResourceResponse struct {
 
 func (x *UnlinkResourceResponse) Reset() {
 	*x = UnlinkResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5099,7 +5250,7 @@ func (x *UnlinkResourceResponse) String() string {
 func (*UnlinkResourceResponse) ProtoMessage() {}
 
 func (x *UnlinkResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5112,7 +5263,7 @@ func (x *UnlinkResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlinkResourceResponse.ProtoReflect.Descriptor instead.
 func (*UnlinkResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{41}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *UnlinkResourceResponse) GetChanged() bool {
@@ -5150,7 +5301,7 @@ type SetDisplayNameRequest struct {
 
 func (x *SetDisplayNameRequest) Reset() {
 	*x = SetDisplayNameRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5162,7 +5313,7 @@ func (x *SetDisplayNameRequest) String() string {
 func (*SetDisplayNameRequest) ProtoMessage() {}
 
 func (x *SetDisplayNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5175,7 +5326,7 @@ func (x *SetDisplayNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDisplayNameRequest.ProtoReflect.Descriptor instead.
 func (*SetDisplayNameRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{42}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SetDisplayNameRequest) GetProjectName() string {
@@ -5226,7 +5377,7 @@ type SetDisplayNameResponse struct {
 
 func (x *SetDisplayNameResponse) Reset() {
 	*x = SetDisplayNameResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5238,7 +5389,7 @@ func (x *SetDisplayNameResponse) String() string {
 func (*SetDisplayNameResponse) ProtoMessage() {}
 
 func (x *SetDisplayNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5251,7 +5402,7 @@ func (x *SetDisplayNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDisplayNameResponse.ProtoReflect.Descriptor instead.
 func (*SetDisplayNameResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{43}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SetDisplayNameResponse) GetChanged() bool {
@@ -5285,7 +5436,7 @@ type GetCursorRequest struct {
 
 func (x *GetCursorRequest) Reset() {
 	*x = GetCursorRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5297,7 +5448,7 @@ func (x *GetCursorRequest) String() string {
 func (*GetCursorRequest) ProtoMessage() {}
 
 func (x *GetCursorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5310,7 +5461,7 @@ func (x *GetCursorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCursorRequest.ProtoReflect.Descriptor instead.
 func (*GetCursorRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{44}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *GetCursorRequest) GetProjectName() string {
@@ -5354,7 +5505,7 @@ type GetCursorResponse struct {
 
 func (x *GetCursorResponse) Reset() {
 	*x = GetCursorResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5366,7 +5517,7 @@ func (x *GetCursorResponse) String() string {
 func (*GetCursorResponse) ProtoMessage() {}
 
 func (x *GetCursorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5379,7 +5530,7 @@ func (x *GetCursorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCursorResponse.ProtoReflect.Descriptor instead.
 func (*GetCursorResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{45}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *GetCursorResponse) GetValue() string {
@@ -5413,7 +5564,7 @@ type SetCursorRequest struct {
 
 func (x *SetCursorRequest) Reset() {
 	*x = SetCursorRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5425,7 +5576,7 @@ func (x *SetCursorRequest) String() string {
 func (*SetCursorRequest) ProtoMessage() {}
 
 func (x *SetCursorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5438,7 +5589,7 @@ func (x *SetCursorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetCursorRequest.ProtoReflect.Descriptor instead.
 func (*SetCursorRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{46}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SetCursorRequest) GetProjectName() string {
@@ -5480,7 +5631,7 @@ type SetCursorResponse struct {
 
 func (x *SetCursorResponse) Reset() {
 	*x = SetCursorResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5492,7 +5643,7 @@ func (x *SetCursorResponse) String() string {
 func (*SetCursorResponse) ProtoMessage() {}
 
 func (x *SetCursorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5505,7 +5656,7 @@ func (x *SetCursorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetCursorResponse.ProtoReflect.Descriptor instead.
 func (*SetCursorResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{47}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SetCursorResponse) GetToken() string {
@@ -5530,7 +5681,7 @@ type ApplySequenceRequest struct {
 
 func (x *ApplySequenceRequest) Reset() {
 	*x = ApplySequenceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5542,7 +5693,7 @@ func (x *ApplySequenceRequest) String() string {
 func (*ApplySequenceRequest) ProtoMessage() {}
 
 func (x *ApplySequenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5555,7 +5706,7 @@ func (x *ApplySequenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplySequenceRequest.ProtoReflect.Descriptor instead.
 func (*ApplySequenceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{48}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ApplySequenceRequest) GetProjectName() string {
@@ -5585,7 +5736,7 @@ type ApplySequenceResponse struct {
 
 func (x *ApplySequenceResponse) Reset() {
 	*x = ApplySequenceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5597,7 +5748,7 @@ func (x *ApplySequenceResponse) String() string {
 func (*ApplySequenceResponse) ProtoMessage() {}
 
 func (x *ApplySequenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5610,7 +5761,7 @@ func (x *ApplySequenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplySequenceResponse.ProtoReflect.Descriptor instead.
 func (*ApplySequenceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{49}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ApplySequenceResponse) GetResponses() []*ApplyResponse {
@@ -5647,7 +5798,7 @@ type SetPrincipalNameRequest struct {
 
 func (x *SetPrincipalNameRequest) Reset() {
 	*x = SetPrincipalNameRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5659,7 +5810,7 @@ func (x *SetPrincipalNameRequest) String() string {
 func (*SetPrincipalNameRequest) ProtoMessage() {}
 
 func (x *SetPrincipalNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5672,7 +5823,7 @@ func (x *SetPrincipalNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPrincipalNameRequest.ProtoReflect.Descriptor instead.
 func (*SetPrincipalNameRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{50}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SetPrincipalNameRequest) GetProjectName() string {
@@ -5723,7 +5874,7 @@ type SetPrincipalNameResponse struct {
 
 func (x *SetPrincipalNameResponse) Reset() {
 	*x = SetPrincipalNameResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5735,7 +5886,7 @@ func (x *SetPrincipalNameResponse) String() string {
 func (*SetPrincipalNameResponse) ProtoMessage() {}
 
 func (x *SetPrincipalNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5748,7 +5899,7 @@ func (x *SetPrincipalNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPrincipalNameResponse.ProtoReflect.Descriptor instead.
 func (*SetPrincipalNameResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{51}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SetPrincipalNameResponse) GetChanged() bool {
@@ -5851,7 +6002,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\aresults\x18\x01 \x03(\v2\x12.changes.v1.ResultR\aresults\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12/\n" +
 	"\x06effect\x18\x03 \x01(\v2\x12.changes.v1.EffectH\x00R\x06effect\x88\x01\x01B\t\n" +
-	"\a_effect\"\xc4\x06\n" +
+	"\a_effect\"\xa7\b\n" +
 	"\x06Effect\x12\x18\n" +
 	"\againing\x18\x01 \x01(\x03R\againing\x12\x16\n" +
 	"\x06losing\x18\x02 \x01(\x03R\x06losing\x12\x12\n" +
@@ -5871,11 +6022,33 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\bredacted\x18\r \x01(\bH\x01R\bredacted\x88\x01\x01\x12J\n" +
 	"\x11too_large_to_undo\x18\x0e \x01(\v2\x1a.changes.v1.TooLargeToUndoH\x02R\x0etooLargeToUndo\x88\x01\x01\x12C\n" +
 	"\x11unmet_differences\x18\x0f \x03(\v2\x16.changes.v1.DifferenceR\x10unmetDifferences\x12/\n" +
-	"\x11depends_on_groups\x18\x10 \x01(\bH\x03R\x0fdependsOnGroups\x88\x01\x01B\r\n" +
+	"\x11depends_on_groups\x18\x10 \x01(\bH\x03R\x0fdependsOnGroups\x88\x01\x01\x12 \n" +
+	"\tonly_adds\x18\x11 \x01(\bH\x04R\bonlyAdds\x88\x01\x01\x12&\n" +
+	"\fonly_removes\x18\x12 \x01(\bH\x05R\vonlyRemoves\x88\x01\x01\x12E\n" +
+	"\x10role_differences\x18\x13 \x03(\v2\x1a.changes.v1.RoleDifferenceR\x0froleDifferences\x12\"\n" +
+	"\n" +
+	"more_roles\x18\x14 \x01(\bH\x06R\tmoreRoles\x88\x01\x01B\r\n" +
 	"\v_paginationB\v\n" +
 	"\t_redactedB\x14\n" +
 	"\x12_too_large_to_undoB\x14\n" +
-	"\x12_depends_on_groups\"\xcb\x01\n" +
+	"\x12_depends_on_groupsB\f\n" +
+	"\n" +
+	"_only_addsB\x0f\n" +
+	"\r_only_removesB\r\n" +
+	"\v_more_roles\"\xf8\x01\n" +
+	"\x0eRoleDifference\x12\x12\n" +
+	"\x04role\x18\x01 \x01(\tR\x04role\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\x03R\x05count\x12\x16\n" +
+	"\x06scoped\x18\x03 \x01(\bR\x06scoped\x12\x1e\n" +
+	"\n" +
+	"permission\x18\x04 \x01(\tR\n" +
+	"permission\x12\x16\n" +
+	"\x06gained\x18\x05 \x01(\bR\x06gained\x12\x1e\n" +
+	"\n" +
+	"conditions\x18\x06 \x03(\tR\n" +
+	"conditions\x12)\n" +
+	"\x10other_conditions\x18\a \x03(\tR\x0fotherConditions\x12!\n" +
+	"\fproject_name\x18\b \x01(\tR\vprojectName\"\xcb\x01\n" +
 	"\x0eTooLargeToUndo\x12/\n" +
 	"\x11history_max_bytes\x18\x01 \x01(\x03H\x00R\x0fhistoryMaxBytes\x88\x01\x01\x12(\n" +
 	"\rhistory_bytes\x18\x02 \x01(\x03H\x01R\fhistoryBytes\x88\x01\x01\x12\x1e\n" +
@@ -6322,7 +6495,7 @@ func file_proto_changes_v1_changes_service_proto_rawDescGZIP() []byte {
 	return file_proto_changes_v1_changes_service_proto_rawDescData
 }
 
-var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
+var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
 var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*ApplyRequest)(nil),                                        // 0: changes.v1.ApplyRequest
 	(*Condition)(nil),                                           // 1: changes.v1.Condition
@@ -6330,275 +6503,277 @@ var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*Change)(nil),                                              // 3: changes.v1.Change
 	(*ApplyResponse)(nil),                                       // 4: changes.v1.ApplyResponse
 	(*Effect)(nil),                                              // 5: changes.v1.Effect
-	(*TooLargeToUndo)(nil),                                      // 6: changes.v1.TooLargeToUndo
-	(*Difference)(nil),                                          // 7: changes.v1.Difference
-	(*Result)(nil),                                              // 8: changes.v1.Result
-	(*RemovePrincipalRequest)(nil),                              // 9: changes.v1.RemovePrincipalRequest
-	(*RemovePrincipalResponse)(nil),                             // 10: changes.v1.RemovePrincipalResponse
-	(*RemovePrincipalFromResourceRequest)(nil),                  // 11: changes.v1.RemovePrincipalFromResourceRequest
-	(*RemovePrincipalFromResourceResponse)(nil),                 // 12: changes.v1.RemovePrincipalFromResourceResponse
-	(*RemoveResourceRequest)(nil),                               // 13: changes.v1.RemoveResourceRequest
-	(*RemoveResourceResponse)(nil),                              // 14: changes.v1.RemoveResourceResponse
-	(*MoveResourceRequest)(nil),                                 // 15: changes.v1.MoveResourceRequest
-	(*MoveResourceResponse)(nil),                                // 16: changes.v1.MoveResourceResponse
-	(*CloseResourceRequest)(nil),                                // 17: changes.v1.CloseResourceRequest
-	(*CloseResourceResponse)(nil),                               // 18: changes.v1.CloseResourceResponse
-	(*OpenResourceRequest)(nil),                                 // 19: changes.v1.OpenResourceRequest
-	(*OpenResourceResponse)(nil),                                // 20: changes.v1.OpenResourceResponse
-	(*UndoRequest)(nil),                                         // 21: changes.v1.UndoRequest
-	(*UndoResponse)(nil),                                        // 22: changes.v1.UndoResponse
-	(*Conflict)(nil),                                            // 23: changes.v1.Conflict
-	(*UndeleteRequest)(nil),                                     // 24: changes.v1.UndeleteRequest
-	(*UndeleteResponse)(nil),                                    // 25: changes.v1.UndeleteResponse
-	(*ExportRequest)(nil),                                       // 26: changes.v1.ExportRequest
-	(*ExportResponse)(nil),                                      // 27: changes.v1.ExportResponse
-	(*Restrictions)(nil),                                        // 28: changes.v1.Restrictions
-	(*ImportRequest)(nil),                                       // 29: changes.v1.ImportRequest
-	(*ImportResponse)(nil),                                      // 30: changes.v1.ImportResponse
-	(*Line)(nil),                                                // 31: changes.v1.Line
-	(*Definitions)(nil),                                         // 32: changes.v1.Definitions
-	(*NamedResource)(nil),                                       // 33: changes.v1.NamedResource
-	(*ScopedRoleDefinition)(nil),                                // 34: changes.v1.ScopedRoleDefinition
-	(*ScopedGroupDefinition)(nil),                               // 35: changes.v1.ScopedGroupDefinition
-	(*ConditionalRole)(nil),                                     // 36: changes.v1.ConditionalRole
-	(*Row)(nil),                                                 // 37: changes.v1.Row
-	(*LinkResourceRequest)(nil),                                 // 38: changes.v1.LinkResourceRequest
-	(*LinkResourceResponse)(nil),                                // 39: changes.v1.LinkResourceResponse
-	(*UnlinkResourceRequest)(nil),                               // 40: changes.v1.UnlinkResourceRequest
-	(*UnlinkResourceResponse)(nil),                              // 41: changes.v1.UnlinkResourceResponse
-	(*SetDisplayNameRequest)(nil),                               // 42: changes.v1.SetDisplayNameRequest
-	(*SetDisplayNameResponse)(nil),                              // 43: changes.v1.SetDisplayNameResponse
-	(*GetCursorRequest)(nil),                                    // 44: changes.v1.GetCursorRequest
-	(*GetCursorResponse)(nil),                                   // 45: changes.v1.GetCursorResponse
-	(*SetCursorRequest)(nil),                                    // 46: changes.v1.SetCursorRequest
-	(*SetCursorResponse)(nil),                                   // 47: changes.v1.SetCursorResponse
-	(*ApplySequenceRequest)(nil),                                // 48: changes.v1.ApplySequenceRequest
-	(*ApplySequenceResponse)(nil),                               // 49: changes.v1.ApplySequenceResponse
-	(*SetPrincipalNameRequest)(nil),                             // 50: changes.v1.SetPrincipalNameRequest
-	(*SetPrincipalNameResponse)(nil),                            // 51: changes.v1.SetPrincipalNameResponse
-	(*v1.PaginationRequest)(nil),                                // 52: pagination.v1.PaginationRequest
-	(*v11.CreatePermissionRequest)(nil),                         // 53: permissions.v1.CreatePermissionRequest
-	(*v11.UpdatePermissionRequest)(nil),                         // 54: permissions.v1.UpdatePermissionRequest
-	(*v11.DeletePermissionRequest)(nil),                         // 55: permissions.v1.DeletePermissionRequest
-	(*v11.CreateRoleRequest)(nil),                               // 56: permissions.v1.CreateRoleRequest
-	(*v11.UpdateRoleRequest)(nil),                               // 57: permissions.v1.UpdateRoleRequest
-	(*v11.DeleteRoleRequest)(nil),                               // 58: permissions.v1.DeleteRoleRequest
-	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 59: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 60: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	(*v12.CreateGroupRequest)(nil),                              // 61: access.v1.CreateGroupRequest
-	(*v12.DeleteGroupRequest)(nil),                              // 62: access.v1.DeleteGroupRequest
-	(*v12.AddGroupMembersRequest)(nil),                          // 63: access.v1.AddGroupMembersRequest
-	(*v12.RemoveGroupMembersRequest)(nil),                       // 64: access.v1.RemoveGroupMembersRequest
-	(*v13.CreateAPIKeyRequest)(nil),                             // 65: organisation.v1.CreateAPIKeyRequest
-	(*v13.InvalidateAPIKeyRequest)(nil),                         // 66: organisation.v1.InvalidateAPIKeyRequest
-	(*v12.SetRoleConditionsRequest)(nil),                        // 67: access.v1.SetRoleConditionsRequest
-	(*v12.StopPrincipalRequest)(nil),                            // 68: access.v1.StopPrincipalRequest
-	(*v12.StartPrincipalRequest)(nil),                           // 69: access.v1.StartPrincipalRequest
-	(*v13.CreateActorKeyRequest)(nil),                           // 70: organisation.v1.CreateActorKeyRequest
-	(*v12.CreateScopedRoleRequest)(nil),                         // 71: access.v1.CreateScopedRoleRequest
-	(*v12.CreateScopedGroupRequest)(nil),                        // 72: access.v1.CreateScopedGroupRequest
-	(*v12.UpdatePermissionRulesRequest)(nil),                    // 73: access.v1.UpdatePermissionRulesRequest
-	(*v12.StopOnResourceRequest)(nil),                           // 74: access.v1.StopOnResourceRequest
-	(*v12.StartOnResourceRequest)(nil),                          // 75: access.v1.StartOnResourceRequest
-	(*v12.SetResourceTypesRequest)(nil),                         // 76: access.v1.SetResourceTypesRequest
-	(*v13.CreateBackupKeyRequest)(nil),                          // 77: organisation.v1.CreateBackupKeyRequest
-	(*v1.PaginationResponse)(nil),                               // 78: pagination.v1.PaginationResponse
-	(*timestamppb.Timestamp)(nil),                               // 79: google.protobuf.Timestamp
-	(*v11.CreatePermissionResponse)(nil),                        // 80: permissions.v1.CreatePermissionResponse
-	(*v11.UpdatePermissionResponse)(nil),                        // 81: permissions.v1.UpdatePermissionResponse
-	(*v11.DeletePermissionResponse)(nil),                        // 82: permissions.v1.DeletePermissionResponse
-	(*v11.CreateRoleResponse)(nil),                              // 83: permissions.v1.CreateRoleResponse
-	(*v11.UpdateRoleResponse)(nil),                              // 84: permissions.v1.UpdateRoleResponse
-	(*v11.DeleteRoleResponse)(nil),                              // 85: permissions.v1.DeleteRoleResponse
-	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 86: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 87: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	(*v12.CreateGroupResponse)(nil),                             // 88: access.v1.CreateGroupResponse
-	(*v12.DeleteGroupResponse)(nil),                             // 89: access.v1.DeleteGroupResponse
-	(*v12.AddGroupMembersResponse)(nil),                         // 90: access.v1.AddGroupMembersResponse
-	(*v12.RemoveGroupMembersResponse)(nil),                      // 91: access.v1.RemoveGroupMembersResponse
-	(*v13.CreateAPIKeyResponse)(nil),                            // 92: organisation.v1.CreateAPIKeyResponse
-	(*v13.InvalidateAPIKeyResponse)(nil),                        // 93: organisation.v1.InvalidateAPIKeyResponse
-	(*v12.SetRoleConditionsResponse)(nil),                       // 94: access.v1.SetRoleConditionsResponse
-	(*v12.StopPrincipalResponse)(nil),                           // 95: access.v1.StopPrincipalResponse
-	(*v12.StartPrincipalResponse)(nil),                          // 96: access.v1.StartPrincipalResponse
-	(*v13.CreateActorKeyResponse)(nil),                          // 97: organisation.v1.CreateActorKeyResponse
-	(*v12.CreateScopedRoleResponse)(nil),                        // 98: access.v1.CreateScopedRoleResponse
-	(*v12.CreateScopedGroupResponse)(nil),                       // 99: access.v1.CreateScopedGroupResponse
-	(*v12.UpdatePermissionRulesResponse)(nil),                   // 100: access.v1.UpdatePermissionRulesResponse
-	(*v12.StopOnResourceResponse)(nil),                          // 101: access.v1.StopOnResourceResponse
-	(*v12.StartOnResourceResponse)(nil),                         // 102: access.v1.StartOnResourceResponse
-	(*v12.SetResourceTypesResponse)(nil),                        // 103: access.v1.SetResourceTypesResponse
-	(*v13.CreateBackupKeyResponse)(nil),                         // 104: organisation.v1.CreateBackupKeyResponse
-	(*v14.Event)(nil),                                           // 105: history.v1.Event
-	(v13.Consistency)(0),                                        // 106: organisation.v1.Consistency
-	(*v12.ResourceStop)(nil),                                    // 107: access.v1.ResourceStop
-	(*v11.Link)(nil),                                            // 108: permissions.v1.Link
-	(*v12.NamedPrincipal)(nil),                                  // 109: access.v1.NamedPrincipal
+	(*RoleDifference)(nil),                                      // 6: changes.v1.RoleDifference
+	(*TooLargeToUndo)(nil),                                      // 7: changes.v1.TooLargeToUndo
+	(*Difference)(nil),                                          // 8: changes.v1.Difference
+	(*Result)(nil),                                              // 9: changes.v1.Result
+	(*RemovePrincipalRequest)(nil),                              // 10: changes.v1.RemovePrincipalRequest
+	(*RemovePrincipalResponse)(nil),                             // 11: changes.v1.RemovePrincipalResponse
+	(*RemovePrincipalFromResourceRequest)(nil),                  // 12: changes.v1.RemovePrincipalFromResourceRequest
+	(*RemovePrincipalFromResourceResponse)(nil),                 // 13: changes.v1.RemovePrincipalFromResourceResponse
+	(*RemoveResourceRequest)(nil),                               // 14: changes.v1.RemoveResourceRequest
+	(*RemoveResourceResponse)(nil),                              // 15: changes.v1.RemoveResourceResponse
+	(*MoveResourceRequest)(nil),                                 // 16: changes.v1.MoveResourceRequest
+	(*MoveResourceResponse)(nil),                                // 17: changes.v1.MoveResourceResponse
+	(*CloseResourceRequest)(nil),                                // 18: changes.v1.CloseResourceRequest
+	(*CloseResourceResponse)(nil),                               // 19: changes.v1.CloseResourceResponse
+	(*OpenResourceRequest)(nil),                                 // 20: changes.v1.OpenResourceRequest
+	(*OpenResourceResponse)(nil),                                // 21: changes.v1.OpenResourceResponse
+	(*UndoRequest)(nil),                                         // 22: changes.v1.UndoRequest
+	(*UndoResponse)(nil),                                        // 23: changes.v1.UndoResponse
+	(*Conflict)(nil),                                            // 24: changes.v1.Conflict
+	(*UndeleteRequest)(nil),                                     // 25: changes.v1.UndeleteRequest
+	(*UndeleteResponse)(nil),                                    // 26: changes.v1.UndeleteResponse
+	(*ExportRequest)(nil),                                       // 27: changes.v1.ExportRequest
+	(*ExportResponse)(nil),                                      // 28: changes.v1.ExportResponse
+	(*Restrictions)(nil),                                        // 29: changes.v1.Restrictions
+	(*ImportRequest)(nil),                                       // 30: changes.v1.ImportRequest
+	(*ImportResponse)(nil),                                      // 31: changes.v1.ImportResponse
+	(*Line)(nil),                                                // 32: changes.v1.Line
+	(*Definitions)(nil),                                         // 33: changes.v1.Definitions
+	(*NamedResource)(nil),                                       // 34: changes.v1.NamedResource
+	(*ScopedRoleDefinition)(nil),                                // 35: changes.v1.ScopedRoleDefinition
+	(*ScopedGroupDefinition)(nil),                               // 36: changes.v1.ScopedGroupDefinition
+	(*ConditionalRole)(nil),                                     // 37: changes.v1.ConditionalRole
+	(*Row)(nil),                                                 // 38: changes.v1.Row
+	(*LinkResourceRequest)(nil),                                 // 39: changes.v1.LinkResourceRequest
+	(*LinkResourceResponse)(nil),                                // 40: changes.v1.LinkResourceResponse
+	(*UnlinkResourceRequest)(nil),                               // 41: changes.v1.UnlinkResourceRequest
+	(*UnlinkResourceResponse)(nil),                              // 42: changes.v1.UnlinkResourceResponse
+	(*SetDisplayNameRequest)(nil),                               // 43: changes.v1.SetDisplayNameRequest
+	(*SetDisplayNameResponse)(nil),                              // 44: changes.v1.SetDisplayNameResponse
+	(*GetCursorRequest)(nil),                                    // 45: changes.v1.GetCursorRequest
+	(*GetCursorResponse)(nil),                                   // 46: changes.v1.GetCursorResponse
+	(*SetCursorRequest)(nil),                                    // 47: changes.v1.SetCursorRequest
+	(*SetCursorResponse)(nil),                                   // 48: changes.v1.SetCursorResponse
+	(*ApplySequenceRequest)(nil),                                // 49: changes.v1.ApplySequenceRequest
+	(*ApplySequenceResponse)(nil),                               // 50: changes.v1.ApplySequenceResponse
+	(*SetPrincipalNameRequest)(nil),                             // 51: changes.v1.SetPrincipalNameRequest
+	(*SetPrincipalNameResponse)(nil),                            // 52: changes.v1.SetPrincipalNameResponse
+	(*v1.PaginationRequest)(nil),                                // 53: pagination.v1.PaginationRequest
+	(*v11.CreatePermissionRequest)(nil),                         // 54: permissions.v1.CreatePermissionRequest
+	(*v11.UpdatePermissionRequest)(nil),                         // 55: permissions.v1.UpdatePermissionRequest
+	(*v11.DeletePermissionRequest)(nil),                         // 56: permissions.v1.DeletePermissionRequest
+	(*v11.CreateRoleRequest)(nil),                               // 57: permissions.v1.CreateRoleRequest
+	(*v11.UpdateRoleRequest)(nil),                               // 58: permissions.v1.UpdateRoleRequest
+	(*v11.DeleteRoleRequest)(nil),                               // 59: permissions.v1.DeleteRoleRequest
+	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 60: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 61: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	(*v12.CreateGroupRequest)(nil),                              // 62: access.v1.CreateGroupRequest
+	(*v12.DeleteGroupRequest)(nil),                              // 63: access.v1.DeleteGroupRequest
+	(*v12.AddGroupMembersRequest)(nil),                          // 64: access.v1.AddGroupMembersRequest
+	(*v12.RemoveGroupMembersRequest)(nil),                       // 65: access.v1.RemoveGroupMembersRequest
+	(*v13.CreateAPIKeyRequest)(nil),                             // 66: organisation.v1.CreateAPIKeyRequest
+	(*v13.InvalidateAPIKeyRequest)(nil),                         // 67: organisation.v1.InvalidateAPIKeyRequest
+	(*v12.SetRoleConditionsRequest)(nil),                        // 68: access.v1.SetRoleConditionsRequest
+	(*v12.StopPrincipalRequest)(nil),                            // 69: access.v1.StopPrincipalRequest
+	(*v12.StartPrincipalRequest)(nil),                           // 70: access.v1.StartPrincipalRequest
+	(*v13.CreateActorKeyRequest)(nil),                           // 71: organisation.v1.CreateActorKeyRequest
+	(*v12.CreateScopedRoleRequest)(nil),                         // 72: access.v1.CreateScopedRoleRequest
+	(*v12.CreateScopedGroupRequest)(nil),                        // 73: access.v1.CreateScopedGroupRequest
+	(*v12.UpdatePermissionRulesRequest)(nil),                    // 74: access.v1.UpdatePermissionRulesRequest
+	(*v12.StopOnResourceRequest)(nil),                           // 75: access.v1.StopOnResourceRequest
+	(*v12.StartOnResourceRequest)(nil),                          // 76: access.v1.StartOnResourceRequest
+	(*v12.SetResourceTypesRequest)(nil),                         // 77: access.v1.SetResourceTypesRequest
+	(*v13.CreateBackupKeyRequest)(nil),                          // 78: organisation.v1.CreateBackupKeyRequest
+	(*v1.PaginationResponse)(nil),                               // 79: pagination.v1.PaginationResponse
+	(*timestamppb.Timestamp)(nil),                               // 80: google.protobuf.Timestamp
+	(*v11.CreatePermissionResponse)(nil),                        // 81: permissions.v1.CreatePermissionResponse
+	(*v11.UpdatePermissionResponse)(nil),                        // 82: permissions.v1.UpdatePermissionResponse
+	(*v11.DeletePermissionResponse)(nil),                        // 83: permissions.v1.DeletePermissionResponse
+	(*v11.CreateRoleResponse)(nil),                              // 84: permissions.v1.CreateRoleResponse
+	(*v11.UpdateRoleResponse)(nil),                              // 85: permissions.v1.UpdateRoleResponse
+	(*v11.DeleteRoleResponse)(nil),                              // 86: permissions.v1.DeleteRoleResponse
+	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 87: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 88: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	(*v12.CreateGroupResponse)(nil),                             // 89: access.v1.CreateGroupResponse
+	(*v12.DeleteGroupResponse)(nil),                             // 90: access.v1.DeleteGroupResponse
+	(*v12.AddGroupMembersResponse)(nil),                         // 91: access.v1.AddGroupMembersResponse
+	(*v12.RemoveGroupMembersResponse)(nil),                      // 92: access.v1.RemoveGroupMembersResponse
+	(*v13.CreateAPIKeyResponse)(nil),                            // 93: organisation.v1.CreateAPIKeyResponse
+	(*v13.InvalidateAPIKeyResponse)(nil),                        // 94: organisation.v1.InvalidateAPIKeyResponse
+	(*v12.SetRoleConditionsResponse)(nil),                       // 95: access.v1.SetRoleConditionsResponse
+	(*v12.StopPrincipalResponse)(nil),                           // 96: access.v1.StopPrincipalResponse
+	(*v12.StartPrincipalResponse)(nil),                          // 97: access.v1.StartPrincipalResponse
+	(*v13.CreateActorKeyResponse)(nil),                          // 98: organisation.v1.CreateActorKeyResponse
+	(*v12.CreateScopedRoleResponse)(nil),                        // 99: access.v1.CreateScopedRoleResponse
+	(*v12.CreateScopedGroupResponse)(nil),                       // 100: access.v1.CreateScopedGroupResponse
+	(*v12.UpdatePermissionRulesResponse)(nil),                   // 101: access.v1.UpdatePermissionRulesResponse
+	(*v12.StopOnResourceResponse)(nil),                          // 102: access.v1.StopOnResourceResponse
+	(*v12.StartOnResourceResponse)(nil),                         // 103: access.v1.StartOnResourceResponse
+	(*v12.SetResourceTypesResponse)(nil),                        // 104: access.v1.SetResourceTypesResponse
+	(*v13.CreateBackupKeyResponse)(nil),                         // 105: organisation.v1.CreateBackupKeyResponse
+	(*v14.Event)(nil),                                           // 106: history.v1.Event
+	(v13.Consistency)(0),                                        // 107: organisation.v1.Consistency
+	(*v12.ResourceStop)(nil),                                    // 108: access.v1.ResourceStop
+	(*v11.Link)(nil),                                            // 109: permissions.v1.Link
+	(*v12.NamedPrincipal)(nil),                                  // 110: access.v1.NamedPrincipal
 }
 var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	3,   // 0: changes.v1.ApplyRequest.changes:type_name -> changes.v1.Change
-	52,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	53,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	2,   // 2: changes.v1.Condition.grant_exists:type_name -> changes.v1.GrantCondition
 	2,   // 3: changes.v1.Condition.grant_missing:type_name -> changes.v1.GrantCondition
-	53,  // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
-	54,  // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
-	55,  // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
-	56,  // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
-	57,  // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
-	58,  // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
-	59,  // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	60,  // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	61,  // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
-	62,  // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
-	63,  // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
-	64,  // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
-	65,  // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
-	66,  // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
-	9,   // 18: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
-	13,  // 19: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
-	15,  // 20: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
-	24,  // 21: changes.v1.Change.undelete:type_name -> changes.v1.UndeleteRequest
+	54,  // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
+	55,  // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
+	56,  // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
+	57,  // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
+	58,  // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
+	59,  // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
+	60,  // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	61,  // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	62,  // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
+	63,  // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
+	64,  // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
+	65,  // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
+	66,  // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
+	67,  // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
+	10,  // 18: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
+	14,  // 19: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
+	16,  // 20: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
+	25,  // 21: changes.v1.Change.undelete:type_name -> changes.v1.UndeleteRequest
 	1,   // 22: changes.v1.Change.require:type_name -> changes.v1.Condition
-	17,  // 23: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
-	19,  // 24: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
-	67,  // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
-	68,  // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
-	69,  // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
-	70,  // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
-	71,  // 29: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
-	72,  // 30: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
-	11,  // 31: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
-	38,  // 32: changes.v1.Change.link_resource:type_name -> changes.v1.LinkResourceRequest
-	40,  // 33: changes.v1.Change.unlink_resource:type_name -> changes.v1.UnlinkResourceRequest
-	42,  // 34: changes.v1.Change.set_display_name:type_name -> changes.v1.SetDisplayNameRequest
-	46,  // 35: changes.v1.Change.set_cursor:type_name -> changes.v1.SetCursorRequest
-	73,  // 36: changes.v1.Change.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	74,  // 37: changes.v1.Change.stop_on_resource:type_name -> access.v1.StopOnResourceRequest
-	75,  // 38: changes.v1.Change.start_on_resource:type_name -> access.v1.StartOnResourceRequest
-	76,  // 39: changes.v1.Change.set_resource_types:type_name -> access.v1.SetResourceTypesRequest
-	50,  // 40: changes.v1.Change.set_principal_name:type_name -> changes.v1.SetPrincipalNameRequest
-	77,  // 41: changes.v1.Change.create_backup_key:type_name -> organisation.v1.CreateBackupKeyRequest
-	8,   // 42: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
+	18,  // 23: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
+	20,  // 24: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
+	68,  // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
+	69,  // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
+	70,  // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
+	71,  // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
+	72,  // 29: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
+	73,  // 30: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
+	12,  // 31: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
+	39,  // 32: changes.v1.Change.link_resource:type_name -> changes.v1.LinkResourceRequest
+	41,  // 33: changes.v1.Change.unlink_resource:type_name -> changes.v1.UnlinkResourceRequest
+	43,  // 34: changes.v1.Change.set_display_name:type_name -> changes.v1.SetDisplayNameRequest
+	47,  // 35: changes.v1.Change.set_cursor:type_name -> changes.v1.SetCursorRequest
+	74,  // 36: changes.v1.Change.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	75,  // 37: changes.v1.Change.stop_on_resource:type_name -> access.v1.StopOnResourceRequest
+	76,  // 38: changes.v1.Change.start_on_resource:type_name -> access.v1.StartOnResourceRequest
+	77,  // 39: changes.v1.Change.set_resource_types:type_name -> access.v1.SetResourceTypesRequest
+	51,  // 40: changes.v1.Change.set_principal_name:type_name -> changes.v1.SetPrincipalNameRequest
+	78,  // 41: changes.v1.Change.create_backup_key:type_name -> organisation.v1.CreateBackupKeyRequest
+	9,   // 42: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
 	5,   // 43: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
-	7,   // 44: changes.v1.Effect.differences:type_name -> changes.v1.Difference
-	78,  // 45: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
-	7,   // 46: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
-	7,   // 47: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
-	6,   // 48: changes.v1.Effect.too_large_to_undo:type_name -> changes.v1.TooLargeToUndo
-	7,   // 49: changes.v1.Effect.unmet_differences:type_name -> changes.v1.Difference
-	79,  // 50: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
-	79,  // 51: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
-	79,  // 52: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
-	80,  // 53: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
-	81,  // 54: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
-	82,  // 55: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
-	83,  // 56: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
-	84,  // 57: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
-	85,  // 58: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
-	86,  // 59: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	87,  // 60: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	88,  // 61: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
-	89,  // 62: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
-	90,  // 63: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
-	91,  // 64: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
-	92,  // 65: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
-	93,  // 66: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
-	10,  // 67: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
-	14,  // 68: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
-	16,  // 69: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
-	25,  // 70: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
-	18,  // 71: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
-	20,  // 72: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
-	94,  // 73: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
-	95,  // 74: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
-	96,  // 75: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
-	97,  // 76: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
-	98,  // 77: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
-	99,  // 78: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
-	12,  // 79: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
-	39,  // 80: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
-	41,  // 81: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
-	43,  // 82: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
-	47,  // 83: changes.v1.Result.set_cursor:type_name -> changes.v1.SetCursorResponse
-	100, // 84: changes.v1.Result.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesResponse
-	101, // 85: changes.v1.Result.stop_on_resource:type_name -> access.v1.StopOnResourceResponse
-	102, // 86: changes.v1.Result.start_on_resource:type_name -> access.v1.StartOnResourceResponse
-	103, // 87: changes.v1.Result.set_resource_types:type_name -> access.v1.SetResourceTypesResponse
-	51,  // 88: changes.v1.Result.set_principal_name:type_name -> changes.v1.SetPrincipalNameResponse
-	104, // 89: changes.v1.Result.create_backup_key:type_name -> organisation.v1.CreateBackupKeyResponse
-	79,  // 90: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
-	52,  // 91: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	105, // 92: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
-	23,  // 93: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
-	5,   // 94: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
-	52,  // 95: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	106, // 96: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
-	37,  // 97: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
-	78,  // 98: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	32,  // 99: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
-	28,  // 100: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
-	107, // 101: changes.v1.Restrictions.stops_above:type_name -> access.v1.ResourceStop
-	73,  // 102: changes.v1.Restrictions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	37,  // 103: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
-	53,  // 104: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
-	56,  // 105: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
-	61,  // 106: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
-	36,  // 107: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
-	34,  // 108: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
-	35,  // 109: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
-	108, // 110: changes.v1.Definitions.links:type_name -> permissions.v1.Link
-	33,  // 111: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
-	73,  // 112: changes.v1.Definitions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	76,  // 113: changes.v1.Definitions.resource_types:type_name -> access.v1.SetResourceTypesRequest
-	109, // 114: changes.v1.Definitions.principal_names:type_name -> access.v1.NamedPrincipal
-	56,  // 115: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
-	61,  // 116: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
-	56,  // 117: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
-	79,  // 118: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
-	106, // 119: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
-	0,   // 120: changes.v1.ApplySequenceRequest.transactions:type_name -> changes.v1.ApplyRequest
-	4,   // 121: changes.v1.ApplySequenceResponse.responses:type_name -> changes.v1.ApplyResponse
-	0,   // 122: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
-	9,   // 123: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
-	11,  // 124: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
-	13,  // 125: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
-	15,  // 126: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
-	17,  // 127: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
-	19,  // 128: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
-	21,  // 129: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
-	24,  // 130: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
-	26,  // 131: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
-	29,  // 132: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
-	38,  // 133: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
-	40,  // 134: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
-	42,  // 135: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
-	50,  // 136: changes.v1.ChangesService.SetPrincipalName:input_type -> changes.v1.SetPrincipalNameRequest
-	44,  // 137: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
-	46,  // 138: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
-	48,  // 139: changes.v1.ChangesService.ApplySequence:input_type -> changes.v1.ApplySequenceRequest
-	4,   // 140: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
-	10,  // 141: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
-	12,  // 142: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
-	14,  // 143: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
-	16,  // 144: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
-	18,  // 145: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
-	20,  // 146: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
-	22,  // 147: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
-	25,  // 148: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
-	27,  // 149: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
-	30,  // 150: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
-	39,  // 151: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
-	41,  // 152: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
-	43,  // 153: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
-	51,  // 154: changes.v1.ChangesService.SetPrincipalName:output_type -> changes.v1.SetPrincipalNameResponse
-	45,  // 155: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
-	47,  // 156: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
-	49,  // 157: changes.v1.ChangesService.ApplySequence:output_type -> changes.v1.ApplySequenceResponse
-	140, // [140:158] is the sub-list for method output_type
-	122, // [122:140] is the sub-list for method input_type
-	122, // [122:122] is the sub-list for extension type_name
-	122, // [122:122] is the sub-list for extension extendee
-	0,   // [0:122] is the sub-list for field type_name
+	8,   // 44: changes.v1.Effect.differences:type_name -> changes.v1.Difference
+	79,  // 45: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
+	8,   // 46: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
+	8,   // 47: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
+	7,   // 48: changes.v1.Effect.too_large_to_undo:type_name -> changes.v1.TooLargeToUndo
+	8,   // 49: changes.v1.Effect.unmet_differences:type_name -> changes.v1.Difference
+	6,   // 50: changes.v1.Effect.role_differences:type_name -> changes.v1.RoleDifference
+	80,  // 51: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
+	80,  // 52: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
+	80,  // 53: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
+	81,  // 54: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
+	82,  // 55: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
+	83,  // 56: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
+	84,  // 57: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
+	85,  // 58: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
+	86,  // 59: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
+	87,  // 60: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	88,  // 61: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	89,  // 62: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
+	90,  // 63: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
+	91,  // 64: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
+	92,  // 65: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
+	93,  // 66: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
+	94,  // 67: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
+	11,  // 68: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
+	15,  // 69: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
+	17,  // 70: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
+	26,  // 71: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
+	19,  // 72: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
+	21,  // 73: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
+	95,  // 74: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
+	96,  // 75: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
+	97,  // 76: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
+	98,  // 77: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
+	99,  // 78: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
+	100, // 79: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
+	13,  // 80: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
+	40,  // 81: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
+	42,  // 82: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
+	44,  // 83: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
+	48,  // 84: changes.v1.Result.set_cursor:type_name -> changes.v1.SetCursorResponse
+	101, // 85: changes.v1.Result.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesResponse
+	102, // 86: changes.v1.Result.stop_on_resource:type_name -> access.v1.StopOnResourceResponse
+	103, // 87: changes.v1.Result.start_on_resource:type_name -> access.v1.StartOnResourceResponse
+	104, // 88: changes.v1.Result.set_resource_types:type_name -> access.v1.SetResourceTypesResponse
+	52,  // 89: changes.v1.Result.set_principal_name:type_name -> changes.v1.SetPrincipalNameResponse
+	105, // 90: changes.v1.Result.create_backup_key:type_name -> organisation.v1.CreateBackupKeyResponse
+	80,  // 91: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
+	53,  // 92: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	106, // 93: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
+	24,  // 94: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
+	5,   // 95: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
+	53,  // 96: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	107, // 97: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
+	38,  // 98: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
+	79,  // 99: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	33,  // 100: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
+	29,  // 101: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
+	108, // 102: changes.v1.Restrictions.stops_above:type_name -> access.v1.ResourceStop
+	74,  // 103: changes.v1.Restrictions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	38,  // 104: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
+	54,  // 105: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
+	57,  // 106: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
+	62,  // 107: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
+	37,  // 108: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
+	35,  // 109: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
+	36,  // 110: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
+	109, // 111: changes.v1.Definitions.links:type_name -> permissions.v1.Link
+	34,  // 112: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
+	74,  // 113: changes.v1.Definitions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	77,  // 114: changes.v1.Definitions.resource_types:type_name -> access.v1.SetResourceTypesRequest
+	110, // 115: changes.v1.Definitions.principal_names:type_name -> access.v1.NamedPrincipal
+	57,  // 116: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
+	62,  // 117: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
+	57,  // 118: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
+	80,  // 119: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
+	107, // 120: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
+	0,   // 121: changes.v1.ApplySequenceRequest.transactions:type_name -> changes.v1.ApplyRequest
+	4,   // 122: changes.v1.ApplySequenceResponse.responses:type_name -> changes.v1.ApplyResponse
+	0,   // 123: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
+	10,  // 124: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
+	12,  // 125: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
+	14,  // 126: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
+	16,  // 127: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
+	18,  // 128: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
+	20,  // 129: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
+	22,  // 130: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
+	25,  // 131: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
+	27,  // 132: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
+	30,  // 133: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
+	39,  // 134: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
+	41,  // 135: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
+	43,  // 136: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
+	51,  // 137: changes.v1.ChangesService.SetPrincipalName:input_type -> changes.v1.SetPrincipalNameRequest
+	45,  // 138: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
+	47,  // 139: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
+	49,  // 140: changes.v1.ChangesService.ApplySequence:input_type -> changes.v1.ApplySequenceRequest
+	4,   // 141: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
+	11,  // 142: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
+	13,  // 143: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
+	15,  // 144: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
+	17,  // 145: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
+	19,  // 146: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
+	21,  // 147: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
+	23,  // 148: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
+	26,  // 149: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
+	28,  // 150: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
+	31,  // 151: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
+	40,  // 152: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
+	42,  // 153: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
+	44,  // 154: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
+	52,  // 155: changes.v1.ChangesService.SetPrincipalName:output_type -> changes.v1.SetPrincipalNameResponse
+	46,  // 156: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
+	48,  // 157: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
+	50,  // 158: changes.v1.ChangesService.ApplySequence:output_type -> changes.v1.ApplySequenceResponse
+	141, // [141:159] is the sub-list for method output_type
+	123, // [123:141] is the sub-list for method input_type
+	123, // [123:123] is the sub-list for extension type_name
+	123, // [123:123] is the sub-list for extension extendee
+	0,   // [0:123] is the sub-list for field type_name
 }
 
 func init() { file_proto_changes_v1_changes_service_proto_init() }
@@ -6655,9 +6830,9 @@ func file_proto_changes_v1_changes_service_proto_init() {
 	}
 	file_proto_changes_v1_changes_service_proto_msgTypes[4].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[5].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[6].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[7].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[8].OneofWrappers = []any{
+	file_proto_changes_v1_changes_service_proto_msgTypes[8].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[9].OneofWrappers = []any{
 		(*Result_CreatePermission)(nil),
 		(*Result_UpdatePermission)(nil),
 		(*Result_DeletePermission)(nil),
@@ -6696,31 +6871,31 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Result_SetPrincipalName)(nil),
 		(*Result_CreateBackupKey)(nil),
 	}
-	file_proto_changes_v1_changes_service_proto_msgTypes[10].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[12].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[14].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[16].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[18].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[20].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[11].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[13].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[15].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[17].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[19].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[21].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[26].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[22].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[27].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[30].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[28].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[31].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[32].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[37].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[33].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[38].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[39].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[41].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[43].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[51].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[40].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[42].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[44].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[52].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_changes_v1_changes_service_proto_rawDesc), len(file_proto_changes_v1_changes_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   52,
+			NumMessages:   53,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

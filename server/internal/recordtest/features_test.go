@@ -261,6 +261,12 @@ func (r *run) preview() error {
 	if got != r.access {
 		return fmt.Errorf("the access of %s: %s, but the preview says %s", r.who, r.access, got)
 	}
+	was, _ := r.before.Organisation(production.Organisation)
+	if now, ok := r.after.Organisation(production.Organisation); ok {
+		if d := fsm.DirectionOf(was, now, r.changes, nil); got == gains && !d.MayAdd || got == loses && !d.MayRemove {
+			r.t.Errorf("the access of %s: %s, but the direction is %+v", r.who, r.access, d)
+		}
+	}
 	return nil
 }
 

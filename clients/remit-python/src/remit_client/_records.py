@@ -253,6 +253,22 @@ class Difference:
 
 
 @dataclass(frozen=True)
+class RoleDifference:
+    """A permission that one role would gain or lose, or that a number of roles would."""
+
+    role: str | None
+    """The full name, unless the roles are only counted."""
+    count: int
+    scoped: bool
+    """Whether the roles have a scope, as tenants' custom roles do."""
+    permission: str
+    gained: bool
+    conditions: tuple[str, ...]
+    other_conditions: tuple[str, ...]
+    """If only the conditions change, those on the other side of the change."""
+
+
+@dataclass(frozen=True)
 class Effect:
     """The result of `dry_run`. The counts are of principals, and `EVERYONE` counts as one."""
 
@@ -272,6 +288,14 @@ class Effect:
     """Grants that take effect or go only if a request supplies the parents or groups that meet a requirement."""
     depends_on_groups: bool = False
     """Whether others may gain or lose access through several groups that are sent with a request."""
+    only_adds: bool = False
+    """Whether the changes cannot take access away. That holds even with `more`. Older nodes never set it."""
+    only_removes: bool = False
+    """Whether the changes cannot give access."""
+    role_differences: tuple[RoleDifference, ...] = ()
+    """What edited roles, and those that include them, gain and lose."""
+    more_roles: bool = False
+    """Whether `role_differences` is incomplete."""
 
 
 def time_in(message: Json, name: str) -> datetime | None:
@@ -452,6 +476,22 @@ def effect_in(pages: list[Json], token: str, *, truncated: bool) -> Effect:
         token=token,
         unmet_differences=differences("unmet_differences"),
         depends_on_groups=any(page.get("depends_on_groups") for page in pages),
+        only_adds=first.get("only_adds") is True,
+        only_removes=first.get("only_removes") is True,
+        role_differences=tuple(_role_difference_in(found) for found in objects_in(first, "role_differences")),
+        more_roles=first.get("more_roles") is True,
+    )
+
+
+def _role_difference_in(message: Json) -> RoleDifference:
+    return RoleDifference(
+        role=field(message, "role", str) or None,
+        count=number_in(message, "count"),
+        scoped=field(message, "scoped", bool),
+        permission=field(message, "permission", str),
+        gained=field(message, "gained", bool),
+        conditions=conditions_in(message),
+        other_conditions=tuple(texts(message, "other_conditions")),
     )
 
 

@@ -93,6 +93,13 @@ def test_changes_and_preconditions(remit):
         remit.apply([rc.RemoveResource("/big")])
 
 
+def test_dry_run_of_a_role_edit(remit):
+    effect = remit.dry_run([rc.SetRoleConditions("reader", ["amount <= 5"])])
+    assert (effect.only_adds, effect.only_removes, effect.more_roles) == (False, True, False)
+    lost = [rc.RoleDifference(role, 1, False, "read", False, (), ("amount <= 5",)) for role in ("reader", "editor")]
+    assert list(effect.role_differences) == lost
+
+
 def test_pages_and_dry_runs(remit):
     remit.apply([rc.CreateGroup("group:all"), rc.AddMembers("group:all", [f"u{i}" for i in range(250)])])
     grant = rc.Grant("group:all", "/a", roles="reader")

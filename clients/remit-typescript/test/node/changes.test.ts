@@ -69,6 +69,18 @@ test('a dry run applies nothing, is bounded, and restarts if its effect changes 
   });
 });
 
+test('a dry run of a role edit has its direction and the roles that change', async () => {
+  const { client } = await node.newProject();
+  const conditions = ['amount <= 5'];
+  const effect = await client.dryRun([{ kind: 'set_role_conditions', name: 'reader', conditions }]);
+  assert.deepEqual([effect.onlyAdds, effect.onlyRemoves, effect.moreRoles], [false, true, false]);
+  const row = { count: 1, scoped: false, permission: 'read', gained: false, conditions: [] };
+  assert.deepEqual(effect.roleDifferences, [
+    { ...row, role: 'reader', otherConditions: conditions },
+    { ...row, role: 'editor', otherConditions: conditions },
+  ]);
+});
+
 test('a watch has no gaps or duplicates when responses are lost, and resumes from its position', async () => {
   const project = await node.newProject();
   const remit = project.client;

@@ -175,6 +175,9 @@ func (s scenario) largeChanges() {
 	s.equal(len(must(s.Who(s.ctx, "/a", "read")).Items), len(grants))
 	effect := must(s.DryRun(s.ctx, []remit.Change{remit.DeleteRole{Name: "reader"}}))
 	s.equal([]any{int(effect.Losing), len(effect.Differences), effect.More}, []any{len(grants), len(grants), false})
+	effect = must(s.DryRun(s.ctx, []remit.Change{remit.SetRoleConditions{Role: "reader", Conditions: []string{"amount <= 5"}}}))
+	s.equal([]bool{effect.OnlyAdds, effect.OnlyRemoves, effect.MoreRoles}, []bool{false, true, false})
+	s.equal(effect.RoleDifferences, []remit.RoleDifference{{Role: "reader", Count: 1, Permission: "read", OtherConditions: []string{"amount <= 5"}}})
 	s.apply(remit.RemovalIncomplete, remit.MoveResource{From: "/a", To: "/b"})
 	s.apply(remit.RemovalIncomplete, remit.RemoveResource{Resource: "/a"})
 }

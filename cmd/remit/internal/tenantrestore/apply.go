@@ -40,8 +40,9 @@ func (r *restore) preview(p *plan) error {
 		})
 		switch {
 		case err == nil:
-			p.effect = tried.Effect
-			p.effect.More = p.effect.More || n < len(p.steps)
+			if p.effect = tried.Effect; n < len(p.steps) {
+				api.MarkUntried(p.effect, false)
+			}
 			return r.warnOfUndoSize(p, n)
 		case reason.Of(err) == "TIMED_OUT":
 			p.effect = &changesv1.Effect{More: true, TimedOut: true}

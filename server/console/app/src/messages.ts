@@ -288,6 +288,17 @@ export interface Denial {
   chain_ends?: ChainEnd[];
 }
 
+/** A RoleDifference is a permission that one role gains or loses, or a number of roles without names. */
+export interface RoleDifference {
+  role: string;
+  count: string;
+  scoped: boolean;
+  permission: string;
+  gained: boolean;
+  conditions: string[];
+  other_conditions: string[];
+}
+
 /** An Effect says who would gain and who would lose access. */
 export interface Effect {
   gaining: string;
@@ -308,6 +319,11 @@ export interface Effect {
   depends_on_groups?: boolean | null;
   expiring_earlier?: string;
   expiring_later?: string;
+  /** Whether the changes cannot take access away, or cannot give any. That holds even if there is more. */
+  only_adds?: boolean | null;
+  only_removes?: boolean | null;
+  role_differences?: RoleDifference[];
+  more_roles?: boolean | null;
   /** Whether the preview ran out of time, and so is incomplete. */
   timed_out?: boolean;
   /** Set if the history cannot keep enough to undo the changes. */

@@ -22,6 +22,29 @@ async function holdersOf(node: Node, uri: string): Promise<string[]> {
   return holders.map((holder: { principal_id: string; resource_uri: string }) => holder.principal_id);
 }
 
+test('an incomplete preview of a wider role counts custom roles, and speaks of no loss', async ({
+  node,
+  signedIn: page,
+}) => {
+  await apply(node, [{ create_role: { name: 'standard' } }]);
+  const row = { permission: 'document.read', gained: true, conditions: [], other_conditions: [] };
+  const roles = [
+    { ...row, role: 'standard', count: '1', scoped: false },
+    { ...row, role: '', count: '60000', scoped: true },
+  ];
+  const large = { gaining: '0', losing: '0', more: true, differences: [], only_adds: true, role_differences: roles };
+  await page.route('**/changes-service/v1/changes', (route) => route.fulfill({ json: { effect: large } }));
+  await open(page, 'role?name=standard');
+  await page.getByRole('button', { name: 'Edit' }).click();
+  await expect(effect(page).getByRole('status')).toHaveText(
+    'An unknown number of principals gain access, the change only adds access',
+  );
+  await expect(effect(page).getByRole('listitem')).toHaveText([
+    'Role standard gains document.read',
+    '60,000 custom roles gain document.read',
+  ]);
+});
+
 test('the headline names groups that have no stored members', async ({ node, signedIn: page }) => {
   await apply(node, [
     { create_permission: { name: 'empty.read' } },
@@ -58,7 +81,8 @@ test('a dialog says who loses what before anything changes', async ({ node, sign
   await expect(effect(page)).toContainText('Nobody gains or loses access');
   await dialog(page).getByRole('button', { name: 'Remove document.read' }).click();
   await expect(effect(page)).toContainText('61 principals lose access');
-  await expect(effect(page).getByRole('listitem').first()).toHaveText(
+  await expect(effect(page).getByRole('list', { name: 'Roles' })).toHaveText('Role effect loses document.read');
+  await expect(effect(page).getByRole('listitem').nth(1)).toHaveText(
     '<b>solo</b> loses document.read on /effect/below',
   );
   await page.keyboard.press('Escape');

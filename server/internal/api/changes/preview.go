@@ -34,6 +34,7 @@ func (s *Service) effect(ctx context.Context, c *rpc.Call, t *transaction, page 
 	}
 	c.ReleaseTurn() // with a turn of its own, this would wait for another
 	told := &changesv1.Effect{More: t.more, Pagination: &paginationv1.PaginationResponse{}}
+	s.summarize(ctx, c, t, told, page.GetCursor() == "")
 	if _, isApply := c.Request.(*changesv1.ApplyRequest); isApply && page.GetCursor() == "" {
 		told.TooLargeToUndo = s.tooLargeToUndo(ctx, c, t)
 	}

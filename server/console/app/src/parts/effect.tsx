@@ -54,6 +54,10 @@ function wordsOf(effect: Effect): string {
     const who = Number(n) ? count(Number(n), 'principal') : groups.join(' and ');
     if (who) parts.push(`access expires ${when} for ${who}`);
   }
+  if (more && !effect.only_adds !== !effect.only_removes) {
+    if (!parts.length) parts.push(`an unknown number of principals ${effect.only_adds ? 'gain' : 'lose'} access`);
+    if (effect.only_adds) parts.push('the change only adds access');
+  }
   if (effect.timed_out) return [...parts, 'the preview timed out and may be incomplete'].join(', ');
   return (
     parts.join(', ') ||
@@ -66,6 +70,9 @@ function tooLarge({ history_max_bytes: limit, incomplete, groups }: NonNullable<
     return `This is too large to undo: the history cannot keep all members and grants of ${groups.map(inText).join(', ')}.`;
   return `This ${incomplete ? 'may be' : 'is'} too large to undo: the cluster keeps ${bytes(limit ?? 0)} of history.`;
 }
+
+/** others says what can happen to the principals that an incomplete effect omits. */
+const others = (effect: Effect) => (effect.only_adds ? 'gain' : effect.only_removes ? 'lose' : 'gain or lose');
 
 /** sentence capitalizes the first word, unless it is the name of a group. */
 const sentence = (text: string) => text.replace(/^(?!group:)[a-z]/, (letter) => letter.toUpperCase());
@@ -112,14 +119,15 @@ export function Tried({ about, read }: { about: string; read: Try }) {
           <span class="muted">Previewing who gains and loses access…</span>
         )}
       </p>
-      {pages.data && effect?.redacted && <Redacted>Other principals may gain or lose access.</Redacted>}
+      {pages.data && effect?.redacted && <Redacted>{`Other principals may ${others(effect)} access.`}</Redacted>}
       {pages.data && effect?.depends_on_groups && (
         <p class="warning">
-          This is exact only for stored memberships. Other principals may gain or lose access through groups that are
-          sent with a check.
+          This is exact only for stored memberships. Other principals may {others(effect)} access through groups that
+          are sent with a check.
         </p>
       )}
       {pages.data && effect?.too_large_to_undo && <p class="warning">{tooLarge(effect.too_large_to_undo)}</p>}
+      {pages.data && effect && <Roles effect={effect} />}
       <Differences pages={pages} />
     </section>
   );
@@ -134,10 +142,10 @@ function Failed({ error }: { error: Error }) {
 }
 
 /** A Line is the differences that differ only in their permission. */
-type Line = Difference & { permissions: string[] };
+type Line<T = Difference> = T & { permissions: string[] };
 
-function linesOf(differences: Difference[]): [key: string, line: Line][] {
-  const lines = new Map<string, Line>();
+function linesOf<T extends { permission: string }>(differences: T[]): [key: string, line: Line<T>][] {
+  const lines = new Map<string, Line<T>>();
   for (const one of differences) {
     const key = JSON.stringify({ ...one, permission: '' });
     lines.set(key, { ...one, permissions: [...(lines.get(key)?.permissions ?? []), one.permission] });
@@ -187,6 +195,32 @@ function Different({ one }: { one: Line }) {
   );
 }
 
+/** Roles says which roles gain and lose which permissions. */
+function Roles({ effect: { role_differences: all = [], more_roles: more } }: { effect: Effect }) {
+  if (!all.length && !more) return null;
+  return (
+    <ul class="plain" aria-label="Roles">
+      {linesOf(all).map(([key, one]) => {
+        const s = one.count === '1' ? 's' : '';
+        return (
+          <li key={key}>
+            {one.role
+              ? `Role ${inText(one.role)}`
+              : (more ? 'At least ' : '') + count(Number(one.count), one.scoped ? 'custom role' : 'other role')}{' '}
+            {(one.gained ? 'gain' : 'lose') + s}{' '}
+            <Unlinking>
+              <Names all={one.permissions} as={(name) => <PermissionName name={name} />} />
+            </Unlinking>
+            <If all={one.conditions} />
+            <If all={one.other_conditions} word={one.gained ? ', and had it if' : `, and keep${s} it if`} />
+          </li>
+        );
+      })}
+      {more && <li>The list of roles is incomplete.</li>}
+    </ul>
+  );
+}
+
 function Differences({ pages }: { pages: Pages<Difference> }) {
   const { project } = useSession();
   if (!pages.data?.length) return null;
@@ -217,7 +251,7 @@ export function EffectOf({ changes, hasMore }: { changes: object[]; hasMore?: bo
       read={async (pagination, signal) => {
         const tried = { project_name: project, changes: JSON.parse(about), dry_run: true, pagination };
         const { effect } = await api.ask<{ effect: Effect }>('/changes-service/v1/changes', tried, signal);
-        return { ...effect, more: effect.more || !!hasMore };
+        return hasMore ? { ...effect, more: true, only_adds: false, only_removes: false } : effect;
       }}
     />
   );
