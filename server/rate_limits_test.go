@@ -75,6 +75,7 @@ func TestReadsOfAPageCountAsChecks(t *testing.T) {
 		{"AccessService/GetListFilter", question + docsTable, 4 + 2},
 		{"AccessService/ListHeldPermissions", `"principalId": "anna", "resourceUri": "/a"`, 4 + 2},
 		{"AccessService/ListResources", `"principalId": "anna", "acceptClosedResources": true`, 4 + 2},
+		{"PermissionsService/GetUserPermissionsAndRolesOnResource", `"userId": "anna", "resourceUri": "/a"`, 4 + 2},
 		{check, question + `"resourceUris": [` + strings.Repeat(`"/a", `, 199) + `"/b"]`, 4/2 + 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -77,7 +77,7 @@ func (b *rowBinder) bind(columns map[string]any, shared map[string]string) (Ques
 	}
 	q := Question{Resource: b.fill(b.resource, row), Values: make(map[string]string, len(shared)+len(b.values))}
 	for _, ends := range b.links {
-		if link := (Link{b.fill(ends[0], row), b.fill(ends[1], row)}); link.Resource != "" && link.Parent != "" {
+		if link := (Link{b.fill(ends[0], row), b.fill(ends[1], row)}); len(link.Resource) > 1 && len(link.Parent) > 1 { // the root has no links
 			q.Parents = append(q.Parents, link)
 		}
 	}

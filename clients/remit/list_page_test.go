@@ -151,6 +151,7 @@ func TestRowsOfAPage(t *testing.T) {
 		{"a", nil, strings.Repeat("x", 2048), sql.NullBool{}, "Infinity", Question{Resource: "/d/a", Values: values{}}},
 		{"a", nil, "..", nil, nil, Question{Resource: "/d/a", Parents: []Link{{"/d/a", "/t/x.."}}, Values: values{"tag": ".."}}},
 		{"a", nil, "\xff", nil, nil, Question{Resource: "/d/a", Values: values{}}},
+		{"a", "/", nil, nil, nil, Question{Resource: "/d/a", Values: values{}}},
 		{nil, "/a", nil, nil, nil, Question{Values: values{}}},
 		{"a/b", "/a", nil, nil, nil, Question{Values: values{}}},
 		{"", "/a", nil, nil, nil, Question{Values: values{}}},

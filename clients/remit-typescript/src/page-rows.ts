@@ -41,10 +41,12 @@ export class RowBinder {
     if (!isObject(row)) throw invalid('INVALID_ROW', `the row is ${quote(row)}: expected an object`);
     const texts = new Map([...this.#kinds].map(([name, kind]) => [name, columnText(name, kind, row[name])]));
     const resource = this.#fill(this.#resource, texts);
-    const parents = this.#links.map(({ child, parent }) => ({
-      resource: child ? this.#fill(child, texts) : resource,
-      parent: this.#fill(parent, texts),
-    }));
+    const parents = this.#links
+      .map(({ child, parent }) => ({
+        resource: child ? this.#fill(child, texts) : resource,
+        parent: this.#fill(parent, texts),
+      }))
+      .filter((link) => link.resource !== '/' && link.parent !== '/'); // the root has no links
     const values = this.#values.map(([name, { prefix, column, suffix }]) => {
       const text = texts.get(column) ?? null;
       const value = prefix + text + suffix;

@@ -44,7 +44,7 @@ Requires a cluster key. That key's own cluster management requests are never rat
 	flags.StringVar(&of.KeyId, "key-id", "", "show or change the limits of the API key with this `id`")
 	cmd.MarkFlagsMutuallyExclusive("organisation", "key-id")
 	names := [...]string{"checks", "management", "bulk"}
-	for i, usage := range [...]string{"checks per minute", "other requests per minute", "searches and checks of more than 100 pairs, per minute"} {
+	for i, usage := range [...]string{"checks and list filters per minute", "other requests per minute", "searches, imports and transactions per minute"} {
 		flags.Var(&values[i], names[i], usage)
 	}
 	cmd.RunE = c.RunOrganisation(func(cmd *cobra.Command, client organisationv1.OrganisationServiceClient, _ []string) error {

@@ -33,7 +33,7 @@ type limit struct {
 
 func newLimit(budget *fsm.Budget, maxValues int) *limit {
 	l := &limit{budget: budget, maxValues: maxValues}
-	if maxValues > 0 {
+	if maxValues > 0 && maxValues <= MaxValues { // a higher cap leaves the work to the request's own budget
 		const steps = 256
 		l.budget = fsm.NewBudget(0, func() (int, error) {
 			if l.granted >= l.maxSteps {
@@ -52,7 +52,7 @@ func newLimit(budget *fsm.Budget, maxValues int) *limit {
 
 // allow limits the work from now on.
 func (l *limit) allow(stepsPerValue int) {
-	l.maxSteps = l.granted + baseSteps + stepsPerValue*min(l.maxValues, MaxValues)
+	l.maxSteps = l.granted + baseSteps + stepsPerValue*l.maxValues
 }
 
 // result returns a complete filter, or why there is none. What the budget cut short may lack an exclusion.

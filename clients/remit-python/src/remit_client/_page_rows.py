@@ -39,6 +39,7 @@ class RowBinder:
             Link(resource if child == self._resource else self._fill(child, texts), self._fill(parent, texts))
             for child, parent in self._links
         ]
+        parents = [link for link in parents if "/" not in link]  # the root has no links
         values = {
             name: part.prefix + text + part.suffix
             for name, part in self._values.items()

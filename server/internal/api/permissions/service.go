@@ -28,7 +28,7 @@ func (s *Service) Operations() rpc.Operations {
 		"ListPermissions":                      {Needs: rpc.ProjectWork},
 		"GetRole":                              {Needs: rpc.Project},
 		"ListRoles":                            {Needs: rpc.ProjectWork},
-		"GetUserPermissionsAndRolesOnResource": {Needs: rpc.ProjectWork, Patterns: patternsOf},
+		"GetUserPermissionsAndRolesOnResource": {Needs: rpc.ProjectWork, Patterns: patternsOf, Pairs: rpc.OnePair, Class: rpc.AsManagement},
 		"ListPrincipals":                       {Needs: rpc.ProjectWork},
 		"GetAllAssignmentsForPrincipal":        {Patterns: patternsOf},
 		"Check":                                {Pairs: rpc.PairsOf(func(r *permissionsv1.CheckPermissionRequest) int { return len(r.ResourceUris) * len(r.Permissions) })},
