@@ -139,6 +139,11 @@ func TestTenantHistory(t *testing.T) {
 		if wantStrings(t, "after the list", tenantLines(next.GetEvents()), "dan: GRANTED GRANT dan /ws/1"); err != nil {
 			t.Fatal(err)
 		}
+		api.applyFor("secret-user", `{"remove_principal": {"principal_id": "dan"}}`)
+		next, err = api.pollTenants(api.ctx, &tenantPoll{Tenant: "/ws/1", After: next.Position})
+		if wantStrings(t, "after a removal", tenantLines(next.GetEvents()), ": REVOKED GRANT dan /ws/1 (dan>)"); err != nil {
+			t.Fatal(err)
+		}
 		if _, err := operator.commit(operator.begin(snapshot, 1<<19), snapshot); err != nil {
 			t.Fatal(err)
 		}

@@ -25,7 +25,7 @@ func forecastFields(f *clusterv1.HistoryForecast) []cli.Field {
 	} else if in := first.GetFullIn(); in != nil && in.AsDuration() < time.Second {
 		dropped = "nothing yet, but the history is at its limit"
 	} else if in != nil {
-		dropped = "nothing for " + roughly(in.AsDuration())
+		dropped = "nothing yet; starts in " + roughly(in.AsDuration())
 	}
 	fields := []cli.Field{cli.Line("Dropped", dropped), cli.Line("Lasts", estimateWords(first))}
 	shown := first.GetRetention().AsDuration()

@@ -16,12 +16,12 @@ func TestForecastFields(t *testing.T) {
 	for forecast, want := range map[string]string{
 		`null`: "Lasts: unknown: the node runs an older release",
 		`{}`:   "Lasts: unknown: the history covers less than a minute",
-		`{"estimates": [` + week + `, {"window": "86400s", "bytes_per_day": 900000, "retention": "6000000s"}, {"window": "3600s"}]}`: "Dropped: nothing for about 10 days " + lasts,
+		`{"estimates": [` + week + `, {"window": "86400s", "bytes_per_day": 900000, "retention": "6000000s"}, {"window": "3600s"}]}`: "Dropped: nothing yet; starts in about 10 days " + lasts,
 		`{"dropped": true, "estimates": [` + week + `, {"window": "3600s", "bytes_per_day": 134217728, "retention": "43200s"}]}`: "Dropped: all earlier changes " + lasts +
 			" Or: about 12 hours at the rate of the last 60 minutes (128.0 MiB a day), limited by the max size",
 		`{"dropped": true, "estimates": [` + week + `, {"window": "86400s"}, {"window": "3600s"}]}`: "Dropped: all earlier changes " + lasts +
 			" Or: indefinitely without changes, as in the last 24 hours",
-		`{"estimates": [{"window": "300s", "bytes_per_day": 1024, "retention": "7776000s", "limited_by": "max_age", "full_in": "7775700s"}]}`: "Dropped: nothing for about 90 days " +
+		`{"estimates": [{"window": "300s", "bytes_per_day": 1024, "retention": "7776000s", "limited_by": "max_age", "full_in": "7775700s"}]}`: "Dropped: nothing yet; starts in about 90 days " +
 			"Lasts: 90 days at the rate of the last 5 minutes (1.0 KiB a day), limited by the max age Note: the history covers less than a day, so its rate may not be typical",
 	} {
 		var resp clusterv1.GetHistoryLimitsResponse

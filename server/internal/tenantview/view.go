@@ -142,9 +142,16 @@ func (v *View) tenantAt(path string) string {
 	return tenant
 }
 
-// mayBeFromOutside reports whether a person of another tenant can have made a change: the owner of either end can remove a link.
+// mayBeFromOutside reports whether a person of another tenant can have made a change without any access to this one.
 func mayBeFromOutside(m *historyv1.Change) bool {
-	return m.Action == historyv1.Action_UNLINKED && (m.ResourceUri == "" || m.Record.GetParentUri() == "") && m.Cause.GetFrom() == ""
+	switch c := m.Cause; c.GetType() {
+	case historyv1.CauseType_PRINCIPAL_REMOVED, historyv1.CauseType_PRINCIPAL_RENAMED:
+		return true
+	case historyv1.CauseType_RESOURCE_MOVED, historyv1.CauseType_RESOURCE_REMOVED:
+		return c.From == "" && c.To == ""
+	default: // the owner of either end can remove a link
+		return m.Action == historyv1.Action_UNLINKED && (m.ResourceUri == "" || m.Record.GetParentUri() == "")
+	}
 }
 
 // idOf returns an ID that does not reveal the revision, which counts the writes of all tenants, and that differs between tenants.

@@ -39,7 +39,7 @@ class RowBinder:
             Link(resource if child == self._resource else self._fill(child, texts), self._fill(parent, texts))
             for child, parent in self._links
         ]
-        parents = [link for link in parents if "/" not in link]  # the root has no links
+        parents = [link for link in parents if "/" not in (link.resource, link.parent)]  # the root has none
         values = {
             name: part.prefix + text + part.suffix
             for name, part in self._values.items()

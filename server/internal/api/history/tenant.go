@@ -145,9 +145,11 @@ func (s *Service) ListTenantEvents(ctx context.Context, req *historyv1.ListTenan
 		},
 		Place: func(f *found) string { return placeOf(f.stored.Place()) },
 		Keep: func(f *found) bool {
+			if at := f.stored.Header().Time; at < since || at >= until {
+				return false
+			}
 			for _, f.event = range search.Events(f.stored) { // one tenant has at most one
-				at := f.event.Time.AsTime().UnixMilli()
-				return since <= at && at < until
+				return true
 			}
 			return false
 		},

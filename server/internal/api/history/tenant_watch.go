@@ -8,6 +8,7 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
+	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
 	"github.com/remit-io/remit/server/internal/tokens"
@@ -48,7 +49,7 @@ func (s *Service) watchTenants(ctx context.Context, r tenantWatchRequest) (_ *te
 	if _, isToken := tokens.Parse(r.GetAfter()); isToken || r.GetAfter() == "" {
 		f.place, err = s.startOf(ctx, c.State, r.GetAfter(), r.GetFromOldest())
 	} else {
-		err = f.resume(r.GetAfter())
+		err = f.resume(ctx, r.GetAfter())
 	}
 	if err != nil {
 		return nil, err
@@ -57,12 +58,21 @@ func (s *Service) watchTenants(ctx context.Context, r tenantWatchRequest) (_ *te
 	return f, err
 }
 
-func (f *tenantWatcher) resume(position string) error {
+func (f *tenantWatcher) resume(ctx context.Context, position string) error {
 	text, err := f.query.positions.ParseCursor(f.call.State, position)
 	if err != nil || len(text) < placeBytes {
 		return problem.PositionWrong.With(position)
 	}
 	f.place.Epoch, f.place.Revision = parsePlace(text[:placeBytes])
+	if state := f.call.State; f.place.Epoch != state.Epoch || f.place.Revision > state.Revision {
+		if state, err = f.history.newestFrom(ctx, f.place, position); err != nil {
+			return err
+		}
+		// A recovery can have lost the entry of which the caller has a part, although it kept all before that.
+		if _, isKept := state.HistoryAfter(f.place.Epoch, f.place.Revision); !isKept {
+			return reason.HistoryNotKept.With()
+		}
+	}
 	if f.sentUpTo = text[placeBytes:]; f.sentUpTo != "" {
 		f.unfinished = f.place
 		f.place.Revision--

@@ -82,16 +82,20 @@ func (s *Service) startOf(ctx context.Context, state *fsm.State, token string, f
 	if err != nil {
 		return at, err
 	}
-	if t.Epoch == state.Epoch && t.Revision > state.Revision { // ahead of this node, or of the cluster
-		newest, err := s.ReadNewest(ctx)
-		if err != nil {
-			return at, err
-		}
-		if t.Epoch == newest.Epoch && t.Revision > newest.Revision {
-			return at, problem.TokenAhead.With(token, newest.Revision)
-		}
+	at = rpc.HistoryPosition{Epoch: t.Epoch, Revision: t.Revision}
+	if at.Epoch == state.Epoch && at.Revision > state.Revision { // ahead of this node, or of the cluster
+		_, err = s.newestFrom(ctx, at, token)
 	}
-	return rpc.HistoryPosition{Epoch: t.Epoch, Revision: t.Revision}, nil
+	return at, err
+}
+
+// newestFrom returns the newest state, and fails if the position that a caller has sent as this text is ahead of it.
+func (s *Service) newestFrom(ctx context.Context, at rpc.HistoryPosition, text string) (*fsm.State, error) {
+	newest, err := s.ReadNewest(ctx)
+	if err == nil && at.Epoch == newest.Epoch && at.Revision > newest.Revision {
+		return nil, problem.TokenAhead.With(text, newest.Revision)
+	}
+	return newest, err
 }
 
 // moveTo authorizes a call again at another state, and lets go of the one that it had.
