@@ -265,12 +265,16 @@ func largeFolder() testCase {
 		folders = append(folders, fmt.Sprint("/folders/", i))
 		c.Given = append(c.Given, change{Kind: "link_resource", Resource: child, Parent: "/folders/0"})
 	}
-	for i, folder := range folders[:17] {
-		s := step{command: command{Op: "link", Changes: []change{{Kind: "link_resource", Resource: "/shared", Parent: folder + "/a"}}}, Want: "a token"}
-		if i == 16 {
-			s.Want, s.Fails = nil, "LIMIT_REACHED"
-		}
-		c.Steps = append(c.Steps, s)
+	const maxParents = 1000
+	share := func(n int) []change {
+		return []change{{Kind: "link_resource", Resource: "/shared", Parent: fmt.Sprintf("/folders/%d/a", n)}}
+	}
+	for n := range maxParents - 1 {
+		c.Given = append(c.Given, share(n)...)
+	}
+	c.Steps = []step{
+		{command: command{Op: "link", Changes: share(maxParents - 1)}, Want: "a token"},
+		{command: command{Op: "link", Changes: share(maxParents)}, Fails: "LIMIT_REACHED"},
 	}
 	move := change{Kind: "link_resource", Resource: "/shared", Parent: "/archive", Previous: "/folders/0/a"}
 	heavy := question{Principal: "anna", Permission: "read", Resource: "/notes/1", Parents: folders}
