@@ -14,7 +14,7 @@ import (
 	"github.com/remit-io/remit/server/internal/rpc"
 )
 
-// MaxDescribedResources keeps a response below 4 MiB, even if each resource has 16 parents of the greatest length.
+// MaxDescribedResources limits the resources of one call.
 const MaxDescribedResources = 100
 
 // DescribeResources returns the display names and stored parents of the resources that the caller may read.
