@@ -129,7 +129,7 @@ func (p *Preview) Loss() string {
 	switch {
 	case e.GetLosing() > 0:
 		return EffectWords(&changesv1.Effect{Losing: e.GetLosing(), EveryoneLoses: e.GetEveryoneLoses(), More: e.GetMore()})
-	case e.GetOnlyAdds():
+	case e.GetOnlyAdds() || p.OnlyAdds:
 		return known
 	case e.GetTimedOut():
 		return unknownLoss + " (the preview timed out)"
