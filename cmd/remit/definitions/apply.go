@@ -85,7 +85,8 @@ func (p *plan) make(cmd *cobra.Command, c *api.Connection, node grpc.ClientConnI
 	if err := preview.Agree(cmd, confirm); err != nil {
 		return err
 	}
-	if preview.IsUnknown() && !preview.OnlyAdds && cli.IsTerminal(cmd.InOrStdin()) && c.Output != cli.AsJSON {
+	setsTypes := slices.ContainsFunc(p.changes, func(c *changesv1.Change) bool { return c.GetSetResourceTypes() != nil }) // which can reject checks
+	if preview.IsUnknown() && (!preview.OnlyAdds || setsTypes) && cli.IsTerminal(cmd.InOrStdin()) && c.Output != cli.AsJSON {
 		if err := confirm.Agree(cmd, "The preview could not determine who loses access.", "some principals may lose access"); err != nil {
 			return err
 		}
@@ -132,7 +133,8 @@ func (p *plan) takesAway() bool {
 	if !p.isSaved {
 		return len(p.strays) > 0 || slices.ContainsFunc(p.comparison.SplitRoles(p.differences), (*planner.Difference).Restricts)
 	}
-	return slices.ContainsFunc(p.lines, func(line string) bool { return !strings.HasPrefix(line, "+") }) || slices.ContainsFunc(p.changes, isRuleChange)
+	return slices.ContainsFunc(p.lines, func(line string) bool { return !strings.HasPrefix(line, "+") }) ||
+		slices.ContainsFunc(p.changes, func(c *changesv1.Change) bool { return isRuleChange(c) || c.GetCloseResource() != nil })
 }
 
 // A maker makes the changes of a plan.

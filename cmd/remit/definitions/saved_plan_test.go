@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/proto/reason"
 )
 
@@ -155,6 +156,18 @@ func TestIsUnknownCondition(t *testing.T) {
 		err := &cli.Failure{Cause: reason.Error(test.code, test.reason, "", map[string]string{"change": test.change})}
 		if isUnknownCondition(err) != test.want {
 			t.Errorf("%+v", test)
+		}
+	}
+}
+
+// The line of a closed resource begins with +, like that of a grant.
+func TestSavedPlanThatClosesTakesAway(t *testing.T) {
+	for change, want := range map[*changesv1.Change]bool{
+		{Change: &changesv1.Change_CloseResource{CloseResource: &changesv1.CloseResourceRequest{ResourceUri: "/a"}}}: true,
+		{Change: &changesv1.Change_LinkResource{LinkResource: &changesv1.LinkResourceRequest{ResourceUri: "/a"}}}:    false,
+	} {
+		if p := (&plan{isSaved: true, lines: []string{"+ /a"}, changes: []*changesv1.Change{change}}); p.takesAway() != want {
+			t.Errorf("%v: want %t", change, want)
 		}
 	}
 }

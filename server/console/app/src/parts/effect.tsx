@@ -61,7 +61,7 @@ function wordsOf(effect: Effect): string {
   if (effect.timed_out) return [...parts, 'the preview timed out and may be incomplete'].join(', ');
   return (
     parts.join(', ') ||
-    (more ? 'nobody gains or loses access in the part that was previewed' : 'nobody gains or loses access')
+    `nobody gains or loses access${more && !isNeutral(effect) ? ' in the part that was previewed' : ''}`
   );
 }
 
@@ -70,6 +70,8 @@ function tooLarge({ history_max_bytes: limit, incomplete, groups }: NonNullable<
     return `This is too large to undo: the history cannot keep all members and grants of ${groups.map(inText).join(', ')}.`;
   return `This ${incomplete ? 'may be' : 'is'} too large to undo: the cluster keeps ${bytes(limit ?? 0)} of history.`;
 }
+
+const isNeutral = (effect: Effect) => effect.only_adds && effect.only_removes;
 
 /** others says what can happen to the principals that an incomplete effect omits. */
 const others = (effect: Effect) => (effect.only_adds ? 'gain' : effect.only_removes ? 'lose' : 'gain or lose');
@@ -119,8 +121,10 @@ export function Tried({ about, read }: { about: string; read: Try }) {
           <span class="muted">Previewing who gains and loses access…</span>
         )}
       </p>
-      {pages.data && effect?.redacted && <Redacted>{`Other principals may ${others(effect)} access.`}</Redacted>}
-      {pages.data && effect?.depends_on_groups && (
+      {pages.data && effect?.redacted && !isNeutral(effect) && (
+        <Redacted>{`Other principals may ${others(effect)} access.`}</Redacted>
+      )}
+      {pages.data && effect?.depends_on_groups && !isNeutral(effect) && (
         <p class="warning">
           This is exact only for stored memberships. Other principals may {others(effect)} access through groups that
           are sent with a check.
