@@ -110,7 +110,7 @@ func (b *batch) copyResourceStops(o *project.OrganisationDraft, from, to string)
 		for _, s := range step.Missing {
 			there := p.StopOn(to, s.URI)
 			next := project.MergeStops(there, s.Stop)
-			if next.Permissions.Len() > base.MaxStoppedPermissions { // the rename must neither fail nor lift a stop
+			if p.NamesTooMany(next) { // the rename must neither fail nor lift a stop
 				next.All, next.Permissions = true, there.Permissions
 			}
 			b.setResourceStop(o, p, to, s.URI, next)

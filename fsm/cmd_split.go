@@ -20,6 +20,8 @@ type SplitPermission struct {
 	Description string `msgpack:"description"` // only that of the last step counts
 	Like        ID     `msgpack:"like"`
 	Limit       int    `msgpack:"limit,omitempty"` // of the step's work; 0 for the most
+	// Continues says that the split has begun, so that the step fails if it was cancelled.
+	Continues bool `msgpack:"continues,omitempty"`
 }
 
 func (c *SplitPermission) apply(b *batch) Result {
@@ -51,6 +53,8 @@ func (c *SplitPermission) begin(b *batch) (*project.OrganisationDraft, *project.
 		err = base.PermissionNotFound.With(c.Like)
 	case exists:
 		err = base.PermissionExists.With(c.Name)
+	case c.Continues && (unfinished == nil || unfinished.Name != c.Name || unfinished.Like != like):
+		err = base.SplitCancelled.With(c.Name)
 	case unfinished == nil:
 		err = p.BeginSplit(c.ID, c.Name, like)
 	case unfinished.Name != c.Name || unfinished.Like != like:

@@ -128,3 +128,11 @@ func TestStepsOfASplitAreBounded(t *testing.T) {
 		t.Errorf("%d steps only inspect, and it grows by %d bytes; the dry run says %+v and %v", idle, growth, preview, err)
 	}
 }
+
+func TestCancelledSplitDoesNotRestart(t *testing.T) {
+	m := fsmtest.NewFixture(t)
+	next := splitOfWrite(m, 1)
+	next.Continues = true
+	m.Must(splitOfWrite(m, 1), next, &fsm.DeletePermission{Scope: m.Scope, ID: fsmtest.NewID})
+	wantFailure(t, m, next, "SPLIT_CANCELLED")
+}

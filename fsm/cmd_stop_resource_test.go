@@ -261,6 +261,20 @@ func TestStopsIgnoreQuotasUpToALimit(t *testing.T) {
 	m.must(m.startOn("anna", "/0"+long))
 }
 
+func TestARenameDuringASplitKeepsAFullStopLimited(t *testing.T) {
+	m := newFixtureWithKeys(t)
+	m.must(m.provider("corp", withSCIM))
+	m.mustBy(by(emptyKey, m.push(1, "anna")))
+	m.giveRole("corp/anna", "/ws", editorID)
+	m.must(m.stopOn("corp/anna", "/ws/1", append(m.putPermissions(base.MaxStoppedPermissions-1), writeID)...))
+	m.must(&SplitPermission{Scope: m.scope, ID: ID{0x5b}, Name: "doc.assign", Like: writeID, Limit: 1})
+	for m.mustBy(by(emptyKey, m.push(1, "anne"))).More {
+	}
+	if !m.allows("corp/anne", "/ws/1", "doc.read") || m.allows("corp/anne", "/ws/1", "doc.write") {
+		t.Errorf("she is stopped for all permissions: %t", m.project().ResourceStop("corp/anne", "/ws/1").All)
+	}
+}
+
 func TestARenameCarriesStopsOnResources(t *testing.T) {
 	for _, stops := range []int{1, 1500} {
 		m := newFixtureWithKeys(t)

@@ -15,13 +15,13 @@ func goldenUpgradeToSplits() (log []*Command) {
 		&PutPermission{Scope: goldenScope, ID: old, Name: "split.old"},
 		&PutRole{Scope: goldenScope, ID: role, Name: "splitter", Permissions: []ID{old}},
 		&StopOnResource{Scope: goldenScope, Principal: "zoë", URI: "/geteilt/1", Permissions: []ID{old}},
-		&SplitPermission{goldenScope, first, "split.early", "", old, 0}, // which fails
+		&SplitPermission{goldenScope, first, "split.early", "", old, 0, false}, // which fails
 		&RaiseLevel{base.LevelOfSplits},
 		nil,
-		&SplitPermission{goldenScope, first, "split.first", "", old, 250},
-		&SplitPermission{goldenScope, second, "split.first", "Geteilt", old, 0},
+		&SplitPermission{goldenScope, first, "split.first", "", old, 250, false},
+		&SplitPermission{goldenScope, second, "split.first", "Geteilt", old, 0, false},
 		&UnsplitPermission{goldenScope, first},
-		&SplitPermission{goldenScope, second, "split.second", "", old, 1},
+		&SplitPermission{goldenScope, second, "split.second", "", old, 1, false},
 		&StopOnResource{Scope: goldenScope, Principal: Everyone, URI: "/geteilt/2", Permissions: []ID{old}},
 	} {
 		if body == nil {
@@ -36,7 +36,7 @@ func goldenUpgradeToSplits() (log []*Command) {
 // goldenLogOfSplits is what the log of that level has behind the one of the level before.
 func goldenLogOfSplits() []*Command {
 	return append(goldenUpgradeToSplits(), byCluster(&Sweep{Scope: goldenScope, Limit: 10_000}),
-		byCluster(&SplitPermission{goldenScope, ID{0x5a, 5}, "split.second", "", ID{0x5a, 1}, 0}))
+		byCluster(&SplitPermission{goldenScope, ID{0x5a, 5}, "split.second", "", ID{0x5a, 1}, 0, false}))
 }
 
 // goldenStateOfSplits upgrades the state of the level before.

@@ -146,7 +146,7 @@ var goldenCommands = map[string]Body{
 	"59_set_resource_types_enforced": &SetResourceTypes{goldenScope, nil, new(false)},
 	"60_set_principal_name":          &SetPrincipalName{goldenScope, "zoë", "Zoë Ödegaard"},
 	"61_create_backup_key":           &CreateBackupKey{goldenScope, goldenID(0x47), "nächtlich", [32]byte{0x47, 31: 0x74}},
-	"62_split_permission":            &SplitPermission{goldenScope, goldenID(0x48), "doc.assign", "Zuweisen", goldenID(0x49), 500},
+	"62_split_permission":            &SplitPermission{goldenScope, goldenID(0x48), "doc.assign", "Zuweisen", goldenID(0x49), 500, false},
 	"63_unsplit_permission":          &UnsplitPermission{goldenScope, goldenID(0x48)},
 	"40_change_grants": &ChangeGrants{
 		Scope: goldenScope,

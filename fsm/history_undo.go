@@ -47,6 +47,9 @@ func (b *batch) undo(c *Command) Result {
 			return failed(base.ChangedMeanwhile.With())
 		}
 		e := stored.Read()
+		if e.Call == KindSplitPermission { // it can have copied any record
+			return failed(base.ChangedMeanwhile.With())
+		}
 		addTargets(e, changed)
 		for hash := range e.NoOps() {
 			noOps[hash] = true

@@ -120,3 +120,83 @@ func TestUndoAroundASplit(t *testing.T) {
 		})
 	}
 }
+
+// Each history has a split of write. Its steps are undone unless they are marked as kept.
+func TestUndoLeavesNoCopyUnreported(t *testing.T) {
+	type kept struct{ proto.Message }
+	const at = "/ws/7"
+	grant := func(principal, permission string) proto.Message {
+		return &permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{UserId: principal, ResourceUri: at, Permissions: []string{permission}}
+	}
+	var (
+		split    = splitOfWrite()
+		give     = kept{&permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{UserId: "dan", ResourceUri: at, Roles: []string{"member"}}}
+		revoke   = &permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest{UserId: "dan", ResourceUri: at, Roles: []string{"member"}}
+		stop     = kept{&accessv1.StopOnResourceRequest{PrincipalId: "dan", ResourceUri: at, Permissions: []string{"write"}}}
+		start    = &accessv1.StartOnResourceRequest{PrincipalId: "dan", ResourceUri: at}
+		require  = kept{&accessv1.UpdatePermissionRulesRequest{Permission: "write", AddRequirements: requirementsOf("plan")}}
+		lift     = &accessv1.UpdatePermissionRulesRequest{Permission: "write", RemoveRequirements: requirementsOf("plan")}
+		narrow   = kept{&permissionsv1.CreateRoleRequest{Name: "member", Permissions: []string{"read"}}}
+		widen    = &permissionsv1.CreateRoleRequest{Name: "member", Permissions: []string{"read", "write"}}
+		deletion = kept{&permissionsv1.DeletePermissionRequest{Name: "triage"}}
+		reserve  = func(is bool) proto.Message {
+			return &accessv1.UpdatePermissionRulesRequest{Permission: "write", Reserved: &is}
+		}
+		mark = func(is bool) proto.Message {
+			return &permissionsv1.UpdatePermissionRequest{Name: "write", Sensitive: &is}
+		}
+	)
+	for _, c := range []struct {
+		name           string
+		steps          []proto.Message
+		reports, keeps bool // the copy, and whether dan has the new permission afterwards
+	}{
+		{"a stop", []proto.Message{give, stop, revoke, start, kept{split}}, true, false},
+		{"a stop that is back", []proto.Message{give, stop, revoke, start, kept{split}, stop}, true, false},
+		{"a requirement", []proto.Message{give, require, revoke, lift, kept{split}}, true, false},
+		{"a role", []proto.Message{narrow, give, revoke, widen, kept{split}}, true, false},
+		{"a stop, with a split that stays", []proto.Message{give, stop, revoke, start, split, kept{grant("eve", "triage")}}, true, false},
+		{"a grant, with a split that stays", []proto.Message{grant("dan", "write"), split, kept{grant("eve", "triage")}}, true, true},
+		{"a grant, with its split", []proto.Message{grant("dan", "write"), split}, false, false},
+		{"a grant of a deleted copy", []proto.Message{grant("dan", "write"), kept{split}, deletion}, true, false},
+		{"a role with a deleted copy", []proto.Message{narrow, widen, kept{split}, deletion}, true, false},
+		{"reserved", []proto.Message{kept{reserve(true)}, reserve(false), kept{split}}, true, false},
+		{"sensitive", []proto.Message{kept{mark(true)}, mark(false), kept{split}}, true, false},
+		{"only a revocation", []proto.Message{give, revoke, kept{split}}, false, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := newRulesWorld(newNode(t).run().client(serviceName))
+			w.role("member", "read", "write")
+			undo := &changesv1.UndoRequest{SkipConflicts: true}
+			for _, step := range c.steps {
+				if k, isKept := step.(kept); isKept {
+					sendAs[proto.Message](w, w.ctx, proto.Clone(k.Message))
+				} else {
+					sendAs[proto.Message](w, w.ctx, proto.Clone(step))
+					undo.Revisions = append(undo.Revisions, w.store.State().Revision)
+				}
+			}
+			conflicts := fmt.Sprint(sendAs[*changesv1.UndoResponse](w, w.ctx, undo).Conflicts)
+			if strings.Contains(conflicts, "only for the old permission") != c.reports || !c.reports && conflicts != "[]" {
+				t.Errorf("got the conflicts %s", conflicts)
+			}
+			if got := w.allowed("dan", at, "triage"); got != c.keeps {
+				t.Errorf("dan has the new permission: %t, with the conflicts %s", got, conflicts)
+			}
+		})
+	}
+}
+
+func TestUnchangedSinceSeesASplit(t *testing.T) {
+	w := newSplitWorld(newNode(t).run().client(serviceName))
+	before := sendAs[*permissionsv1.GetPermissionResponse](w, w.ctx, &permissionsv1.GetPermissionRequest{Name: "write"}).Token
+	w.split(splitOfWrite())
+	revoke := func(permission string) *changesv1.ApplyRequest {
+		return &changesv1.ApplyRequest{Changes: []*changesv1.Change{
+			{Change: &changesv1.Change_Require{Require: &changesv1.Condition{Condition: &changesv1.Condition_UnchangedSince{UnchangedSince: before}}}},
+			changeWith(&permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest{UserId: "ben", ResourceUri: ownTenant + "/a", Permissions: []string{permission}}),
+		}}
+	}
+	w.rejects(w.ctx, revoke("write"), "CHANGED_SINCE")
+	sendAs[proto.Message](w, w.ctx, revoke("plan"))
+}

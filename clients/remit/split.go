@@ -40,5 +40,6 @@ func (c *Client) SplitPermission(ctx context.Context, split SplitPermission, opt
 		if !response.More {
 			return response.Token, nil
 		}
+		request.Cursor = response.NextCursor
 	}
 }

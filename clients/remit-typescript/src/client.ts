@@ -307,7 +307,8 @@ export class Remit extends Queries {
     const fields = { new_name: name(split.name, 'name'), description: split.description };
     let answer = await this.#session.split(like, fields, options);
     while (field(answer, 'more', isBoolean)) {
-      answer = await this.#session.split(like, fields, { ...options, requestId: undefined });
+      const cursor = field(answer, 'next_cursor', isString);
+      answer = await this.#session.split(like, { ...fields, cursor }, { ...options, requestId: undefined });
     }
     return field(answer, 'token', isString);
   }

@@ -61,10 +61,15 @@ func explainSplit(
 	case "SPLIT_UNFINISHED":
 		about := reason.Metadata(err)
 		return cli.SetHint(err, finishOrCancel(c, &permissionsv1.UnfinishedSplit{Name: about["permission_name"], Like: about["like"]}))
-	case "PERMISSION_NOT_FOUND": // deleting it has cancelled the split
+	case "SPLIT_CANCELLED":
 		return err
 	}
-	if !request.DryRun && (hasBegun || unfinishedSplit(c, cmd, client).GetName() == request.NewName) {
+	if request.DryRun {
+		return err
+	}
+	if s := unfinishedSplit(c, cmd, client); s.GetName() == request.NewName { // it has the old permission's current name
+		warnOfSplit(c, cmd, s)
+	} else if hasBegun && reason.Of(err) != "PERMISSION_NOT_FOUND" { // deleting that cancels the split
 		warnOfSplit(c, cmd, &permissionsv1.UnfinishedSplit{Name: request.NewName, Like: request.Permission})
 	}
 	return err

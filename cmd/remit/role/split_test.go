@@ -10,6 +10,8 @@ import (
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/clitest"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
 func TestSplit(t *testing.T) {
@@ -74,4 +76,51 @@ grants: {/ws/1: {anna: {permission: edit}}}, stops: [{principal: ben, on: /ws/2,
 			t.Errorf("%q: the diff is\n%s\nand with --prune\n%s", text, plain, pruned)
 		}
 	}
+}
+
+// meanwhile runs a command directly on the node, before the proxy passes on the first request that a function selects.
+func meanwhile(t *testing.T, f *clitest.Proxy, command string, selects func(request any) bool) {
+	f.Rejects = func(request any) error {
+		if selects(request) {
+			f.Rejects = nil
+			if got := clitest.Remit(t, append(strings.Fields(command), "--addr", f.Conn.Target())...); got.Code != cli.ExitOK {
+				t.Errorf("%s: %+v", command, got)
+			}
+		}
+		return nil
+	}
+}
+
+func TestChangesBetweenTheStepsOfASplit(t *testing.T) {
+	t.Parallel()
+	f := clitest.StartProxy(t)
+	clitest.Stage(t, "permission create edit")
+	f.GrantMany("anna", "edit", "/doc/%d", 1000)
+	isLaterStep := func(request any) bool {
+		step, _ := request.(*accessv1.SplitPermissionRequest)
+		return step.GetCursor() != ""
+	}
+	meanwhile(t, f, "permission delete triage", isLaterStep)
+	clitest.Mentions(t, cli.ExitError, "was cancelled", "permission create triage --like edit")
+	clitest.Mentions(t, cli.ExitError, "does not exist", "permission get triage")
+	meanwhile(t, f, "permission update edit --rename write --yes", isLaterStep)
+	clitest.Mentions(t, cli.ExitOK, "1000 direct grants", "permission create triage --like edit")
+}
+
+func TestRoleUpdateKeepsASplitPermission(t *testing.T) {
+	t.Parallel()
+	f := clitest.StartProxy(t)
+	clitest.Stage(t, "permission create edit", "permission create read", "role create editor --permission edit", "grant anna --role editor --on /ws")
+	meanwhile(t, f, "permission create triage --like edit", func(request any) bool {
+		apply, isApply := request.(*changesv1.ApplyRequest)
+		_, isUpdate := request.(*permissionsv1.UpdateRoleRequest)
+		return isUpdate || isApply && !apply.DryRun
+	})
+	clitest.Stage(t, "role update editor --add-permission read")
+	for _, permission := range []string{"edit", "triage", "read"} {
+		clitest.Prints(t, "allowed\n", "check", "anna", permission, "--on", "/ws")
+	}
+	f.Rejects = clitest.Rejecting[*changesv1.ApplyRequest](status.Error(codes.Unimplemented, "unknown"))
+	clitest.Stage(t, "role update editor --remove-permission read")
+	clitest.Mentions(t, cli.ExitDenied, "denied", "check anna read --on /ws")
 }

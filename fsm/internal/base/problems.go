@@ -401,6 +401,8 @@ var (
 		"cannot delete permission %q, because stops on resources name it: list the stops of that permission, and lift them first", "permission_name")
 	SplitUnfinished = newProblem("SPLIT_UNFINISHED", CodeFailedPrecondition,
 		"the split of permission %q from %q is unfinished: repeat it to finish it, or delete the new permission to cancel it", "permission_name", "like")
+	SplitCancelled = newProblem("SPLIT_CANCELLED", CodeFailedPrecondition,
+		"the split of permission %q was cancelled, so that permission does not exist: start the split again if you need it", "permission_name")
 	SplitRoleFull = newProblem("LIMIT_REACHED.SPLIT_ROLE", CodeResourceExhausted,
 		"role %q has %s permissions, so it has no room for the one that is split from %q: remove one from the role", "role_name", "limit", "like")
 	RootNotStopped = newProblem("INVALID_STOP.ROOT", CodeInvalidArgument,

@@ -9,7 +9,8 @@ import (
 
 // A footprint is the write set and the read set of some changes: the records that they change, and those that they only name. A grant
 // changes what a principal has, and names permissions and roles. So it conflicts with a change to one of these, or to what the principal
-// has. So does a stop on a resource. A change of requirements names the required permissions.
+// has. So does a stop on a resource. A change of requirements names the required permissions. A split also changes the old permission:
+// revoking or stopping that one no longer covers all that it did.
 type footprint struct{ changed, named map[any]bool }
 
 // A closedURI is what closing and linking change: where a resource inherits from. It is a distinct type because a principal can have the
@@ -46,6 +47,9 @@ func FootprintOf(changes []Change) footprint {
 			}
 		case ByID:
 			f.changed[c.ID] = true
+		}
+		if like, _, isSplit := project.SplitFrom(&c.Content); isSplit {
+			f.changed[like] = true
 		}
 		for _, permissions := range [...][]*Permission{c.Grant.Permissions, c.Added, c.Removed} {
 			for _, p := range permissions {

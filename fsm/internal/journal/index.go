@@ -8,6 +8,7 @@ import (
 
 	"github.com/remit-io/remit/fsm/history"
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
 )
 
@@ -259,6 +260,9 @@ func (x *EntryIndexer) addChange(data []byte) {
 		c := Change{Content: r.content(content), Before: r.content(before)}
 		for _, required := range c.ChangedRequirements() {
 			x.add(keyUses, required.ID[:])
+		}
+		if like, _, isSplit := project.SplitFrom(&c.Content); isSplit {
+			x.add(keyChanged, like[:])
 		}
 	case TypeRole:
 		x.add(keyRoleName, name)

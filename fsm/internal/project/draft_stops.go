@@ -66,6 +66,11 @@ func MergeStops(a, b eval.Stop) eval.Stop {
 	return eval.Stop{All: a.All || b.All, Permissions: a.Permissions}
 }
 
+// NamesTooMany reports whether a stop exceeds MaxStoppedPermissions. The number of an unfinished or discarded split does not count.
+func (p View) NamesTooMany(stop eval.Stop) bool {
+	return stop.Permissions.Len() > base.MaxStoppedPermissions && p.isFull(stop.Permissions.Numbers(), base.MaxStoppedPermissions+1)
+}
+
 // StopRoom is how many more stops one command may examine and change.
 type StopRoom struct {
 	Examined  int
@@ -147,7 +152,7 @@ func (d *Draft) NextCopyStep(c StopCopy, room *StopRoom) (step CopyStep) {
 		target := c.Of(s)
 		there := d.AsStored(d.StopOn(target.Principal, target.URI))
 		// A rename stops all permissions where it cannot name more.
-		isMissing := MergeStops(there, s.Stop) != there && !(c.OfPrincipal && there.All && MergeStops(there, s.Stop).Permissions.Len() > base.MaxStoppedPermissions)
+		isMissing := MergeStops(there, s.Stop) != there && !(c.OfPrincipal && there.All && d.NamesTooMany(MergeStops(there, s.Stop)))
 		if room.Examined >= maxExaminedStops || isMissing && !room.take(StoredStop{target.Principal, s.URI + target.URI, s.Stop}) {
 			step.IsLast = false
 			break

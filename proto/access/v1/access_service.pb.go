@@ -7004,7 +7004,8 @@ type SplitPermissionRequest struct {
 	Description string `protobuf:"bytes,4,opt,name=description,proto3" json:"description,omitempty"`
 	// Whether to only count what would be copied. It fails where the split would.
 	DryRun bool `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
-	// For a dry run, the `next_cursor` of the previous response.
+	// The `next_cursor` of the previous response. With it, the call fails if the split was cancelled.
+	// Without it, the call would start the split again.
 	Cursor string `protobuf:"bytes,6,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// The reason for the change, up to 256 bytes. Recorded in the history.
 	Reason string `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -7105,7 +7106,7 @@ type SplitPermissionResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Whether the call must be repeated.
 	More bool `protobuf:"varint,1,opt,name=more,proto3" json:"more,omitempty"`
-	// For a dry run with `more`, the cursor for the next request.
+	// With `more`, the cursor for the next request.
 	NextCursor string `protobuf:"bytes,2,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
 	// What all steps so far have copied. Unset if this call took no step: it is a retry, or the split was
 	// already finished.

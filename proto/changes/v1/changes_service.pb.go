@@ -244,7 +244,8 @@ type Condition_UnchangedSince struct {
 	// control. The precondition fails if anything that the transaction touches has changed since: a
 	// permission, role, group or key that it changes or grants, the access of a principal whose
 	// grants or memberships it changes, the parents or closed state of a resource that it links,
-	// unlinks, closes or opens, or a display name that it changes.
+	// unlinks, closes or opens, or a display name that it changes. A split counts as a change of
+	// the old permission too.
 	UnchangedSince string `protobuf:"bytes,1,opt,name=unchanged_since,json=unchangedSince,proto3,oneof"`
 }
 

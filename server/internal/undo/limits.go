@@ -16,6 +16,8 @@ type limits struct {
 	byPlace []place
 	// byRule has the stops on resources and the requirements that stay lifted, and what the other limits mean for required permissions.
 	byRule []*ruleLimit
+	// copies become limits if the unit stays that deletes the new permission of their split.
+	copies map[*unit][]leftCopy
 }
 
 type place struct {

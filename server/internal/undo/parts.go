@@ -243,6 +243,8 @@ func (p *Plan) advance(r *Request) error {
 			e := &entry{Entry: header(stored), stored: stored}
 			if slices.ContainsFunc(e.Undoes, func(revision uint64) bool { return p.selected[revision] }) {
 				return ErrStale // such as a part whose outcome was unknown
+			} else if e.Call == fsm.KindSplitPermission {
+				return ErrStale // it can have copied any record
 			}
 			p.readEntry(e)
 		}

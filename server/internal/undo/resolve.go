@@ -80,6 +80,7 @@ func (p *Plan) keep(first *unit, reason string, later uint64, format string, val
 		}
 		u.stays, u.reason, u.later = true, reason, later
 		p.addLimit(u)
+		p.reportCopies(p.copies[u])
 	}
 }
 
@@ -118,10 +119,10 @@ func (p *Plan) resolve() {
 	}
 	p.scheduleRules()
 	slices.SortStableFunc(p.units, (*unit).compare)
+	p.findCopies()
 	for _, u := range p.units {
 		p.isHeldBack(u)
 	}
-	p.reportCopies()
 	p.blockMoves()
 	p.markRest()
 }

@@ -299,6 +299,7 @@ class Core:
             self._own.keep(token_in(message))
             if not field(message, "more", bool):
                 return field(message, "token", str)
+            fields = fields | {"cursor": field(message, "next_cursor", str)}
             request_id, deadline = str(uuid.uuid4()), self.deadline(options.get("timeout"))
 
     def remove_principal(self, principal: str, options: WriteOptions) -> Steps[str]:

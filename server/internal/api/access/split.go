@@ -32,6 +32,10 @@ func shareOfSplit(request any) float64 {
 func (s *Service) SplitPermission(ctx context.Context, req *accessv1.SplitPermissionRequest) (*accessv1.SplitPermissionResponse, error) {
 	c, v := rpc.InProject(ctx)
 	like, err := v.FindPermission(req.Permission)
+	continues := req.Cursor != "" && !req.DryRun
+	if same, exists := v.Project.Permission(req.Cursor); continues && exists { // the cursor is its ID, so a rename does no harm
+		like, err = same, nil
+	}
 	if err := cmp.Or(requirePermission(req.Permission), err); err != nil {
 		return nil, err
 	}
@@ -41,6 +45,7 @@ func (s *Service) SplitPermission(ctx context.Context, req *accessv1.SplitPermis
 	}
 	body := &fsm.SplitPermission{
 		Scope: v.Scope(), ID: c.Origin.Seed.ID("permission"), Name: req.NewName, Description: req.Description, Like: like.ID, Limit: splitWork,
+		Continues: continues,
 	}
 	if req.DryRun {
 		return s.previewSplit(ctx, c, v, like, body, req.Cursor)
@@ -55,7 +60,9 @@ func (s *Service) SplitPermission(ctx context.Context, req *accessv1.SplitPermis
 		return nil, err
 	}
 	resp := &accessv1.SplitPermissionResponse{More: result.More, Counts: splitCounts(*result.Split), Token: token}
-	if !result.More {
+	if result.More {
+		resp.NextCursor = like.ID.String()
+	} else {
 		written, _ := tokens.Parse(token)
 		resp.Permission, resp.Revision, resp.Warnings = v.PermissionMessage(result.Permission), written.Revision, s.warnOfSplit(ctx, c, v, like, req.NewName)
 		resp.Permission.Requirements = convert.RequirementMessages(result.Requirements)
@@ -64,8 +71,8 @@ func (s *Service) SplitPermission(ctx context.Context, req *accessv1.SplitPermis
 }
 
 // replaySplitPermission has the caller go on. If the split is finished, its next call says so.
-func replaySplitPermission(_ *rpc.Call, _ *accessv1.SplitPermissionRequest, _ fsm.ID, token string) (*accessv1.SplitPermissionResponse, error) {
-	return &accessv1.SplitPermissionResponse{More: true, Token: token}, nil
+func replaySplitPermission(_ *rpc.Call, req *accessv1.SplitPermissionRequest, _ fsm.ID, token string) (*accessv1.SplitPermissionResponse, error) {
+	return &accessv1.SplitPermissionResponse{More: true, NextCursor: cmp.Or(req.Cursor, req.Permission), Token: token}, nil
 }
 
 // finishedSplit returns the response for a permission that the history shows to be split from the other one, and otherwise nil.
