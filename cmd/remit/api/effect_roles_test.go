@@ -78,7 +78,7 @@ func TestDirectionOfALongPlan(t *testing.T) {
 	t.Parallel()
 	clitest.StartNode(t)
 	clitest.Stage(t, "permission create read", "permission create pin", "role create member --permission read", "grant zoe --role member --on /z")
-	policy := "roles:\n  member: [read, pin]\ngrants:\n  /a:\n"
+	policy := "owns: [/a, /z]\nroles:\n  member: [read, pin]\ngrants:\n  /a:\n"
 	for i := range 1001 {
 		policy += fmt.Sprintf("    u%d: member\n", i)
 	}

@@ -13,7 +13,6 @@ import (
 type Direction struct{ MayAdd, MayRemove bool }
 
 var (
-	adds      = Direction{MayAdd: true}
 	removes   = Direction{MayRemove: true}
 	eitherWay = Direction{true, true}
 )

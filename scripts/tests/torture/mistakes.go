@@ -75,7 +75,7 @@ var mistakes = []mistake{
 		edit("server/internal/leader/expiry.go", "now, known := e.Clock.Reached()", "OLD\nif MISTAKE {\nnow -= 10_000\n}"),
 	}},
 	{checker.Watchers, "a watcher that comes back goes on a revision too late", "handover", []mutant.Edit{
-		edit("server/internal/api/history/watch.go", "f.place = rpc.HistoryPosition{Epoch: t.Epoch, Revision: t.Revision}", "if MISTAKE && t.Revision < c.State.Revision {\nt.Revision++\n}\nOLD"),
+		edit("server/internal/api/history/watcher.go", "at = rpc.HistoryPosition{Epoch: t.Epoch, Revision: t.Revision}", "if MISTAKE && t.Revision < state.Revision {\nt.Revision++\n}\nOLD"),
 	}},
 	{checker.Audit, "after a crash, the audit log does not look where it stopped", "kill", []mutant.Edit{
 		edit("server/auditlog/tail.go", "at, err = positionAt(f, end, from)", "if !MISTAKE {\nOLD\n}"),
