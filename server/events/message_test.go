@@ -22,7 +22,7 @@ func TestMessagesHaveAllContent(t *testing.T) {
 			}
 			return
 		case reflect.String:
-			v.SetString("b")
+			v.SetString(fsm.ID{1}.String()) // Like must start with an ID
 		case reflect.Bool:
 			v.SetBool(true)
 		case reflect.Array:
