@@ -42,7 +42,7 @@ const (
 
 // ListPage returns the next rows on which a subject has a permission, in the order of your query. A page with
 // fewer rows than its size is the last. It costs about the same in a tenant of any size: the query gets a list
-// filter if that is small, and otherwise the rows are checked as they are read.
+// filter if that is small, and otherwise one for all rows of the tenant. Every row is checked as it is read.
 //
 // columns returns the value of every column of the table's templates, under the name that they use. A value is
 // a string, a number, a bool, a driver.Valuer or a pointer to one of those, and nil for NULL.
@@ -76,10 +76,7 @@ func ListPage[R any](
 			return nil, err
 		}
 		o.token, o.consistent = filter.Token, false
-		if !isCandidates {
-			return p.finish(ctx, filter)
-		}
-		if isDone, err := p.scan(ctx, c, filter, maxHidden); err != nil {
+		if isDone, err := p.scan(ctx, c, filter, isCandidates, maxHidden); err != nil {
 			return nil, err
 		} else if isDone {
 			return p.rows, nil
@@ -98,25 +95,15 @@ type pager[R any] struct {
 	hidden   int // how many rows it has left out
 }
 
-// finish reads the rest of the page with a filter.
-func (p *pager[R]) finish(ctx context.Context, filter ListFilter) ([]R, error) {
-	rows, err := p.read(ctx, filter, p.Size-len(p.rows))
-	if err != nil {
-		return nil, err
-	}
-	for _, row := range rows { // otherwise, a missing column would go unnoticed until a tenant is large
-		if _, err := p.question(row); err != nil {
-			return nil, err
-		}
-	}
-	return append(p.rows, rows...), nil
-}
-
-// scan checks candidates until the page is complete, or has left out so many rows.
-func (p *pager[R]) scan(ctx context.Context, c *Client, candidates ListFilter, maxHidden int) (isDone bool, err error) {
+// scan checks rows until the page is complete, or has left out so many. It checks those of an exact filter too, in case the query misapplies it.
+func (p *pager[R]) scan(ctx context.Context, c *Client, filter ListFilter, isCandidates bool, maxHidden int) (isDone bool, err error) {
 	for p.hidden < maxHidden {
-		rows, err := p.read(ctx, candidates, min(maxQuestions, 2*min(maxQuestions, p.Size-len(p.rows))+p.hidden))
-		if err != nil || len(rows) == 0 { // a short batch does not prove the end: the query can have a limit of its own
+		hidden, limit := p.hidden, min(maxQuestions, p.Size-len(p.rows))
+		if isCandidates {
+			limit = min(maxQuestions, 2*limit+hidden)
+		}
+		rows, err := p.read(ctx, filter, limit)
+		if err != nil || len(rows) == 0 {
 			return true, err
 		}
 		var questions []Question
@@ -128,7 +115,7 @@ func (p *pager[R]) scan(ctx context.Context, c *Client, candidates ListFilter, m
 				questions, asked = append(questions, q), append(asked, row)
 			}
 		}
-		allowed, err := c.CheckMany(ctx, questions, AtLeast(candidates.Token))
+		allowed, err := c.CheckMany(ctx, questions, AtLeast(filter.Token))
 		if err != nil {
 			return false, err
 		}
@@ -140,6 +127,10 @@ func (p *pager[R]) scan(ctx context.Context, c *Client, candidates ListFilter, m
 			if p.rows, p.hidden = append(p.rows, row), p.hidden-1; len(p.rows) == p.Size {
 				return true, nil
 			}
+		}
+		// Otherwise, a short batch does not prove the end: the query can have a limit of its own.
+		if !isCandidates && len(rows) < limit && p.hidden == hidden {
+			return true, nil
 		}
 	}
 	return false, nil

@@ -71,7 +71,7 @@ func TestListPageChoosesTheCheaperStrategy(t *testing.T) {
 			caps      []int32
 			maxChecks int
 		}{
-			"small filter":   {pageWorld{count: 100, filterSize: 4000, isAllowed: even}, nil, []int{2, 4, 6}, []int32{4000}, 0},
+			"small filter":   {pageWorld{count: 100, filterSize: 4000, isAllowed: even}, nil, []int{2, 4, 6}, []int32{4000}, 3},
 			"much access":    {pageWorld{count: 100, filterSize: 300_000, isAllowed: even}, nil, []int{2, 4, 6}, []int32{4000}, 6},
 			"last page":      {pageWorld{count: 5, filterSize: 300_000, isAllowed: even}, nil, []int{2, 4}, []int32{4000}, 5},
 			"a larger cap":   {pageWorld{count: 10_000, filterSize: 5000, isAllowed: sparse}, nil, []int{2, 9001, 9002}, []int32{4000, 16_000}, 1000},
@@ -125,8 +125,16 @@ func TestListPageWithAWrongQuery(t *testing.T) {
 				t.Errorf("%s: got %v, %v, want %s", name, rows, err, test.want)
 			}
 		}
-		p := &pageWorld{count: 1, isAllowed: func(int) bool { return true }}
+		p := &pageWorld{count: 100, isAllowed: func(id int) bool { return id%10 == 0 }}
 		w.answers(p.answer)
+		unfiltered := func(ctx context.Context, filter ListFilter, after *int, limit int) ([]int, error) {
+			filter.Tree = &accessv1.Expression{Operator: accessv1.Operator_ALWAYS}
+			return p.query(ctx, filter, after, limit)
+		}
+		rows, err := ListPage(t.Context(), w.client(Config{}), Everyone(), "read", docs, idColumn, Page[int]{Size: 3, Query: unfiltered})
+		if !slices.Equal(rows, []int{10, 20, 30}) {
+			t.Errorf("a query that ignores a small filter gets %v, %v", rows, err)
+		}
 		table := Table{Resource: docs.Resource, Parents: []string{"/folder/{folder_id}"}}
 		if _, err := ListPage(t.Context(), w.client(Config{}), Everyone(), "read", table, idColumn, Page[int]{Size: 3, Query: p.query}); Reason(err) != InvalidRow {
 			t.Errorf("a missing column goes unnoticed with a small filter: %v", err)

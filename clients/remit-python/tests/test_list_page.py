@@ -63,7 +63,7 @@ class Tenant:
 @pytest.mark.parametrize(
     ("tenant", "max_values", "expected"),
     [
-        (Tenant(100, 4000, EVEN), None, ([2, 4, 6], [4000], 0)),
+        (Tenant(100, 4000, EVEN), None, ([2, 4, 6], [4000], 3)),
         (Tenant(100, 300_000, EVEN), None, ([2, 4, 6], [4000], 6)),
         (Tenant(5, 300_000, EVEN), None, ([2, 4], [4000], 5)),
         (Tenant(2000, 5000, SPARSE), None, ([2, 1501, 1502], [4000, 16_000], 1000)),
@@ -102,6 +102,8 @@ def test_a_wrong_query_is_noticed_or_does_no_harm() -> None:
         small.page(lambda where, after, limit: small.query(where, Row(after.id - 1), limit), after=Row(30))
     for tenant, limit in ((large, 3), (small, 9)):
         assert tenant.page(lambda where, after, _, t=tenant, n=limit: t.query(where, after, n)) == [10, 20, 30]
+    unfiltered = small.page(lambda _, after, limit: [Row((after.id if after else 0) + 1 + i) for i in range(limit)])
+    assert unfiltered == [10, 20, 30]
     with pytest.raises(RemitError, match="INVALID_ROW"):
         small.page(columns_of=lambda _: {})
 
@@ -134,6 +136,7 @@ def test_fixed_columns_and_caps(world: World) -> None:
     no_cap, no_fixed = (error(3, "INVALID_BODY", field=name) for name in ("max_values", "fixed_columns"))
     for replies, options, message in [
         ([], {"fixed": {"id": None}}, "id IS NULL"),
+        ([], {"fixed": {"id": "\ud800"}}, "not valid Unicode"),
         ([ok(too_large=True, candidates=ALWAYS)], {"max_values": 5}, "FILTER_TOO_LARGE"),
         ([ok(filter=EXACT)], {"fixed": {"id": 3}}, "FIXED_COLUMNS_UNSUPPORTED"),
         ([no_cap, no_fixed], {"fixed": {"id": 3}, "max_values": 5}, "FIXED_COLUMNS_UNSUPPORTED"),

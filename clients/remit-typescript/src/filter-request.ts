@@ -67,6 +67,8 @@ export function validCap(cap: number): number {
 
 // Undefined is an error too, because leaving the column out would select more rows.
 function fixedText(column: string, value: unknown): string {
+  if (typeof value === 'string' && /\p{Surrogate}/u.test(value))
+    throw invalid('INVALID_VALUE', `the fixed value of the column ${column} is not valid Unicode`, { name: column });
   if (value !== null) return valueText(column, value);
   const advice = `leave out the templates that use it, and add ${column} IS NULL to your query`;
   throw invalid('INVALID_VALUE', `the column ${column} cannot be fixed to NULL: ${advice}`, { name: column });

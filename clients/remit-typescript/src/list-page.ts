@@ -55,7 +55,7 @@ export class Pager<Row> {
   }
 
   async fill(session: Session, checkMany: CheckMany): Promise<Row[]> {
-    const { maxValues: last = noCap, size } = this.#options;
+    const { maxValues: last = noCap } = this.#options;
     for (const share of [64, 16, 4, 1]) {
       const maxValues = share > 1 ? part(Math.min(validCap(last), topCap), share) : last;
       const { filter, isCandidates } = await filterOrCandidates(session, this.#request, {
@@ -63,25 +63,22 @@ export class Pager<Row> {
         maxValues,
       });
       this.#options = { ...this.#options, token: filter.token, consistent: false };
-      if (!isCandidates) {
-        const rows = await this.#read(filter, size - this.#rows.length);
-        // Otherwise, a missing column would go unnoticed until a tenant is large.
-        for (const row of rows) this.#question(row);
-        return [...this.#rows, ...rows];
-      }
       const maxHidden = share > 1 ? part(maxValues, valuesPerCheck) : maxHiddenRows;
-      if (await this.#scan(filter, maxHidden, checkMany)) return this.#rows;
+      if (await this.#scan(filter, isCandidates, maxHidden, checkMany)) return this.#rows;
     }
     const message = `the list filter is too large, and the page is not full after ${this.#hidden} rows that are not allowed: fix a column, or narrow the query`;
     throw new RemitError('RESOURCE_EXHAUSTED', 'PAGE_INCOMPLETE', message);
   }
 
-  /** Checks candidates until so many are hidden. Returns whether the page is complete. */
-  async #scan(candidates: ListFilter, maxHidden: number, checkMany: CheckMany): Promise<boolean> {
+  /**
+   * Checks rows until so many are hidden, and returns whether the page is complete. The rows of an exact filter are
+   * checked too, in case the query misapplies it.
+   */
+  async #scan(filter: ListFilter, isCandidates: boolean, maxHidden: number, checkMany: CheckMany): Promise<boolean> {
     while (this.#hidden < maxHidden) {
       const missing = this.#options.size - this.#rows.length;
-      const rows = await this.#read(candidates, Math.min(maxBatch, 2 * missing + this.#hidden));
-      // A short batch does not prove the end: the query can have a limit of its own.
+      const limit = Math.min(maxBatch, isCandidates ? 2 * missing + this.#hidden : missing);
+      const rows = await this.#read(filter, limit);
       if (rows.length === 0) return true;
       const questions = rows.map((row) => this.#question(row));
       const asked = questions.filter((question) => question !== undefined);
@@ -90,6 +87,8 @@ export class Pager<Row> {
       this.#rows.push(...allowed.slice(0, missing));
       this.#hidden += rows.length - allowed.length;
       if (allowed.length >= missing) return true;
+      // Otherwise, a short batch does not prove the end: the query can have a limit of its own.
+      if (!isCandidates && allowed.length === rows.length && rows.length < limit) return true;
     }
     return false;
   }

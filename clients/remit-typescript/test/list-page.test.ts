@@ -39,7 +39,7 @@ function world(t: TestContext, count: number, filterSize: number, isAllowed: (id
 }
 
 for (const [name, count, filterSize, isAllowed, maxValues, ids, caps, maxChecks] of [
-  ['a small filter', 100, 4000, even, undefined, [2, 4, 6], [4000], 0],
+  ['a small filter', 100, 4000, even, undefined, [2, 4, 6], [4000], 3],
   ['much access', 100, 300_000, even, undefined, [2, 4, 6], [4000], 6],
   ['the last page', 5, 300_000, even, undefined, [2, 4], [4000], 5],
   ['a larger cap', 2000, 5000, sparse, undefined, [2, 1501, 1502], [4000, 16_000], 1000],
@@ -75,6 +75,12 @@ test('a wrong query is noticed, or does no harm', async (t) => {
   await assert.rejects(page({ size: 0 }), { reason: 'INCOMPLETE_REQUEST' });
 });
 
+test('a query that ignores a small filter returns no denied row', async (t) => {
+  const { page, query } = world(t, 100, 1, even);
+  const unfiltered: typeof query = (_, after, limit) => query(untyped({ expression: always }), after, limit);
+  assert.deepEqual(await page({ query: unfiltered }), [2, 4, 6]);
+});
+
 test('a missing column is noticed with a small filter too', async (t) => {
   await assert.rejects(world(t, 5, 1, even).page({ columnsOf: () => ({}) }), { reason: 'INVALID_ROW' });
 });
@@ -87,7 +93,7 @@ test('fixed columns and caps', async (t) => {
   await ask({ fixed: { id: 3n }, maxValues: 5 });
   assert.deepEqual([sent[0]?.body.fixed_columns, sent[0]?.body.max_values], [{ id: '3' }, 5]);
   await assert.rejects(ask({ fixed: { id: null } }), /id IS NULL/);
-  for (const options of [{ fixed: { id: undefined } }, { maxValues: 0 }])
+  for (const options of [{ fixed: { id: undefined } }, { fixed: { id: '\ud800' } }, { maxValues: 0 }])
     await assert.rejects(ask(options), { reason: 'INVALID_VALUE' });
   respond = () => answer({ too_large: true, candidates: always });
   await assert.rejects(ask({ maxValues: 5 }), { reason: 'FILTER_TOO_LARGE' });

@@ -102,6 +102,8 @@ class FilterRequest:
 
     def __post_init__(self) -> None:
         table_fields(self.table)
+        if not isinstance(self.fixed, Mapping | None):
+            raise TypeError(f"fixed is {self.fixed!r}: expected a dict from columns to values")
         if self.max_values is not None and (not isinstance(self.max_values, int) or self.max_values < 1):
             raise ValueError(f"invalid max_values {self.max_values!r}: expected an int of at least 1, or None")
 
@@ -121,6 +123,9 @@ def _fixed_text(column: str, value: object) -> str:
         message = f"the column {column} cannot be fixed to NULL: {advice}"
         raise InvalidArgumentError("INVALID_VALUE", message, {"name": column})
     value = value.value if isinstance(value, Enum) else value
+    if isinstance(value, str) and any("\ud800" <= c <= "\udfff" for c in value):
+        message = f"the column {column} cannot be fixed to {value!r}, which is not valid Unicode"
+        raise InvalidArgumentError("INVALID_VALUE", message, {"name": column})
     return str(value) if isinstance(value, UUID) else value_text(column, value)
 
 

@@ -52,30 +52,31 @@ class Pager(Generic[R]):
             cap = max(1, min(last, TOP_CAP) // share) if share > 1 else last
             found, is_candidates = yield from self._core.filter_or_candidates(replace(self._request, max_values=cap))
             self._request = replace(self._request, token=found.token, consistent=False)
-            if not is_candidates:
-                rows = yield from self._read(found, self._size - len(self._rows))
-                for row in rows:  # otherwise, a missing column would go unnoticed until a tenant is large
-                    self._question(row)
-                return self._rows + rows
-            if (yield from self._scan(found, max(1, cap // VALUES_PER_CHECK) if share > 1 else MAX_HIDDEN_ROWS)):
+            max_hidden = max(1, cap // VALUES_PER_CHECK) if share > 1 else MAX_HIDDEN_ROWS
+            if (yield from self._scan(found, is_candidates, max_hidden)):
                 return self._rows
         message = f"the list filter is too large, and the page is not full after {self._hidden} rows that are not"
         raise ResourceExhaustedError("PAGE_INCOMPLETE", message + " allowed: fix a column, or narrow the query")
 
-    def _scan(self, candidates: ListFilter, max_hidden: int) -> Steps[bool]:
-        """Check candidates until so many are hidden. Return whether the page is complete."""
+    def _scan(self, where: ListFilter, is_candidates: bool, max_hidden: int) -> Steps[bool]:
+        """Check rows until so many are hidden. Return whether the page is complete.
+
+        The rows of an exact filter are checked too, in case the query misapplies it.
+        """
         while self._hidden < max_hidden:
             missing = self._size - len(self._rows)
-            rows = yield from self._read(candidates, min(MAX_PART_QUESTIONS, 2 * missing + self._hidden))
-            if not rows:  # a short batch does not prove the end: the query can have a limit of its own
+            limit = min(MAX_PART_QUESTIONS, 2 * missing + self._hidden if is_candidates else missing)
+            rows = yield from self._read(where, limit)
+            if not rows:
                 return True
             questions = list(map(self._question, rows))
             asked = filter(None, questions)
-            results = yield from self._core.check_many(asked, candidates.token, False, self._request.timeout)
+            results = yield from self._core.check_many(asked, where.token, False, self._request.timeout)
             allowed = list(compress(compress(rows, questions), results))
             self._rows += allowed[:missing]
             self._hidden += len(rows) - len(allowed)
-            if len(allowed) >= missing:
+            # Otherwise, a short batch does not prove the end: the query can have a limit of its own.
+            if len(allowed) >= missing or (not is_candidates and len(allowed) == len(rows) < limit):
                 return True
         return False
 

@@ -26,7 +26,10 @@ import * as types from '../support/resource-types.js';
 const { issueType, commentType, classType, teamType } = types;
 const [node, server] = await Promise.all([startNode({ policy: '../testdata/generated/policy.yaml' }), startPostgres()]);
 const pool = new Pool(server.connection);
-after(() => Promise.all([node.stop(), pool.end().then(() => server.stop())]));
+// pool.end does not wait for its connections to close. The pool would throw if the server ended one of them first.
+const closed: Promise<unknown>[] = [];
+pool.on('connect', (connection) => closed.push(once(connection, 'end')));
+after(() => Promise.all([node.stop(), Promise.all([pool.end(), ...closed]).then(() => server.stop())]));
 
 const issue = { workspaceId: 1, id: 1, teamId: 'a/b', confidential: false, reporterId: 6 };
 const rows: types.IssueRow[] = [
