@@ -183,23 +183,34 @@ type work struct{ steps, entries float64 }
 // metricsAge is longer than a node caches its metrics.
 const metricsAge = 1100 * time.Millisecond
 
-var readSteps = regexp.MustCompile(`(?m)^remit_read_steps_total (\S+)$`)
-
-func workOf(ctx context.Context, n *harness.Node) (total work, err error) {
+// scrape returns the current values of some of a node's time series.
+func scrape(ctx context.Context, n *harness.Node, series ...string) ([]float64, error) {
 	if err := harness.Sleep(ctx, metricsAge); err != nil {
-		return total, err
+		return nil, err
 	}
 	page, err := harness.Request(ctx, n.Web, http.MethodGet, "http://"+n.Metrics+"/metrics", "", "")
 	if err != nil {
+		return nil, err
+	}
+	values := make([]float64, len(series))
+	for i, name := range series {
+		match := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(name) + ` (\S+)$`).FindStringSubmatch(page)
+		if match == nil {
+			return nil, errors.New("the node does not report " + name)
+		}
+		if values[i], err = strconv.ParseFloat(match[1], 64); err != nil {
+			return nil, err
+		}
+	}
+	return values, nil
+}
+
+func workOf(ctx context.Context, n *harness.Node) (total work, err error) {
+	values, err := scrape(ctx, n, "remit_read_steps_total")
+	if err != nil {
 		return total, err
 	}
-	match := readSteps.FindStringSubmatch(page)
-	if match == nil {
-		return total, errors.New("the node does not report remit_read_steps_total")
-	}
-	if total.steps, err = strconv.ParseFloat(match[1], 64); err != nil {
-		return total, err
-	}
+	total.steps = values[0]
 	status, err := n.Cluster().GetStatus(ctx, &clusterv1.GetStatusRequest{})
 	total.entries = float64(status.GetNode().GetAppliedRevision())
 	return total, err

@@ -50,7 +50,7 @@ func measureSplit(ctx context.Context, s settings) error {
 		had, has bool // whether the new permission exists before and after
 		run      func() error
 	}{
-		{"nothing", false, false, func() error { return harness.Sleep(ctx, 5*s.slice) }},
+		{"nothing", false, false, func() error { return harness.Sleep(ctx, 50*s.slice) }}, // about as long as the split
 		{"dry run", false, false, func() error { return cli(append(create, "--dry-run")...) }},
 		{"split", false, true, func() error { return cli(append(create, "-o", "json")...) }},
 		{"undo", true, false, func() error {
@@ -84,6 +84,13 @@ func besideSplit(ctx context.Context, n *harness.Node, tenants int, had, has boo
 		checks             int
 		writeErr, checkErr error
 	)
+	// These tell a slow step from a slow disk or a garbage collection.
+	const applied = "remit_raft_apply_duration_seconds"
+	series := []string{applied + "_count", applied + `_bucket{le="0.03"}`, applied + `_bucket{le="0.1"}`, "go_gc_duration_seconds_count"}
+	before, err := scrape(ctx, n, series...)
+	if err != nil {
+		return nil, err
+	}
 	others.Go(func() {
 		for caller, i := newNumber(), 0; writeErr == nil && !isDone.Load(); i++ {
 			principal, uri := granted(caller, i)
@@ -105,18 +112,27 @@ func besideSplit(ctx context.Context, n *harness.Node, tenants int, had, has boo
 		}
 	})
 	started := time.Now()
-	err := run()
+	err = run()
 	seconds := time.Since(started).Seconds()
 	isDone.Store(true)
 	others.Wait()
 	if err := errors.Join(err, writeErr, checkErr); err != nil || len(latencies) == 0 {
 		return nil, cmp.Or(err, errors.New("there was no time for a write"))
 	}
+	grown, err := scrape(ctx, n, series...)
+	if err != nil {
+		return nil, err
+	}
+	for i := range grown {
+		grown[i] -= before[i]
+	}
 	slices.Sort(latencies)
+	quick, _ := slices.BinarySearch(latencies, 100*time.Millisecond)
 	return metrics{
 		{"duration, s", seconds}, {"writes", float64(len(latencies))}, {"median write, ms", milliseconds(latencies[len(latencies)/2])},
 		{"99th percentile, ms", milliseconds(latencies[len(latencies)*99/100])}, {"longest write, ms", milliseconds(latencies[len(latencies)-1])},
-		{"verified checks", float64(checks)},
+		{"writes over 100 ms", float64(len(latencies) - quick)}, {"applies over 30 ms", grown[0] - grown[1]}, {"applies over 100 ms", grown[0] - grown[2]},
+		{"garbage collections", grown[3]}, {"verified checks", float64(checks)},
 	}, nil
 }
 
