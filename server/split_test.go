@@ -54,6 +54,8 @@ func TestSplitPermission(t *testing.T) {
 		w.rejects(w.key, splitOfWrite(), "PERMISSION_MISSING")
 		w.rejects(w.ctx, &accessv1.SplitPermissionRequest{Permission: "write", NewName: "read"}, "PERMISSION_EXISTS")
 		w.rejects(w.ctx, &accessv1.SplitPermissionRequest{Permission: "none", NewName: "triage"}, "PERMISSION_NOT_FOUND")
+		w.rejects(w.ctx, &accessv1.SplitPermissionRequest{Permission: "write", NewName: "triage", Cursor: "junk"}, "INVALID_CURSOR")
+		w.rejects(w.ctx, &accessv1.SplitPermissionRequest{Permission: "write", NewName: "triage", Cursor: "read"}, "INVALID_CURSOR")
 		dryRun := splitOfWrite()
 		dryRun.DryRun = true
 		if got := w.split(dryRun); got.More || !proto.Equal(got.Counts, counts) || w.splitHolders("triage") != "" {

@@ -206,7 +206,11 @@ func (e *explainer) grantLines(who *subject, asked *accessv1.ExplainRequest, ans
 		return stopLines(c, who, asked, answer)
 	case accessv1.DenialReason_CONDITION_NOT_MET: // which the next lines say
 	default:
-		lines = append(lines, fmt.Sprintf("%s has other permissions, but does not have %s %s", principal, permission, anywhere))
+		line := fmt.Sprintf("%s has other permissions, but does not have %s %s", principal, permission, anywhere)
+		if below := d.GetSearchedBelow(); below != "" {
+			line = fmt.Sprintf("%s does not have %s on or below %s", principal, permission, c.Shown(below))
+		}
+		lines = append(lines, line)
 	}
 	for _, unmet := range d.GetUnmetConditions() {
 		lines = append(lines, e.needs(unmet, asked))

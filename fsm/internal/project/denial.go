@@ -40,6 +40,8 @@ type Denial struct {
 	Stop        *ResourceStop
 	Requirement *Term
 	Blocked     *Source // a grant that would give the permission without either; may be nil
+	// SearchedBelow is set if Reason and HeldOn describe only this subtree, because the subject has too many groups in other scopes.
+	SearchedBelow string
 }
 
 // A ClosedParent is a closed resource on or above a linked ancestor, with a grant that it blocks.
@@ -78,6 +80,7 @@ func (p *Project) WhyDeniedWithin(subtree string, who Subject, uri string, wante
 	d.Unmet = granting.unmet(who, uri, wanted, maxUnmet)
 	if subtree == "/" && p.hasGroupsByScope() && p.holdersNear(who, uri).omitted() > base.MaxMemberships {
 		subtree = cmp.Or(p.ScopeAbove(uri), uri) // hints from thousands of other tenants are not worth the search
+		d.SearchedBelow = subtree
 	} else {
 		d.HoldsNothing = p.holdsNothing(who, subtree)
 	}

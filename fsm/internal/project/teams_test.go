@@ -191,6 +191,16 @@ func TestCostOfTenantWithConsultants(t *testing.T) {
 	}
 }
 
+func TestDenialSaysWhereItHasSearched(t *testing.T) {
+	c := newConsulting(t, 1200)
+	write := base.Must(c.Project().Permission("doc.write"))
+	for who, want := range map[string]string{fewDirectly: "", manyDirectly: c.tenants[0]} {
+		if d := c.Project().WhyDenied(fsm.Subject{Principal: who}, c.tenants[0]+"/docs/1", write, 1, 3); d.SearchedBelow != want {
+			t.Errorf("%s: searched below %q, want %q", who, d.SearchedBelow, want)
+		}
+	}
+}
+
 func TestBatchAcrossAllTenants(t *testing.T) {
 	c := newConsulting(t, 300)
 	c.Must(&fsm.RemoveMembers{Scope: c.Scope, Group: teamOf(c.tenants[200]), Members: []string{manyDirectly}},

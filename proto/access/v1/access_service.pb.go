@@ -1373,7 +1373,10 @@ type Denial struct {
 	Blocked *Source `protobuf:"bytes,12,opt,name=blocked,proto3,oneof" json:"blocked,omitempty"`
 	// Where the chains of links from the resource end, none of which leads to a grant of the permission.
 	// Empty if the resource has no parents. It omits those whose grants the caller cannot read.
-	ChainEnds     []*ChainEnd `protobuf:"bytes,13,rep,name=chain_ends,json=chainEnds,proto3" json:"chain_ends,omitempty"`
+	ChainEnds []*ChainEnd `protobuf:"bytes,13,rep,name=chain_ends,json=chainEnds,proto3" json:"chain_ends,omitempty"`
+	// Set if the principal has too many groups in other scopes to search them all. The reason and
+	// held_on then describe only the grants on and below this path.
+	SearchedBelow *string `protobuf:"bytes,14,opt,name=searched_below,json=searchedBelow,proto3,oneof" json:"searched_below,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1497,6 +1500,13 @@ func (x *Denial) GetChainEnds() []*ChainEnd {
 		return x.ChainEnds
 	}
 	return nil
+}
+
+func (x *Denial) GetSearchedBelow() string {
+	if x != nil && x.SearchedBelow != nil {
+		return *x.SearchedBelow
+	}
+	return ""
 }
 
 // ClosedParent is a closed resource that blocks inheritance through links.
@@ -9301,7 +9311,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"more_links\x18\n" +
 	" \x01(\bH\x01R\tmoreLinks\x88\x01\x01B\b\n" +
 	"\x06_untilB\r\n" +
-	"\v_more_links\"\xe7\x05\n" +
+	"\v_more_links\"\xa6\x06\n" +
 	"\x06Denial\x12/\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x17.access.v1.DenialReasonR\x06reason\x12/\n" +
 	"\x13similar_permissions\x18\x02 \x03(\tR\x12similarPermissions\x12-\n" +
@@ -9318,13 +9328,15 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x04stop\x18\v \x01(\v2\x17.access.v1.ResourceStopH\x03R\x04stop\x88\x01\x01\x120\n" +
 	"\ablocked\x18\f \x01(\v2\x11.access.v1.SourceH\x04R\ablocked\x88\x01\x01\x122\n" +
 	"\n" +
-	"chain_ends\x18\r \x03(\v2\x13.access.v1.ChainEndR\tchainEndsB\r\n" +
+	"chain_ends\x18\r \x03(\v2\x13.access.v1.ChainEndR\tchainEnds\x12*\n" +
+	"\x0esearched_below\x18\x0e \x01(\tH\x05R\rsearchedBelow\x88\x01\x01B\r\n" +
 	"\v_closed_offB\x10\n" +
 	"\x0e_closed_parentB\x15\n" +
 	"\x13_held_conditionallyB\a\n" +
 	"\x05_stopB\n" +
 	"\n" +
-	"\b_blocked\"\\\n" +
+	"\b_blockedB\x11\n" +
+	"\x0f_searched_below\"\\\n" +
 	"\fClosedParent\x12!\n" +
 	"\fresource_uri\x18\x01 \x01(\tR\vresourceUri\x12)\n" +
 	"\x06source\x18\x02 \x01(\v2\x11.access.v1.SourceR\x06source\"\xb7\x01\n" +

@@ -69,7 +69,7 @@ func (t *Table) fixColumns(req *accessv1.GetListFilterRequest) error {
 }
 
 var spellings = map[fsm.ColumnKind]string{
-	fsm.ColumnInt:  "expected an integer without leading zeros",
+	fsm.ColumnInt:  "expected a 64-bit integer without leading zeros",
 	fsm.ColumnUUID: "expected a UUID in lowercase, with hyphens",
 	fsm.ColumnBool: "expected true or false",
 }

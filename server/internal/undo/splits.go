@@ -82,7 +82,7 @@ func (p *Plan) reportCopies(all []leftCopy) {
 		e := c.original.entries[0]
 		wasPartial := e.isPartial // nothing of the entry itself stays
 		p.conflict(e, changedSince, c.copy.later, "%s can be undone only for the old permission of the split at revision %d: "+
-			"change it for the new one too, or leave that deleted", c.original.describe(), c.copy.later)
+			"make the same change for the new permission, or undo the split too", c.original.describe(), c.copy.later)
 		e.isPartial = wasPartial
 	}
 }

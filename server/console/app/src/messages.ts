@@ -274,6 +274,7 @@ export interface Denial {
   similar_principals: string[];
   held_on: string[];
   held_conditionally?: boolean | null;
+  searched_below?: string | null;
   roles: Named[];
   revoked: Event | null;
   /** What would give it, if the closed resource was open. */

@@ -12,6 +12,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/internal/convert"
+	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
 	"github.com/remit-io/remit/server/internal/tokens"
 )
@@ -33,8 +34,13 @@ func (s *Service) SplitPermission(ctx context.Context, req *accessv1.SplitPermis
 	c, v := rpc.InProject(ctx)
 	like, err := v.FindPermission(req.Permission)
 	continues := req.Cursor != "" && !req.DryRun
-	if same, exists := v.Project.Permission(req.Cursor); continues && exists { // the cursor is its ID, so a rename does no harm
-		like, err = same, nil
+	if continues { // the cursor is the old permission's ID, so a rename does no harm
+		switch same, exists := v.Project.Permission(req.Cursor); {
+		case err == nil && same != like:
+			return nil, problem.CursorWrong.With(req.Cursor)
+		case exists:
+			like, err = same, nil
+		}
 	}
 	if err := cmp.Or(requirePermission(req.Permission), err); err != nil {
 		return nil, err

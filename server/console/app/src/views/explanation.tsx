@@ -367,6 +367,7 @@ interface DenialProps extends Asked {
 
 function Denial({ principal, permission, uri, denial, hidesRoles, isRequired }: DenialProps) {
   const who = <PrincipalName id={principal} />;
+  const below = denial.searched_below;
   const reasons = {
     NO_SUCH_PERMISSION: (
       <>
@@ -382,7 +383,7 @@ function Denial({ principal, permission, uri, denial, hidesRoles, isRequired }: 
     HELD_ELSEWHERE: <>{who} has this permission, but only on other resources.</>,
     NOT_HELD: (
       <>
-        {who} does not have this permission on any resource.{' '}
+        {who} does not have this permission on any resource{below && ` in ${below}`}.{' '}
         {principal === everyone ? (
           <Link to="everyone">View current access</Link>
         ) : (
