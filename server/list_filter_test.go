@@ -77,8 +77,8 @@ func TestListFilters(t *testing.T) {
 
 		{"", docsTable + `, "maxValues": -1`, "INVALID_MAX_VALUES"},
 		{"", docsTable + `, "fixedColumns": {"title": "a"}`, "INVALID_FIXED_COLUMN: no template has this column: fix one of folder, id, ws,"},
-		{"", docsTable + `, "fixedColumns": {"folder": "03"}`, "INVALID_FIXED_COLUMN: expected an integer"},
-		{"", docsTable + `, "fixedColumns": {"folder": ""}`, "INVALID_FIXED_COLUMN: expected an integer"},
+		{"", docsTable + `, "fixedColumns": {"folder": "03"}`, "INVALID_FIXED_COLUMN: expected a 64-bit integer"},
+		{"", docsTable + `, "fixedColumns": {"folder": ""}`, "INVALID_FIXED_COLUMN: expected a 64-bit integer"},
 		{"", `"resourceTemplate": "/d/{id}", "fixedColumns": {"id": "a/b"}`, "INVALID_FIXED_COLUMN: with this value"},
 		{"", `"resourceTemplate": "/d/{id}", "fixedColumns": {"id": "*"}`, "INVALID_FIXED_COLUMN: with this value"},
 		{"", `"resourceTemplate": "{p:path}", "fixedColumns": {"p": "/a"}`, "INVALID_FIXED_COLUMN: a path column"},

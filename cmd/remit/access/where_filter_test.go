@@ -43,7 +43,7 @@ func TestWherePrintsAListFilter(t *testing.T) {
 		"where user:5 --resource /doc/{id}": "requires a PERMISSION",
 		where + "--fixed a=1":               "requires --resource",
 		typed + "--fixed folder":            "expected COLUMN=VALUE",
-		typed + "--fixed folder=x":          `cannot fix the column "folder" to "x": expected an integer`,
+		typed + "--fixed folder=x":          `cannot fix the column "folder" to "x": expected a 64-bit integer`,
 		typed + "--sql oracle":              "expected postgres",
 		typed + "--limit 5":                 "always complete",
 		typed + "--at-least nonsense":       "token",
