@@ -51,15 +51,9 @@ func makeTogether(
 			Token: applied.GetToken(),
 		}, nil
 	}
-	return roleAfter(c, cmd, client, name, applied.GetToken())
-}
-
-// roleAfter reads a role after a write whose first answer was lost, so that the node knows no more than that it is done.
-func roleAfter(
-	c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, name, token string,
-) (*permissionsv1.GetRoleResponse, error) {
+	// The first answer was lost, and the node knows no more than that it is done.
 	return client.GetRole(cmd.Context(), &permissionsv1.GetRoleRequest{
-		ProjectName: c.Project, Id: name, Consistency: permissionsv1.Consistency_AT_LEAST_AS_FRESH, Token: token,
+		ProjectName: c.Project, Id: name, Consistency: permissionsv1.Consistency_AT_LEAST_AS_FRESH, Token: applied.GetToken(),
 	})
 }
 

@@ -295,7 +295,7 @@ func TestIncludedRoles(t *testing.T) {
 		if got := clitest.Remit(t, append([]string{"role", "update", "editor"}, args...)...); got.Code != 0 {
 			t.Fatalf("%q: %+v", args, got)
 		}
-		return clitest.Last[*changesv1.ApplyRequest](t, f).Changes[1].GetUpdateRole()
+		return clitest.Last[*permissionsv1.UpdateRoleRequest](t, f)
 	}
 	clitest.Fails(t, "remit: role \"editor\" has read only through included roles: reader\n", "role", "update", "editor", "--remove-permission", "read")
 	if got := update("--description", "x"); got.IncludedRoles != nil || len(got.Permissions) != 1 {

@@ -10,8 +10,6 @@ import (
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/clitest"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
-	changesv1 "github.com/remit-io/remit/proto/changes/v1"
-	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
 func TestSplit(t *testing.T) {
@@ -105,22 +103,4 @@ func TestChangesBetweenTheStepsOfASplit(t *testing.T) {
 	clitest.Mentions(t, cli.ExitError, "does not exist", "permission get triage")
 	meanwhile(t, f, "permission update edit --rename write --yes", isLaterStep)
 	clitest.Mentions(t, cli.ExitOK, "1000 direct grants", "permission create triage --like edit")
-}
-
-func TestRoleUpdateKeepsASplitPermission(t *testing.T) {
-	t.Parallel()
-	f := clitest.StartProxy(t)
-	clitest.Stage(t, "permission create edit", "permission create read", "role create editor --permission edit", "grant anna --role editor --on /ws")
-	meanwhile(t, f, "permission create triage --like edit", func(request any) bool {
-		apply, isApply := request.(*changesv1.ApplyRequest)
-		_, isUpdate := request.(*permissionsv1.UpdateRoleRequest)
-		return isUpdate || isApply && !apply.DryRun
-	})
-	clitest.Stage(t, "role update editor --add-permission read")
-	for _, permission := range []string{"edit", "triage", "read"} {
-		clitest.Prints(t, "allowed\n", "check", "anna", permission, "--on", "/ws")
-	}
-	f.Rejects = clitest.Rejecting[*changesv1.ApplyRequest](status.Error(codes.Unimplemented, "unknown"))
-	clitest.Stage(t, "role update editor --remove-permission read")
-	clitest.Mentions(t, cli.ExitDenied, "denied", "check anna read --on /ws")
 }

@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
@@ -17,7 +15,6 @@ import (
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
-	"github.com/remit-io/remit/proto/reason"
 )
 
 // roleChange is what the flags of a role update say.
@@ -51,7 +48,7 @@ grants and keeps its scope.
 In a terminal, if any principals would lose access, the command shows how many and asks for
 confirmation.
 
-If a role is updated concurrently, the last write wins for what it specifies.`,
+If a role is updated concurrently, the last write wins.`,
 		Example: `  remit role update document_editor --add-permission document.share --remove-permission document.write
   remit role update document_editor --rename editor --description "Works on documents"
   remit role update document_owner --add-role document_editor
@@ -78,10 +75,10 @@ If a role is updated concurrently, the last write wins for what it specifies.`,
 				Permissions: change.permissions,
 			}
 			var conditions []*changesv1.Change
-			var present *permissionsv1.GetRoleResponse
 			if !change.described || !change.replacing || change.changesRoles() || change.changesConditions() {
 				// The call replaces both, so what stays has to be sent again.
-				if present, err = currentRole(cmd.Context(), c, client, args[0]); err != nil {
+				present, err := currentRole(cmd.Context(), c, client, args[0])
+				if err != nil {
 					return api.ExplainLook(err, "update first reads the role to preserve its other fields, which requires role.get; specify both --description and --permission to skip that read")
 				}
 				c.UsedOn = cmp.Or(present.GetScope(), "/") // an ID does not tell
@@ -117,13 +114,10 @@ If a role is updated concurrently, the last write wins for what it specifies.`,
 				sayLost = watchLoss(c, cmd, client, request.Id)
 			}
 			var updated roleAnswer
-			switch {
-			case len(conditions) > 0:
+			if len(conditions) > 0 {
 				updated, err = makeTogether(c, cmd, client, request.Id, changes)
-			case change.replacing:
+			} else {
 				updated, err = client.UpdateRole(cmd.Context(), request)
-			default:
-				updated, err = change.resend(c, cmd, client, request, present)
 			}
 			if err != nil {
 				return err
@@ -155,43 +149,6 @@ If a role is updated concurrently, the last write wins for what it specifies.`,
 	cmd.Flags().StringArrayVar(&change.addConditions, "add-if", nil, "`condition` to add, such as 'amount <= 500'; can be repeated")
 	cmd.Flags().StringArrayVar(&change.removeConditions, "remove-if", nil, "`condition` to remove; can be repeated")
 	return cmd
-}
-
-// resend makes an update that repeats the permissions that were read. If the role may have changed since, as by a split, it reads it again.
-//
-// The guard also fails if the role was only granted meanwhile, and older nodes lack it. So the last attempt has none, and directly follows
-// its read. That one also reports an invalid request as UpdateRole words it.
-func (r *roleChange) resend(
-	c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, request *permissionsv1.UpdateRoleRequest,
-	present *permissionsv1.GetRoleResponse,
-) (roleAnswer, error) {
-	const guardedAttempts = 3
-	for attempt, isGuarded := 1, true; isGuarded; attempt++ {
-		applied, err := c.Together(cmd, api.UnchangedSince(present.GetToken()), &changesv1.Change{Change: &changesv1.Change_UpdateRole{UpdateRole: request}})
-		if results := applied.GetResults(); len(results) > 0 {
-			updated := results[len(results)-1].GetUpdateRole()
-			updated.Token = applied.GetToken()
-			return updated, nil
-		} else if err == nil {
-			return roleAfter(c, cmd, client, request.Id, applied.GetToken())
-		}
-		if isGuarded = reason.Of(err) == "CHANGED_SINCE"; !isGuarded && !slices.Contains(rejections, status.Code(err)) {
-			return nil, err
-		}
-		if present, err = currentRole(cmd.Context(), c, client, request.Id); err != nil {
-			return nil, err
-		}
-		request.Permissions, request.IncludedRoles, isGuarded = nil, nil, isGuarded && attempt < guardedAttempts
-		if err := r.keep(request, present); err != nil {
-			return nil, err
-		}
-	}
-	return client.UpdateRole(cmd.Context(), request)
-}
-
-// rejections are the codes of a call that has changed nothing.
-var rejections = []codes.Code{
-	codes.Unimplemented, codes.FailedPrecondition, codes.InvalidArgument, codes.NotFound, codes.AlreadyExists, codes.PermissionDenied, codes.ResourceExhausted,
 }
 
 // newName returns the full name after a rename. A role keeps its scope, so the user can leave that out.
