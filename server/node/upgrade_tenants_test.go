@@ -1,0 +1,80 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"google.golang.org/grpc"
+
+	"github.com/remit-io/remit/fsm"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/proto/reason"
+)
+
+// The raised limits of level 28 and the splits of level 29 wait for the last node, and then apply to the data from before the upgrade.
+func TestUpgradeFromLevel27_Long(t *testing.T) {
+	t.Parallel()
+	leader := newMember(t, "leader", 1, nil)
+	leader.open(27)
+	leader.ready()
+	leader.cfg.GossipAddr, leader.cfg.RaftAddr = leader.cluster.GossipAddr(), leader.cluster.RaftAddr()
+	replica := newMember(t, "replica", 0, []string{leader.cfg.GossipAddr})
+	replica.cfg.Replica = true
+	replica.open(27)
+	if err := replica.join(leader.cfg.GossipAddr); err != nil {
+		t.Fatal(err)
+	}
+	replica.ready()
+
+	link := func(team int) error {
+		return replica.call(func(ctx context.Context, conn *grpc.ClientConn) error {
+			_, err := changesv1.NewChangesServiceClient(conn).Apply(ctx, &changesv1.ApplyRequest{ProjectName: project, Changes: []*changesv1.Change{{
+				Change: &changesv1.Change_LinkResource{LinkResource: &changesv1.LinkResourceRequest{ResourceUri: "/doc", ParentUri: fmt.Sprint("/team/", team)}},
+			}}})
+			return err
+		})
+	}
+	split := func() error {
+		return replica.call(func(ctx context.Context, conn *grpc.ClientConn) error {
+			_, err := accessv1.NewAccessServiceClient(conn).SplitPermission(ctx,
+				&accessv1.SplitPermissionRequest{ProjectName: project, Permission: "doc.read", NewName: "document.read"})
+			return err
+		})
+	}
+	upgradeReplica := func(level uint32) {
+		replica.reopen(level, 0)
+		replica.until(fmt.Sprint("the level is ", level), func() bool { return replica.level() == level })
+	}
+	leader.apply(createDocRead(), grantUntil("anna", "/team/16", nil))
+	for team := range 16 {
+		if err := link(team); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	leader.reopen(fsm.MaxLevel, 0)
+	leader.logs("only supports up to level 27")
+	if err := link(16); reason.Of(err) != "LIMIT_REACHED" {
+		t.Fatalf("the 17th parent at level 27: %v", err)
+	}
+	upgradeReplica(28)
+	if err := link(16); err != nil {
+		t.Fatalf("the 17th parent at level 28: %v", err)
+	}
+	if err := split(); reason.Of(err) != "LEVEL_TOO_LOW" {
+		t.Fatalf("a split at level 28: %v", err)
+	}
+	upgradeReplica(29)
+	if err := split(); err != nil {
+		t.Fatalf("a split at level 29: %v", err)
+	}
+	replica.reopen(29, 0)
+	for _, m := range []*member{leader, replica} {
+		m.until(m.cfg.NodeName+" allows the new permission through the 17th parent", func() bool { return m.mayRead("anna", "/doc") })
+	}
+	if err := leader.verify(); err != nil {
+		t.Error(err)
+	}
+}
