@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -27,7 +28,12 @@ const (
 type populator func(file, organisation string) error
 
 // makeBackup returns a backup file with a data set. It comes from another cluster, so that a node which restores it takes over its history.
-func (s settings) makeBackup(ctx context.Context, binary string, populate populator) (file string, err error) {
+// The name identifies the data set among those that -keep has kept.
+func (s settings) makeBackup(ctx context.Context, binary, name string, populate populator) (file string, err error) {
+	kept := filepath.Join(cmp.Or(s.keep, s.dir), name+".remit")
+	if _, err := os.Stat(kept); err == nil {
+		return kept, nil
+	}
 	progress("building a backup")
 	c, err := s.startCluster(ctx, layout{binary: binary})
 	if err != nil {
@@ -37,7 +43,7 @@ func (s settings) makeBackup(ctx context.Context, binary string, populate popula
 	if err := c.leader.CreatePermissions(ctx, customPermission); err != nil {
 		return "", err
 	}
-	file = filepath.Join(s.dir, fmt.Sprint(newNumber(), ".remit"))
+	file = fmt.Sprint(kept, ".", os.Getpid())
 	if _, err := c.leader.CLI(ctx, "snapshot", "save", file); err != nil {
 		return "", err
 	}
@@ -46,7 +52,10 @@ func (s settings) makeBackup(ctx context.Context, binary string, populate popula
 		return "", err
 	}
 	defer debug.FreeOSMemory() // the node needs it next
-	return file, populate(file, me.GetOrganisation().GetId())
+	if err := populate(file, me.GetOrganisation().GetId()); err != nil {
+		return "", err
+	}
+	return kept, os.Rename(file, kept)
 }
 
 // restoreAndRestart restores a backup into a single node, and restarts that from a snapshot in the page cache.

@@ -14,7 +14,7 @@ func measureLarge(ctx context.Context, s settings) error {
 	binaries := s.binaries()
 	oldest := binaries[len(binaries)-1] // whose backups all can read
 	// The grants of API keys count towards the quota, too.
-	backup, err := s.makeBackup(ctx, oldest, withDocuments(s.grants-10))
+	backup, err := s.makeBackup(ctx, oldest, fmt.Sprint("documents-", s.grants), withDocuments(s.grants-10))
 	if err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 type settings struct {
 	remit, against, etcd string
 	dir                  string // of the running section
+	keep                 string
 
 	rounds        int
 	slice         time.Duration
@@ -71,6 +72,7 @@ func main() {
 	flag.StringVar(&s.remit, "remit", "bin/remit", "the binary to measure")
 	flag.StringVar(&s.against, "against", "", "an earlier binary to compare it with")
 	flag.StringVar(&s.etcd, "etcd", "bin/etcd", "the etcd binary to compare writes with")
+	flag.StringVar(&s.keep, "keep", "", "an existing `directory` in which to keep generated data sets for later runs")
 	flag.IntVar(&s.rounds, "rounds", 10, "rounds of each comparison")
 	flag.DurationVar(&s.slice, "slice", 2*time.Second, "scales the duration of each measurement in a round")
 	flag.IntVar(&s.grants, "grants", 0, "grants in the data set (the default depends on the section)")

@@ -63,7 +63,7 @@ func ownHeap() int64 {
 
 // measureReplica loads a replica of a project with so many tenants, and compares its checks with those over gRPC.
 func measureReplica(ctx context.Context, s settings, tenants int) error {
-	backup, err := s.makeBackup(ctx, s.remit, withTenants(tenants))
+	backup, err := s.makeBackup(ctx, s.remit, fmt.Sprint("tenants-", tenants), withTenants(tenants))
 	if err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ func measureScopes(ctx context.Context, s settings) error {
 
 // measureProject starts a node with so many tenants. It returns the node's size, and a row for each of tenantCalls.
 func (s settings) measureProject(ctx context.Context, tenants int) (size *row, calls []*row, err error) {
-	backup, err := s.makeBackup(ctx, s.remit, withTenants(tenants))
+	backup, err := s.makeBackup(ctx, s.remit, fmt.Sprint("tenants-", tenants), withTenants(tenants))
 	if err != nil {
 		return nil, nil, err
 	}

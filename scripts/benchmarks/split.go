@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"sync"
@@ -21,7 +23,7 @@ const newPermission = "document.react"
 
 // measureSplit splits a permission and undoes that, while another client writes and a third verifies checks.
 func measureSplit(ctx context.Context, s settings) error {
-	backup, err := s.makeBackup(ctx, s.remit, func(file, organisation string) error {
+	backup, err := s.makeBackup(ctx, s.remit, fmt.Sprint("split-", s.tenants, "-", s.grants), func(file, organisation string) error {
 		if err := withTenants(s.tenants)(file, organisation); err != nil {
 			return err
 		}
@@ -63,7 +65,7 @@ func measureSplit(ctx context.Context, s settings) error {
 		{"the sweep after it", false, false, func() error { return harness.Sleep(ctx, 5*s.slice) }},
 	} {
 		progress(phase.name)
-		measured, err := besideSplit(ctx, c.leader, s.tenants, phase.had, phase.has, phase.run)
+		measured, err := s.besideSplit(ctx, c.leader, phase.had, phase.has, phase.run)
 		if err != nil {
 			return fmt.Errorf("%s: %w", phase.name, err)
 		}
@@ -76,13 +78,14 @@ func measureSplit(ctx context.Context, s settings) error {
 }
 
 // besideSplit measures the writes of one client while a function runs, and fails if a check is wrong.
-func besideSplit(ctx context.Context, n *harness.Node, tenants int, had, has bool, run func() error) (metrics, error) {
+func (s settings) besideSplit(ctx context.Context, n *harness.Node, had, has bool, run func() error) (metrics, error) {
 	var (
-		others             sync.WaitGroup
-		isDone             atomic.Bool
-		latencies          []time.Duration
-		checks             int
-		writeErr, checkErr error
+		others                      sync.WaitGroup
+		isDone                      atomic.Bool
+		latencies                   []time.Duration
+		checks                      int
+		longestSync                 time.Duration
+		writeErr, checkErr, syncErr error
 	)
 	// These tell a slow step from a slow disk or a garbage collection.
 	const applied = "remit_raft_apply_duration_seconds"
@@ -99,12 +102,13 @@ func besideSplit(ctx context.Context, n *harness.Node, tenants int, had, has boo
 			latencies = append(latencies, time.Since(started))
 		}
 	})
+	others.Go(func() { longestSync, syncErr = probeDisk(ctx, s.dir, &isDone) })
 	others.Go(func() {
 		exists := had
 		for isLast := false; checkErr == nil && !isLast; checks++ {
 			isLast = isDone.Load()
 			var now bool
-			if now, checkErr = verifySplit(ctx, n, checks*7919%tenants); checkErr == nil && now != has && (now != exists || isLast) {
+			if now, checkErr = verifySplit(ctx, n, checks*7919%s.tenants); checkErr == nil && now != has && (now != exists || isLast) {
 				checkErr = fmt.Errorf("the new permission exists: %t, want %t", now, has)
 			}
 			exists = now
@@ -116,7 +120,7 @@ func besideSplit(ctx context.Context, n *harness.Node, tenants int, had, has boo
 	seconds := time.Since(started).Seconds()
 	isDone.Store(true)
 	others.Wait()
-	if err := errors.Join(err, writeErr, checkErr); err != nil || len(latencies) == 0 {
+	if err := errors.Join(err, writeErr, checkErr, syncErr); err != nil || len(latencies) == 0 {
 		return nil, cmp.Or(err, errors.New("there was no time for a write"))
 	}
 	grown, err := scrape(ctx, n, series...)
@@ -132,8 +136,24 @@ func besideSplit(ctx context.Context, n *harness.Node, tenants int, had, has boo
 		{"duration, s", seconds}, {"writes", float64(len(latencies))}, {"median write, ms", milliseconds(latencies[len(latencies)/2])},
 		{"99th percentile, ms", milliseconds(latencies[len(latencies)*99/100])}, {"longest write, ms", milliseconds(latencies[len(latencies)-1])},
 		{"writes over 100 ms", float64(len(latencies) - quick)}, {"applies over 30 ms", grown[0] - grown[1]}, {"applies over 100 ms", grown[0] - grown[2]},
-		{"garbage collections", grown[3]}, {"verified checks", float64(checks)},
+		{"garbage collections", grown[3]}, {"longest disk sync, ms", milliseconds(longestSync)}, {"verified checks", float64(checks)},
 	}, nil
+}
+
+// probeDisk syncs a file of its own until it is done, and returns the longest wait. A write that waits as long was stalled by the disk.
+func probeDisk(ctx context.Context, dir string, isDone *atomic.Bool) (longest time.Duration, err error) {
+	file, err := os.Create(filepath.Join(dir, "probe"))
+	if err != nil {
+		return 0, err
+	}
+	for err == nil && !isDone.Load() {
+		started := time.Now()
+		_, err = file.WriteAt([]byte{1}, 0)
+		err = cmp.Or(err, file.Sync())
+		longest = max(longest, time.Since(started))
+		err = cmp.Or(err, harness.Sleep(ctx, 10*time.Millisecond))
+	}
+	return longest, errors.Join(err, file.Close())
 }
 
 // verifySplit checks both permissions at one revision, for a member of a tenant. The old one must be as the fixture has it, and the new one
