@@ -64,13 +64,21 @@ func (h *linkHistory) play() {
 		h.comparePreview(before, changes)
 		h.apply(changes...)
 	}
-	q := h.question()
+	q, last := h.question(), h.store.State().Revision
 	h.compareChecks(q)
 	h.compareExplanation(q)
 	h.compareWhere(q)
 	h.compareWho(h.question())
 	if revisions := h.revisionsAfter(revision); len(revisions) > 0 {
-		if _, err := changesv1.NewChangesServiceClient(h.conn).Undo(h.ctx, &changesv1.UndoRequest{ProjectName: project, Revisions: revisions}); err != nil {
+		undo := func(revisions ...uint64) error {
+			_, err := changesv1.NewChangesServiceClient(h.conn).Undo(h.ctx, &changesv1.UndoRequest{ProjectName: project, Revisions: revisions})
+			return err
+		}
+		err := undo(revisions...)
+		if reason.Of(err) == "UNDO_CONFLICT" && !slices.Contains(revisions, last) { // the history hides a no-op, which has to be selected too
+			err = undo(append(revisions, last)...)
+		}
+		if err != nil {
 			h.fail("undo to %+v: %v", start, err)
 		}
 		h.m = start
