@@ -21,8 +21,8 @@ import (
 	"github.com/remit-io/remit/scripts/framework/script"
 )
 
-// timeout is long enough to download and compile everything on a slow machine.
-const timeout = 30 * time.Minute
+// timeout is long enough to download and compile everything on a busy machine, which takes over half an hour.
+const timeout = 90 * time.Minute
 
 // A client is a folder of programs in one language.
 type client struct {
