@@ -119,6 +119,20 @@ func TestUndoLaws_Long(t *testing.T) {
 	}
 }
 
+// An earlier part has revoked a grant where a conflicting move had left it. That must not block the other move when the undo resumes.
+func TestUndoResumesBesideABlockedMove(t *testing.T) {
+	t.Parallel()
+	theme := lawThemes[slices.IndexFunc(lawThemes, func(theme lawTheme) bool { return theme.name == "stops" })]
+	w := &lawWorker{lawSearch: &lawSearch{violations: map[string][]string{}}, lawNode: newLawNode(t, theme)}
+	h := w.empty
+	for _, c := range []lawCommand{lawGrant(lawUser, "/a/x", lawNever), lawMove("/a/x", "/b"), lawStop(lawUser, "/a/x", "read"), lawMove("/a/x", "/b")} {
+		h = w.run(h, &c)
+	}
+	if w.check(h, 0b1011) == nil { // all but the stop
+		t.Errorf("the undo wrote nothing, or broke a law: %v", w.violations)
+	}
+}
+
 // A lawSearch is what the workers of one theme share.
 type lawSearch struct {
 	length                       int

@@ -15,6 +15,7 @@ type selectedMove struct {
 	entries    []*entry // the oldest first
 	isPending  bool     // others have not brought all its records back
 	blockedBy  uint64
+	undoneBy   uint64 // like blockedBy, for an undo of selected entries, such as an earlier part
 	meetsStops bool
 }
 
@@ -88,7 +89,11 @@ func (p *Plan) checkMoves(t *trail, s story) {
 	for _, m := range p.zones.around(t.Record) {
 		m.meetsStops = m.meetsStops || t.Type == fsm.TypeResourceStop
 		for _, v := range s.changes {
-			if p.Budget.Spend(1) && v.Revision > m.entries[0].Revision {
+			switch {
+			case !p.Budget.Spend(1+len(v.Undoes)/16) || v.Revision <= m.entries[0].Revision:
+			case v.restores() && !slices.ContainsFunc(v.Undoes, func(revision uint64) bool { return !p.selected[revision] }):
+				m.undoneBy = max(m.undoneBy, v.Revision)
+			default:
 				m.blockedBy = max(m.blockedBy, v.Revision)
 			}
 		}
@@ -139,28 +144,43 @@ func (p *Plan) blockMoves() {
 			}
 		}
 	}
+	var pending []*selectedMove
 	for key, moves := range p.zones {
 		for _, m := range moves {
-			if key != (zone{path: m.From}) || m.blockedBy == 0 || !m.isPending {
-				continue
+			if key == (zone{path: m.From}) && m.isPending {
+				pending = append(pending, m)
 			}
-			conflict := &changesv1.Conflict{Revision: m.entries[0].Revision, Reason: movedSince, LaterRevision: m.blockedBy, Message: "a move"}
-			if p.maySee(m.From) && p.maySee(m.To) {
-				conflict.Message = fmt.Sprintf("the move between %q and %q", m.From, m.To)
-			}
-			what := "grants, links, display names or closed resources"
-			if m.meetsStops {
-				what = "grants, links, display names, closed resources or stops"
-			}
-			conflict.Message += fmt.Sprintf(" cannot be undone because %s there were changed at revision %d: move the resource back instead", what, m.blockedBy)
-			for i, e := range m.entries { // one conflict stands for all, and 1 for an entry that has its own
-				if i > 0 || m.blockedBy == 1 {
-					conflict = &changesv1.Conflict{}
-				}
-				if other := p.blocked[e.Revision]; other == nil || other.Message < conflict.Message {
-					p.blocked[e.Revision] = conflict
-				}
-			}
+		}
+	}
+	// An earlier part may have followed a blocked move. It looks like a later change only until that move has left the selection.
+	isAnyBlocked := slices.ContainsFunc(pending, func(m *selectedMove) bool { return m.blockedBy != 0 })
+	for _, m := range pending {
+		if !isAnyBlocked {
+			m.blockedBy = m.undoneBy
+		}
+		if m.blockedBy != 0 {
+			p.block(m)
+		}
+	}
+}
+
+// block gives the entries of a move their conflict.
+func (p *Plan) block(m *selectedMove) {
+	conflict := &changesv1.Conflict{Revision: m.entries[0].Revision, Reason: movedSince, LaterRevision: m.blockedBy, Message: "a move"}
+	if p.maySee(m.From) && p.maySee(m.To) {
+		conflict.Message = fmt.Sprintf("the move between %q and %q", m.From, m.To)
+	}
+	what := "grants, links, display names or closed resources"
+	if m.meetsStops {
+		what = "grants, links, display names, closed resources or stops"
+	}
+	conflict.Message += fmt.Sprintf(" cannot be undone because %s there were changed at revision %d: move the resource back instead", what, m.blockedBy)
+	for i, e := range m.entries { // one conflict stands for all, and 1 for an entry that has its own
+		if i > 0 || m.blockedBy == 1 {
+			conflict = &changesv1.Conflict{}
+		}
+		if other := p.blocked[e.Revision]; other == nil || other.Message < conflict.Message {
+			p.blocked[e.Revision] = conflict
 		}
 	}
 }
