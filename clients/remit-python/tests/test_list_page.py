@@ -121,8 +121,10 @@ def test_data_that_a_filter_passes_over_is_no_error() -> None:
     assert binder.bind(row) == ("/d/7", [Link("/d/7", "/a/b"), Link("/d/7", "/t/a%2Fb")], {"tag": "a/b", "sum": "0.5"})
     row = {"d.id": "a/b", "path": "/a/", "tag": "x" * 2048, "sum": Decimal("NaN")}
     assert binder.bind(row) == (None, [Link(None, None)] * 2, {})
-    with pytest.raises(RemitError, match="INVALID_ROW"):
-        binder.bind(row | {"d.id": 1.5})
+    assert binder.bind(row | {"d.id": "é".encode()})[0] == "/d/é"
+    for wrong in (1.5, b"\xff"):
+        with pytest.raises(RemitError, match="INVALID_ROW"):
+            binder.bind(row | {"d.id": wrong})
 
 
 def test_fixed_columns_and_caps(world: World) -> None:

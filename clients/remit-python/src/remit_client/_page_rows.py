@@ -6,6 +6,7 @@ would break the list for everyone.
 
 import re
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from decimal import Decimal
 from functools import partial
 from uuid import UUID
@@ -84,6 +85,9 @@ def _text(row: object, column: str, kind: str) -> str | None:
         value = row[column] if isinstance(row, Mapping) else getattr(row, column)
     except (KeyError, AttributeError) as error:
         raise _wrong(column, "is missing: select it under that name, or pass columns_of") from error
+    if isinstance(value, bytes):  # as mysqlclient returns text with a binary collation
+        with suppress(UnicodeDecodeError):
+            value = value.decode()
     if kind == "decimal" and isinstance(value, str):
         value = Decimal(value) if _NUMBER.fullmatch(value) else None
     if value is None:
