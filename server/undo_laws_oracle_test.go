@@ -276,6 +276,8 @@ func (o *lawOracle) mayStay(record int) bool {
 			}
 		case r.kind == fsm.TypePermission && other.kind == r.kind && want.requires != 0 && o.got[i].requires != 0: // a cycle
 			return true
+		case r.kind == fsm.TypePermission && other.kind == r.kind && want.requires != 0 && o.fates[i].want.requires != 0 && o.stays(i):
+			return true // a cycle among permissions that can be restored only together
 		case r.kind == fsm.TypeMembership && gives && i == lawGroupRecord && !o.got[i].exists():
 			return true
 		case r.kind == fsm.TypeGroup && other.isOfGroup() && o.got[i].exists() && o.fates[i].standing != 0 && o.isCreatedBy(o.fates[record].selected):

@@ -119,17 +119,29 @@ func TestUndoLaws_Long(t *testing.T) {
 	}
 }
 
-// An earlier part has revoked a grant where a conflicting move had left it. That must not block the other move when the undo resumes.
-func TestUndoResumesBesideABlockedMove(t *testing.T) {
+// TestUndoLawsOfRareHistories has histories that only a nightly run reaches otherwise.
+func TestUndoLawsOfRareHistories(t *testing.T) {
 	t.Parallel()
-	theme := lawThemes[slices.IndexFunc(lawThemes, func(theme lawTheme) bool { return theme.name == "stops" })]
-	w := &lawWorker{lawSearch: &lawSearch{violations: map[string][]string{}}, lawNode: newLawNode(t, theme)}
-	h := w.empty
-	for _, c := range []lawCommand{lawGrant(lawUser, "/a/x", lawNever), lawMove("/a/x", "/b"), lawStop(lawUser, "/a/x", "read"), lawMove("/a/x", "/b")} {
-		h = w.run(h, &c)
+	play := func(name string, commands ...lawCommand) (*lawWorker, *lawHistory) {
+		theme := lawThemes[slices.IndexFunc(lawThemes, func(theme lawTheme) bool { return theme.name == name })]
+		w := &lawWorker{lawSearch: &lawSearch{violations: map[string][]string{}}, lawNode: newLawNode(t, theme)}
+		h := w.empty
+		for _, c := range commands {
+			h = w.run(h, &c)
+		}
+		return w, h
 	}
-	if w.check(h, 0b1011) == nil { // all but the stop
-		t.Errorf("the undo wrote nothing, or broke a law: %v", w.violations)
+
+	// An earlier part has revoked the grant where the first move, which conflicts, had left it. That must not block the second one.
+	w, h := play("stops", lawGrant(lawUser, "/a/x", lawNever), lawMove("/a/x", "/b"), lawStop(lawUser, "/a/x", "read"), lawMove("/a/x", "/b"))
+	if w.check(h, 0b1011) == nil {
+		t.Errorf("the undo beside a blocked move wrote nothing, or broke a law: %v", w.violations)
+	}
+
+	// The requirements that would return form a cycle, so both permissions stay.
+	w, h = play("requirements", lawRequire("read", "write", false), lawRequire("write", "read", true), lawReserve("read"))
+	if w.check(w.check(h, 0b10), 0b1101) != nil || len(w.violations) > 0 {
+		t.Errorf("the undo of a cycle wrote something, or broke a law: %v", w.violations)
 	}
 }
 
