@@ -7,6 +7,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/proto/reason"
 )
 
 // This file has the steps of TestModel_Long for a project that uses requirements and stops on resources.
@@ -92,6 +93,9 @@ func (r *modelRun) readRules(s model.State, project string) {
 		}
 	}
 	got, err := permissionsv1.NewPermissionsServiceClient(r.Conn).GetPermission(r.Ctx, &permissionsv1.GetPermissionRequest{ProjectName: project, Name: "write"})
+	if reason.Of(err) == "PERMISSION_NOT_FOUND" { // the copy of a subtree has only the permissions that it uses
+		return
+	}
 	r.must(err)
 	var rules model.Expiry
 	for _, required := range got.Requirements {
