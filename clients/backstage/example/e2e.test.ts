@@ -79,7 +79,8 @@ class Backstage {
   async authorize(name: string, resourceRef: string[]): Promise<string[]> {
     const permission = { type: 'resource', name, attributes: {}, resourceType: 'catalog-entity' };
     const response = await this.fetch('permission/authorize', { items: [{ id: '1', permission, resourceRef }] });
-    return ((await response.json()) as any).items[0].result;
+    const { result } = ((await response.json()) as any).items[0];
+    return Array.isArray(result) ? result : resourceRef.map(() => result); // a decision without conditions stands for all
   }
 }
 
