@@ -391,9 +391,10 @@ test('a role counts only on its conditions', async ({ node, signedIn: page }) =>
   await open(page, 'role?name=refunder');
   await page.getByRole('button', { name: 'Edit' }).click();
   await dialog(page).getByLabel('Conditions').fill('amount >= 0\namount <= 500');
-  await expect(effect(page).getByRole('listitem')).toHaveText(
+  await expect(effect(page).getByRole('listitem')).toHaveText([
+    /^Role refunder loses refund\.create/,
     'carla loses refund.create on /refunds, and keeps it if amount >= 0 and amount <= 500',
-  );
+  ]);
   await button(page, 'Save').click();
   await expect(page.getByRole('definition').filter({ hasText: /^amount >= 0 and amount <= 500$/ })).toBeVisible();
   await open(page, 'history');

@@ -135,7 +135,7 @@ test('a tenant is told what is redacted, and signs its review as incomplete', as
   await open(page, at('resource?uri=/ws/1/f/2'));
   await expect(region(page, 'Who has access')).toContainText('Other principals may have access');
   await press(page, 'Unlink /ws/1/f/2 from /ws/7/f/9');
-  await expect(region(page, 'Preview')).toContainText('Other principals may gain or lose access');
+  await expect(region(page, 'Preview')).toContainText('Other principals may lose access');
   await submit(page);
   await expect(region(page, 'Who has access')).toContainText('No one has access');
 
