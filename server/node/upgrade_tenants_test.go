@@ -27,6 +27,7 @@ func TestUpgradeFromLevel27_Long(t *testing.T) {
 		t.Fatal(err)
 	}
 	replica.ready()
+	replica.cfg.GossipAddr, replica.cfg.RaftAddr = replica.cluster.GossipAddr(), replica.cluster.RaftAddr() // where the leader asks for its digest
 
 	link := func(team int) error {
 		return replica.call(func(ctx context.Context, conn *grpc.ClientConn) error {
