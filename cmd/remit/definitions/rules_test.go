@@ -124,9 +124,9 @@ func TestFailuresNameRules(t *testing.T) {
 	}
 }
 
-// A file that takes several calls swaps its requirements between them.
+// A file that takes several calls swaps its requirements between them. It is not parallel, because the other tests could starve its
+// largest write until that times out.
 func TestRulesInSeveralCalls_Long(t *testing.T) {
-	t.Parallel()
 	s := newSession(t).in(t, "large")
 	s.apply("{owns: /a, permissions: {a: {requires: [b, old]}, b: , old: }, grants: {/a: {anna: {permission: a}}}}")
 	var text strings.Builder
