@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/fsm"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -220,6 +221,15 @@ func TestExpensiveCallsWait_Long(t *testing.T) {
 		}
 		api.grant("ben", "/b", []string{"read"}, nil)
 		do(api, api.ListPrincipals, &permissionsv1.ListPrincipalsRequest{ProjectName: project})
+		batch := &accessv1.BatchCheckRequest{ProjectName: project}
+		for i := range 100 {
+			folder := fmt.Sprint("/org/1/project/", i)
+			api.grant("cleo", folder, []string{"read"}, nil)
+			batch.Checks = append(batch.Checks, &accessv1.Question{PrincipalId: "cleo", Permission: "read", ResourceUri: folder + "/doc/1"})
+		}
+		if _, err := accessv1.NewAccessServiceClient(api.conn).BatchCheck(api.ctx, batch); err != nil {
+			t.Errorf("a batch of 100 checks: %v", err)
+		}
 
 		for name, request := range map[string]proto.Message{
 			"a check": &permissionsv1.CheckPermissionRequest{ProjectName: project, PrincipalId: "anna", ResourceUris: []string{deep}, Permissions: []string{"other"}},

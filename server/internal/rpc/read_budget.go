@@ -14,7 +14,7 @@ import (
 
 // What a read may do, in steps of some 50 ns.
 const (
-	freeSteps = 1 << 10    // before it needs a turn, so that cheap calls never wait
+	freeSteps = 1 << 12    // before it needs a turn, so that cheap calls never wait. A turn would slow a batch of 100 checks by a third.
 	TurnSteps = 1 << 13    // with one turn: about half a millisecond
 	PageSteps = 1 << 20    // before a page ends that is not full: about 50 ms
 	MaxSteps  = 10_000_000 // altogether
