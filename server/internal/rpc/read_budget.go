@@ -71,11 +71,11 @@ func (w *Work) more() (steps int, err error) {
 		return 0, problem.ReadTooExpensive.With()
 	}
 	if w.Granted == freeSteps && !w.isLong {
-		w.ctx, w.cancel = withReadTimeout(w.ctx)
+		w.limitTime()
 	}
 	err = w.reader.Turns.Take(w.ctx, w.Call.Caller.Organisation.ID, w.hasTurn)
 	w.hasTurn = err == nil
-	if err = cmp.Or(err, w.ctx.Err()); err != nil {
+	if err = cmp.Or(err, w.caller.Err(), w.ctx.Err()); err != nil {
 		if w.caller.Err() == nil && w.ctx.Err() != nil {
 			err = problem.ReadsBusy.With()
 		}
@@ -83,6 +83,17 @@ func (w *Work) more() (steps int, err error) {
 	}
 	w.Granted += TurnSteps
 	return TurnSteps, nil
+}
+
+// limitTime sets the default timeout, if the caller has none. Its context is no child of the caller's: the runtime keeps a stopped timer
+// for a while, which would keep the request in memory.
+func (w *Work) limitTime() {
+	if _, ok := w.caller.Deadline(); ok {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), readTimeout)
+	stop := context.AfterFunc(w.caller, cancel)
+	w.ctx, w.cancel = ctx, func() { stop(); cancel() }
 }
 
 // CountGrants counts with a budget. If a read may not look at them all, there may be more
