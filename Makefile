@@ -30,8 +30,8 @@ BOTH = $(and $(filter test,$(MAKECMDGOALS)),$(filter test-long,$(MAKECMDGOALS)))
 test: ## run the fast tests
 	$(TEST) $(if $(BOTH),,-skip '_Long$$') $$($(GO) list ./... | grep -vE '/($(LONG))$$')
 
-test-long: ## run the other tests: real processes, long model runs, the simulation and the tools in scripts
-	$(TEST) $$($(GO) list ./... | grep -E '/($(LONG))$$')
+test-long: ## run the other tests: real processes, long model runs, the simulation and the tools in scripts (EXCEPT='scripts/.*')
+	$(TEST) $$($(GO) list ./... | grep -E '/($(LONG))$$' | grep -vE '/($(or $(EXCEPT),-))$$')
 ifeq ($(BOTH),)
 	$(TEST) -run '_Long$$' $$(grep -rlE --include='*_test.go' '^func Test.*_Long\(' . | xargs -n 1 dirname | sort -u | grep -vE '/($(LONG))$$')
 endif
