@@ -227,7 +227,7 @@ release: ## build the files of a release into dist (VERSION=0.1.0, RELEASE="-pla
 	$(GO) -C scripts/release run . -version "$(VERSION)" $(RELEASE)
 
 test-release: ## build a release for one platform twice, compare both, and run it (as root, with iproute2, also the containers)
-	$(GO) -C scripts/release test -count=1 .
+	$(GO) -C scripts/release test -count=1 -timeout 40m .
 
 # Network, mounts and processes of the test are its own, and go with it.
 test-packages: build ## install the packages on machines with systemd, and upgrade a cluster (needs root, systemd, rpm, logrotate and postgresql)
