@@ -19,17 +19,40 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/seed"
 )
 
 // apply makes changes together.
 func (m *member) apply(changes ...*changesv1.Change) {
 	m.t.Helper()
-	if err := m.call(func(ctx context.Context, conn *grpc.ClientConn) error {
+	if err := m.tryApply(changes); err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+func (m *member) tryApply(changes []*changesv1.Change) error {
+	m.t.Helper()
+	return m.call(func(ctx context.Context, conn *grpc.ClientConn) error {
 		_, err := changesv1.NewChangesServiceClient(conn).Apply(ctx, &changesv1.ApplyRequest{ProjectName: project, Changes: changes})
 		return err
-	}); err != nil {
-		m.t.Fatal(err)
+	})
+}
+
+// applyExpiring makes changes that expire as soon as possible. On a busy machine, an expiry can pass while the leader prepares them.
+func (m *member) applyExpiring(changes ...*changesv1.Change) {
+	m.t.Helper()
+	for duration := 2 * time.Second; ; duration *= 2 {
+		for _, change := range changes {
+			change.Until = new(duration.String())
+		}
+		err := m.tryApply(changes)
+		if err == nil {
+			return
+		}
+		if reason.Of(err) != "INVALID_END" || duration > patience/4 {
+			m.t.Fatal(err)
+		}
 	}
 }
 
@@ -59,14 +82,13 @@ func TestAccessEndsOnAllNodes_Long(t *testing.T) {
 	m.apply(createDocRead(),
 		&changesv1.Change{Change: &changesv1.Change_CreateGroup{CreateGroup: &accessv1.CreateGroupRequest{Name: "group:a"}}},
 		grantUntil("group:a", "/shared", nil), grantUntil("u", "/lasts", new("1h")))
-	until := "2s" // from when the leader has it, however late that is
 	var ending []*changesv1.Change
 	for i := range 100 {
-		ending = append(ending, grantUntil("u", fmt.Sprintf("/ends/%d", i), &until))
+		ending = append(ending, grantUntil("u", fmt.Sprintf("/ends/%d", i), nil))
 	}
-	m.apply(append(ending, &changesv1.Change{Until: &until,
+	m.applyExpiring(append(ending, &changesv1.Change{
 		Change: &changesv1.Change_AddMembers{AddMembers: &accessv1.AddGroupMembersRequest{Name: "group:a", Members: []string{"u"}}}})...)
-	m.apply(&changesv1.Change{Until: &until, Change: &changesv1.Change_CreateKey{CreateKey: &organisationv1.CreateAPIKeyRequest{Name: "visitor"}}})
+	m.applyExpiring(&changesv1.Change{Change: &changesv1.Change_CreateKey{CreateKey: &organisationv1.CreateAPIKeyRequest{Name: "visitor"}}})
 
 	holds := func(m *member) string {
 		state := m.store.State()
