@@ -112,3 +112,33 @@ func TestUndoAfterAnUndoOfWhatHasLeftTheHistory(t *testing.T) {
 		t.Errorf("error %v, and it leaves %v", err, storedLinksAndNames(s.view().Project))
 	}
 }
+
+// The backup has the operation's first part, which an undo cannot take back.
+func TestUndoOfAnOperationThatSpansARestore(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, fsm.MaxLevel)
+	client := changesv1.NewChangesServiceClient(s.conn)
+	grant := func(user, operation string) []uint64 {
+		changes := []*changesv1.Change{grantOf(user, "/x", "reader")}
+		do(s.apiClient, client.Apply, &changesv1.ApplyRequest{ProjectName: project, Changes: changes, Operation: operation})
+		return []uint64{s.store.State().Revision}
+	}
+	grant("anna", "spanning")
+	backup := s.save()
+	if _, err := s.commit(s.begin(backup, fsm.MaxChunkBytes), backup); err != nil {
+		t.Fatal(err)
+	}
+	spanning, later := grant("ben", "spanning"), grant("cleo", "later")
+
+	if reasons := s.undoInParts(&changesv1.UndoRequest{Revisions: later}); reasons != nil {
+		t.Errorf("an operation after the restore has the conflicts %v", reasons)
+	}
+	_, err := client.Undo(s.ctx, &changesv1.UndoRequest{ProjectName: project, Revisions: spanning})
+	wantReason(t, err, "UNDO_CONFLICT")
+	if reasons := s.undoInParts(&changesv1.UndoRequest{Revisions: spanning}); !slices.Equal(reasons, []string{"HISTORY_INCOMPLETE"}) {
+		t.Errorf("skipped, the conflicts are %v", reasons)
+	}
+	if !s.allowed("anna", "/x", "read") || s.allowed("ben", "/x", "read") {
+		t.Errorf("the undo has left %s", s.stored())
+	}
+}

@@ -40,9 +40,10 @@ func (p *Plan) selectEntries(q *fsm.HistoryQuery) (conflicts []*changesv1.Confli
 		e := stored.Header()
 		_, named := slices.BinarySearch(p.Revisions, e.Revision)
 		byKey := p.Key != "" && e.Time >= p.Since && (p.Key == cmp.Or(e.Person, e.KeyName) || p.Key == e.Key.String())
-		if e.Epoch == p.State.Epoch && (named || byKey || operations[operation{e.Key, e.Operation}]) {
+		related := byKey || operations[operation{e.Key, e.Operation}]
+		if e.Epoch == p.State.Epoch && (named || related) {
 			p.selected[e.Revision], p.oldest = true, e.Revision
-		} else if byKey && stored.Mentions(string(p.Project.ID[:])) {
+		} else if related && stored.Mentions(string(p.Project.ID[:])) {
 			incomplete(e.Revision, "changes that the key made before the last restore or recovery cannot be undone: "+
 				"review them in the history, and revoke what remains")
 			break
