@@ -1,6 +1,7 @@
 package listfilter
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/remit-io/remit/index"
@@ -14,13 +15,16 @@ func FuzzTable(f *testing.F) {
 	f.Add("/ws/{ws:int}/doc/{id}", "", "/ws/{ws}/folder/f-{folder:uuid}", "user:{author}", "/ws/1")
 	f.Add("{path:path}", "{path}", "/{{a}}/{b:escaped}/", "{n:decimal}", "/a")
 	f.Add("/a{x}/{x}", "/a{x}", "/{", "}", "/a")
+	f.Add("{path:path}", "{path}", "/{{a}}/{b:escaped}/", "{n:decimal}", "-a")
 	f.Fuzz(func(t *testing.T, resource, child, parent, value, below string) {
 		table, err := ParseTable(&accessv1.GetListFilterRequest{
 			ResourceTemplate: resource, ParentTemplates: []*permissionsv1.Link{{ResourceUri: child, ParentUri: parent}},
 			ValueTemplates: map[string]string{"v": value}, Below: below,
 		})
 		if err != nil {
-			if reason.Of(err) == "" {
+			// rpc.StatusOf gives an invalid below its reason, as it does for the resources of other calls.
+			invalid, isURI := errors.AsType[*index.URIError](err)
+			if reason.Of(err) == "" && (!isURI || invalid.URI != below) {
 				t.Fatal(err)
 			}
 			return
