@@ -36,11 +36,14 @@ class Connection {
     private static final Metadata.Key<String> CONSISTENCY = Metadata.Key.of("remit-consistency", Metadata.ASCII_STRING_MARSHALLER);
     private static final Metadata.Key<String> REQUEST_ID = Metadata.Key.of("remit-request-id", Metadata.ASCII_STRING_MARSHALLER);
 
-    /** If a node cannot answer, or is silent for a second, the next one is asked, too. */
+    /**
+     * If a node cannot answer, or is silent for a second, the next one is asked, too. grpc-java can report a connection
+     * reset as UNKNOWN: https://github.com/grpc/grpc-java/issues/10120
+     */
     private static final Map<String, ?> SERVICE_CONFIG = Map.of("methodConfig", List.of(Map.of(
             "name", List.of(Map.of()),
             "hedgingPolicy", Map.of(
-                    "maxAttempts", 4.0, "hedgingDelay", "1s", "nonFatalStatusCodes", List.of("UNAVAILABLE")))));
+                    "maxAttempts", 4.0, "hedgingDelay", "1s", "nonFatalStatusCodes", List.of("UNAVAILABLE", "UNKNOWN")))));
 
     static {
         NameResolverRegistry.getDefaultRegistry().register(new NodeList());
