@@ -14,11 +14,15 @@ import (
 
 // What a read may do, in steps of some 50 ns.
 const (
-	freeSteps = 1 << 12    // before it needs a turn, so that cheap calls never wait. A turn would slow a batch of 100 checks by a third.
+	freeSteps = 1 << 10    // before it needs a turn, so that cheap calls never wait
 	TurnSteps = 1 << 13    // with one turn: about half a millisecond
 	PageSteps = 1 << 20    // before a page ends that is not full: about 50 ms
 	MaxSteps  = 10_000_000 // altogether
 )
+
+// freeCheckSteps replaces freeSteps for calls that count as checks, since a turn would slow a batch of 100 by a third. Other reads get
+// fewer because free steps bypass the fair queue, so a burst of searches would delay other organisations.
+const freeCheckSteps = 1 << 12
 
 // Work is what one read does on this node. Its budget comes turn by turn.
 type Work struct {
@@ -29,6 +33,7 @@ type Work struct {
 	cancel  context.CancelFunc
 	reader  *Reader
 	Granted int // steps so far
+	free    int // of those, the ones that needed no turn
 	counted int // of the steps used, those that are in Reader.Steps
 	hasTurn bool
 	isLong  bool // only its context ends it
@@ -45,8 +50,12 @@ type Reader struct {
 // Work begins that of a call, which ends it with Done, and looks at Err before it
 // answers.
 func (r *Reader) Work(ctx context.Context, c *Call) *Work {
-	w := &Work{Call: c, caller: ctx, ctx: ctx, cancel: func() {}, reader: r, Granted: freeSteps}
-	w.Budget = fsm.NewBudget(freeSteps, w.more)
+	free := freeSteps
+	if c.Op != nil && c.Op.Pairs != nil {
+		free = freeCheckSteps
+	}
+	w := &Work{Call: c, caller: ctx, ctx: ctx, cancel: func() {}, reader: r, Granted: free, free: free}
+	w.Budget = fsm.NewBudget(free, w.more)
 	return w
 }
 
@@ -70,7 +79,7 @@ func (w *Work) more() (steps int, err error) {
 	if w.Granted >= MaxSteps && !w.isLong {
 		return 0, problem.ReadTooExpensive.With()
 	}
-	if w.Granted == freeSteps && !w.isLong {
+	if w.Granted == w.free && !w.isLong {
 		w.limitTime()
 	}
 	err = w.reader.Turns.Take(w.ctx, w.Call.Caller.Organisation.ID, w.hasTurn)
