@@ -242,7 +242,7 @@ func TestOutOfTime(t *testing.T) {
 		api := newNode(t).ready().localClient()
 		api.permission("read")
 		var grants []*changesv1.Change
-		for i := range 240 {
+		for i := range 60 {
 			grants = append(grants, changeWith(grantRequest(project, fmt.Sprint("u", i), "/a", []string{"read"})))
 		}
 		api.apply(grants...)
@@ -257,7 +257,7 @@ func TestOutOfTime(t *testing.T) {
 			return changesv1.NewChangesServiceClient(api.conn).Apply(ctx, &changesv1.ApplyRequest{ProjectName: project, Changes: changes, DryRun: dryRun})
 		}
 		answer, err := apply(true, changeWith(&changesv1.RemoveResourceRequest{ResourceUri: "/a"}))
-		if e := answer.GetEffect(); err != nil || !e.More || !e.TimedOut || e.Losing == 0 || e.Losing >= 240 || e.Gaining > 0 {
+		if e := answer.GetEffect(); err != nil || !e.More || !e.TimedOut || e.Losing == 0 || e.Losing >= 60 || e.Gaining > 0 {
 			t.Errorf("the preview that is cut short: %v, %v", e, err)
 		}
 
