@@ -34,9 +34,17 @@ func (m *move) ends(r fsm.Record) (source, target fsm.Record, ok bool) {
 	return r, r, false
 }
 
-// copies reports whether the record also stays at the source, as a stop does in a rename. If the target has one too, nothing changes.
-func (m *move) copies(t *trail) bool {
-	return m.Causes[m.cause].Kind == fsm.PrincipalRenamed && (t.Type == fsm.TypePrincipal || t.Type == fsm.TypeResourceStop)
+// copiesOnto reports whether a rename may have copied a stop onto a target that has one, which changes nothing but is a decision. On a
+// resource, that matters only if the target has versions. Otherwise the copy would give it one, which each pass moves to a longer path.
+func (p *Plan) copiesOnto(m *move, target fsm.Record) bool {
+	if m.Causes[m.cause].Kind != fsm.PrincipalRenamed {
+		return false
+	}
+	if target.Type != fsm.TypeResourceStop {
+		return target.Type == fsm.TypePrincipal
+	}
+	t, _ := p.find(target)
+	return t != nil && t.hasVersions()
 }
 
 // header returns the header of an entry. One from below level 17 has no causes, so they are completed by a grant that it gave and took.
@@ -102,14 +110,14 @@ func (p *Plan) finish(moves []*move) {
 	for _, m := range moves {
 		at := positionOf(m.Revision, m.cause)
 		for _, t := range p.under[m.To] {
-			if source, target, ok := m.ends(t.Record); p.Budget.Spend(1) && ok && target == t.Record && (at < t.sources || m.copies(t)) {
+			source, target, ok := m.ends(t.Record)
+			if p.Budget.Spend(1) && ok && target == t.Record && (at < t.sources || p.copiesOnto(m, target)) {
 				p.trackSources(p.track(source, m.entry), at)
 			}
 		}
 		for _, t := range p.under[m.From] {
 			source, target, ok := m.ends(t.Record)
-			hasVersions := t.head != nil && t.head.entry != nil
-			if p.Budget.Spend(1) && ok && source == t.Record && !m.Causes[m.cause].More && (hasVersions || m.copies(t)) {
+			if p.Budget.Spend(1) && ok && source == t.Record && !m.Causes[m.cause].More && (t.hasVersions() || p.copiesOnto(m, target)) {
 				// Below level 24, the history omits the grants of a deleted role that a move carries, and so what they replaced.
 				t.isUnknown = t.isUnknown || !m.IsExact && t.Type == fsm.TypeGrant && t.current().until > m.Time
 				p.carry(m.entry, source, target)

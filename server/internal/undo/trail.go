@@ -31,6 +31,8 @@ func (t *trail) isDefinition() bool {
 	return t.Type == fsm.TypeRole || t.Type == fsm.TypePermission || t.Type == fsm.TypeGroup
 }
 
+func (t *trail) hasVersions() bool { return t.head != nil && t.head.entry != nil }
+
 // current returns where the record's value is, which may not be known until all entries are read.
 func (t *trail) current() *value {
 	if t.last == nil {
