@@ -3,6 +3,7 @@ package server
 import (
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -86,8 +87,13 @@ func TestWhatTookAccessAgreesAcrossDeletions(t *testing.T) {
 	wasAllowed, lostAt, losses := false, "", 0
 	for step := range 1000 {
 		switches[r.IntN(len(switches))](r.IntN(3) > 0)
-		resp := do(api, access.Explain, &accessv1.ExplainRequest{
-			ProjectName: project, PrincipalId: "anna", Groups: []string{"group:asserted"}, Permission: "read", ResourceUri: "/a/b",
+		var resp *accessv1.ExplainResponse
+		await(t, "an explanation within the time limit of its history search", func() bool {
+			started := time.Now()
+			resp = do(api, access.Explain, &accessv1.ExplainRequest{
+				ProjectName: project, PrincipalId: "anna", Groups: []string{"group:asserted"}, Permission: "read", ResourceUri: "/a/b",
+			})
+			return resp.GetDenial().GetRevoked() != nil || time.Since(started) < 500*time.Millisecond
 		})
 		if wasAllowed && !resp.Allowed {
 			lostAt, losses = resp.Token, losses+1
