@@ -391,3 +391,16 @@ func TestUndoSaysWhatItDid(t *testing.T) {
 	_, err := client.Undo(api.ctx, &changesv1.UndoRequest{ProjectName: project, Revisions: many})
 	wantReason(t, err, "REQUEST_TOO_LARGE", fmt.Sprint(len(many)))
 }
+
+func TestUndoFailsIfPlanningTakesTooLong(t *testing.T) {
+	t.Parallel()
+	h := newUndoHistory(newLawNode(t, lawTheme{}), 0, nil)
+	earlier := h.store.State()
+	h.apply(&fsm.PutPermission{Scope: h.scope, ID: h.newID(), Name: "new"})
+	start := h.store.State()
+	h.changes.UndoPlanTime = 0
+	o := h.undo(h.empty, start, &changesv1.UndoRequest{InParts: true, Revisions: h.revisionsSince(earlier)})
+	if wantReason(t, o.err, "REQUEST_TOO_LARGE", "0"); h.store.State() != start {
+		t.Error("the undo has changed the state")
+	}
+}

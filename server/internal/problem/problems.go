@@ -122,6 +122,8 @@ var (
 		"there are more than %s changes to undo: set in_parts, or select fewer", "limit")
 	UndoNeedsMemory = reason.New(codes.InvalidArgument, "REQUEST_TOO_LARGE",
 		"the undo concerns more than %s records, which is all that the leader has memory for: select fewer changes, or add memory", "limit")
+	UndoNeedsTime = reason.New(codes.InvalidArgument, "REQUEST_TOO_LARGE",
+		"planning the undo took more than %s seconds: select fewer changes, or try again when the leader is less busy", "limit")
 	DeletedIDWrong = reason.New(codes.InvalidArgument, "INVALID_ID", "invalid ID %q: the history shows the IDs of deleted permissions and roles", "id")
 	ChangeEmpty    = reason.New(codes.InvalidArgument, "INCOMPLETE_REQUEST", "the change is empty: set one of its fields, such as grant or revoke")
 	ConditionEmpty = reason.New(codes.InvalidArgument, "INCOMPLETE_REQUEST", "a precondition is empty: set one of its fields, such as grant_exists")

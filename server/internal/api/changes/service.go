@@ -27,6 +27,7 @@ type Service struct {
 	undoJobs undoJobs
 	// Tests change these.
 	UndoPartSize undo.Size
+	UndoPlanTime time.Duration
 	UndoScansAll bool
 }
 
@@ -37,6 +38,7 @@ func New(p *rpc.Pipeline, self grpc.ClientConnInterface, ending func() error) *S
 	return &Service{
 		Writer: p.Writer, reader: p.Reader, clock: p.Clock, versions: p.Versions, usage: p.Peers.Usage, Most: maxTransactionTime,
 		undoJobs: undoJobs{planning: make(chan struct{}, 1)}, UndoPartSize: undo.Size{Grants: MaxChanges, Others: PartChanges},
+		UndoPlanTime:  undoJobTime,
 		importService: &importService{changesv1.NewChangesServiceClient(self), ending},
 	}
 }

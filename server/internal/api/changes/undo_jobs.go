@@ -3,6 +3,7 @@ package changes
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"slices"
@@ -96,7 +97,7 @@ func (s *Service) undoJob(ctx context.Context, c *rpc.Call, u *undoCall) *undoJo
 		}
 	}
 	j := &undoJob{key: key, request: c.Origin.Request, revision: c.State.Revision, free: make(chan struct{}, 1)}
-	ctx, j.cancel = context.WithTimeout(context.WithoutCancel(ctx), undoJobTime)
+	ctx, j.cancel = context.WithTimeout(context.WithoutCancel(ctx), s.UndoPlanTime)
 	j.timer, js.all = time.AfterFunc(undoJobTime, func() { js.drop(j) }), append(js.all, j)
 	js.mu.Unlock()
 	count := 0
@@ -108,7 +109,9 @@ func (s *Service) undoJob(ctx context.Context, c *rpc.Call, u *undoCall) *undoJo
 				j.panicked = fmt.Sprintf("%v\n%s", v, debug.Stack())
 			}
 		}()
-		if j.plan, j.err = s.planUndo(ctx, &c, &u, j); ctx.Err() != nil {
+		if j.plan, j.err = s.planUndo(ctx, &c, &u, j); errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			j.err = problem.UndoNeedsTime.With(int64(s.UndoPlanTime / time.Second)) // a stale plan would be retried without end
+		} else if ctx.Err() != nil {
 			j.err = undo.ErrStale
 		}
 	}(*c, *u)
