@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import type { Socket } from 'node:net';
 import { after, test } from 'node:test';
 
 import { everyone, Remit, scopedName } from '@remit-io/client';
@@ -182,10 +183,12 @@ test('3,000 simultaneous checks succeed with the default concurrency, on few con
   const { client, url, key, project } = await node.newProject();
   const token = await client.grant(reader('anna', '/a/7'));
   const remit = new Remit({ url, key, project });
-  let [open, most] = [0, 0];
+  const sockets: Socket[] = [];
+  let most = 0;
   const count = (message: unknown) => {
-    most = Math.max(most, ++open);
-    untyped(message).socket.once('close', () => open--);
+    sockets.push(untyped(message).socket);
+    // A timeout closes its socket at once, but the 'close' event waits for all timers that are due.
+    most = Math.max(most, sockets.filter((socket) => !socket.destroyed).length);
   };
   subscribe('net.client.socket', count);
   t.after(() => void unsubscribe('net.client.socket', count));
@@ -196,6 +199,5 @@ test('3,000 simultaneous checks succeed with the default concurrency, on few con
     (await Promise.all(checks)).flatMap((allowed, i) => (allowed ? [i] : [])),
     [7],
   );
-  // A connection that has timed out may still be closing when the next one opens.
-  assert.ok(most > 1 && most <= 2 * 64, `${most} connections`);
+  assert.ok(most > 1 && most <= 64, `${most} connections`);
 });
