@@ -57,9 +57,10 @@ func TestListFilterWithAChainOfEightParents(t *testing.T) {
 
 // linkFolders adds folders to a tree below /w/1/folder/0, up to a number.
 func (w *tenantWorld) linkFolders(from, to int) {
-	for ; from < to; from += 5000 {
+	const batch = 500 // with the race detector, thousands would approach the write timeout
+	for ; from < to; from += batch {
 		var changes []*changesv1.Change
-		for i := from; i < min(to, from+5000); i++ {
+		for i := from; i < min(to, from+batch); i++ {
 			link := &changesv1.LinkResourceRequest{ResourceUri: fmt.Sprint("/w/1/folder/", i), ParentUri: fmt.Sprint("/w/1/folder/", i/100)}
 			changes = append(changes, changeWith(link))
 		}
