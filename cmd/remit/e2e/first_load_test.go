@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
@@ -42,7 +43,7 @@ func TestFirstLoad(t *testing.T) {
 					return
 				}
 			}
-			for i := range 2 { // bulk calls: 200
+			for i := range 2 { // large checks: 200
 				page, err := access.Filter(t.Context(), &accessv1.FilterRequest{ProjectName: project, PrincipalId: user, Permission: "document.read", ResourceUris: documents})
 				if err != nil {
 					t.Errorf("page %d of client %d: %v", i, client, err)
@@ -74,9 +75,11 @@ func TestFirstLoad(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	access := accessv1.NewAccessServiceClient(p.dial(tenant.GetApiKey().GetKey()))
+	changes := changesv1.NewChangesServiceClient(p.dial(tenant.GetApiKey().GetKey()))
+	// A transaction counts only as a bulk call. A filter also uses the limit for checks, which refills faster than a busy machine can call.
+	change := &changesv1.Change{Change: &changesv1.Change_CreatePermission{CreatePermission: &permissionsv1.CreatePermissionRequest{Name: "read"}}}
 	for i := range 10_000 { // it gets back less than two in a second
-		_, err = access.Filter(t.Context(), &accessv1.FilterRequest{ProjectName: "default", PrincipalId: "anna", Permission: "none", ResourceUris: documents})
+		_, err = changes.Apply(t.Context(), &changesv1.ApplyRequest{ProjectName: "default", Changes: []*changesv1.Change{change, change}})
 		if reason.Of(err) == "RATE_LIMIT_EXCEEDED" {
 			t.Logf("a tenant's bulk call %d is refused", i+1)
 			return
