@@ -163,6 +163,10 @@ func (c *cluster) disturb(ctx context.Context, programs []*program) error {
 			return err
 		}
 		asking = append(asking, a)
+		// Programs start one at a time, because the JVM loads its classes within the first call's deadline.
+		if err := (askers{a}).areAllowed(ctx, 1); err != nil {
+			return fmt.Errorf("at startup: %w", err)
+		}
 	}
 	// The nodes take turns: so many answers in a row come from all that can answer.
 	const some = 3 * nodes
