@@ -91,16 +91,16 @@ linters:
           list-mode: lax
           deny:
             - {pkg: github.com/remit-io/remit/cmd/remit/, desc: "move what commands share to cli, api or a package below internal"}
-          allow: [github.com/remit-io/remit/cmd/remit/api, github.com/remit-io/remit/cmd/remit/cli, github.com/remit-io/remit/cmd/remit/internal/,
-                  github.com/remit-io/remit/cmd/remit/definitions, github.com/remit-io/remit/cmd/remit/table,
-                  github.com/remit-io/remit/cmd/remit/tokens, github.com/remit-io/remit/cmd/remit/zanzibar]
+          allow: [github.com/remit-io/remit/cmd/remit/internal/client/api, github.com/remit-io/remit/cmd/remit/internal/cli, github.com/remit-io/remit/cmd/remit/internal/,
+                  github.com/remit-io/remit/cmd/remit/internal/workflow/definitions, github.com/remit-io/remit/cmd/remit/internal/format/table,
+                  github.com/remit-io/remit/cmd/remit/internal/client/tokens, github.com/remit-io/remit/cmd/remit/internal/format/zanzibar]
         commands-below-internal:
           files: ["${base-path}/cmd/remit/*/**", "!$test", "!**/cmd/remit/internal/{root,clitest}/**"]
           deny:
-            - {pkg: github.com/remit-io/remit/cmd/remit/internal/dbsync, desc: it is a command package}
-            - {pkg: github.com/remit-io/remit/cmd/remit/internal/generate, desc: it is a command package}
-            - {pkg: github.com/remit-io/remit/cmd/remit/internal/resourcetype, desc: it is a command package}
-            - {pkg: github.com/remit-io/remit/cmd/remit/internal/tenantrestore, desc: it is a command package}
+            - {pkg: github.com/remit-io/remit/cmd/remit/internal/command/dbsync, desc: it is a command package}
+            - {pkg: github.com/remit-io/remit/cmd/remit/internal/command/generate, desc: it is a command package}
+            - {pkg: github.com/remit-io/remit/cmd/remit/internal/command/resourcetype, desc: it is a command package}
+            - {pkg: github.com/remit-io/remit/cmd/remit/internal/workflow/tenantrestore, desc: it is a command package}
 
         # The Go SDK. Its imports become its users' dependencies, even those of its tests, which go mod tidy follows.
 
@@ -131,8 +131,8 @@ linters:
           files: ["!$test", "!${base-path}/scripts/**", "!**/*test/*.go"]
           deny:
             - {pkg: github.com/remit-io/remit/cluster/clustertest, desc: only tests may import it}
-            - {pkg: github.com/remit-io/remit/cmd/remit/internal/clitest, desc: only tests may import it}
-            - {pkg: github.com/remit-io/remit/cmd/remit/internal/eventtest, desc: only tests may import it}
+            - {pkg: github.com/remit-io/remit/cmd/remit/internal/testing/clitest, desc: only tests may import it}
+            - {pkg: github.com/remit-io/remit/cmd/remit/internal/testing/eventtest, desc: only tests may import it}
             - {pkg: github.com/remit-io/remit/fsm/internal/basetest, desc: only tests may import it}
             - {pkg: github.com/remit-io/remit/fsm/internal/fsmtest, desc: only tests may import it}
             - {pkg: github.com/remit-io/remit/server/signin/signintest, desc: only tests may import it}

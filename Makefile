@@ -22,7 +22,7 @@ build: ## build bin/remit
 TEST = $(GO) test -vet=off -toolexec 'nice env GOGC=400' -p 3 -parallel 8 -timeout 30m
 # make test-long runs these packages, and elsewhere the tests whose names end in _Long. Some start real processes or run models. The
 # others take five seconds or more each to compile and link, and the tests of server run much of their code.
-LONG = scripts/.*|cmd/remit/(e2e|internal/model)|server/(authzen|events|kept|metrics|scim|internal/api/.*)
+LONG = scripts/.*|cmd/remit/internal/testing/(e2e|model)|server/(authzen|events|kept|metrics|scim|internal/api/.*)
 
 # make test test-long runs the _Long tests together with the others of their package, which is then linked only once.
 BOTH = $(and $(filter test,$(MAKECMDGOALS)),$(filter test-long,$(MAKECMDGOALS)))
@@ -123,11 +123,11 @@ clients/backstage/node_modules/.installed: clients/backstage/package-lock.json
 test-monitoring: ## test the metrics and alerts with a real Prometheus (needs prometheus, promtool and postgresql)
 	promtool check rules docs/monitoring/alerts.yml
 	promtool test rules server/metrics/testdata/alerts_test.yml
-	REMIT_TEST_PROMETHEUS=prometheus $(GO) test -count=1 -timeout 5m -run TestPrometheus ./cmd/remit/e2e
+	REMIT_TEST_PROMETHEUS=prometheus $(GO) test -count=1 -timeout 5m -run TestPrometheus ./cmd/remit/internal/testing/e2e
 
 test-backup: ## test the continuous backup with a real S3 server (needs micromamba, or SeaweedFS in REMIT_TEST_SEAWEEDFS)
 	scripts/framework/seaweedfs/with-seaweedfs $(GO) test -count=1 -p 1 -timeout 20m -run 'SeaweedFS|ToS3' \
-		./scripts/framework/seaweedfs ./cmd/remit/internal/objectstore ./cmd/remit/e2e
+		./scripts/framework/seaweedfs ./cmd/remit/internal/backup/objectstore ./cmd/remit/internal/testing/e2e
 
 test-openapi: build ## send valid and invalid requests generated from /openapi.json (needs Python)
 	scripts/tests/openapi
@@ -166,7 +166,7 @@ bin/etcd: scripts/tools/etcd/go.sum
 	$(GO) -C scripts/tools/etcd build -o $(CURDIR)/$@ go.etcd.io/etcd/server/v3
 
 test-sign-in: bin/idp ## test SSO and SCIM provisioning with a real identity provider
-	REMIT_TEST_IDP=$(CURDIR)/bin/idp $(GO) test -count=1 -timeout 5m -run TestSignIn ./cmd/remit/e2e
+	REMIT_TEST_IDP=$(CURDIR)/bin/idp $(GO) test -count=1 -timeout 5m -run TestSignIn ./cmd/remit/internal/testing/e2e
 
 test-scim: build bin/scim2-tester/installed ## check SCIM compliance with scim2-tester (needs Python 3.11 or later; SEED=7 repeats a run)
 	$(GO) run ./scripts/tests/scim $(if $(SEED),-- --seed $(SEED))
@@ -179,7 +179,7 @@ bin/scim2-tester/installed: scripts/tests/scim/requirements.txt
 KEYCLOAK := 26.4.0
 
 test-keycloak: bin/keycloak-quarkus-dist-$(KEYCLOAK).tar.gz ## the same with Keycloak (needs Java 17 or later, and Maven)
-	REMIT_TEST_KEYCLOAK=$(CURDIR)/$< $(GO) test -count=1 -timeout 15m -run TestKeycloak ./cmd/remit/e2e
+	REMIT_TEST_KEYCLOAK=$(CURDIR)/$< $(GO) test -count=1 -timeout 15m -run TestKeycloak ./cmd/remit/internal/testing/e2e
 
 bin/keycloak-quarkus-dist-%.tar.gz:
 	mvn -q -B org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy -Dartifact=org.keycloak:keycloak-quarkus-dist:$*:tar.gz -DoutputDirectory=$(CURDIR)/bin

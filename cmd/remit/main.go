@@ -11,7 +11,7 @@ import (
 
 	"google.golang.org/grpc/grpclog"
 
-	"github.com/remit-io/remit/cmd/remit/internal/root"
+	"github.com/remit-io/remit/cmd/remit/internal/command/root"
 )
 
 // sameSignal is how long a second signal means no more than the first: timeout, for one, sends each twice.

@@ -25,9 +25,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remit-io/remit/cluster/clustertest"
-	"github.com/remit-io/remit/cmd/remit/cli"
-	"github.com/remit-io/remit/cmd/remit/internal/clitest"
-	"github.com/remit-io/remit/cmd/remit/internal/root"
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/command/root"
+	"github.com/remit-io/remit/cmd/remit/internal/testing/clitest"
 	"github.com/remit-io/remit/index"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"

@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/remit-io/remit/cmd/remit/internal/root"
+	"github.com/remit-io/remit/cmd/remit/internal/command/root"
 )
 
 var update = flag.Bool("update", false, "regenerate docs/reference/cli.md")

@@ -99,7 +99,7 @@ func TestMetricsOfDocuments(t *testing.T) {
 	}
 	name := regexp.MustCompile(`\b(remit|go|process)_[a-z0-9_]+`)
 	// A relay needs a database. TestPrometheus scrapes a real one.
-	relay, err := os.ReadFile("../../cmd/remit/internal/dbsync/metrics.go")
+	relay, err := os.ReadFile("../../cmd/remit/internal/command/dbsync/metrics.go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remit-io/remit/cmd/remit/internal/objectstore"
+	"github.com/remit-io/remit/cmd/remit/internal/backup/objectstore"
 	"github.com/remit-io/remit/fsm"
 )
 

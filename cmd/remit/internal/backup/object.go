@@ -11,7 +11,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/remit-io/remit/cmd/remit/internal/objectstore"
+	"github.com/remit-io/remit/cmd/remit/internal/backup/objectstore"
 )
 
 // ErrWrongKey means that none of the private keys decrypts an object.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remit-io/remit/cmd/remit/internal/objectstore"
+	"github.com/remit-io/remit/cmd/remit/internal/backup/objectstore"
 	"github.com/remit-io/remit/fsm"
 )
 

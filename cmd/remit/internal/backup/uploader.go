@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/remit-io/remit/cmd/remit/internal/objectstore"
+	"github.com/remit-io/remit/cmd/remit/internal/backup/objectstore"
 	"github.com/remit-io/remit/fsm"
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	"github.com/remit-io/remit/server/node"

@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/cluster"
-	"github.com/remit-io/remit/cmd/remit/internal/objectstore"
+	"github.com/remit-io/remit/cmd/remit/internal/backup/objectstore"
 	"github.com/remit-io/remit/fsm"
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 )

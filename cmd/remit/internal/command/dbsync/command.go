@@ -1,0 +1,142 @@
+// Package dbsync has the commands of remit sync.
+package dbsync
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/remit-io/remit/clients/remit"
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
+	"github.com/remit-io/remit/proto/reason"
+)
+
+// endpoints are the two sides, as the flags name them.
+type endpoints struct {
+	*api.Connection
+	url, schema string
+}
+
+// NewCommand returns remit sync.
+func NewCommand(c *api.Connection) *cobra.Command {
+	e, r := &endpoints{Connection: c}, new(relayFlags)
+	cmd := cli.CommandGroup(&cobra.Command{
+		Use:   "sync",
+		Short: "Keep remit in sync with a PostgreSQL database",
+		Long: `Runs the relay of a transactional outbox. Your application inserts its changes into the table
+remit_outbox, in its own transaction, and the relay delivers each row to remit exactly once and in
+order. It runs until you stop it, and retries through outages of either side. Run two for availability.
+
+A row that remit rejects is kept with its error. It blocks later rows with the same ordering key until
+you retry or skip it. With remit sync init --order per-key, their revocations still take effect.
+
+The database URL can also be read from the file that REMIT_DATABASE_FILE names.`,
+		Example: `  remit sync init --order per-key --database postgres://app@localhost/app
+  remit sync --database postgres://app@localhost/app --metrics-addr 127.0.0.1:7605`,
+	}, e.newSchemaCommand(), e.newInitCommand(), e.newStatusCommand(), e.newRetryCommand(), e.newSkipCommand(), e.newResetCommand(), e.newReconcileCommand())
+	cmd.RunE = e.withRemit(r.run)
+	c.AddFlags(cmd)
+	cmd.PersistentFlags().StringVar(&e.url, "database", "", "PostgreSQL `URL`; prefer the environment variable, because other users of this machine can see flags")
+	cmd.PersistentFlags().StringVar(&e.schema, "database-schema", "", "`name` of the schema that has the outbox tables, if it is not in the search path")
+	cli.OfferEnv(cmd.PersistentFlags(), "database", "database-schema")
+	cmd.Flags().DurationVar(&r.pollInterval, "poll-interval", 20*time.Millisecond, "how often to look for new rows")
+	cmd.Flags().DurationVar(&r.retention, "retention", 7*24*time.Hour, "how long to keep delivered rows")
+	cmd.Flags().StringVar(&r.metricsAddr, "metrics-addr", "", "serve Prometheus metrics at /metrics on this `address`, such as 127.0.0.1:7605")
+	for _, member := range append(cmd.Commands(), cmd) {
+		member.Args = cobra.MatchAll(rejectURL, member.Args)
+	}
+	return cmd
+}
+
+// rejectURL keeps a misplaced URL out of the error about an unexpected argument.
+func rejectURL(_ *cobra.Command, args []string) error {
+	if strings.ContainsAny(strings.Join(args, ""), ":=@") {
+		return cli.Usagef("unexpected argument: pass the database URL in REMIT_DATABASE or --database")
+	}
+	return nil
+}
+
+func isRelay(cmd *cobra.Command) bool { return cmd.HasSubCommands() }
+
+type runE = func(*cobra.Command, []string) error
+
+func (e *endpoints) withDatabase(run func(*cobra.Command, *outbox.Database, []string) error) runE {
+	return func(cmd *cobra.Command, args []string) error {
+		if e.url == "" {
+			return cli.Usagef("a PostgreSQL URL is required: set REMIT_DATABASE or --database")
+		}
+		db, err := outbox.Open(cmd.Context(), e.url, outbox.Options{Schema: e.schema, Writable: isRelay(cmd)})
+		if err != nil {
+			return cli.Usagef("%v", err)
+		}
+		defer db.Close()
+		return run(cmd, db, args)
+	}
+}
+
+// withRemit makes no call yet, so the outbox lacks its project until findProject.
+func (e *endpoints) withRemit(run func(*cobra.Command, *outbox.Outbox) error) runE {
+	return e.withDatabase(func(cmd *cobra.Command, db *outbox.Database, _ []string) error {
+		if cmd.Flag("project").Changed && e.Project == "" {
+			return cli.Usagef("--project must not be empty")
+		}
+		var options []grpc.DialOption
+		if isRelay(cmd) {
+			options = append(options, grpc.WithChainUnaryInterceptor(outbox.WithoutWaiting))
+		}
+		client, err := e.WithFailover(options...)
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		conn := statusConn{client.Conn()}
+		return plain(run(cmd, &outbox.Outbox{Database: db, Remit: changesv1.NewChangesServiceClient(conn), Conn: conn, Project: e.Project}))
+	})
+}
+
+// A statusConn turns the SDK's errors back into gRPC statuses, as the rest of the CLI has them.
+type statusConn struct{ grpc.ClientConnInterface }
+
+func (c statusConn) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
+	err := c.ClientConnInterface.Invoke(ctx, method, request, response, options...)
+	if e, ok := errors.AsType[*remit.Error](err); ok {
+		return reason.Error(e.Code, e.Reason, e.Message, e.Metadata)
+	}
+	return err
+}
+
+// findProject selects the same default as other commands.
+func findProject(ctx context.Context, o *outbox.Outbox) error {
+	if o.Project != "" {
+		return nil
+	}
+	me, err := organisationv1.NewOrganisationServiceClient(o.Conn).WhoAmI(ctx, &organisationv1.WhoAmIRequest{})
+	if o.Project = me.GetProjectName(); o.Project == api.AdminProject {
+		o.Project = api.DefaultProject
+	}
+	return err
+}
+
+// plain words an error of remit without gRPC's prefix.
+func plain(err error) error {
+	s, isStatus := status.FromError(err)
+	if _, isWorded := errors.AsType[*cli.Failure](err); err == nil || !isStatus || isWorded {
+		return err
+	}
+	hints := map[codes.Code]string{
+		codes.Unimplemented:    "upgrade every node: remit sync needs cluster level 21",
+		codes.PermissionDenied: "remit sync needs a key that can read and change the grants of the whole project: remit key create relay --admin-role editor",
+	}
+	return &cli.Failure{Message: cmp.Or(s.Message(), s.Code().String()), Hint: hints[s.Code()], Cause: err}
+}

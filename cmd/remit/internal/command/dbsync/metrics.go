@@ -1,0 +1,71 @@
+package dbsync
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
+)
+
+const scrapeTimeout = 5 * time.Second
+
+// metrics reads the backlog from the database on each scrape, so all relays report the same.
+type metrics struct {
+	db        *outbox.Database
+	up        prometheus.Gauge
+	delivered prometheus.Counter
+	warnings  prometheus.Counter
+	rows, lag *prometheus.Desc
+}
+
+func newMetrics(db *outbox.Database) *metrics {
+	return &metrics{
+		db:        db,
+		up:        prometheus.NewGauge(prometheus.GaugeOpts{Name: "remit_sync_up", Help: "1 if the relay can deliver rows."}),
+		delivered: prometheus.NewCounter(prometheus.CounterOpts{Name: "remit_sync_delivered_rows_total", Help: "Rows that this relay has delivered."}),
+		warnings: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "remit_sync_warnings_total", Help: "Rows that got a warning from this relay, such as for revoking a role that does not exist.",
+		}),
+		rows: prometheus.NewDesc("remit_sync_rows", "Undelivered rows, by state.", []string{"state"}, nil),
+		lag:  prometheus.NewDesc("remit_sync_lag_seconds", "Age of the oldest pending row.", nil, nil),
+	}
+}
+
+// Describe implements prometheus.Collector.
+func (m *metrics) Describe(out chan<- *prometheus.Desc) {
+	out <- m.rows
+	out <- m.lag
+}
+
+// Collect implements prometheus.Collector. If the database is down, remit_sync_up reports that.
+func (m *metrics) Collect(out chan<- prometheus.Metric) {
+	ctx, cancel := context.WithTimeout(context.Background(), scrapeTimeout)
+	defer cancel()
+	s, err := m.db.Status(ctx)
+	if err != nil {
+		return
+	}
+	for state, rows := range map[string]int64{"pending": s.Pending, "blocked": s.Blocked, "rejected": s.Rejected} {
+		out <- prometheus.MustNewConstMetric(m.rows, prometheus.GaugeValue, float64(rows), state)
+	}
+	out <- prometheus.MustNewConstMetric(m.lag, prometheus.GaugeValue, s.LagSeconds)
+}
+
+func (m *metrics) serve(address string) (stop func(), err error) {
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	registry, mux := prometheus.NewRegistry(), http.NewServeMux()
+	registry.MustRegister(m, m.up, m.delivered, m.warnings)
+	// Scrapes must leave two connections of the pool for deliveries.
+	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: 2}))
+	server := &http.Server{Handler: mux, ReadTimeout: scrapeTimeout, WriteTimeout: 2 * scrapeTimeout}
+	go func() { _ = server.Serve(listener) }() // until it is closed
+	return func() { _ = server.Close() }, nil
+}

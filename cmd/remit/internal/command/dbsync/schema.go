@@ -1,0 +1,94 @@
+package dbsync
+
+import (
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
+)
+
+const orderHelp = `With --order per-key, rows are delivered in order only within an ordering key. No key then delays another,
+and the revocations of rejected and blocked rows take effect at once. Relays of earlier releases stop. Tables
+that have per-key order keep it.`
+
+func addOrderFlag(cmd *cobra.Command) {
+	cmd.Flags().String("order", "global", "the `scope` within which rows are delivered in order: per-key (recommended) or global")
+}
+
+func isPerKey(cmd *cobra.Command) (bool, error) {
+	order := cmd.Flag("order").Value.String()
+	if order != "global" && order != "per-key" {
+		return false, cli.Usagef("invalid --order %q: expected per-key or global", order)
+	}
+	return order == "per-key", nil
+}
+
+func (e *endpoints) newSchemaCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "schema",
+		Short: "Print the SQL that creates the outbox tables",
+		Long:  "Prints the SQL that remit sync init runs, so that you can add it to your own migrations.\n\n" + orderHelp,
+		Example: `  remit sync schema --order per-key
+  remit sync schema --order per-key --database-schema remit > remit_outbox.sql`,
+		Args: cli.ExactArgs(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			perKey, err := isPerKey(cmd)
+			if err != nil {
+				return err
+			}
+			if err := outbox.ValidateSchema(e.schema); err != nil {
+				return cli.Usagef("%v", err)
+			}
+			_, err = io.WriteString(cmd.OutOrStdout(), outbox.SQL(e.schema, perKey))
+			return err
+		},
+	}
+	addOrderFlag(cmd)
+	return cmd
+}
+
+func (e *endpoints) newInitCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "init",
+		Short: "Create or upgrade the outbox tables",
+		Long: `Creates the outbox tables in --database-schema or the first schema of the search path, or upgrades those of an
+earlier release. Only their owner can use new tables, whatever the database's default privileges are.
+
+` + orderHelp,
+		Example: `  remit sync init --order per-key
+  remit sync init --order per-key --database postgres://app@localhost/app`,
+		Args: cli.ExactArgs(),
+		RunE: e.withDatabase(e.initialize),
+	}
+	addOrderFlag(cmd)
+	return cmd
+}
+
+func (e *endpoints) initialize(cmd *cobra.Command, db *outbox.Database, _ []string) error {
+	perKey, err := isPerKey(cmd)
+	if err != nil {
+		return err
+	}
+	lockedOut, err := db.Init(cmd.Context(), perKey)
+	if err != nil {
+		return err
+	}
+	layout, err := db.Inspect(cmd.Context())
+	if err != nil {
+		return err
+	}
+	if layout.PerKey && !perKey && cmd.Flag("order").Changed {
+		return &cli.Failure{Message: "the outbox has per-key order, and cannot return to global order", Hint: "omit --order, or create the tables in another schema"}
+	}
+	if len(lockedOut) > 0 {
+		cmd.PrintErrf("note: the new tables do not have the default privileges for %s, because whoever can insert a row can grant any access: "+
+			"grant the application and the relay what they need\n", cli.Printable(strings.Join(lockedOut, ", ")))
+	}
+	for _, notice := range noticesOf(layout) {
+		cmd.PrintErrln("warning:", cli.Printable(notice))
+	}
+	return e.say(cmd, struct{}{}, "the outbox tables are ready")
+}

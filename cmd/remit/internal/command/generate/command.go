@@ -1,0 +1,108 @@
+// Package generate has remit generate, which writes typed code for the resource types of a policy file. The code only declares them: the
+// logic is in the SDKs.
+package generate
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/definitions"
+	"github.com/remit-io/remit/fsm"
+)
+
+type options struct {
+	policies  []string
+	check     bool
+	camelCase bool
+	goPackage string
+}
+
+// NewCommand returns remit generate.
+func NewCommand() *cobra.Command {
+	var o options
+	cmd := &cobra.Command{
+		Use:        "generate FILE",
+		SuggestFor: []string{"codegen"},
+		Short:      "Write typed code for the resource types in a policy file, offline",
+		Long: `Writes a file with the resource types of a policy file, for the SDK of the language that the file's
+extension selects: .ts, .py or .go. Your application passes its rows to these types for checks and
+list filters. A misspelt permission or a missing column is then a compile error.
+
+It needs no node or API key, and never replaces a file that it did not generate.
+
+The exit code is 0 on success, 1 if --check finds that the file is not current, and 2 on an error.`,
+		Example: `  remit generate -f policy.yaml src/resource-types.ts --camel-case
+  remit generate -f policy.yaml app/resource_types.py
+  remit generate -f policy.yaml internal/authz/types.go --check`,
+		Args: cli.ExactArgs("FILE"),
+		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+			return []string{"ts", "py", "go"}, cobra.ShellCompDirectiveFilterFileExt
+		},
+		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) },
+	}
+	flags := cmd.Flags()
+	flags.StringArrayVarP(&o.policies, "file", "f", nil, "policy `file`, or - for standard input (repeat it if another file declares the permissions)")
+	cli.MarkFiles(flags, "file")
+	flags.BoolVar(&o.check, "check", false, "write nothing, and fail unless the file is current")
+	flags.BoolVar(&o.camelCase, "camel-case", false, "TypeScript: name the column team_id as teamId, in rows and in list filters")
+	flags.StringVar(&o.goPackage, "package", "", "Go: the package `name` (default: that of the directory's other files, or else the directory's name)")
+	return cmd
+}
+
+func (o *options) run(cmd *cobra.Command, path string) error {
+	render, err := o.renderer(path)
+	if err != nil {
+		return err
+	}
+	if len(o.policies) == 0 {
+		return cli.Usagef("-f is required: specify a policy file")
+	}
+	schema, _, err := definitions.ReadTypes(cmd, o.policies...)
+	if err != nil {
+		return err
+	}
+	if schema == nil {
+		return &cli.Failure{Message: "the policy declares no resource types", Hint: `add a section such as: types: {doc: "/doc/{id:int}"}`}
+	}
+	text, err := render(schema)
+	if err != nil {
+		return err
+	}
+	file, err := readOutput(path)
+	switch {
+	case err != nil:
+		return err
+	case file.has(text):
+		return cli.Printf(cmd, "%s is current\n", cli.Name(path))
+	case o.check:
+		cmd.PrintErrf("%s is not current: run this command without --check\n", cli.Name(path))
+		return cli.ErrDiffers
+	}
+	if err := file.replace(text); err != nil {
+		return fmt.Errorf("cannot write %s: %w", cli.Name(path), err)
+	}
+	return cli.Printf(cmd, "wrote %s with %s\n", cli.Name(path), cli.Count(len(schema.Types()), "type"))
+}
+
+// renderer chooses the language.
+func (o *options) renderer(path string) (func(*fsm.Schema) (string, error), error) {
+	extension := filepath.Ext(path)
+	isTypeScript := extension == ".ts" || extension == ".mts" || extension == ".cts"
+	switch {
+	case !isTypeScript && extension != ".py" && extension != ".go":
+		return nil, cli.Usagef("cannot tell the language of %s: use a name that ends in .ts, .py or .go", cli.Name(path))
+	case o.camelCase && !isTypeScript:
+		return nil, cli.Usagef("--camel-case is only for TypeScript: omit it")
+	case o.goPackage != "" && extension != ".go":
+		return nil, cli.Usagef("--package is only for Go: omit it")
+	case isTypeScript:
+		return func(s *fsm.Schema) (string, error) { return renderTypeScript(s, o.camelCase) }, nil
+	case extension == ".py":
+		return renderPython, nil
+	}
+	name, err := goPackageOf(path, o.goPackage)
+	return func(s *fsm.Schema) (string, error) { return renderGo(s, name) }, err
+}

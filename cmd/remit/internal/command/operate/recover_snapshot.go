@@ -1,0 +1,227 @@
+//go:build !windows
+
+package operate
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remit-io/remit/cluster/wire"
+	"github.com/remit-io/remit/cmd/remit/internal/backup/backupsource"
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/cli/nodeconfig"
+	"github.com/remit-io/remit/fsm"
+	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
+	"github.com/remit-io/remit/server"
+	"github.com/remit-io/remit/server/node"
+	"github.com/remit-io/remit/server/seed"
+)
+
+// A restoring is one run of remit recover snapshot.
+type restoring struct {
+	node        node.RestoreConfig
+	certFile    string
+	memoryLimit uint64 // MiB
+	output      cli.Format
+	source      backupsource.Source
+}
+
+// NewRestoreCommand returns the command that prepares a data directory from a backup. It shares its settings with remit serve.
+func NewRestoreCommand() *cobra.Command {
+	r := &restoring{}
+	cmd := &cobra.Command{
+		Use:   "snapshot FILE",
+		Short: "Start a new cluster from a snapshot or a continuous backup",
+		Long: `Prepares the data directory of the first node of a new cluster from a snapshot. Unlike remit snapshot
+restore, it has no size limit, and needs only as much memory as the node will. If FILE is -, the
+snapshot is read from standard input. FILE can also be the URL or directory of a continuous backup,
+which is restored to its newest state, or to the time or revision in --at.
+
+1. Run this command on the new node's machine, with an empty data directory.
+2. Start the node with remit serve.
+3. Start the other nodes with empty data directories, and add them with remit join.
+
+The cluster gets a new ID, so earlier revision tokens are invalid. The API keys in the snapshot
+work, and a cluster key is added: the one in REMIT_ROOT_KEY, or else a random one, which is printed
+to standard output and is shown only once. The command names the snapshot's outboxes, whose relays
+may stop until you run remit sync reset.
+
+If the snapshot is corrupt or does not fit in memory, nothing is written.`,
+		Example: `  remit recover snapshot backup.remit --data-dir /var/lib/remit
+  remit recover snapshot backup.remit --data-dir /var/lib/remit --tls-cert /etc/remit/node1.pem
+  remit recover snapshot s3://bucket/remit --private-key backup.key --data-dir /var/lib/remit
+  gunzip < backup.remit.gz | remit recover snapshot - --data-dir /var/lib/remit`,
+		Args: cli.ExactArgs("FILE"),
+		RunE: func(cmd *cobra.Command, args []string) error { return r.run(cmd, args[0]) },
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&r.node.DataDir, "data-dir", "", "data `directory` of the new node; created if it does not exist")
+	flags.StringVar(&r.certFile, "tls-cert", "", "PEM `file` with the certificate that the node will use, which determines its ID")
+	flags.StringVar(&r.node.RootKey, "root-key", "", "`secret` of the cluster key to add, random by default; prefer the environment variable, because other users can see flags")
+	flags.BoolVar(&r.node.NoRateLimits, "no-rate-limits", false, "start the cluster without default rate limits")
+	flags.Uint64Var(&r.memoryLimit, "memory-limit", 0, "memory limit in `MiB`; defaults to what the machine, the cgroup and GOMEMLIMIT allow")
+	flags.Var((*nodeconfig.MaxLevel)(&r.node.MaxLevel), "max-level", "start the cluster at this `level` instead of the highest; set it for remit serve too")
+	cli.OfferEnv(flags, "tls-cert", "root-key", "no-rate-limits", "memory-limit", "max-level")
+	cli.MarkFiles(flags, "tls-cert")
+	r.source.AddFlags(cmd)
+	cli.AddOutputFlag(cmd, &r.output)
+	cli.MarkDirectory(cmd, "data-dir")
+	return cmd
+}
+
+// complete validates the flags, and derives the rest of the configuration from them.
+func (r *restoring) complete(cmd *cobra.Command) (err error) {
+	if r.node.DataDir == "" {
+		return cli.Usagef("--data-dir is required: specify the new node's data directory")
+	}
+	if err := nodeconfig.ValidateMemoryLimit(r.memoryLimit); err != nil {
+		return err
+	}
+	if r.node.RootKey != "" {
+		if err := nodeconfig.ValidateRootKey(r.node.RootKey); err != nil {
+			return err
+		}
+	}
+	if r.certFile != "" {
+		if r.node.NodeID, err = wire.NodeIDIn(r.certFile); err != nil {
+			return cli.Usagef("--tls-cert: %v", err)
+		}
+	}
+	r.node.Logger = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	r.node.MemoryLimit = nodeconfig.LimitMemory(r.memoryLimit<<20, r.node.Logger)
+	return nil
+}
+
+func (r *restoring) run(cmd *cobra.Command, path string) error {
+	if err := r.complete(cmd); err != nil {
+		return err
+	}
+	generated := ""
+	if r.node.RootKey == "" {
+		generated, _ = seed.NewSecret()
+		r.node.RootKey = generated
+	}
+	isContinuous, err := r.source.IsContinuous(path)
+	if err != nil {
+		return err
+	}
+	restore := r.fromFile
+	if isContinuous {
+		restore = r.fromContinuous
+	}
+	state, name, err := restore(cmd, path)
+	if err != nil {
+		return err
+	}
+	outboxes := outboxesOf(state)
+	if r.output == cli.AsJSON {
+		return cli.WriteIndented(cmd.OutOrStdout(), struct {
+			DataDir   string                        `json:"data_dir"`
+			ClusterID string                        `json:"cluster_id"`
+			Epoch     string                        `json:"epoch"`
+			Revision  uint64                        `json:"revision"`
+			Key       string                        `json:"key,omitempty"`
+			Lifted    *clusterv1.LiftedRestrictions `json:"lifted,omitempty"`
+		}{r.node.DataDir, state.Cluster.String(), state.Epoch.String(), state.Revision, generated, outboxes})
+	}
+	printOutboxes(cmd, state, outboxes)
+	done := fmt.Sprintf("restored %s as cluster %s, whose only member is the node in %s", name, state.Cluster, cli.Name(r.node.DataDir))
+	const next = "Start the node on this data directory. Then start the others, and add each with remit join THIS_NODE:GOSSIP_PORT --addr NEW_NODE:GRPC_PORT."
+	if generated == "" {
+		cmd.PrintErrln(done + "\n" + next)
+		return nil
+	}
+	return cli.PrintSecret(cmd, generated, done+"\nA cluster key was added.", "rm -r "+cli.ShellPath(r.node.DataDir), next)
+}
+
+// fromFile prepares the data directory, and returns its state and the name of the source.
+func (r *restoring) fromFile(cmd *cobra.Command, path string) (*fsm.State, string, error) {
+	in, name := cmd.InOrStdin(), "standard input"
+	if path != "-" {
+		file, err := cli.Await(cmd, cli.PipeNotice(path, "writes to", path), func() (*os.File, error) { return os.Open(path) })
+		if err != nil {
+			return nil, "", &cli.Failure{Message: fmt.Sprintf("cannot read the snapshot: %v", err), Cause: err}
+		}
+		defer func() { _ = file.Close() }() // it is only read
+		in, name = file, cli.Name(path)
+	}
+	if cli.IsTerminal(in) {
+		return nil, "", &cli.Failure{Message: fmt.Sprintf("a snapshot is binary data, and %s is a terminal", name), Hint: "specify a file name, or use a pipe"}
+	}
+	state, err := node.Restore(cmd.Context(), &meteredReader{in, cli.NewMeter(cmd, "read", 0)}, r.node)
+	if err != nil {
+		return nil, "", r.explain(name, err)
+	}
+	return state, name, nil
+}
+
+func (r *restoring) fromContinuous(cmd *cobra.Command, location string) (*fsm.State, string, error) {
+	var loadErr error
+	name := "the backup"
+	state, err := node.RestoreState(cmd.Context(), func() (*fsm.State, error) {
+		loaded, err := r.source.Load(cmd, location, fsm.ID{})
+		if loadErr = err; err != nil {
+			return nil, err
+		}
+		name = loaded.String()
+		return loaded.State, nil
+	}, r.node)
+	if loadErr == nil && err != nil {
+		return nil, "", r.explain(name, err)
+	}
+	return state, name, loadErr
+}
+
+// outboxesOf returns the outboxes of a restored state, as remit snapshot restore reports them for an empty cluster, or nil.
+func outboxesOf(state *fsm.State) *clusterv1.LiftedRestrictions {
+	if lifted := server.DescribeLifted(&fsm.State{}, state); len(lifted.Restrictions) > 0 {
+		return lifted
+	}
+	return nil
+}
+
+func printOutboxes(cmd *cobra.Command, state *fsm.State, outboxes *clusterv1.LiftedRestrictions) {
+	if outboxes == nil {
+		return
+	}
+	cmd.PrintErrln("The relays of these outboxes stop if they have delivered rows since the snapshot:")
+	for _, outbox := range outboxes.Restrictions {
+		id, _ := fsm.ParseID(outbox.OrganisationId)
+		o, _ := state.Organisation(id)
+		cmd.PrintErrf("  %s in project %s of organisation %s\n", cli.Name(outbox.Name), outbox.ProjectName, cli.Name(o.Name))
+	}
+	if left := int(outboxes.Totals[string(fsm.RestrictionOutbox)]) - len(outboxes.Restrictions); left > 0 {
+		cmd.PrintErrf("  and %d more\n", left)
+	}
+	cmd.PrintErrln("For each of them, " + outboxes.Restrictions[0].Detail + ".")
+}
+
+func (r *restoring) explain(name string, err error) error {
+	failed := &cli.Failure{Message: fmt.Sprintf("%s was not restored: %v", name, err), Cause: err}
+	switch {
+	case errors.Is(err, fsm.ErrNoRoom):
+		failed.Message = fmt.Sprintf("%s was not restored: its data does not fit in %d MiB of memory", name, r.node.MemoryLimit>>20)
+		failed.Hint = "use a machine with more memory, or raise --memory-limit"
+	case errors.Is(err, fsm.ErrUpgrade):
+		failed.Hint = "use the version of remit that wrote the snapshot, or a newer one; remit snapshot inspect tells whether it is corrupt"
+	}
+	return failed
+}
+
+// A meteredReader reports its progress.
+type meteredReader struct {
+	r     io.Reader
+	meter *cli.Meter
+}
+
+// Read implements io.Reader.
+func (m *meteredReader) Read(to []byte) (int, error) {
+	n, err := m.r.Read(to)
+	m.meter.Add(n)
+	return n, err
+}

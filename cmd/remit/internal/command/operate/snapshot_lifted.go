@@ -1,0 +1,150 @@
+package operate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/fsm"
+	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
+	"github.com/remit-io/remit/server"
+	"github.com/remit-io/remit/server/seed"
+)
+
+// liftedHeadings has the kinds of lifted restrictions, in the order in which they are printed.
+var liftedHeadings = []struct {
+	kind    fsm.RestrictionKind
+	heading string
+}{
+	{fsm.RestrictionStop, "stopped principals are resumed"},
+	{fsm.RestrictionInvalidatedKey, "invalidated or deleted keys work again"},
+	{fsm.RestrictionDeactivatedUser, "users deactivated by SCIM are active again"},
+	{fsm.RestrictionDeletedUser, "users deleted by SCIM are active again"},
+	{fsm.RestrictionProvider, "deleted or reconfigured identity providers accept tokens as before"},
+	{fsm.RestrictionDeletedProject, "deleted projects are restored, with their grants"},
+	{fsm.RestrictionClosedResource, "closed resources are opened"},
+	{fsm.RestrictionRoleConditions, "roles lose conditions"},
+	{fsm.RestrictionRequirement, "permissions lose requirements"},
+	{fsm.RestrictionReserved, "permissions are no longer reserved"},
+	{fsm.RestrictionResourceStop, "stops on resources lose permissions that the snapshot lacks"},
+	{fsm.RestrictionExpiry, "expiries are removed or extended"},
+	{fsm.RestrictionOutbox, "outboxes are rewound, and their relays stop"},
+}
+
+// previewLifted returns the restrictions that a restore would lift. It compares the backup with a snapshot of the cluster here, because
+// an upload would change the cluster before anybody has confirmed. That works with older nodes, too. It adds the names of the organisations
+// that only the cluster has, whose outboxes stop as well.
+func previewLifted(
+	ctx context.Context, client clusterv1.ClusterServiceClient, backup *fsm.State, caller [32]byte, organisations map[string]string,
+) (*clusterv1.LiftedRestrictions, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := client.SaveSnapshot(ctx, &clusterv1.SaveSnapshotRequest{})
+	if err != nil {
+		return nil, err
+	}
+	current, err := fsm.ReadSnapshot(&pieceReader{stream: stream})
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(organisations, organisationNames(current))
+	maps.Copy(organisations, organisationNames(backup))
+	// The caller's key is added unless the backup has it, and decides whether another key is the last one, which cannot stay stopped.
+	if withCaller, err := withOperator(backup, seed.NewID(), "caller", caller); err == nil {
+		backup = withCaller
+	}
+	return server.DescribeLifted(current, current.AfterRestore(backup, time.Now().UnixMilli())), nil
+}
+
+// completeLifted adds what the preview knows and the response lacks: everything for a repeated request, and from an older node, either
+// everything or the outboxes.
+func completeLifted(lifted, preview *clusterv1.LiftedRestrictions) *clusterv1.LiftedRestrictions {
+	const outbox = string(fsm.RestrictionOutbox)
+	if lifted == nil {
+		return preview
+	}
+	if lifted.Totals[outbox] == 0 && preview.GetTotals()[outbox] > 0 {
+		proto.Merge(lifted, &clusterv1.LiftedRestrictions{
+			Restrictions: slices.DeleteFunc(slices.Clone(preview.Restrictions), func(r *clusterv1.LiftedRestriction) bool { return r.Kind != outbox }),
+			Totals:       map[string]int32{outbox: preview.Totals[outbox]},
+		})
+	}
+	return lifted
+}
+
+// A pieceReader reads the snapshot that a node streams.
+type pieceReader struct {
+	stream grpc.ServerStreamingClient[clusterv1.SaveSnapshotResponse]
+	left   []byte
+}
+
+// Read implements io.Reader.
+func (r *pieceReader) Read(to []byte) (int, error) {
+	for len(r.left) == 0 {
+		piece, err := r.stream.Recv()
+		if err != nil {
+			return 0, err
+		}
+		r.left = piece.GetData()
+	}
+	n := copy(to, r.left)
+	r.left = r.left[n:]
+	return n, nil
+}
+
+// printLifted lists lifted restrictions below a title. It prints nothing if there are none.
+func printLifted(w io.Writer, title string, lifted *clusterv1.LiftedRestrictions, organisations map[string]string) {
+	if len(lifted.GetRestrictions()) == 0 {
+		return
+	}
+	fmt.Fprintln(w, title)
+	for _, h := range liftedHeadings {
+		left := lifted.GetTotals()[string(h.kind)]
+		if left == 0 {
+			continue
+		}
+		fmt.Fprintf(w, "  %s (%d):\n", h.heading, left)
+		for _, r := range lifted.GetRestrictions() {
+			if r.GetKind() == string(h.kind) {
+				fmt.Fprintln(w, "    "+liftedLine(r, organisations))
+				left--
+			}
+		}
+		if left > 0 {
+			fmt.Fprintf(w, "    and %d more\n", left)
+		}
+	}
+	fmt.Fprintln(w, "Grants, memberships and links that were removed after the snapshot are also restored.")
+	if lifted.GetTotals()[string(fsm.RestrictionOutbox)] > 0 {
+		fmt.Fprintln(w, "Revocations that these outboxes delivered since the snapshot are undone until you reset each outbox after the restore:\n"+
+			"run remit sync reset --dry-run, then remit sync reset.")
+	}
+}
+
+func liftedLine(r *clusterv1.LiftedRestriction, organisations map[string]string) string {
+	line := cli.Name(r.GetName())
+	if r.GetDetail() != "" && r.GetKind() != string(fsm.RestrictionOutbox) { // its advice is printed once
+		line += " (" + r.GetDetail() + ")"
+	}
+	if r.GetProjectName() != "" && r.GetKind() != string(fsm.RestrictionDeletedProject) {
+		line += " in project " + r.GetProjectName()
+	}
+	return line + " of organisation " + cli.Name(cmp.Or(organisations[r.GetOrganisationId()], r.GetOrganisationId()))
+}
+
+// organisationNames returns the names of a state's organisations, by id.
+func organisationNames(s *fsm.State) map[string]string {
+	names := map[string]string{}
+	for o := range s.Organisations(fsm.ID{}) {
+		names[o.ID.String()] = o.Name
+	}
+	return names
+}

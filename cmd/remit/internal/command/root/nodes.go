@@ -1,0 +1,20 @@
+//go:build !windows
+
+package root
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/remit-io/remit/cmd/remit/internal/command/operate"
+	"github.com/remit-io/remit/cmd/remit/internal/command/serve"
+)
+
+// Commands that run a node, or work on its data folder.
+
+func newServeCommand() *cobra.Command { return serve.NewCommand() }
+
+func newRecoverCommand() *cobra.Command {
+	cmd := operate.NewRecoverCommand()
+	cmd.AddCommand(operate.NewRestoreCommand())
+	return cmd
+}

@@ -1,0 +1,127 @@
+package transfer
+
+import (
+	"context"
+	"math"
+	"path"
+	"slices"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/fsm"
+
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
+	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+)
+
+// maxDescribed is how many resources one call describes.
+const maxDescribed = 100
+
+// storedLinks is what a project has for the resources of an import and their ancestors, as far as the key may read it.
+type storedLinks struct {
+	parents map[string][]string
+	names   map[string]planner.Label
+	closed  map[string]bool
+
+	usesRequirements bool
+}
+
+func tooOldForLinks() error {
+	return &cli.Failure{Message: "this node is too old for links and display names", Hint: "upgrade the cluster"}
+}
+
+// read reads some resources and, unless it is empty, the whole subtree that an import replaces. Otherwise it tries the subtree that has
+// all the resources, for as many calls as describing them would take.
+func (s *storedLinks) read(ctx context.Context, c *api.Connection, client clients, resources []string, replaced string) error {
+	top, pages := replaced, math.MaxInt32
+	if replaced == "" {
+		if len(resources) == 0 {
+			return nil
+		}
+		top, pages = planner.CommonAncestor(resources), 1+len(resources)/maxDescribed
+	}
+	isComplete, err := s.readSubtree(ctx, c, client, top, pages)
+	if err != nil && (replaced != "" || !api.IsDenied(err)) {
+		return api.ExplainLook(err, "--replace-below compares the file with all links on and below the resource")
+	}
+	return s.readAncestors(ctx, c, client, resources, func(uri string) bool { return isComplete && api.IsBelow(uri, top) })
+}
+
+func (s *storedLinks) readSubtree(ctx context.Context, c *api.Connection, client clients, top string, pages int) (isComplete bool, err error) {
+	restart := func() { *s = storedLinks{map[string][]string{}, map[string]planner.Label{}, map[string]bool{}, false} }
+	restart()
+	next, err := (&api.Paging{Limit: pages}).EachKept(restart, func(page *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
+		page.Limit = new(int32(exportPage))
+		answer, err := client.changes.Export(ctx, &changesv1.ExportRequest{
+			ProjectName: c.Project, ResourceUri: top, LinksOnly: true, AcceptRestrictions: true, Pagination: page,
+			Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
+		})
+		if err == nil && answer.Definitions == nil {
+			err = tooOldForLinks()
+		}
+		s.usesRequirements = answer.GetUsesRequirements()
+		for _, uri := range answer.GetRestrictions().GetClosedResources() {
+			s.closed[uri] = true
+		}
+		for _, link := range answer.GetDefinitions().GetLinks() {
+			s.parents[link.ResourceUri] = append(s.parents[link.ResourceUri], link.ParentUri)
+		}
+		for _, r := range answer.GetDefinitions().GetDisplayNames() {
+			s.names[r.ResourceUri] = planner.Label{Text: r.DisplayName}
+		}
+		return 1, answer.GetPagination(), err
+	})
+	return err == nil && next.GetNextCursor() == "", err
+}
+
+// readAncestors describes the resources, and all that they inherit from, unless they are known. A cycle can run through any of them.
+func (s *storedLinks) readAncestors(ctx context.Context, c *api.Connection, client clients, resources []string, isKnown func(string) bool) error {
+	seen := map[string]bool{}
+	for len(resources) > 0 {
+		var level []string
+		for _, uri := range resources {
+			for ; !seen[uri]; uri = path.Dir(uri) {
+				seen[uri], level = true, append(level, uri)
+			}
+		}
+		for batch := range slices.Chunk(slices.DeleteFunc(slices.Clone(level), isKnown), maxDescribed) {
+			answer, err := client.DescribeResources(ctx, &accessv1.DescribeResourcesRequest{
+				ProjectName: c.Project, ResourceUris: batch, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
+			})
+			if err != nil {
+				return err
+			}
+			for _, r := range answer.Resources {
+				s.parents[r.ResourceUri], s.names[r.ResourceUri], s.closed[r.ResourceUri] = r.ParentUris, planner.Label{Text: r.DisplayName}, r.Closed
+			}
+		}
+		resources = nil
+		for _, uri := range level {
+			resources = append(resources, s.parents[uri]...)
+		}
+	}
+	return nil
+}
+
+// hasLinksBelow reports whether a subtree has links or display names. Nodes of any release can answer it.
+func hasLinksBelow(ctx context.Context, c *api.Connection, client clients, top string) (bool, error) {
+	answer, err := client.changes.Export(ctx, &changesv1.ExportRequest{
+		ProjectName: c.Project, ResourceUri: top, GrantsOnly: true, Pagination: &paginationv1.PaginationRequest{Limit: new(int32(1))},
+		Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
+	})
+	return answer.GetOmitsLinks(), api.ExplainLook(err, "--replace-below compares the file with all grants and links on and below the resource")
+}
+
+// isTooOldFor reports whether the node or the cluster's level rules out a link. Other errors are left to the import itself.
+func isTooOldFor(ctx context.Context, c *api.Connection, client clients, link fsm.Link) bool {
+	_, err := client.DescribeResources(ctx, &accessv1.DescribeResourcesRequest{ProjectName: c.Project, ResourceUris: []string{link.Child}})
+	if err == nil {
+		probe := changesFor([]entry{{resource: link.Child, parent: link.Parent}})
+		_, err = client.changes.Apply(ctx, &changesv1.ApplyRequest{ProjectName: c.Project, Changes: probe, DryRun: true})
+	}
+	return api.IsTooOld(err)
+}

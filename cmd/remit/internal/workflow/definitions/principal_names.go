@@ -1,0 +1,67 @@
+package definitions
+
+import (
+	"math"
+	"slices"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/fsm"
+
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+)
+
+func (r *reader) principalNames(n *yaml.Node) {
+	if isNothing(n) {
+		r.add(at(n), "expected principals with their names: write {} for none, so that --prune removes all if the file owns /, or omit principal_names")
+		return
+	}
+	r.file.hasPrincipalNames = true
+	r.entries(n, "principals to their display names", func(principal name, value *yaml.Node) {
+		if text, ok := r.text(value, "a display name"); ok {
+			r.file.principalNames = append(r.file.principalNames, displayName{principal, fsm.CleanDisplayName(text.text, fsm.MaxLevel)})
+		}
+	})
+}
+
+// ownsPrincipalNames reports whether --prune removes the names that the file does not have. They belong to the whole project.
+func (f *file) ownsPrincipalNames() bool {
+	return f.hasPrincipalNames && slices.Contains(f.ownsResources, "/")
+}
+
+// maxDescribed is how many principals DescribePrincipals takes.
+const maxDescribed = 500
+
+// lookAtPrincipalNames reads the display names of the principals that a file names and, with prune, all that it owns.
+func (l looker) lookAtPrincipalNames(f *file, prune bool) error {
+	note := func(all []*accessv1.NamedPrincipal) {
+		for _, named := range all {
+			l.PrincipalNames[named.GetPrincipalId()] = planner.Label{Text: named.GetDisplayName()}
+		}
+	}
+	for some := range slices.Chunk(f.principalNames, maxDescribed) {
+		answer, err := l.access.DescribePrincipals(l.ctx, &accessv1.DescribePrincipalsRequest{
+			ProjectName: l.name, PrincipalIds: mapped(some, func(d displayName) string { return d.of.text }),
+			Consistency: l.names.Freshness(), Token: l.names.Token(),
+		})
+		if api.IsTooOld(err) {
+			return tooOldFor("display names of principals", err)
+		} else if err != nil {
+			return err
+		}
+		if note(answer.GetPrincipals()); prune && f.ownsPrincipalNames() { // the export has the others, but an older node would not say so
+			break
+		}
+	}
+	if !prune || !f.ownsPrincipalNames() {
+		return nil
+	}
+	_, err := l.export(&changesv1.ExportRequest{ResourceUri: "/", WithDefinitions: true}, math.MaxInt, func(answer *changesv1.ExportResponse) (bool, error) {
+		note(answer.GetDefinitions().GetPrincipalNames())
+		return len(answer.GetRows()) > 0, nil // definitions come before all rows
+	})
+	return err
+}

@@ -1,0 +1,325 @@
+package definitions
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/cmd/remit/internal/client/catalogue"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
+	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+)
+
+// A project is what a node says that a project has, as far as a file is about it. It can have more permissions, roles and groups.
+type project struct {
+	// token is of the first answer. What changed after it may or may not be here, so changes are made only if nothing has that
+	// they are about.
+	token       string
+	permissions map[string]*permissionsv1.Permission
+	roles       map[string]*permissionsv1.Role
+	groups      map[string]*accessv1.Group
+	// State has the memberships that were read, and the grants, closed resources, links and display names that the file owns.
+	planner.State
+	// mayHaveLinks is whether an export of grants said that it omits links or display names.
+	mayHaveLinks bool
+	// leftScoped is a role or group in a scope that the file owns, if the file has no scopes.
+	leftScoped string
+	// strays has the members and all grants of each stray group, also those that the file does not own. See file.strayGroups.
+	strays map[string]planner.State
+	// reserved has the reserved permissions among the grants that were read.
+	reserved map[string]bool
+	// stopped has the permissions that --prune cannot delete, each with the resource of a stop that names it.
+	stopped map[string]string
+	types   typeState
+}
+
+// A looker asks a node for a project.
+type looker struct {
+	ctx         context.Context
+	permissions permissionsv1.PermissionsServiceClient
+	access      accessv1.AccessServiceClient
+	changes     changesv1.ChangesServiceClient
+	name        string // of the project
+	names       *catalogue.Catalogue
+	*project
+}
+
+func newLooker(ctx context.Context, node grpc.ClientConnInterface, name string) looker {
+	names := catalogue.New(ctx, node, name)
+	permissions, access := permissionsv1.NewPermissionsServiceClient(node), accessv1.NewAccessServiceClient(node)
+	return looker{ctx, permissions, access, changesv1.NewChangesServiceClient(node), name, names, &project{
+		permissions: names.Permissions.Known, roles: names.Roles.Known, groups: names.Groups.Known,
+		State: planner.NewState(), strays: map[string]planner.State{}, reserved: map[string]bool{}, stopped: map[string]string{},
+	}}
+}
+
+// look reads what a file is about. With prune, that is all that it owns.
+func (l looker) look(f *file, prune bool) error {
+	owned := f.spans()
+	withGrants, withClosed, withLinks, withStops := owned, owned, owned, owned
+	if !prune {
+		withGrants, withLinks = spansWith(f.granted(), owned), spansWith(f.described(), owned)
+		withClosed, withStops = spansWith(slices.Concat(f.closed, f.described()), owned), spansWith(f.stopped(), owned)
+	}
+	steps := []func() error{func() error { return l.lookAtDefinitions(f, prune) }}
+	members, below := func() error { return l.lookAtMembers(f) }, func() error { return l.lookBelow(f, withGrants) }
+	switch isLarge := prune || len(f.principals()) > few; {
+	case slices.Contains(f.ownsResources, "/") && (isLarge || len(f.groups) > few):
+		steps = append(steps, func() error {
+			_, err := l.readRows(f, span{top: "/"}, math.MaxInt, true)
+			return err
+		})
+	case isLarge:
+		steps = append(steps, members, below)
+	default:
+		steps = append(steps, members, func() error { return l.lookAtPrincipals(f, withGrants) })
+	}
+	if f.hasClosed {
+		steps = append(steps, func() error { return l.lookAtClosed(f, withClosed) })
+	}
+	if f.hasStops {
+		steps = append(steps, func() error { return l.lookAtStops(f, withStops) })
+	}
+	if prune && f.ownsPermissions {
+		steps = append(steps, func() error { return l.lookAtStopped(f) })
+	}
+	if f.hasLinks || f.hasDisplayNames {
+		steps = append(steps, func() error { return l.lookAtLinks(f, withLinks, math.MaxInt) })
+	}
+	if f.hasPrincipalNames {
+		steps = append(steps, func() error { return l.lookAtPrincipalNames(f, prune) })
+	}
+	if prune {
+		steps = append(steps, func() error { return l.lookAtStrays(f) })
+	}
+	steps = append(steps, func() error { return l.lookAtUncompared(f, prune) })
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lookAtMembers reads the members of the groups that list theirs.
+func (l looker) lookAtMembers(f *file) error {
+	var groups []string
+	var scopes []span
+	for _, g := range f.groups {
+		if now := l.groups[g.text]; g.hasMembers && now != nil {
+			groups, scopes = append(groups, g.text), append(scopes, span{top: cmp.Or(now.GetScope(), "/")})
+		}
+	}
+	if len(groups) > few {
+		isComplete, err := l.readRows(newFile(""), span{top: commonTop(scopes)}, len(groups)/requestsPerPage, true)
+		if isComplete || err != nil && !api.IsDenied(err) {
+			return err
+		}
+	}
+	for _, group := range groups {
+		if err := l.lookAtGroup(group, l.State); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l looker) lookAtGroup(group string, into planner.State) error {
+	return api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
+		return l.pageOfMembers(group, page, into)
+	})
+}
+
+func (l looker) pageOfMembers(group string, page *paginationv1.PaginationRequest, into planner.State) (*paginationv1.PaginationResponse, error) {
+	answer, err := l.access.ListGroupMembers(l.ctx, &accessv1.ListGroupMembersRequest{
+		ProjectName: l.name, Name: group, Pagination: page, Consistency: l.names.Freshness(), Token: l.names.Token(),
+	})
+	for _, m := range answer.GetMembers() {
+		into.Add(membership(group, m.GetPrincipalId()), planner.Value{Until: planner.ExpiryOf(m.GetUntil())})
+	}
+	return answer.GetPagination(), err
+}
+
+// lookAtStrays reads the members and the grants of the stray groups.
+func (l looker) lookAtStrays(f *file) error {
+	for _, group := range f.strayGroups(l.project) {
+		l.strays[group] = planner.NewState()
+		if err := l.eachAssignment(group, "", l.strays[group].Add); err != nil {
+			return err
+		}
+		if err := l.lookAtGroup(group, l.strays[group]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// few is up to how many principals or groups it is quicker to ask for the grants or members of each than for all that there are.
+const few = 50
+
+// exportPage is how many grants a node returns at a time.
+const exportPage = 1000
+
+// requestsPerPage is about how many small requests cost as much as a page of an export.
+const requestsPerPage = 10
+
+// principals returns those that have grants in the file.
+func (f *file) principals() map[string]bool {
+	return setOfNames(mapped(f.grants, func(g grant) name { return g.principal }))
+}
+
+// lookAtPrincipals reads what each principal of a file has in the spans where the file grants to it.
+func (l looker) lookAtPrincipals(f *file, spans []span) error {
+	type pair struct{ principal, top string }
+	pairs := map[pair]bool{}
+	for _, g := range f.grants {
+		pairs[pair{g.principal.text, spanOf(g.resource.text, spans).top}] = true
+	}
+	if len(pairs) > few {
+		if err := l.lookBelow(f, spans); !api.IsDenied(err) {
+			return err
+		}
+	}
+	for pair := range pairs {
+		err := l.eachAssignment(pair.principal, pair.top, func(r planner.Record, v planner.Value) {
+			if f.owns(r.Resource) {
+				l.Add(r, v)
+			}
+		})
+		if api.IsDenied(err) { // a tenant's key may read the grants on its resources instead
+			if other := l.lookBelow(f, spans); !api.IsDenied(other) {
+				return other
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// eachSpan reads spans. If they are many, it first tries the subtree that has them all, for about as long as a request for each would take.
+func eachSpan(spans []span, read func(s span, pages int) (isComplete bool, err error)) error {
+	if pages := len(spans) / requestsPerPage; pages > 0 {
+		if isComplete, err := read(span{top: commonTop(spans)}, pages); isComplete || err != nil && !api.IsDenied(err) {
+			return err
+		}
+	}
+	for _, s := range spans {
+		if _, err := read(s, math.MaxInt); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// export reads up to so many pages of an export, until take says that it has all that it needs. A page can come twice.
+func (l looker) export(request *changesv1.ExportRequest, pages int, take func(*changesv1.ExportResponse) (isDone bool, err error)) (isComplete bool, err error) {
+	request.ProjectName, request.Consistency, request.Token = l.name, organisationv1.Consistency(l.names.Freshness()), l.names.Token()
+	request.WithRules = true
+	err = api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
+		page.Limit, request.Pagination = proto.Int32(exportPage), page
+		answer, err := l.changes.Export(l.ctx, request)
+		if err != nil {
+			return nil, err
+		}
+		isDone, err := take(answer)
+		isComplete = err == nil && (isDone || answer.GetPagination().GetNextCursor() == "")
+		if pages--; isDone || pages == 0 {
+			return nil, err
+		}
+		return answer.GetPagination(), err
+	})
+	return isComplete, err
+}
+
+// lookBelow reads the grants that a file owns in some spans.
+func (l looker) lookBelow(f *file, spans []span) error {
+	return eachSpan(spans, func(s span, pages int) (bool, error) { return l.readRows(f, s, pages, false) })
+}
+
+// readRows reads the grants that a file owns in a span and, if asked, the memberships that its export has.
+func (l looker) readRows(f *file, s span, pages int, withMembers bool) (isComplete bool, err error) {
+	request := &changesv1.ExportRequest{ResourceUri: s.top, GrantsOnly: !withMembers, NeededOnly: withMembers && s.top != "/"}
+	return l.export(request, pages, func(answer *changesv1.ExportResponse) (isDone bool, err error) {
+		l.mayHaveLinks = l.mayHaveLinks || answer.GetOmitsLinks()
+		for _, permission := range answer.GetReservedPermissions() {
+			l.reserved[permission] = true
+		}
+		for _, row := range answer.GetRows() {
+			if row.GetStoppedOn() != "" {
+				continue
+			}
+			if isDone = s.isPast(row.GetResourceUri()); row.GetGroup() != "" || f.owns(row.GetResourceUri()) {
+				for r := range planner.RecordsOf(row) {
+					l.Add(r, planner.Value{Until: planner.ExpiryOf(row.Until)})
+				}
+			}
+		}
+		if !isDone || answer.GetPagination().GetNextCursor() == "" {
+			return false, nil
+		}
+		return l.names.NodeSupportsScopes() // an older node may ignore grants_only, and sort by principal
+	})
+}
+
+// lookAtClosed reads the closed resources that a file owns in some spans.
+func (l looker) lookAtClosed(f *file, spans []span) error {
+	if len(spans) > 1 {
+		isNew, err := l.names.NodeSupportsScopes()
+		if err != nil {
+			return err
+		}
+		if !isNew { // it ignores closed_only, and sends all definitions each time
+			spans = []span{{top: commonTop(spans)}}
+		}
+	}
+	return eachSpan(spans, func(s span, pages int) (bool, error) {
+		request := &changesv1.ExportRequest{ResourceUri: s.top, WithDefinitions: true, ClosedOnly: true}
+		return l.export(request, pages, func(answer *changesv1.ExportResponse) (isDone bool, err error) {
+			for _, uri := range answer.GetDefinitions().GetClosedResources() {
+				if isDone = s.isPast(uri); f.owns(uri) {
+					l.Put(closedMark(uri), nil)
+				}
+			}
+			return isDone || len(answer.GetRows()) > 0, nil // closed resources come before all grants
+		})
+	})
+}
+
+// eachAssignment reads the stored grants of a principal below a resource, or all of them if that is empty.
+func (l looker) eachAssignment(principal, below string, each func(planner.Record, planner.Value)) error {
+	who := cli.Holder(principal)
+	return api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
+		answer, err := l.permissions.GetAllAssignmentsForPrincipal(l.ctx, &permissionsv1.GetAllAssignmentsForPrincipalRequest{
+			ProjectName: l.name, PrincipalId: who.GetPrincipalId(), Everyone: who.GetEveryone(), Below: below, Pagination: page,
+			Consistency: l.names.Freshness(), Token: l.names.Token(),
+		})
+		for _, a := range answer.GetAssignments() {
+			add := func(name string, isRole bool, until *timestamppb.Timestamp) {
+				each(planner.Record{Kind: planner.Grant, IsRole: isRole, Principal: principal, Resource: a.GetResourceUri(), Name: name},
+					planner.Value{Until: planner.ExpiryOf(until)})
+			}
+			for _, p := range a.GetPermissions() {
+				add(p.GetName(), false, p.GetUntil())
+				l.reserved[p.GetName()] = p.GetReserved()
+			}
+			for _, r := range a.GetRoles() {
+				add(r.GetName(), true, r.GetUntil())
+			}
+		}
+		return answer.GetPagination(), err
+	})
+}
