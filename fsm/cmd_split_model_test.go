@@ -230,7 +230,7 @@ func (h *splitHistory) disturb() {
 
 func TestSplitsAgreeWithAClusterWithoutThem(t *testing.T) {
 	var histories, allowed, steps, stops int
-	for seed := range fsmtest.RulesSeeds(testsize.Of(40, 2000)) {
+	for seed := range fsmtest.RulesSeeds(testsize.Of(40, 10_000)) {
 		h := newSplitHistory(t, seed)
 		var last *fsm.Result
 		for round := byte(0); last == nil || last.More; round++ {

@@ -107,7 +107,7 @@ func compareCopies(h *fsmtest.RulesHistory, copies map[string]checkFunc) (allowe
 
 func TestReplicasAndSnapshotsAgreeWithRulesModel(t *testing.T) {
 	var histories, allowed, denied, movedStops int
-	for seed := range fsmtest.RulesSeeds(testsize.Of(340, 10_000)) {
+	for seed := range fsmtest.RulesSeeds(testsize.Of(340, 100_000)) {
 		h := fsmtest.NewRulesHistory(t, seed)
 		h.Moves = true
 		replica := updated(h, nil, h.State().WholeDelta(h.Project()))

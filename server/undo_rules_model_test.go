@@ -26,7 +26,7 @@ import (
 //  4. No part allows what neither the state before the undo nor that after it allows.
 func TestUndoRulesAgreeWithModel(t *testing.T) {
 	t.Parallel()
-	first, count := uint64(0), testsize.Of[uint64](300, 10_000)
+	first, count := uint64(0), testsize.Of[uint64](300, 100_000)
 	if n, err := strconv.ParseUint(os.Getenv("REMIT_RULES_HISTORIES"), 10, 64); err == nil {
 		count = n
 	}

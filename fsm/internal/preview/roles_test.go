@@ -78,7 +78,7 @@ func randomRoleCommand(r *rand.Rand, scope fsm.Scope, n int) fsm.Body {
 // For each request, a summary accounts for exactly the roles that give a permission on one side only, and the direction allows for them.
 func TestRoleDifferencesAgreeWithModel(t *testing.T) {
 	seen := map[string]int{}
-	for seed := range testsize.Of[uint64](25, 1000) {
+	for seed := range testsize.Of[uint64](25, 5000) {
 		r, m := rand.New(rand.NewPCG(seed, 8)), NewMachine(t)
 		for i := range 3 {
 			m.Must(&fsm.PutPermission{Scope: m.Scope, ID: ID{byte(1 + i)}, Name: fmt.Sprint("p", i)})

@@ -18,7 +18,7 @@ import (
 // TestEffectAgreesWithRulesModel: with requirements and stops, an effect reports nothing false, and covers every check that changes.
 func TestEffectAgreesWithRulesModel(t *testing.T) {
 	histories, seen := 0, map[string]int{}
-	for seed := range RulesSeeds(testsize.Of(360, 10_000)) {
+	for seed := range RulesSeeds(testsize.Of(360, 100_000)) {
 		h := NewRulesHistory(t, seed)
 		if h.Moves = true; seed%360 >= 300 {
 			h.AddTeams()

@@ -19,7 +19,7 @@ type rulesTest struct {
 
 func TestRulesAgreeWithModel(t *testing.T) {
 	seen, histories := map[string]int{}, 0
-	for seed := range RulesSeeds(testsize.Of(480, 10_000)) {
+	for seed := range RulesSeeds(testsize.Of(480, 100_000)) {
 		h := NewRulesHistory(t, seed)
 		if seed%480 >= 400 {
 			h.AddTeams()

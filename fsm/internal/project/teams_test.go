@@ -74,7 +74,7 @@ func (c *consulting) steps(read func(p *fsm.Project)) int {
 
 // TestCostOfTeamsInManyTenants compares the work for a member of every tenant's team with that for a member of ten.
 func TestCostOfTeamsInManyTenants(t *testing.T) {
-	c := newConsulting(t, testsize.Of(1200, 10_000))
+	c := newConsulting(t, testsize.Of(1200, 100_000))
 	read := base.Must(c.Project().Permission("doc.read"))
 	check := func(permission string, change func(who *fsm.Subject, tenant string)) func(*fsm.Project, fsm.Subject, string) any {
 		return func(p *fsm.Project, who fsm.Subject, tenant string) any {
@@ -177,7 +177,7 @@ func TestCostOfTenantWithConsultants(t *testing.T) {
 		return all
 	}
 	for _, withRules := range []bool{false, true} {
-		small, large := newConsulting(t, 100), newConsulting(t, testsize.Of(600, 10_000))
+		small, large := newConsulting(t, 100), newConsulting(t, testsize.Of(600, 100_000))
 		if withRules {
 			small.addRules()
 			large.addRules()
