@@ -9,19 +9,22 @@ BENCHTIME ?= 1s
 export GO FUZZTIME
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-long race lint lint-clients bench fuzz proto run docs tour console test-console test-clients example test-example packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions bench-sync test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat chart release test-release test-packages nightly clean
+.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions bench-sync test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat chart release test-release test-packages nightly clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
+# The compiler and the linker are quicker with more memory, and yield to running tests.
+TOOLEXEC = -toolexec 'nice env GOGC=400'
+
 build: ## build bin/remit
-	$(GO) build -o bin/remit ./cmd/remit
+	$(GO) build $(TOOLEXEC) -o bin/remit ./cmd/remit
 
 # Tests of clusters mostly wait, for elections and timeouts, so more of them run at a time than there are processors. The time limit is for a
-# package, and leaves room for a busy machine. make lint vets. The compiler and the linker are quicker with more memory, and yield to running tests.
-TEST = $(GO) test -vet=off -toolexec 'nice env GOGC=400' -p 3 -parallel 8 -timeout 30m
+# package, and leaves room for a busy machine. make lint vets.
+TEST = $(GO) test -vet=off $(TOOLEXEC) -p 3 -parallel 8 -timeout 30m
 # make test-long runs these packages, and elsewhere the tests whose names end in _Long. Some start real processes or run models. The
-# others take five seconds or more each to compile and link, and the tests of server run much of their code.
+# others take seconds each to compile and link, and the tests of server run much of their code.
 LONG = scripts/.*|cmd/remit/internal/testing/(e2e|model)|server/(authzen|events|kept|metrics|scim|internal/api/.*)
 
 # make test test-long runs the _Long tests together with the others of their package, which is then linked only once.
@@ -59,6 +62,9 @@ bench: build ## run the benchmarks (BENCHTIME=1s each), then compare checks with
 	$(GO) test -p 1 -timeout 60m -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) $(if $(filter %x,$(BENCHTIME)),-short) \
 		$$(grep -rl --include='*_test.go' '^func Benchmark' . | xargs -r -n 1 dirname | sort -u)
 	$(GO) run ./scripts/benchmarks -only throughput $(if $(filter %x,$(BENCHTIME)),-smoke,-rounds 20 -slice $(BENCHTIME))
+
+bench-instructions: ## compare the instructions per check and per grant with the last release (needs valgrind; AGAINST=HEAD)
+	scripts/benchmarks/instructions/compare $(or $(AGAINST),e2817214)
 
 fuzz: ## run every fuzz target (FUZZTIME=10s each)
 	scripts/fuzz
@@ -194,8 +200,8 @@ test-proxies: build ## protect an application with real nginx, Caddy and Traefik
 bin/idp: $(wildcard scripts/tools/idp/*)
 	$(GO) -C scripts/tools/idp build -o $(CURDIR)/$@ .
 
-measure: build bin/etcd bin/remit-f84dd6ac ## benchmark clusters against etcd and the last release (MEASURE="-only large,hang")
-	$(GO) run ./scripts/benchmarks -against bin/remit-f84dd6ac $(MEASURE)
+measure: build bin/etcd bin/remit-e2817214 ## benchmark clusters against etcd and the last release (MEASURE="-only large,hang")
+	$(GO) run ./scripts/benchmarks -against bin/remit-e2817214 $(MEASURE)
 
 attack: build ## test denial-of-service limits on local nodes (ATTACK=-smoke, ATTACK="-only searches")
 	$(GO) run ./scripts/tests/attack $(ATTACK)

@@ -123,7 +123,7 @@ func (b *batch) execute(c *Command) Result {
 func (b *batch) finish(revision uint64) *State {
 	b.state.bytes = b.bytes()
 	for _, o := range b.drafts {
-		b.organisations().Tree.Set(base.MapKey(o.ID), o.Finish(func(p *Project, firstExpiry int64) {
+		b.organisations().Set(base.MapKey(o.ID), o.Finish(func(p *Project, firstExpiry int64) {
 			b.indexProject(&o.Organisation, p, firstExpiry)
 		}))
 	}
@@ -168,9 +168,9 @@ func (b *batch) setSweeping(scope Scope, sweeping bool) {
 		b.state.sweeps, b.ownsSweeps = b.state.sweeps.Copy(), true
 	}
 	if sweeping {
-		b.state.sweeps.Tree.Set(base.ScopeMapKey(scope), scope)
+		b.state.sweeps.Set(base.ScopeMapKey(scope), scope)
 	} else {
-		b.state.sweeps.Tree.Delete(base.ScopeMapKey(scope))
+		b.state.sweeps.Delete(base.ScopeMapKey(scope))
 	}
 }
 
@@ -183,10 +183,10 @@ func (b *batch) setFirstExpiry(scope Scope, before, now int64) {
 		b.state.expiring, b.ownsExpiring = b.state.expiring.Copy(), true
 	}
 	if before != 0 {
-		b.state.expiring.Tree.Delete(project.QueueKey(before, project.ExpiryName(base.ScopeMapKey(scope))))
+		b.state.expiring.Delete(project.QueueKey(before, project.ExpiryName(base.ScopeMapKey(scope))))
 	}
 	if now != 0 {
-		b.state.expiring.Tree.Set(project.QueueKey(now, project.ExpiryName(base.ScopeMapKey(scope))), scope)
+		b.state.expiring.Set(project.QueueKey(now, project.ExpiryName(base.ScopeMapKey(scope))), scope)
 	}
 }
 

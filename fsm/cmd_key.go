@@ -17,16 +17,16 @@ type keyring struct {
 func (r keyring) copy() keyring { return keyring{r.ids.Copy(), r.hashes.Copy()} }
 
 func (r keyring) add(k *Key) {
-	r.ids.Tree.Set(base.MapKey(k.ID), k)
+	r.ids.Set(base.MapKey(k.ID), k)
 	if !k.Invalidated {
-		r.hashes.Tree.Set(string(k.Hash[:]), k)
+		r.hashes.Set(string(k.Hash[:]), k)
 	}
 }
 
 func (r keyring) remove(k *Key) {
-	r.ids.Tree.Delete(base.MapKey(k.ID))
+	r.ids.Delete(base.MapKey(k.ID))
 	if valid, ok := r.hashes.Get(string(k.Hash[:])); ok && valid.ID == k.ID { // an invalid key may have had the same secret
-		r.hashes.Tree.Delete(string(k.Hash[:]))
+		r.hashes.Delete(string(k.Hash[:]))
 	}
 }
 

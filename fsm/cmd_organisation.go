@@ -97,7 +97,7 @@ func (c *DeleteOrganisation) apply(b *batch) Result {
 		b.state.reindex(p, nil)
 	}
 	delete(b.drafts, c.Organisation)
-	if o, ok := b.organisations().Tree.Delete(base.MapKey(c.Organisation)); ok { // it may be new in this batch
+	if o, ok := b.organisations().Delete(base.MapKey(c.Organisation)); ok { // it may be new in this batch
 		b.state.bytes -= o.Usage().Bytes
 	}
 	for _, scope := range slices.Collect(b.state.sweepingIn(c.Organisation)) {

@@ -49,12 +49,12 @@ func (s *State) reindex(old, next *Provider) {
 	s.providers = s.providers.Copy()
 	if old != nil {
 		for _, key := range project.ProviderKeys(old) {
-			s.providers.Tree.Delete(key)
+			s.providers.Delete(key)
 		}
 	}
 	if next != nil {
 		for _, key := range project.ProviderKeys(next) {
-			s.providers.Tree.Set(key, providerName{next.Organisation, next.Name})
+			s.providers.Set(key, providerName{next.Organisation, next.Name})
 		}
 	}
 }

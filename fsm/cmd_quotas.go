@@ -75,7 +75,7 @@ func (s *State) recount(from uint32) {
 	converted := base.OrderedMap[*Organisation]{}.Copy()
 	for old := range s.organisations.From("") {
 		o := project.Recounted(*old, s.Level)
-		converted.Tree.Load(base.MapKey(o.ID), o)
+		converted.Load(base.MapKey(o.ID), o)
 		s.bytes += o.Usage().Bytes - old.Usage().Bytes
 	}
 	s.organisations = converted

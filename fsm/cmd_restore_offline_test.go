@@ -102,7 +102,7 @@ func projectRecords(p *Project) []byte {
 	o.AddProject(p)
 	s := &State{Level: MaxLevel}
 	s.organisations = s.organisations.Copy()
-	s.organisations.Tree.Set("", &o.Organisation)
+	s.organisations.Set("", &o.Organisation)
 	var b bytes.Buffer
 	_ = s.WriteSnapshot(&b) // a buffer takes everything
 	return b.Bytes()

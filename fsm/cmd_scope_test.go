@@ -156,7 +156,11 @@ func TestListsByScope(t *testing.T) {
 			t.Errorf("in %q after %q are %q, want %s", c[0], c[1], got, c[2])
 		}
 	}
-	keys := project.ViewOf(m.project()).GroupRecords().Tree.Keys()
+	var keys []string
+	project.ViewOf(m.project()).GroupRecords().Ascend("", func(key string, _ *Group) bool {
+		keys = append(keys, key)
+		return true
+	})
 	if !slices.ContainsFunc(keys, func(key string) bool { return !IsGroup(key) }) {
 		t.Errorf("no group is stored under the key of a scope: %q", keys)
 	}

@@ -22,7 +22,7 @@ func (m *machine) sweepKeys(limit int) (steps int) {
 	return steps
 }
 
-func (m *machine) keyCount() int { return m.store.State().keys.ids.Tree.Len() }
+func (m *machine) keyCount() int { return m.store.State().keys.ids.Len() }
 
 // putKeys creates n keys in a project, in one batch.
 func (m *machine) putKeys(scope Scope, n int) (ids []ID) {
@@ -303,7 +303,7 @@ func TestSweepKeysStartsAgain(t *testing.T) {
 		}
 		m.must(&DeleteProject{second})
 		m.sweepKeys(2)
-		if got, want := m.keyCount(), start.keys.ids.Tree.Len()-21; got != want {
+		if got, want := m.keyCount(), start.keys.ids.Len()-21; got != want {
 			t.Errorf("deleted after %d steps there are %d keys left, want %d", at, got, want)
 		}
 	}

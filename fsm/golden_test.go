@@ -337,7 +337,7 @@ func goldenStateOfLevel2(t testing.TB) *State {
 	m.must(&RestoreChunk{goldenID(0x61), 0, []byte("first")})
 	m.must(&RestoreChunk{goldenID(0x61), 5, []byte("second")})
 	s := m.store.State()
-	if young, old := s.requests.young, s.requests.old; young.len() != 2 || old.len() != 3 || young.errors.Tree.Len() != 1 || old.errors.Tree.Len() != 1 {
+	if young, old := s.requests.young, s.requests.old; young.len() != 2 || old.len() != 3 || young.errors.Len() != 1 || old.errors.Len() != 1 {
 		t.Fatalf("%d and %d requests are remembered", young.len(), old.len())
 	}
 	return s
@@ -361,7 +361,7 @@ func goldenStateOfLevel4(t testing.TB) *State {
 	m.must(&RaiseLevel{4})
 	m.play(goldenFailures()...)
 	s := m.store.State()
-	if old, young := s.requests.old.errors.Tree.Len(), s.requests.young.errors.Tree.Len(); old != 1 || young != 7 || s.Sum() == 0 {
+	if old, young := s.requests.old.errors.Len(), s.requests.young.errors.Len(); old != 1 || young != 7 || s.Sum() == 0 {
 		t.Fatalf("%d and %d errors are remembered, the sum is %x", old, young, s.Sum())
 	}
 	return s

@@ -82,7 +82,7 @@ func (g *generation) find(key string) (Outcome, bool) {
 func (g *generation) put(e *index.Edit, r request, err *Error) {
 	g.requests.Put(e, r.key(), string(r[requestKeyBytes:]))
 	if err != nil {
-		_, _ = g.errors.Tree.Set(r.key(), err)
+		g.errors.Set(r.key(), err)
 	}
 }
 
@@ -216,7 +216,7 @@ func (b *snapshotLoader) addRequests(r *requestsRecord) error {
 	switch {
 	case b.state.Level < base.LevelOfClusters:
 		return fmt.Errorf("level %d does not support idempotency records", b.state.Level)
-	case b.state.organisations.Tree == nil:
+	case b.state.organisations.IsZero():
 		return fmt.Errorf("idempotency records precede the cluster record")
 	case r.Old && len(b.young) > 0:
 		return fmt.Errorf("old idempotency records follow the young ones")
@@ -242,7 +242,7 @@ func (b *snapshotLoader) addRequests(r *requestsRecord) error {
 			if err != nil {
 				return fmt.Errorf("request %x has an invalid error: %w", q.key(), err)
 			}
-			_, _ = g.errors.Tree.Set(q.key(), failure)
+			g.errors.Set(q.key(), failure)
 			failures = failures[1:]
 		}
 	}

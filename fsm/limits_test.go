@@ -317,7 +317,7 @@ func runKeys(t *testing.T, full fullProject, seed uint64, choose keyChoice) erro
 		}
 		at++
 	}
-	if others := full.keys; at != len(list) || m.keyCount()-at != full.State.keys.ids.Tree.Len()-len(others) {
+	if others := full.keys; at != len(list) || m.keyCount()-at != full.State.keys.ids.Len()-len(others) {
 		return fmt.Errorf("%d keys of %d are listed, there are %d", at, len(list), m.keyCount())
 	}
 	return nil

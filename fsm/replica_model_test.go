@@ -53,7 +53,7 @@ func checkedRows(p *Project) (all []string) {
 	}
 	for _, provider := range providersIn(p) {
 		memberships := slices.Collect(field[index.Index](provider, "memberships").Grants(index.Grant{}))
-		add("provider", provider.Name, memberships, field[base.OrderedMap[string]](provider, "deactivated", "OrderedMap").Len())
+		add("provider", provider.Name, memberships, field[base.OrderedSet](provider, "deactivated", "OrderedSet").Len())
 		for _, name := range provisionedNames {
 			add("deactivated", name, hasDeactivated(p, provider.Person(name)))
 		}

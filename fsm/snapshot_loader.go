@@ -33,14 +33,14 @@ func (b *snapshotLoader) add(kind codec.RecordKind, data []byte) error {
 	switch {
 	case int(kind) < len(stateLoaders) && stateLoaders[kind] != nil:
 		return stateLoaders[kind](b, data)
-	case kind == codec.RecordOrganisation && b.state.organisations.Tree == nil:
+	case kind == codec.RecordOrganisation && b.state.organisations.IsZero():
 		return fmt.Errorf("an organisation precedes the cluster record")
 	}
 	return b.organisations.Add(kind, data)
 }
 
 func (b *snapshotLoader) addCluster(r *clusterRecord) error {
-	if b.state.organisations.Tree != nil {
+	if !b.state.organisations.IsZero() {
 		return fmt.Errorf("duplicate cluster record")
 	}
 	if r.Sum != 0 && b.state.Level < base.LevelOfSums {
@@ -59,7 +59,7 @@ func (b *snapshotLoader) addCluster(r *clusterRecord) error {
 }
 
 func (b *snapshotLoader) addKey(r *keyRecord) error {
-	if b.state.organisations.Tree == nil || b.organisations.HasOrganisation() {
+	if b.state.organisations.IsZero() || b.organisations.HasOrganisation() {
 		return fmt.Errorf("a key record is not between the cluster and the organisations")
 	}
 	if err := ValidateKeyName(r.Name, b.state.Level); err != nil {
@@ -97,7 +97,7 @@ func (b *snapshotLoader) addKey(r *keyRecord) error {
 func (b *snapshotLoader) addOrganisations(all []*Organisation) {
 	next := newBatch(&b.state)
 	for _, o := range all {
-		next.organisations().Tree.Set(base.MapKey(o.ID), o)
+		next.organisations().Set(base.MapKey(o.ID), o)
 		next.state.bytes += o.Usage().Bytes
 		for _, provider := range project.ProvidersOf(o) {
 			next.state.reindex(nil, provider)
@@ -115,7 +115,7 @@ func (b *snapshotLoader) finish() (*State, error) {
 		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
 	b.addOrganisations(organisations)
-	if b.state.organisations.Tree == nil {
+	if b.state.organisations.IsZero() {
 		return nil, fmt.Errorf("read snapshot: the cluster record is missing")
 	}
 	if err := b.finishHistory(); err != nil {

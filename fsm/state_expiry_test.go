@@ -83,7 +83,7 @@ func sameAfterSnapshot(s *State) error {
 // projectsWithExpiries lists the projects in which something expires, as the state and as each project knows it.
 func projectsWithExpiries(s *State) string {
 	var listed, found []string
-	s.expiring.Copy().Tree.Scan(func(place string, scope Scope) bool {
+	s.expiring.Copy().Ascend("", func(place string, scope Scope) bool {
 		listed = append(listed, fmt.Sprintf("%x %v", place[:8], scope))
 		return true
 	})

@@ -106,7 +106,7 @@ func (c *Client) Check(ctx context.Context, who Subject, permission, resource st
 	o := questionOptionsOf(options)
 	r, q := c.reading(o), Question{who, permission, resource, o.values, o.parents}
 	var local [1]bool
-	if ok, err := c.replica.decide(ctx, &r, oneCheck, local[:], func(int) Question { return q }); ok {
+	if ok, err := replicaOf(c).decide(ctx, &r, oneCheck, local[:], func(int) Question { return q }); ok {
 		return local[0], asError(err)
 	}
 	if allowed, known := c.cache.get(&r, &q); known {
@@ -230,7 +230,7 @@ func (c *Client) decide(
 	ask func(places []int) (allowed []bool, token string, err *Error),
 ) ([]bool, error) {
 	all := make([]bool, count)
-	if ok, err := c.replica.decide(ctx, r, call, all, question); err != nil {
+	if ok, err := replicaOf(c).decide(ctx, r, call, all, question); err != nil {
 		return nil, err
 	} else if ok {
 		return all, nil

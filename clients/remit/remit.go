@@ -74,7 +74,7 @@ type Client struct {
 	nodes   *nodes
 	newest  atomic.Pointer[token.Token] // of own writes, and of fully consistent answers
 	cache   *cache                      // nil if there is none
-	replica *replica                    // likewise
+	replica any                         // likewise; see replicaOf
 
 	life  context.Context
 	close context.CancelFunc
@@ -118,7 +118,7 @@ func New(config Config) (*Client, error) {
 // Close closes the connections. Subsequent calls fail. A local replica first reports which grants it has
 // used, and Close returns an error if that fails.
 func (c *Client) Close() error {
-	err := c.replica.close()
+	err := replicaOf(c).close()
 	c.close()
 	c.nodes.close()
 	return asError(err)

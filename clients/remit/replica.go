@@ -52,6 +52,13 @@ type replicaState struct {
 	replaced   chan struct{}
 }
 
+// replicaOf returns a client's replica, or nil. No field or method of Client may name that type: each package that uses a client would
+// compile the generic types of the replica's state again.
+func replicaOf(c *Client) *replica {
+	r, _ := c.replica.(*replica)
+	return r
+}
+
 func startReplica(c *Client) *replica {
 	r := &replica{client: c, used: used.New(), mismatches: mismatch.New()}
 	r.publish(replicaState{})
@@ -98,8 +105,8 @@ func (c *Client) ReplicaStatus() ReplicaStatus {
 	if c.replica == nil {
 		return ReplicaStatus{}
 	}
-	s := c.replica.current.Load()
-	status := ReplicaStatus{Ready: s.serves(nil), Fallbacks: c.replica.fallbacks.Load(), Err: asError(s.err)}
+	s := replicaOf(c).current.Load()
+	status := ReplicaStatus{Ready: s.serves(nil), Fallbacks: replicaOf(c).fallbacks.Load(), Err: asError(s.err)}
 	if s.data != nil {
 		status.Token = s.token.Text
 	}
@@ -118,7 +125,7 @@ func (c *Client) WaitForReplica(ctx context.Context, atLeast string) error {
 		return &Error{Code: codes.InvalidArgument, Reason: "INVALID_REVISION_TOKEN", Message: "invalid revision token: pass one from a response"}
 	}
 	for {
-		s := c.replica.current.Load()
+		s := replicaOf(c).current.Load()
 		if s.serves(wanted) {
 			return nil
 		}

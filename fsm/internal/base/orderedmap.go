@@ -1,58 +1,102 @@
 package base
 
-import (
-	"cmp"
-	"iter"
-
-	"github.com/tidwall/btree"
-)
+import "iter"
 
 // An OrderedMap is a copy-on-write B-tree with string keys. The zero value is empty. Change only a copy: a published map is immutable.
-type OrderedMap[V any] struct{ Tree *btree.Map[string, V] }
+// Maps are equal if they are the same copy. V must not be an interface, and unless it is a pointer, each value takes an allocation.
+type OrderedMap[V any] struct{ tree stringTree }
 
-// Copy returns a copy whose Tree can be changed.
-func (t OrderedMap[V]) Copy() OrderedMap[V] { return OrderedMap[V]{CopyTree(t.Tree)} }
+// Copy returns a copy that can be changed.
+func (m OrderedMap[V]) Copy() OrderedMap[V] { return OrderedMap[V]{m.tree.copy()} }
 
-// CopyTree returns a copy that can be changed. Others may read or copy the same tree at the same
-// time. The library's Copy writes to the tree that it copies, so it gets a struct of its own.
-func CopyTree[K cmp.Ordered, V any](t *btree.Map[K, V]) *btree.Map[K, V] {
-	if t == nil {
-		return new(btree.Map[K, V])
-	}
-	own := *t
-	return own.Copy()
-}
-
-// Get returns the value of a key.
-func (t OrderedMap[V]) Get(key string) (v V, ok bool) {
-	if t.Tree == nil {
-		return v, false
-	}
-	return t.Tree.Get(key)
-}
+// IsZero reports whether this is the zero value, which no copy is.
+func (m OrderedMap[V]) IsZero() bool { return m.tree.p == nil }
 
 // Len returns the number of keys.
-func (t OrderedMap[V]) Len() int {
-	if t.Tree == nil {
-		return 0
-	}
-	return t.Tree.Len()
+func (m OrderedMap[V]) Len() int { return m.tree.len() }
+
+// Get returns the value of a key.
+func (m OrderedMap[V]) Get(key string) (v V, ok bool) {
+	v, ok = m.tree.get(key).(V)
+	return
+}
+
+// KeyAt returns the key at a position, or "" if there is none.
+func (m OrderedMap[V]) KeyAt(i int) string { return m.tree.keyAt(i) }
+
+// Set stores a value, and reports whether it replaced one.
+func (m OrderedMap[V]) Set(key string, v V) bool {
+	_, replaced := m.tree.set(key, v)
+	return replaced
+}
+
+// Load is Set for keys that come in ascending order, for which it is faster. It also returns the replaced value.
+func (m OrderedMap[V]) Load(key string, v V) (old V, ok bool) {
+	found, _ := m.tree.load(key, v)
+	old, ok = found.(V)
+	return
+}
+
+// Delete removes a key, and returns its value.
+func (m OrderedMap[V]) Delete(key string) (old V, ok bool) {
+	found, _ := m.tree.delete(key)
+	old, ok = found.(V)
+	return
+}
+
+// Ascend yields the entries in order of their keys, beginning at the given one.
+func (m OrderedMap[V]) Ascend(from string, yield func(string, V) bool) {
+	m.tree.ascend(from, func(key string, v any) bool { return yield(key, v.(V)) })
 }
 
 // From yields the values in order of their keys, beginning at the given one.
-func (t OrderedMap[V]) From(key string) iter.Seq[V] {
+func (m OrderedMap[V]) From(key string) iter.Seq[V] {
 	return func(yield func(V) bool) {
-		if t.Tree != nil {
-			t.Tree.Ascend(key, func(_ string, v V) bool { return yield(v) })
-		}
+		m.tree.ascend(key, func(_ string, v any) bool { return yield(v.(V)) })
 	}
 }
 
 // After is From without the value of the given key.
-func (t OrderedMap[V]) After(key string) iter.Seq[V] {
+func (m OrderedMap[V]) After(key string) iter.Seq[V] {
 	return func(yield func(V) bool) {
-		if t.Tree != nil {
-			t.Tree.Ascend(key, func(k string, v V) bool { return k == key || yield(v) })
-		}
+		m.tree.ascend(key, func(k string, v any) bool { return k == key || yield(v.(V)) })
 	}
 }
+
+// A NumberMap is an OrderedMap with integer keys.
+type NumberMap[K ~uint32 | ~uint64, V any] struct{ tree numberTree }
+
+// Copy returns a copy that can be changed.
+func (m NumberMap[K, V]) Copy() NumberMap[K, V] { return NumberMap[K, V]{m.tree.copy()} }
+
+// Len returns the number of keys.
+func (m NumberMap[K, V]) Len() int { return m.tree.len() }
+
+// Get returns the value of a key.
+func (m NumberMap[K, V]) Get(key K) (v V, ok bool) {
+	v, ok = m.tree.get(uint64(key)).(V)
+	return
+}
+
+// At returns the value at a position.
+func (m NumberMap[K, V]) At(i int) (v V, ok bool) {
+	v, ok = m.tree.at(i).(V)
+	return
+}
+
+// Set stores a value, and reports whether it replaced one.
+func (m NumberMap[K, V]) Set(key K, v V) bool {
+	_, replaced := m.tree.set(uint64(key), v)
+	return replaced
+}
+
+// Delete removes a key.
+func (m NumberMap[K, V]) Delete(key K) { m.tree.delete(uint64(key)) }
+
+// Ascend yields the entries in order of their keys, beginning at the given one.
+func (m NumberMap[K, V]) Ascend(from K, yield func(K, V) bool) {
+	m.tree.ascend(uint64(from), func(key uint64, v any) bool { return yield(K(key), v.(V)) })
+}
+
+// All yields the entries in order of their keys.
+func (m NumberMap[K, V]) All(yield func(K, V) bool) { m.Ascend(0, yield) }

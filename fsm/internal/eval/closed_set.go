@@ -4,8 +4,7 @@ import (
 	"iter"
 	"strings"
 
-	"github.com/tidwall/btree"
-
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/index"
 )
 
@@ -14,8 +13,8 @@ import (
 //
 // Versions share their memory, so a change copies a few kilobytes however large the set is.
 type Closed struct {
-	uris  index.Table       // for checks: a lookup in the tree would miss the cache at each level
-	order btree.Set[string] // the same, for lists
+	uris  index.Table     // for checks: a lookup in the tree would miss the cache at each level
+	order base.OrderedSet // the same, for lists
 	edit  *index.Edit
 	// depths has a bit for each number of segments that one of them has: others need not be looked up.
 	depths uint64
@@ -26,8 +25,7 @@ func (c *Closed) Clone() *Closed {
 	if c == nil {
 		return nil
 	}
-	order := c.order // Copy writes to its receiver, which others may be reading
-	return &Closed{c.uris, *order.Copy(), new(index.Edit), c.depths}
+	return &Closed{c.uris, c.order.Copy(), new(index.Edit), c.depths}
 }
 
 // LoadClosed returns the set of resources that are in ascending order. It is faster than adding each.
@@ -53,7 +51,7 @@ func (c *Closed) Add(uri string) *Closed {
 		c = &Closed{edit: new(index.Edit)}
 	}
 	c.uris.Put(c.edit, uri, "")
-	c.order.Insert(uri)
+	c.order.Set(uri, true)
 	c.depths |= depthBit(uri)
 	return c
 }
@@ -61,7 +59,7 @@ func (c *Closed) Add(uri string) *Closed {
 // Remove is the inverse of Add. It leaves the depth noted, which costs a check one lookup at most.
 func (c *Closed) Remove(uri string) *Closed {
 	c.uris.Delete(c.edit, uri)
-	if c.order.Delete(uri); c.Len() == 0 {
+	if c.order.Set(uri, false); c.Len() == 0 {
 		return nil
 	}
 	return c

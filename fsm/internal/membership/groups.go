@@ -50,7 +50,7 @@ func (g *Groups) Append(all []string, a *Area) (_ []string, isAll bool) {
 
 func (g *Groups) appendBelow(all []string, uri string) []string {
 	prefix := strings.TrimSuffix(uri, "/") + "/"
-	g.scoped.Tree.Ascend(prefix, func(scope string, names []string) bool {
+	g.scoped.Ascend(prefix, func(scope string, names []string) bool {
 		isBelow := strings.HasPrefix(scope, prefix)
 		if isBelow {
 			all = append(all, names...)
@@ -77,15 +77,15 @@ func (g *Groups) set(scope, name string, isMember bool) {
 }
 
 func (g *Groups) replace(scope string, names []string) {
-	if g.scoped.Tree == nil {
+	if g.scoped.IsZero() {
 		g.scoped = g.scoped.Copy()
 	}
 	switch {
 	case scope == "":
 		g.unscoped = names
 	case len(names) == 0:
-		g.scoped.Tree.Delete(scope)
+		g.scoped.Delete(scope)
 	default:
-		g.scoped.Tree.Set(scope, names)
+		g.scoped.Set(scope, names)
 	}
 }

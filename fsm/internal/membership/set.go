@@ -180,13 +180,13 @@ func (x *indexer) put(member string, groups *Groups) {
 	}
 	member = strings.Clone(member)
 	x.own[member] = groups
-	x.set.byScope.Tree.Set(member, groups)
+	x.set.byScope.Set(member, groups)
 	x.set.isIndexed.Put(x.edit, member, "")
 }
 
 func (x *indexer) drop(member string) {
 	delete(x.own, member)
-	x.set.byScope.Tree.Delete(member)
+	x.set.byScope.Delete(member)
 	x.set.isIndexed.Delete(x.edit, member)
 }
 

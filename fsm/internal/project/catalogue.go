@@ -6,8 +6,6 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/tidwall/btree"
-
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/packed"
 )
@@ -26,7 +24,7 @@ type CatalogueRecord interface {
 type catalogue[T CatalogueRecord] struct {
 	names   base.OrderedMap[T]
 	ids     base.OrderedMap[T]
-	numbers *btree.Map[number, T]
+	numbers base.NumberMap[number, T]
 	// nameCache duplicates names in a hash map. Without it, the tree search would take a fifth of a check.
 	nameCache *nameCache[T]
 	bytes     int64     // estimated memory
@@ -45,7 +43,7 @@ const (
 )
 
 func (c catalogue[T]) copy() catalogue[T] {
-	return catalogue[T]{c.names.Copy(), c.ids.Copy(), base.CopyTree(c.numbers), c.nameCache, c.bytes, c.order}
+	return catalogue[T]{c.names.Copy(), c.ids.Copy(), c.numbers.Copy(), c.nameCache, c.bytes, c.order}
 }
 
 // find looks up a record by ID if the string has the form of one, and otherwise by name. Names never have that form.
@@ -58,7 +56,7 @@ func (c catalogue[T]) find(s string) (T, bool) {
 
 // ByName returns the record with a name.
 func (c catalogue[T]) ByName(name string) (T, bool) {
-	if c.nameCache == nil || c.names.Tree.Len() > maxCachedNames {
+	if c.nameCache == nil || c.names.Len() > maxCachedNames {
 		return c.Named(name)
 	}
 	names := c.nameCache.names.Load()
@@ -84,12 +82,7 @@ func (c catalogue[T]) Named(name string) (T, bool) { return c.names.Get(c.order.
 func (c catalogue[T]) ByID(id ID) (T, bool) { return c.ids.Get(base.MapKey(id)) }
 
 // ByNumber returns the record with a number.
-func (c catalogue[T]) ByNumber(n number) (t T, ok bool) {
-	if c.numbers == nil {
-		return t, false
-	}
-	return c.numbers.Get(n)
-}
+func (c catalogue[T]) ByNumber(n number) (T, bool) { return c.numbers.Get(n) }
 
 func (c catalogue[T]) after(name string) iter.Seq[T] { return c.names.After(c.order.key(name)) }
 
@@ -125,8 +118,8 @@ func (c *catalogue[T]) put(t T) {
 		c.remove(old)
 	}
 	c.nameCache = new(nameCache[T])
-	c.names.Tree.Set(c.order.key(name), t)
-	c.ids.Tree.Set(base.MapKey(id), t)
+	c.names.Set(c.order.key(name), t)
+	c.ids.Set(base.MapKey(id), t)
 	c.numbers.Set(n, t)
 	c.bytes += c.sizeOf(t)
 }
@@ -134,8 +127,8 @@ func (c *catalogue[T]) put(t T) {
 func (c *catalogue[T]) remove(t T) {
 	c.nameCache = new(nameCache[T])
 	id, name, n := t.identity()
-	c.names.Tree.Delete(c.order.key(name))
-	c.ids.Tree.Delete(base.MapKey(id))
+	c.names.Delete(c.order.key(name))
+	c.ids.Delete(base.MapKey(id))
 	c.numbers.Delete(n)
 	c.bytes -= c.sizeOf(t)
 }

@@ -52,9 +52,9 @@ func (d *Draft) SetCursor(c CursorRecord, level uint32, admit func(growth Usage)
 	}
 	cursors := d.cursors.Copy()
 	if c.Value == "" {
-		cursors.Tree.Delete(c.Name)
+		cursors.Delete(c.Name)
 	} else {
-		cursors.Tree.Set(c.Name, c)
+		cursors.Set(c.Name, c)
 	}
 	d.resourceBytes += cursorBytes * int64(cursors.Len()-d.cursors.Len())
 	d.cursors = cursors

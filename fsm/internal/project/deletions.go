@@ -5,8 +5,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/tidwall/btree"
-
 	"github.com/remit-io/remit/fsm/internal/base"
 )
 
@@ -15,8 +13,8 @@ import (
 type deletions struct {
 	epoch ID
 	// These two are by place. They are separate because a scoped role is much cheaper to sweep.
-	unscoped, scoped *btree.Map[uint64, *Deletion]
-	numbers          *btree.Map[number, *Deletion]
+	unscoped, scoped base.NumberMap[uint64, *Deletion]
+	numbers          base.NumberMap[number, *Deletion]
 	ids              base.OrderedMap[*Deletion] // by idKey
 	places           uint64                     // how many were assigned
 	size             int64
@@ -74,11 +72,11 @@ func (d *deletions) copy(epoch ID) *deletions {
 	if d != nil {
 		next = *d
 	}
-	next.unscoped, next.scoped, next.numbers, next.ids = base.CopyTree(next.unscoped), base.CopyTree(next.scoped), base.CopyTree(next.numbers), next.ids.Copy()
+	next.unscoped, next.scoped, next.numbers, next.ids = next.unscoped.Copy(), next.scoped.Copy(), next.numbers.Copy(), next.ids.Copy()
 	return &next
 }
 
-func (d *deletions) queueOf(one *Deletion) *btree.Map[uint64, *Deletion] {
+func (d *deletions) queueOf(one *Deletion) base.NumberMap[uint64, *Deletion] {
 	if one.Scope() != "" {
 		return d.scoped
 	}
@@ -100,14 +98,14 @@ func (d *deletions) replace(old, next *Deletion) {
 func (d *deletions) put(one *Deletion) {
 	d.queueOf(one).Set(one.place, one)
 	d.numbers.Set(one.Number, one)
-	d.ids.Tree.Set(one.idKey(), one)
+	d.ids.Set(one.idKey(), one)
 	d.size += one.bytes()
 }
 
 func (d *deletions) remove(one *Deletion) {
 	d.queueOf(one).Delete(one.place)
 	d.numbers.Delete(one.Number)
-	d.ids.Tree.Delete(one.idKey())
+	d.ids.Delete(one.idKey())
 	d.size -= one.bytes()
 }
 
@@ -158,7 +156,10 @@ func (d *deletions) all() []*Deletion {
 	if d == nil {
 		return nil
 	}
-	all := d.numbers.Values()
+	all := make([]*Deletion, 0, d.numbers.Len())
+	for _, one := range d.numbers.All {
+		all = append(all, one)
+	}
 	slices.SortFunc(all, byPlace)
 	return all
 }

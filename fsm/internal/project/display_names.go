@@ -34,7 +34,7 @@ func (p *Project) NamedResources(uri, after string) iter.Seq[NamedResource] {
 			return
 		}
 		prefix := strings.TrimSuffix(uri, "/") + "/"
-		p.displayNames.Tree.Ascend(max(prefix, after), func(below, name string) bool {
+		p.displayNames.Ascend(max(prefix, after), func(below, name string) bool {
 			return strings.HasPrefix(below, prefix) && (below == after || below == uri || yield(NamedResource{below, name}))
 		})
 	})

@@ -46,9 +46,9 @@ func (d *Draft) SetDisplayName(r NamedResource) {
 		d.displayNames, d.ownsDisplayNames = d.displayNames.Copy(), true
 	}
 	if d.resourceBytes += d.GrowthBy(r); r.Name == "" {
-		d.displayNames.Tree.Delete(r.URI)
+		d.displayNames.Delete(r.URI)
 	} else {
-		d.displayNames.Tree.Set(r.URI, r.Name)
+		d.displayNames.Set(r.URI, r.Name)
 	}
 }
 

@@ -81,7 +81,7 @@ func (o *OrganisationDraft) Finish(changed func(p *Project, firstExpiry int64)) 
 		d.toEveryone = d.grants.Has(base.Everyone)
 		p := d.own
 		p.providers = o.providers.shared()
-		o.projects.Tree.Set(p.Name, &p)
+		o.projects.Set(p.Name, &p)
 		changed(&p, d.FirstExpiry)
 	}
 	organisation := o.Organisation
@@ -97,8 +97,8 @@ func (o *OrganisationDraft) Summary() *Organisation {
 // add adds a project to an organisation that is not published yet.
 func (o *Organisation) add(p *Project) {
 	p.providers = o.providers.shared()
-	o.projects.Tree.Set(p.Name, p)
-	o.names.Tree.Set(base.MapKey(p.ID), p.Name)
+	o.projects.Set(p.Name, p)
+	o.names.Set(base.MapKey(p.ID), p.Name)
 	o.usage = AddUsage(o.usage, p.usage(o.estimate))
 }
 
@@ -115,9 +115,9 @@ func (o *OrganisationDraft) GrowthByProject(p *Project) Usage { return p.usage(o
 func (o *OrganisationDraft) RemoveProject(p *Draft) {
 	delete(o.ProjectDrafts, p.ID)
 	o.usage = SubtractUsage(o.usage, p.before)
-	o.projects.Tree.Delete(p.Name)
+	o.projects.Delete(p.Name)
 	o.names = o.names.Copy()
-	o.names.Tree.Delete(base.MapKey(p.ID))
+	o.names.Delete(base.MapKey(p.ID))
 }
 
 // DeletedProjectURIs returns the admin URIs of the deleted projects that still have grants, the oldest first.

@@ -237,7 +237,7 @@ func (d *Draft) GrowthByStops(set, lifted []StoredStop) int64 {
 
 // MergeResourceStops adds any number of stops to those that the project has. It ignores quotas.
 func (d *Draft) MergeResourceStops(all iter.Seq[StoredStop]) {
-	next, builder := &resourceStops{named: base.CopyTree(d.resourceStops.orEmpty().named)}, d.ResourceStopIndex().Build()
+	next, builder := &resourceStops{named: d.resourceStops.orEmpty().named.Copy()}, d.ResourceStopIndex().Build()
 	for s := range all {
 		value, _ := builder.Get(s.Principal, s.URI)
 		old := eval.StopIn(value)

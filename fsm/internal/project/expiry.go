@@ -16,8 +16,8 @@ const MaxExpiry = 253_402_300_799_999
 
 // expiries say when the grants, memberships and keys of a project expire. They are stored separately, so that a check never reads them.
 type expiries struct {
-	times base.OrderedMap[int64]      // by what expires
-	queue base.OrderedMap[ExpiryName] // by time, and then by what expires
+	times base.OrderedMap[int64] // by what expires
+	queue base.OrderedSet        // of QueueKeys
 	bytes int64
 }
 
@@ -107,16 +107,13 @@ func FirstIn[V any](queue base.OrderedMap[V]) int64 {
 	if queue.Len() == 0 {
 		return 0
 	}
-	key, _, _ := queue.Tree.Min()
-	return timeOf(key)
+	return timeOf(queue.KeyAt(0))
 }
 
 // DueIn yields the values of a queue that are due by a time, the earliest first.
 func DueIn[V any](queue base.OrderedMap[V], by int64) iter.Seq[V] {
 	return func(yield func(V) bool) {
-		if queue.Len() > 0 {
-			queue.Tree.Scan(func(key string, v V) bool { return timeOf(key) <= by && yield(v) })
-		}
+		queue.Ascend("", func(key string, v V) bool { return timeOf(key) <= by && yield(v) })
 	}
 }
 
@@ -132,11 +129,11 @@ func (x *expiries) Of(e ExpiryName) int64 {
 // OfGrant yields the permissions and roles of a grant that expire, and when.
 func (x *expiries) OfGrant(principal, pattern string) iter.Seq2[number, int64] {
 	return func(yield func(number, int64) bool) {
-		if x == nil || x.times.Tree.Len() == 0 {
+		if x == nil || x.times.Len() == 0 {
 			return
 		}
 		first := GrantExpiryPrefix(principal, pattern)
-		x.times.Tree.Ascend(first, func(e string, time int64) bool {
+		x.times.Ascend(first, func(e string, time int64) bool {
 			if !strings.HasPrefix(e, first) {
 				return false
 			}
@@ -148,35 +145,36 @@ func (x *expiries) OfGrant(principal, pattern string) iter.Seq2[number, int64] {
 
 // First returns when the next of them expires, or 0 if there are none.
 func (x *expiries) First() int64 {
-	if x == nil {
+	if x == nil || x.queue.IsEmpty() {
 		return 0
 	}
-	return FirstIn(x.queue)
+	return timeOf(x.queue.First())
 }
 
 // Due yields what expires by a time, the earliest first.
 func (x *expiries) Due(by int64) iter.Seq[ExpiryName] {
-	if x == nil {
-		x = &expiries{}
+	return func(yield func(ExpiryName) bool) {
+		if x != nil {
+			x.queue.Ascend("", func(place string) bool { return timeOf(place) <= by && yield(ExpiryName(place[timeBytes:])) })
+		}
 	}
-	return DueIn(x.queue, by)
 }
 
 func newExpiries() *expiries {
-	return &expiries{times: base.OrderedMap[int64]{}.Copy(), queue: base.OrderedMap[ExpiryName]{}.Copy()}
+	return &expiries{times: base.OrderedMap[int64]{}.Copy()}
 }
 
 // set replaces an expiry, or removes it if the time is 0. The expiries must be a private copy.
 func (x *expiries) set(e ExpiryName, time int64) {
-	if old, ok := x.times.Tree.Delete(string(e)); ok {
-		x.queue.Tree.Delete(QueueKey(old, e))
+	if old, ok := x.times.Delete(string(e)); ok {
+		x.queue.Set(QueueKey(old, e), false)
 		x.bytes -= e.Bytes()
 	}
 	if time != 0 {
 		place := QueueKey(time, e)
 		e = ExpiryName(place[timeBytes:]) // both trees share the text
-		x.times.Tree.Set(string(e), time)
-		x.queue.Tree.Set(place, e)
+		x.times.Set(string(e), time)
+		x.queue.Set(place, true)
 		x.bytes += e.Bytes()
 	}
 }
@@ -262,13 +260,12 @@ func (l *expiryLoader) expiries() *expiries {
 	x, queue := newExpiries(), make([]due, len(l.places))
 	for i, place := range l.places {
 		queue[i] = due{timeOf(place), i}
-		x.times.Tree.Load(place[timeBytes:], queue[i].time)
+		x.times.Load(place[timeBytes:], queue[i].time)
 		x.bytes += ExpiryName(place[timeBytes:]).Bytes()
 	}
 	slices.SortFunc(queue, func(a, b due) int { return cmp.Or(cmp.Compare(a.time, b.time), a.rank-b.rank) })
 	for _, d := range queue {
-		place := l.places[d.rank]
-		x.queue.Tree.Load(place, ExpiryName(place[timeBytes:]))
+		x.queue.Load(l.places[d.rank])
 	}
 	return x
 }

@@ -26,11 +26,11 @@ func (p *Project) Endings(after string, by int64) iter.Seq[Ending] {
 		if p.expiries == nil {
 			return
 		}
-		p.expiries.queue.Tree.Ascend(after, func(place string, e ExpiryName) bool {
+		p.expiries.queue.Ascend(after, func(place string) bool {
 			if timeOf(place) > by || !p.budget.Spend(expirySteps) {
 				return false
 			}
-			found, ok := p.resolveExpiry(e)
+			found, ok := p.resolveExpiry(ExpiryName(place[timeBytes:]))
 			found.Time, found.Place = timeOf(place), place
 			return place == after || !ok || yield(found)
 		})

@@ -12,7 +12,12 @@ const (
 
 func (c catalogue[T]) HasCachedNames() bool { return c.nameCache.names.Load() != nil }
 
-func (c catalogue[T]) AllByNumber() []T { return c.numbers.Values() }
+func (c catalogue[T]) AllByNumber() (all []T) {
+	for _, t := range c.numbers.All {
+		all = append(all, t)
+	}
+	return all
+}
 
 func (d *deletions) All() []*Deletion { return d.all() }
 

@@ -80,7 +80,7 @@ func (p *Project) groupKey(name string) string { return p.roles.order.key(name) 
 
 // put adds a group, or replaces the one with the same name.
 func (g *groups) put(order nameOrder, group *Group) {
-	old, replaced := g.records.Tree.Load(order.key(group.Name), group) // Set, but faster in ascending order
+	old, replaced := g.records.Load(order.key(group.Name), group) // Set, but faster in ascending order
 	if g.bytes += group.bytes() - old.bytes(); !replaced {
 		g.bytes += order.KeyBytes(group.Name)
 	}
@@ -88,7 +88,7 @@ func (g *groups) put(order nameOrder, group *Group) {
 
 // remove removes the record of a group, if there is one.
 func (g *groups) remove(order nameOrder, name string) {
-	if old, ok := g.records.Tree.Delete(order.key(name)); ok {
+	if old, ok := g.records.Delete(order.key(name)); ok {
 		g.bytes -= old.bytes() + order.KeyBytes(name)
 	}
 }
@@ -341,7 +341,7 @@ func (d *Draft) sweepGroups(limit int) {
 // deletedGroups are groups that were deleted, but still have members or grants. A sweep removes those, beginning with the newest group, so
 // that only large groups stay. Until then reads skip them, and their names cannot be reused.
 type deletedGroups struct {
-	names  base.OrderedSet[string] // which each check searches
+	names  base.OrderedSet // which each check searches
 	newest *deletedGroup
 }
 

@@ -51,7 +51,7 @@ func (l keyList) copy() keyList { return keyList{l.OrderedMap.Copy(), l.valid, l
 // put adds a key, or replaces the one with the same KeyPlace.
 func (l *keyList) put(k *Key) {
 	l.remove(k)
-	l.Tree.Set(k.place(), k)
+	l.Set(k.place(), k)
 	l.bytes += k.bytes()
 	if !k.Invalidated {
 		l.valid++
@@ -59,7 +59,7 @@ func (l *keyList) put(k *Key) {
 }
 
 func (l *keyList) remove(k *Key) {
-	old, ok := l.Tree.Delete(k.place())
+	old, ok := l.Delete(k.place())
 	if !ok {
 		return
 	}

@@ -127,7 +127,7 @@ func (o *OrganisationDraft) shareProviders() {
 	for _, p := range slices.Collect(o.Projects("")) {
 		next := *p
 		next.providers = shared
-		o.projects.Tree.Set(p.Name, &next)
+		o.projects.Set(p.Name, &next)
 	}
 }
 

@@ -88,7 +88,7 @@ func (d *directory) Pushed(isGroup bool, skip int) iter.Seq[*Pushed] {
 		return none
 	}
 	byID := d.of(isGroup).byID
-	first, _, _ := byID.Tree.GetAt(skip)
+	first := byID.KeyAt(skip)
 	return byID.From(first)
 }
 
@@ -174,19 +174,19 @@ func ValidatePushed(p *Provider, e *Pushed, level uint32) *Error {
 func ReplacePushed(p *Provider, old, next *Pushed) {
 	if old != nil {
 		m := p.edit(old.IsGroup)
-		m.byID.Tree.Delete(base.MapKey(old.ID))
-		m.byName.Tree.Delete(foldASCII(old.Name))
-		m.byExternalID.Tree.Delete(old.ExternalID)
+		m.byID.Delete(base.MapKey(old.ID))
+		m.byName.Delete(foldASCII(old.Name))
+		m.byExternalID.Delete(old.ExternalID)
 		if p.bytes -= old.bytes(); old.Becoming != nil {
 			p.renaming = nil
 		}
 	}
 	if next != nil {
 		m := p.edit(next.IsGroup)
-		m.byID.Tree.Set(base.MapKey(next.ID), next)
-		m.byName.Tree.Set(foldASCII(next.Name), next)
+		m.byID.Set(base.MapKey(next.ID), next)
+		m.byName.Set(foldASCII(next.Name), next)
 		if next.ExternalID != "" {
-			m.byExternalID.Tree.Set(next.ExternalID, next)
+			m.byExternalID.Set(next.ExternalID, next)
 		}
 		if p.bytes += next.bytes(); next.Becoming != nil {
 			p.renaming = next
@@ -236,7 +236,7 @@ func (p *Project) directoryOf(principal string) *index.Index {
 // includes the name to which the user's grants are moving.
 func (ps *providers) HasDeactivated(principal string) bool {
 	provider := ps.Of(principal)
-	if provider == nil || provider.deactivated.Tree == nil {
+	if provider == nil || provider.deactivated.IsEmpty() {
 		return false
 	}
 	if r := provider.renaming; r != nil && r.Deactivated && provider.Principal(&Pushed{PushedFields: *r.Becoming}) == principal {
@@ -261,7 +261,7 @@ func KeepDirectory(next, old *Provider) { next.directory = old.directory }
 
 // WithDeactivationsOf returns a copy of a provider, which may be nil, that also has the deactivations of another version of it.
 func WithDeactivationsOf(to, from *Provider) *Provider {
-	if to == nil || from.deactivated.Tree == nil {
+	if to == nil || from.deactivated.IsEmpty() {
 		return to
 	}
 	next := *to

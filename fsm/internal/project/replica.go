@@ -149,7 +149,7 @@ func (u *ReplicaUpdate) begin(f *delta.Fields) (err error) {
 func (u *ReplicaUpdate) addItem(kind delta.Kind, f *delta.Fields) error {
 	p, id := &u.project, rawID(f[0])
 	if !u.ownsCatalogues {
-		p.permissions, p.roles.ids, p.roles.numbers = p.permissions.copy(), p.roles.ids.Copy(), base.CopyTree(p.roles.numbers)
+		p.permissions, p.roles.ids, p.roles.numbers = p.permissions.copy(), p.roles.ids.Copy(), p.roles.numbers.Copy()
 		p.roleIndexes, u.ownsCatalogues = p.roleIndexes.copy(), true
 	}
 	switch kind {
@@ -161,7 +161,7 @@ func (u *ReplicaUpdate) addItem(kind delta.Kind, f *delta.Fields) error {
 				u.editRules().set(x.number, nil)
 			}
 		}
-		if r, ok := p.roles.ids.Tree.Delete(base.MapKey(id)); ok {
+		if r, ok := p.roles.ids.Delete(base.MapKey(id)); ok {
 			p.roles.numbers.Delete(r.number)
 			p.indexRole(r.number, r, &Role{})
 		}
@@ -194,7 +194,7 @@ func (u *ReplicaUpdate) forget(scope, set string) error {
 	roles, grants := p.having(scope, numbers.Numbers())
 	for _, old := range slices.Collect(roles) {
 		role := old.swept(isGone)
-		p.roles.ids.Tree.Set(base.MapKey(role.ID), role)
+		p.roles.ids.Set(base.MapKey(role.ID), role)
 		p.roles.numbers.Set(role.number, role)
 		p.indexRole(role.number, old, role)
 	}
@@ -216,8 +216,8 @@ func (u *ReplicaUpdate) addRole(id ID, f *delta.Fields) error {
 		return err
 	}
 	role := &Role{ID: id, number: n, own: own.Numbers(), includes: includes.Numbers(), conditions: conditions}
-	_, sameID := p.roles.ids.Tree.Set(base.MapKey(id), role)
-	if _, sameNumber := p.roles.numbers.Set(n, role); sameID || sameNumber || !n.IsRole() {
+	sameID := p.roles.ids.Set(base.MapKey(id), role)
+	if sameNumber := p.roles.numbers.Set(n, role); sameID || sameNumber || !n.IsRole() {
 		return errMalformed
 	}
 	p.indexRole(n, &Role{}, role)

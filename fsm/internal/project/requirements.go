@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/index"
@@ -58,8 +56,8 @@ func pathMatching(pattern, uri string) (at string, ok bool) {
 // requirements has the requirements of a project's permissions. It is immutable, and nil if there are none. A required permission cannot be
 // deleted, and a deleted one loses its own requirements, so there are no dead numbers.
 type requirements struct {
-	rules      *btree.Map[number, *rule] // by the permission that requires
-	requiredBy base.OrderedSet[uint64]   // see inclusion
+	rules      base.NumberMap[number, *rule] // by the permission that requires
+	requiredBy base.NumberSet[uint64]        // see inclusion
 	bytes      int64
 }
 
@@ -126,9 +124,9 @@ func (r *requirements) size() int64 {
 // copy returns requirements that set and derive can change.
 func (r *requirements) copy() *requirements {
 	if r == nil {
-		return &requirements{rules: base.CopyTree[number, *rule](nil)}
+		return &requirements{rules: base.NumberMap[number, *rule]{}.Copy()}
 	}
-	return &requirements{base.CopyTree(r.rules), r.requiredBy.Copy(), r.bytes}
+	return &requirements{r.rules.Copy(), r.requiredBy.Copy(), r.bytes}
 }
 
 // orNil returns nil if there are none, so that checks skip them.
@@ -224,7 +222,11 @@ func (p *Project) deriveRequirements(loaded *requirements) *Error {
 	if p.requirements = loaded.orNil(); p.requirements == nil {
 		return nil
 	}
-	for _, n := range loaded.rules.Keys() {
+	var permissions []number // collected first, because derive changes the tree
+	for n := range loaded.rules.All {
+		permissions = append(permissions, n)
+	}
+	for _, n := range permissions {
 		for _, required := range append([]requirement{{permission: n}}, loaded.directOf(n)...) {
 			if _, exists := p.permissions.ByNumber(required.permission); !exists {
 				return base.PermissionNotFound.With(required.permission)

@@ -4,8 +4,6 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/tidwall/btree"
-
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/packed"
@@ -27,7 +25,7 @@ type resourceStops struct {
 	index index.Index
 	// named counts the stops that are limited to each permission. Such a permission cannot be deleted, so only a split leaves dead
 	// numbers in stops: see AsStored.
-	named *btree.Map[number, int]
+	named base.NumberMap[number, int]
 }
 
 var noResourceStops resourceStops
@@ -43,7 +41,7 @@ func (s *resourceStops) orEmpty() *resourceStops {
 func (s *resourceStops) with(principal, uri string, stop eval.Stop) *resourceStops {
 	s = s.orEmpty()
 	old, _ := s.index.Get(principal, uri)
-	next, builder := &resourceStops{named: base.CopyTree(s.named)}, s.index.Build()
+	next, builder := &resourceStops{named: s.named.Copy()}, s.index.Build()
 	next.count(eval.StopIn(old), -1)
 	if next.count(stop, 1); stop.IsEmpty() {
 		builder.Delete(principal, uri)

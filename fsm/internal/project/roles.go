@@ -16,10 +16,10 @@ import (
 
 // roleIndexes are derived from the roles of a project. Snapshots omit them.
 type roleIndexes struct {
-	composed    base.OrderedSet[number] // the roles that include others
-	conditional base.OrderedSet[number] // the roles with conditions
-	inclusions  base.OrderedSet[uint64] // see inclusion; the included role may be deleted
-	userValues  base.OrderedSet[string] // see userValue
+	composed    base.NumberSet[number] // the roles that include others
+	conditional base.NumberSet[number] // the roles with conditions
+	inclusions  base.NumberSet[uint64] // see inclusion; the included role may be deleted
+	userValues  base.OrderedSet        // see userValue
 	// flattened has all permissions of each composed role, so that checks need not follow includes. It is nil if the project has more
 	// than MaxComposedRoles of them, and so is a list of more than maxFlattened, or of a role that includes one with conditions.
 	// Each change makes a new map.

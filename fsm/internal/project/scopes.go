@@ -89,9 +89,7 @@ func inScope[V any](records base.OrderedMap[V], order nameOrder, scope, after st
 	}
 	last := order.key(after)
 	return func(yield func(V) bool) {
-		if records.Tree != nil {
-			records.Tree.Ascend(max(from, last), func(key string, v V) bool { return key < to && (key == last || yield(v)) })
-		}
+		records.Ascend(max(from, last), func(key string, v V) bool { return key < to && (key == last || yield(v)) })
 	}
 }
 
@@ -245,9 +243,7 @@ func withScope[V any](records base.OrderedMap[V], scope, after string) iter.Seq[
 
 func withKeyPrefix[V any](records base.OrderedMap[V], prefix, after string) iter.Seq[V] {
 	return func(yield func(V) bool) {
-		if records.Tree != nil {
-			records.Tree.Ascend(max(prefix, after), func(key string, v V) bool { return strings.HasPrefix(key, prefix) && (key == after || yield(v)) })
-		}
+		records.Ascend(max(prefix, after), func(key string, v V) bool { return strings.HasPrefix(key, prefix) && (key == after || yield(v)) })
 	}
 }
 

@@ -263,14 +263,14 @@ func (b *Loader) addRole(r RoleRecord) error {
 
 // load is put for a record of a snapshot. It fails if the ID, name or number is taken, and leaves the catalogue unusable then.
 func (c *catalogue[T]) load(t T) error {
-	if c.numbers == nil { // a project without records needs no trees
+	if c.ids.IsZero() { // a project without records needs no trees
 		*c = c.copy()
 		c.nameCache = new(nameCache[T])
 	}
 	id, name, n := t.identity()
-	_, sameID := c.ids.Tree.Set(base.MapKey(id), t)
-	_, sameName := c.names.Tree.Load(c.order.key(name), t)
-	_, sameNumber := c.numbers.Set(n, t)
+	sameID := c.ids.Set(base.MapKey(id), t)
+	_, sameName := c.names.Load(c.order.key(name), t)
+	sameNumber := c.numbers.Set(n, t)
 	c.bytes += c.sizeOf(t)
 	if sameID || sameName || sameNumber {
 		return fmt.Errorf("%q has a duplicate ID, name or number", name)
@@ -428,11 +428,11 @@ func (b *Loader) addDisplayName(r *DisplayNameRecord) error {
 	if err := base.ValidateDisplayNameAt(r.Name, b.level); err != nil {
 		return err
 	}
-	if p.displayNames.Tree == nil {
+	if p.displayNames.IsZero() {
 		p.displayNames = p.displayNames.Copy()
 	}
 	uri, err := index.ParseURI(r.URI)
-	if _, isDuplicate := p.displayNames.Tree.Load(r.URI, r.Name); err != nil || uri != r.URI || isDuplicate {
+	if _, isDuplicate := p.displayNames.Load(r.URI, r.Name); err != nil || uri != r.URI || isDuplicate {
 		return fmt.Errorf("invalid or duplicate named resource %q", base.Excerpt(r.URI))
 	}
 	p.resourceBytes += NamedResource{r.URI, r.Name}.bytes()
@@ -452,14 +452,14 @@ func (b *Loader) addStopped(r *StoppedRecord) error {
 
 func (b *Loader) addCursor(r *CursorRecord) error {
 	p := b.project
-	if p.cursors.Tree == nil {
+	if p.cursors.IsZero() {
 		p.cursors = p.cursors.Copy()
 	}
-	last, _, _ := p.cursors.Tree.Max()
+	last := p.cursors.KeyAt(p.cursors.Len() - 1)
 	if b.level < base.LevelOfCursors || r.Validate() != nil || r.Value == "" || r.Name <= last || !p.hasRoomForCursor(b.level) {
 		return fmt.Errorf("invalid or misplaced cursor %q", base.Excerpt(r.Name))
 	}
-	p.cursors.Tree.Load(r.Name, *r)
+	p.cursors.Load(r.Name, *r)
 	p.resourceBytes += cursorBytes
 	return nil
 }

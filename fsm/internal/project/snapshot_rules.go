@@ -30,7 +30,7 @@ type ResourceStopRecord struct {
 // writeRules writes the requirements and the stops on resources, which follow the permissions.
 func writeRules(w *codec.RecordWriter, p *Project) {
 	if p.requirements != nil {
-		p.requirements.rules.Scan(func(n number, r *rule) bool {
+		p.requirements.rules.All(func(n number, r *rule) bool {
 			for _, required := range r.direct {
 				w.Record(codec.RecordRequirement, &RequirementRecord{n, required.permission, required.on})
 			}
@@ -96,7 +96,7 @@ func (b *Loader) addResourceStop(r *ResourceStopRecord) error {
 		return fmt.Errorf("invalid or misplaced stop of %q on %q", base.Excerpt(r.Principal), base.Excerpt(r.URI))
 	}
 	if b.rules.stops == nil {
-		b.rules.stops = &resourceStops{named: base.CopyTree[number, int](nil)}
+		b.rules.stops = &resourceStops{named: base.NumberMap[number, int]{}.Copy()}
 	}
 	b.rules.stops.count(stop, 1)
 	b.rules.index.Add(r.Principal, uri, stop.Value())

@@ -300,7 +300,7 @@ func (d *Draft) updateStops(all []StoredStop) {
 	if len(all) == 0 {
 		return
 	}
-	next, builder := &resourceStops{named: base.CopyTree(d.resourceStops.named)}, d.resourceStops.index.Build()
+	next, builder := &resourceStops{named: d.resourceStops.named.Copy()}, d.resourceStops.index.Build()
 	for _, old := range all {
 		stop := d.AsStored(old.Stop)
 		had, has := old.Permissions.Numbers(), stop.Permissions.Numbers()

@@ -10,7 +10,7 @@ import (
 
 // stops are the stopped principals of a project, by name. They are immutable: each command makes a copy.
 type stops struct {
-	base.OrderedMap[string]
+	base.OrderedSet
 	bytes int64
 }
 
@@ -24,9 +24,9 @@ func (s stops) with(principal string, isStopped bool) stops {
 		next.add(principal)
 		return next
 	}
-	next.Tree.Delete(principal)
+	next.Set(principal, false)
 	next.bytes -= StopBytes + TextBytes(principal)
-	if next.Tree.Len() == 0 {
+	if next.Len() == 0 {
 		return stops{}
 	}
 	return next
@@ -34,10 +34,7 @@ func (s stops) with(principal string, isStopped bool) stops {
 
 // add adds a principal to stops that are not shared.
 func (s *stops) add(principal string) {
-	if s.Tree == nil {
-		s.OrderedMap = s.Copy()
-	}
-	s.Tree.Set(principal, principal)
+	s.Set(principal, true)
 	s.bytes += StopBytes + TextBytes(principal)
 }
 
@@ -47,10 +44,7 @@ func (p *Project) IsStopped(principal string) bool {
 }
 
 // HasStop reports whether a principal is stopped. Unlike IsStopped, it ignores a deactivation.
-func (p *Project) HasStop(principal string) bool {
-	_, ok := p.stopped.Get(principal)
-	return ok
-}
+func (p *Project) HasStop(principal string) bool { return p.stopped.Has(principal) }
 
 // Stopped yields the stopped principals, in order, starting after the given one.
 func (p *Project) Stopped(after string) iter.Seq[string] {
@@ -69,8 +63,8 @@ func (p *Project) Deactivated(after string) iter.Seq[string] {
 
 // HasStopsOf reports whether the project has the same stops as another version of it. It can return false even if they are the same.
 func (p *Project) HasStopsOf(other *Project) bool {
-	return p.stopped.Tree == other.stopped.Tree &&
-		slices.EqualFunc(p.providers.all(), other.providers.all(), func(a, b *Provider) bool { return a.deactivated.Tree == b.deactivated.Tree })
+	return p.stopped.OrderedSet == other.stopped.OrderedSet &&
+		slices.EqualFunc(p.providers.all(), other.providers.all(), func(a, b *Provider) bool { return a.deactivated.OrderedSet == b.deactivated.OrderedSet })
 }
 
 // IsStoppedKey reports whether one of the project's keys is blocked, because it or its actor is stopped or deactivated.
@@ -80,7 +74,7 @@ func (p View) IsStoppedKey(k *Key) bool {
 
 // HasStopOfKey is IsStoppedKey, but ignores a deactivation.
 func (p View) HasStopOfKey(k *Key) bool {
-	return p.stopped.Tree != nil && (p.HasStop(KeyPrincipal(k.ID)) || k.Actor != "" && p.HasStop(k.Actor))
+	return !p.stopped.IsEmpty() && (p.HasStop(KeyPrincipal(k.ID)) || k.Actor != "" && p.HasStop(k.Actor))
 }
 
 // KeysStoppedWith returns the principals of the API keys that are blocked while a principal is stopped.
@@ -98,5 +92,5 @@ func (p View) KeysStoppedWith(principal string) (keys []string) {
 
 // isStopped reports whether the subject or its actor is stopped.
 func (p *Project) isStopped(who *Subject) bool {
-	return (p.stopped.Tree != nil || p.providers != nil) && (p.IsStopped(who.Principal) || who.Actor != "" && p.IsStopped(who.Actor))
+	return (!p.stopped.IsEmpty() || p.providers != nil) && (p.IsStopped(who.Principal) || who.Actor != "" && p.IsStopped(who.Actor))
 }

@@ -103,7 +103,7 @@ func (h Horizon) isReleaseDue(p *Project) bool {
 	if h.Level >= base.LevelOfScopes && !p.sweep.isStarting() {
 		place = (p.deletions.unscoped.Len() - 1) / 2
 	}
-	_, d, ok := p.deletions.unscoped.GetAt(place)
+	d, ok := p.deletions.unscoped.At(place)
 	return ok && h.hasDropped(d)
 }
 
@@ -119,7 +119,7 @@ func (h Horizon) releaseOtherEpoch(d *Draft) {
 // history still has.
 func (h Horizon) release(d *Draft, most int, all bool) (count int) {
 	for ; count < most && d.deletions != nil; count++ {
-		_, oldest, ok := d.deletions.unscoped.Min()
+		oldest, ok := d.deletions.unscoped.At(0)
 		if !ok || !all && !h.hasDropped(oldest) {
 			break
 		}
@@ -145,7 +145,7 @@ func (h Horizon) nextScoped(p *Project, all bool) *Deletion {
 	if p.deletions == nil {
 		return nil
 	}
-	if _, oldest, ok := p.deletions.scoped.Min(); ok && (all || h.hasDropped(oldest)) {
+	if oldest, ok := p.deletions.scoped.At(0); ok && (all || h.hasDropped(oldest)) {
 		return oldest
 	}
 	return nil

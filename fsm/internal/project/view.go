@@ -29,7 +29,7 @@ func (p View) NextNumber() number { return p.nextNumber }
 func (p View) SensitiveCount() int { return len(p.sensitive) }
 
 // ComposedRoles returns the roles that include others.
-func (p View) ComposedRoles() base.OrderedSet[number] { return p.composed }
+func (p View) ComposedRoles() base.NumberSet[number] { return p.composed }
 
 // GrantIndex returns all stored grants.
 func (p View) GrantIndex() *index.Index { return &p.grants }

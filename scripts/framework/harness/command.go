@@ -81,3 +81,21 @@ func BuildRelease(ctx context.Context, tree, name string) (string, error) {
 	_, err = Go(ctx, sources, "build", "-buildvcs=false", "-trimpath", "-o", binary, "./cmd/remit")
 	return binary, err
 }
+
+// DependOnSources makes go test run a test again once the code of a package in tree has changed. Go test
+// keeps results for as long as the files stay the same that the test opened, and it does not see
+// what go build opens.
+func DependOnSources(ctx context.Context, tree, pkg string) error {
+	folders, err := Go(ctx, tree, "list", "-buildvcs=false", "-deps", "-f", "{{with .Module}}{{if .Main}}{{$.Dir}}{{end}}{{end}}", pkg)
+	if err != nil {
+		return err
+	}
+	for _, path := range append(strings.Split(folders, "\n"), filepath.Join(tree, "go.mod")) {
+		file, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		file.Close()
+	}
+	return nil
+}

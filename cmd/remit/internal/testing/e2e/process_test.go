@@ -71,7 +71,7 @@ func run(m *testing.M) int {
 
 // binary builds the real remit, once.
 var binary = sync.OnceValues(func() (string, error) {
-	if err := dependOnSources(); err != nil {
+	if err := harness.DependOnSources(context.Background(), "../../../../..", "./cmd/remit"); err != nil {
 		return "", err
 	}
 	path := filepath.Join(buildDir, "remit")
@@ -92,24 +92,6 @@ func builtBinary(t testing.TB) string {
 	path, err := binary()
 	noError(t, err)
 	return path
-}
-
-// dependOnSources makes go test run these tests again once the code of remit has changed. Go test
-// keeps results for as long as the files stay the same that the test opened, and it does not see
-// what go build opens.
-func dependOnSources() error {
-	folders, err := exec.Command(harness.GoTool(), "list", "-deps", "-f", "{{with .Module}}{{if .Main}}{{$.Dir}}{{end}}{{end}}", "../../..").Output()
-	if err != nil {
-		return fmt.Errorf("go list: %w", err)
-	}
-	for _, path := range append(strings.Split(strings.TrimSpace(string(folders)), "\n"), "../../../../../go.mod") {
-		file, err := os.Open(path)
-		if err != nil {
-			return err
-		}
-		file.Close()
-	}
-	return nil
 }
 
 // noError fails the test with an error.

@@ -1,0 +1,69 @@
+package base
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+// Each version of each container keeps agreeing with a plain map, whatever happens to its copies.
+func TestContainersAgreeWithMap(t *testing.T) {
+	type version struct {
+		want     map[uint32]int
+		byString OrderedMap[int]
+		byNumber NumberMap[uint32, int]
+		strings  OrderedSet
+		numbers  NumberSet[uint32]
+	}
+	const keys = 300
+	text := func(n uint32) string { return fmt.Sprintf("%03d", n) }
+	random, versions := rand.New(rand.NewPCG(1, 2)), []version{{want: map[uint32]int{}}}
+	for range 60 {
+		v := versions[random.IntN(len(versions))]
+		v = version{maps.Clone(v.want), v.byString.Copy(), v.byNumber.Copy(), v.strings.Copy(), v.numbers.Copy()}
+		density := random.IntN(4)
+		for range random.IntN(8 * keys) {
+			n, value, isIn := random.Uint32N(keys), random.IntN(3), random.IntN(3) < density
+			old, existed := v.want[n]
+			v.strings.Set(text(n), isIn)
+			if v.numbers.Set(n, isIn); isIn {
+				if v.want[n] = value; v.byString.Set(text(n), value) != existed || v.byNumber.Set(n, value) != existed {
+					t.Fatalf("setting %d: want replaced = %t", n, existed)
+				}
+				continue
+			}
+			delete(v.want, n)
+			v.byNumber.Delete(n)
+			if got, ok := v.byString.Delete(text(n)); got != old || ok != existed {
+				t.Fatalf("deleting %d: got %d, %t", n, got, ok)
+			}
+		}
+		versions = append(versions, v)
+	}
+	for i, v := range versions {
+		sorted := slices.Sorted(maps.Keys(v.want))
+		var texts []string
+		var values []int
+		for at, n := range sorted {
+			texts, values = append(texts, text(n)), append(values, v.want[n])
+			if got, ok := v.byNumber.At(at); !ok || got != v.want[n] || v.byString.KeyAt(at) != text(n) {
+				t.Fatalf("version %d differs at position %d", i, at)
+			}
+		}
+		if !maps.Equal(maps.Collect(v.byNumber.All), v.want) || !slices.Equal(slices.Collect(v.byString.From("")), values) ||
+			!slices.Equal(slices.Collect(v.strings.From("")), texts) || !slices.Equal(slices.Collect(v.numbers.All()), sorted) ||
+			v.strings.IsEmpty() != (len(sorted) == 0) || v.byString.KeyAt(-1)+v.byString.KeyAt(len(sorted)) != "" {
+			t.Fatalf("version %d differs from %v", i, v.want)
+		}
+		for n := range uint32(keys) {
+			want, exists := v.want[n]
+			a, hasString := v.byString.Get(text(n))
+			b, hasNumber := v.byNumber.Get(n)
+			if a != want || b != want || slices.Contains([]bool{hasString, hasNumber, v.strings.Has(text(n)), v.numbers.Has(n)}, !exists) {
+				t.Fatalf("version %d differs for key %d", i, n)
+			}
+		}
+	}
+}
