@@ -37,6 +37,9 @@ linters:
             - {pkg: os, desc: a command must have the same result on every node}
             - {pkg: syscall, desc: a command must have the same result on every node}
             - {pkg: golang.org/x/text, desc: its Unicode tables change between versions}
+        b-trees:
+          files: ["!$test", "!${base-path}/fsm/internal/base/btree.go"]
+          deny: [{pkg: github.com/tidwall/btree, desc: "each importer of your package would compile it again: use the containers of fsm/internal/base"}]
         cluster:
           files: ["${base-path}/cluster/**"]
           list-mode: lax
@@ -86,21 +89,61 @@ linters:
           allow: [github.com/remit-io/remit/proto, github.com/remit-io/remit/server/httpcall, github.com/remit-io/remit/server/lines,
                   github.com/remit-io/remit/server/internal/fastjson, github.com/remit-io/remit/server/internal/local,
                   github.com/remit-io/remit/server/internal/wait]
-        commands:
-          files: ["${base-path}/cmd/remit/*/**", "!$test", "!**/cmd/remit/internal/{root,clitest}/**"]
+
+        # The layers of cmd/remit/internal, from the top. A package outside of them can be imported only by command/root.
+
+        cmd-command:
+          files: ["${base-path}/cmd/remit/internal/command/**", "!$test", "!**/command/root/**"]
           list-mode: lax
-          deny:
-            - {pkg: github.com/remit-io/remit/cmd/remit/, desc: "move what commands share to cli, api or a package below internal"}
-          allow: [github.com/remit-io/remit/cmd/remit/internal/client/api, github.com/remit-io/remit/cmd/remit/internal/cli, github.com/remit-io/remit/cmd/remit/internal/,
-                  github.com/remit-io/remit/cmd/remit/internal/workflow/definitions, github.com/remit-io/remit/cmd/remit/internal/format/table,
-                  github.com/remit-io/remit/cmd/remit/internal/client/tokens, github.com/remit-io/remit/cmd/remit/internal/format/zanzibar]
-        commands-below-internal:
-          files: ["${base-path}/cmd/remit/*/**", "!$test", "!**/cmd/remit/internal/{root,clitest}/**"]
-          deny:
-            - {pkg: github.com/remit-io/remit/cmd/remit/internal/command/dbsync, desc: it is a command package}
-            - {pkg: github.com/remit-io/remit/cmd/remit/internal/command/generate, desc: it is a command package}
-            - {pkg: github.com/remit-io/remit/cmd/remit/internal/command/resourcetype, desc: it is a command package}
-            - {pkg: github.com/remit-io/remit/cmd/remit/internal/workflow/tenantrestore, desc: it is a command package}
+          deny: [{pkg: github.com/remit-io/remit/cmd/, desc: "commands do not import each other: move what they share to a lower layer"}]
+          allow:
+            - github.com/remit-io/remit/cmd/remit/internal/workflow/
+            - github.com/remit-io/remit/cmd/remit/internal/backup
+            - github.com/remit-io/remit/cmd/remit/internal/planner
+            - github.com/remit-io/remit/cmd/remit/internal/client/
+            - github.com/remit-io/remit/cmd/remit/internal/format/
+            - github.com/remit-io/remit/cmd/remit/internal/cli$
+            - github.com/remit-io/remit/cmd/remit/internal/cli/
+        cmd-workflow:
+          files: ["${base-path}/cmd/remit/internal/workflow/**", "!$test"]
+          list-mode: lax
+          deny: [{pkg: github.com/remit-io/remit/cmd/, desc: "it is a higher layer"}]
+          allow:
+            - github.com/remit-io/remit/cmd/remit/internal/workflow/
+            - github.com/remit-io/remit/cmd/remit/internal/backup
+            - github.com/remit-io/remit/cmd/remit/internal/planner
+            - github.com/remit-io/remit/cmd/remit/internal/client/
+            - github.com/remit-io/remit/cmd/remit/internal/format/
+            - github.com/remit-io/remit/cmd/remit/internal/cli$
+        cmd-backup:
+          files: ["${base-path}/cmd/remit/internal/backup/**", "!$test"]
+          list-mode: lax
+          deny: [{pkg: github.com/remit-io/remit/cmd/, desc: "the backup runs in a node, and is no client of the API"}]
+          allow:
+            - github.com/remit-io/remit/cmd/remit/internal/backup
+            - github.com/remit-io/remit/cmd/remit/internal/cli$
+        cmd-client:
+          files: ["${base-path}/cmd/remit/internal/{client,planner/stored}/**", "!$test"]
+          list-mode: lax
+          deny: [{pkg: github.com/remit-io/remit/cmd/, desc: "it is a higher layer"}]
+          allow:
+            - github.com/remit-io/remit/cmd/remit/internal/client/
+            - github.com/remit-io/remit/cmd/remit/internal/planner$
+            - github.com/remit-io/remit/cmd/remit/internal/cli$
+        cmd-format:
+          files: ["${base-path}/cmd/remit/internal/format/**", "!$test"]
+          list-mode: lax
+          deny: [{pkg: github.com/remit-io/remit/cmd/, desc: "a format does not call a node"}]
+          allow:
+            - github.com/remit-io/remit/cmd/remit/internal/format/
+            - github.com/remit-io/remit/cmd/remit/internal/planner$
+            - github.com/remit-io/remit/cmd/remit/internal/cli$
+        cmd-planner-and-cli:
+          files: ["${base-path}/cmd/remit/internal/{planner,cli}/**", "!$test", "!**/planner/stored/**"]
+          list-mode: lax
+          deny: [{pkg: github.com/remit-io/remit/cmd/, desc: "it is a higher layer"}]
+          allow:
+            - github.com/remit-io/remit/cmd/remit/internal/cli$
 
         # The Go SDK. Its imports become its users' dependencies, even those of its tests, which go mod tidy follows.
 
@@ -131,8 +174,7 @@ linters:
           files: ["!$test", "!${base-path}/scripts/**", "!**/*test/*.go"]
           deny:
             - {pkg: github.com/remit-io/remit/cluster/clustertest, desc: only tests may import it}
-            - {pkg: github.com/remit-io/remit/cmd/remit/internal/testing/clitest, desc: only tests may import it}
-            - {pkg: github.com/remit-io/remit/cmd/remit/internal/testing/eventtest, desc: only tests may import it}
+            - {pkg: github.com/remit-io/remit/cmd/remit/internal/testing/, desc: only tests may import it}
             - {pkg: github.com/remit-io/remit/fsm/internal/basetest, desc: only tests may import it}
             - {pkg: github.com/remit-io/remit/fsm/internal/fsmtest, desc: only tests may import it}
             - {pkg: github.com/remit-io/remit/server/signin/signintest, desc: only tests may import it}

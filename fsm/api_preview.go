@@ -23,6 +23,9 @@ func DirectionOf(before, after *Organisation, changes []Change, budget *Budget) 
 	return preview.DirectionOf(before, after, changes, budget)
 }
 
+// DirectionOfAction returns the direction of an action on any record of a type. An unknown type can go either way.
+func DirectionOfAction(t RecordType, a Action) Direction { return preview.DirectionOfAction(t, a) }
+
 // RoleDifferences returns what the visible roles gain and lose by changes that led from one version of a project to another.
 func RoleDifferences(before, after *Project, changes []Change, isVisible func(*Role) bool) (all []RoleDifference, isComplete bool) {
 	return preview.RoleDifferences(before, after, changes, isVisible)

@@ -12,10 +12,50 @@ import (
 // adds it. A field that is false is a guarantee. One that is true does not mean that anybody is affected.
 type Direction struct{ MayAdd, MayRemove bool }
 
-var (
-	removes   = Direction{MayRemove: true}
-	eitherWay = Direction{true, true}
-)
+var eitherWay = Direction{true, true}
+
+// directions has, for each type of record, the action that can only give access, the one that can only take it away, and the direction of
+// all others.
+var directions = map[journal.RecordType]struct {
+	adding, removing journal.Action
+	others           Direction
+}{
+	journal.TypeGrant:        {journal.Granted, journal.Revoked, eitherWay},
+	journal.TypeMembership:   {journal.Granted, journal.Revoked, eitherWay},
+	journal.TypeLink:         {journal.Linked, journal.Unlinked, eitherWay},
+	journal.TypeResource:     {journal.Opened, journal.Closed, eitherWay},
+	journal.TypePrincipal:    {journal.Started, journal.Stopped, eitherWay},
+	journal.TypeResourceStop: {journal.Started, journal.Stopped, eitherWay},
+	journal.TypeKey:          {journal.Created, journal.Invalidated, eitherWay},
+	journal.TypeRole:         {journal.Created, journal.Deleted, eitherWay},
+	journal.TypePermission:   {journal.Created, journal.Deleted, eitherWay},
+	journal.TypeGroup:        {removing: journal.Deleted},
+
+	// No decision reads these.
+	journal.TypeDisplayName: {}, journal.TypePrincipalName: {}, journal.TypeReview: {}, journal.TypeResourceTypes: {},
+
+	// These reach beyond one project.
+	journal.TypeCluster:          {others: eitherWay},
+	journal.TypeOrganisation:     {others: eitherWay},
+	journal.TypeProject:          {others: eitherWay},
+	journal.TypeBackup:           {others: eitherWay},
+	journal.TypeProvider:         {others: eitherWay},
+	journal.TypePushedUser:       {others: eitherWay},
+	journal.TypePushedGroup:      {others: eitherWay},
+	journal.TypePushedMembership: {others: eitherWay},
+}
+
+// DirectionOfAction returns the direction of an action on any record of a type. An unknown type can go either way.
+func DirectionOfAction(t journal.RecordType, a journal.Action) Direction {
+	switch row, isKnown := directions[t]; {
+	case !isKnown || a == "":
+		return eitherWay
+	case a == row.adding || a == row.removing:
+		return Direction{MayAdd: a == row.adding, MayRemove: a == row.removing}
+	default:
+		return row.others
+	}
+}
 
 func (d Direction) or(other Direction) Direction {
 	return Direction{d.MayAdd || other.MayAdd, d.MayRemove || other.MayRemove}
@@ -45,53 +85,27 @@ func DirectionOf(before, after *project.Organisation, changes []Change, budget *
 	return d
 }
 
-// directionOf returns the direction of one change. Whatever it does not know can go either way.
+// directionOf is DirectionOfAction, made more precise by the two versions of the record.
 func (e *Effect) directionOf(c *Change) Direction {
 	switch c.Type {
-	case journal.TypeGrant, journal.TypeMembership:
-		if c.Action == journal.Updated {
+	case journal.TypeGrant, journal.TypeMembership, journal.TypeKey:
+		switch {
+		case c.Action == journal.Updated:
 			return Direction{project.IsLater(c.Until, c.Before.Until), project.IsLater(c.Before.Until, c.Until)}
+		case c.Action == journal.Deleted && c.Type == journal.TypeKey: // it was invalidated earlier
+			return Direction{}
 		}
-		return byAction(c, journal.Granted, journal.Revoked)
-	case journal.TypeLink:
-		return byAction(c, journal.Linked, journal.Unlinked)
-	case journal.TypeResource:
-		return byAction(c, journal.Opened, journal.Closed)
-	case journal.TypePrincipal, journal.TypeResourceStop:
+	case journal.TypeResourceStop:
 		if stopped := c.Grant.Permissions; len(stopped) > 0 && !slices.ContainsFunc(stopped, e.existed) {
 			return Direction{} // nobody had these, and what gives them is among the changes
 		}
-		return byAction(c, journal.Started, journal.Stopped)
-	case journal.TypeGroup:
-		if c.Action == journal.Deleted {
-			return removes
-		}
-		return Direction{}
-	case journal.TypeKey:
-		return directionOfKey(c)
 	case journal.TypeRole:
 		return e.directionOfRole(c.ID)
 	case journal.TypePermission:
 		// The permission of a split is new, but already in roles and grants that no change names.
 		return e.directionOfPermission(c.ID).or(Direction{MayAdd: journal.IsUndeleted(c)})
-	case journal.TypeDisplayName, journal.TypePrincipalName, journal.TypeReview, journal.TypeResourceTypes: // no decision reads them
-		return Direction{}
 	}
-	return eitherWay
-}
-
-func byAction(c *Change, adding, removing journal.Action) Direction {
-	return Direction{MayAdd: c.Action != removing, MayRemove: c.Action != adding}
-}
-
-func directionOfKey(c *Change) Direction {
-	switch c.Action {
-	case journal.Updated:
-		return Direction{project.IsLater(c.Until, c.Before.Until), project.IsLater(c.Before.Until, c.Until)}
-	case journal.Deleted: // it was invalidated earlier
-		return Direction{}
-	}
-	return byAction(c, journal.Created, journal.Invalidated)
+	return DirectionOfAction(c.Type, c.Action)
 }
 
 func (e *Effect) existed(p *Permission) bool {

@@ -73,12 +73,6 @@ type Difference struct {
 	isImplied bool // deleting its role or permission has revoked it
 }
 
-// Restricts reports whether it takes access away.
-func (d *Difference) Restricts() bool {
-	return !d.Kind.IsName() && (d.Action == Remove || d.Action == Shorten || d.Action == Narrow || d.Action == Close || d.Action == Stop ||
-		d.Action == Restrict)
-}
-
 var (
 	adding   = map[Kind]Action{Closed: Close, Stopped: Stop, StoppedOn: Stop, Requirement: Restrict, Reserved: Restrict}
 	removing = map[Kind]Action{Closed: Open, Stopped: Start, StoppedOn: Start, Requirement: Lift, Reserved: Lift}

@@ -31,7 +31,17 @@ const (
 	Closed
 	StoppedOn
 	Role
+	kindCount
 )
+
+// Kinds yields all kinds.
+func Kinds(yield func(Kind) bool) {
+	for k := range kindCount {
+		if !yield(k) {
+			return
+		}
+	}
+}
 
 // String names Stopped and Closed after what they restrict, so that a difference reads "stop principal" or "close resource".
 func (k Kind) String() string {

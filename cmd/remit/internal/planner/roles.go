@@ -17,7 +17,7 @@ type Definition struct {
 	Sensitive   bool   `json:"-"`
 	// WrittenConditions are the desired conditions in the order in which a node is to show them, if that matters.
 	WrittenConditions []string `json:"-"`
-	// IsUnscoped says that a desired role or group has no scope, even if its name looks as if it had.
+	// IsUnscoped says that a role or group has no scope, even if its name looks as if it had.
 	IsUnscoped bool `json:"-"`
 	// ID is that of a stored role, if it is to be deleted by ID and not by name.
 	ID string `json:"-"`

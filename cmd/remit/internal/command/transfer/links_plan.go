@@ -12,6 +12,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 )
 
 // A linkPlan compares the links and display names of a file with the stored ones. The zero value changes nothing.
@@ -37,7 +38,7 @@ type listing struct {
 func newLinkPlan(below string, hasLinks, hasNames bool) linkPlan {
 	return linkPlan{
 		below: below, hasLinks: hasLinks, hasNames: hasNames, resources: map[string]listing{},
-		Comparison: planner.Comparison{Desired: planner.NewState()},
+		Comparison: planner.Comparison{Desired: planner.NewState()}, stored: storedLinks{*stored.NewProject(), map[string][]string{}},
 	}
 }
 
@@ -84,14 +85,14 @@ func (p *linkPlan) add(row linkRow) error {
 
 // nameOf returns the display name that is set or removed.
 func (p *linkPlan) nameOf(d *planner.Difference) string {
-	return cmp.Or(d.DisplayName, p.stored.names[d.Resource].Text)
+	return cmp.Or(d.DisplayName, p.stored.Names[d.Resource].Text)
 }
 
 // compare finds the differences once all rows are added. Unless the file replaces a subtree, the new links need no comparison.
 func (p *linkPlan) compare() {
 	p.graph = planner.Graph{} // to free its memory
-	p.UsesRequirements = p.stored.usesRequirements
-	p.Stored = planner.State{Records: map[planner.Record]planner.Value{}, Names: p.stored.names}
+	p.UsesRequirements = p.stored.UsesRequirements
+	p.Stored = planner.State{Records: map[planner.Record]planner.Value{}, Names: p.stored.Names}
 	p.Boundary = func(r planner.Record) bool {
 		if r.Kind == planner.Link {
 			return p.hasLinks && p.replaces(r.Resource) || p.Desired.Has(r)
@@ -132,7 +133,7 @@ func (o *options) reviewLinks(cmd *cobra.Command, s *source) error {
 func (p *linkPlan) warn(cmd *cobra.Command, place string) {
 	var closed, shared []int
 	for _, d := range p.linked {
-		if p.stored.closed[d.Resource] {
+		if p.stored.Has(closedMark(d.Resource)) {
 			closed = append(closed, d.Row)
 		}
 		if len(p.stored.parents[d.Resource]) > 0 && !p.replaces(d.Resource) {
@@ -169,7 +170,7 @@ func (p *linkPlan) noteUnknownParents(cmd *cobra.Command, place string) {
 	var example string
 	for _, d := range p.linked {
 		_, isListed := p.resources[d.Name]
-		if !isListed && path.Dir(d.Name) == path.Dir(d.Resource) && len(p.stored.parents[d.Name]) == 0 && p.stored.names[d.Name].Text == "" {
+		if !isListed && path.Dir(d.Name) == path.Dir(d.Resource) && len(p.stored.parents[d.Name]) == 0 && p.stored.Names[d.Name].Text == "" {
 			lines, example = append(lines, d.Row), cmp.Or(example, d.Name)
 		}
 	}

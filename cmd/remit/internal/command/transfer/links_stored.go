@@ -11,6 +11,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 
+	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
@@ -23,11 +24,8 @@ const maxDescribed = 100
 
 // storedLinks is what a project has for the resources of an import and their ancestors, as far as the key may read it.
 type storedLinks struct {
-	parents map[string][]string
-	names   map[string]planner.Label
-	closed  map[string]bool
-
-	usesRequirements bool
+	stored.Project
+	parents map[string][]string // the links, which Records omits
 }
 
 func tooOldForLinks() error {
@@ -52,30 +50,35 @@ func (s *storedLinks) read(ctx context.Context, c *api.Connection, client client
 }
 
 func (s *storedLinks) readSubtree(ctx context.Context, c *api.Connection, client clients, top string, pages int) (isComplete bool, err error) {
-	restart := func() { *s = storedLinks{map[string][]string{}, map[string]planner.Label{}, map[string]bool{}, false} }
-	restart()
-	next, err := (&api.Paging{Limit: pages}).EachKept(restart, func(page *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
-		page.Limit = new(int32(exportPage))
-		answer, err := client.changes.Export(ctx, &changesv1.ExportRequest{
-			ProjectName: c.Project, ResourceUri: top, LinksOnly: true, AcceptRestrictions: true, Pagination: page,
-			Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
-		})
-		if err == nil && answer.Definitions == nil {
-			err = tooOldForLinks()
-		}
-		s.usesRequirements = answer.GetUsesRequirements()
-		for _, uri := range answer.GetRestrictions().GetClosedResources() {
-			s.closed[uri] = true
-		}
-		for _, link := range answer.GetDefinitions().GetLinks() {
-			s.parents[link.ResourceUri] = append(s.parents[link.ResourceUri], link.ParentUri)
-		}
-		for _, r := range answer.GetDefinitions().GetDisplayNames() {
-			s.names[r.ResourceUri] = planner.Label{Text: r.DisplayName}
-		}
-		return 1, answer.GetPagination(), err
+	isComplete, err = s.Read(ctx, client.changes, stored.Query{
+		Request: &changesv1.ExportRequest{
+			ProjectName: c.Project, ResourceUri: top, LinksOnly: true, AcceptRestrictions: true, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
+		},
+		MaxPages: pages, IsDone: stored.RequireDefinitions(tooOldForLinks()),
 	})
-	return err == nil && next.GetNextCursor() == "", err
+	for link := range s.Records {
+		s.index(&stored.Entry{Record: link})
+	}
+	for _, parents := range s.parents {
+		slices.Sort(parents)
+	}
+	s.Records = map[planner.Record]planner.Value{} // the index is much smaller
+	for _, uri := range s.Restrictions.ClosedResources {
+		s.Put(closedMark(uri), nil)
+	}
+	return isComplete, err
+}
+
+// index is the filter that puts links into parents instead of the records.
+func (s *storedLinks) index(e *stored.Entry) bool {
+	if e.Kind == planner.Link {
+		s.parents[e.Resource] = append(s.parents[e.Resource], e.Name)
+	}
+	return e.Kind != planner.Link
+}
+
+func closedMark(uri string) planner.Record {
+	return planner.Record{Kind: planner.Closed, Resource: uri}
 }
 
 // readAncestors describes the resources, and all that they inherit from, unless they are known. A cycle can run through any of them.
@@ -95,9 +98,11 @@ func (s *storedLinks) readAncestors(ctx context.Context, c *api.Connection, clie
 			if err != nil {
 				return err
 			}
-			for _, r := range answer.Resources {
-				s.parents[r.ResourceUri], s.names[r.ResourceUri], s.closed[r.ResourceUri] = r.ParentUris, planner.Label{Text: r.DisplayName}, r.Closed
+			for _, r := range answer.Resources { // an incomplete export may have had them
+				delete(s.parents, r.ResourceUri)
+				delete(s.Names, r.ResourceUri)
 			}
+			s.Take(stored.In(answer), s.index)
 		}
 		resources = nil
 		for _, uri := range level {

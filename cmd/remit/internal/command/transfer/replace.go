@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -16,36 +15,20 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 
+	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
 
-// storedGrants are those on a resource and below it, as of one revision: also those that allow nothing now.
-type storedGrants struct {
-	planner.State
-	reserved         map[string]bool // among their permissions
-	usesRequirements bool
-}
-
-func readGrants(cmd *cobra.Command, c *api.Connection, client clients, below string) (storedGrants, error) {
-	all, paging := storedGrants{State: planner.NewState(), reserved: map[string]bool{}}, api.Paging{Limit: math.MaxInt32}
-	_, err := paging.EachKept(func() { clear(all.Records) }, func(page *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
-		page.Limit = new(int32(exportPage))
-		answer, err := client.changes.Export(cmd.Context(), &changesv1.ExportRequest{
-			ProjectName: c.Project, ResourceUri: below, GrantsOnly: true, WithRules: true, Pagination: page,
-			Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
-		})
-		all.usesRequirements = answer.GetUsesRequirements()
-		for _, name := range answer.GetReservedPermissions() {
-			all.reserved[name] = true
-		}
-		for _, row := range answer.GetRows() {
-			for r := range planner.Grants(cli.HolderOf(row), row.ResourceUri, row.Permissions, row.Roles) { // an older node also sends memberships
-				all.Add(r, planner.Value{Until: exactExpiry(row.Until.AsTime(), row.Until != nil)})
-			}
-		}
-		return 0, answer.GetPagination(), err
+// readGrants returns those on a resource and below it, as of one revision: also those that allow nothing now.
+func readGrants(cmd *cobra.Command, c *api.Connection, client clients, below string) (*stored.Project, error) {
+	all := stored.NewProject()
+	_, err := all.Read(cmd.Context(), client.changes, stored.Query{
+		Request: &changesv1.ExportRequest{ProjectName: c.Project, ResourceUri: below, GrantsOnly: true, Consistency: organisationv1.Consistency_FULLY_CONSISTENT},
+		Keep: func(e *stored.Entry) bool {
+			e.Until = e.ExactUntil
+			return e.Kind == planner.Grant // an older node also sends memberships
+		},
 	})
 	return all, err
 }
@@ -71,14 +54,14 @@ func (o *options) replace(c *api.Connection, cmd *cobra.Command, client clients,
 			"that requires only principal.list and principal.assignment.get on the resource")
 	}
 	grants := len(stored.Records)
-	s.links.UsesRequirements = stored.usesRequirements
-	if err := s.readStops(cmd, c, client, below, stored.State); err != nil {
+	s.links.UsesRequirements = stored.UsesRequirements
+	if err := s.readStops(cmd, c, client, below, stored); err != nil {
 		return nil, nil, err
 	}
 	desired, hasGrants := planner.State{Records: make(map[planner.Record]planner.Value, len(entries))}, false
 	for i, e := range entries {
 		if !e.isStop {
-			delete(stored.reserved, e.permission) // the file mentions it
+			delete(stored.Reserved, e.permission) // the file mentions it
 		}
 		if !isReplaced(e.record()) {
 			others = append(others, e)
@@ -93,11 +76,11 @@ func (o *options) replace(c *api.Connection, cmd *cobra.Command, client clients,
 			desired.Add(r, planner.Value{Until: exactExpiry(e.until, !e.until.IsZero()), Row: 2*i + one(!r.IsRole)})
 		}
 	}
-	if len(stored.reserved) > 0 {
-		cmd.PrintErrf("note: grants of reserved permissions are kept unless the file has one: %s\n", someNames(slices.Sorted(maps.Keys(stored.reserved))))
+	if len(stored.Reserved) > 0 {
+		cmd.PrintErrf("note: grants of reserved permissions are kept unless the file has one: %s\n", someNames(slices.Sorted(maps.Keys(stored.Reserved))))
 	}
 	all = (&planner.Comparison{Stored: stored.State, Desired: desired, Boundary: func(r planner.Record) bool {
-		return isReplaced(r) && (!r.IsDirectGrant() || !stored.reserved[r.Name])
+		return isReplaced(r) && (!r.IsDirectGrant() || !stored.Reserved[r.Name])
 	}}).Differences()
 	deed := ""
 	switch lost := len(only(all, planner.Grant, planner.Remove)); {

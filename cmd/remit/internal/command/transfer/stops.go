@@ -15,6 +15,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/format/table"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 
+	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 )
 
@@ -124,7 +125,7 @@ func orEmpty(values []string) []string {
 
 // readStops adds to a state the stops on and below a resource that the table replaces: none unless it has one, because an empty column may
 // mean something else, and only those that its columns can express.
-func (s *source) readStops(cmd *cobra.Command, c *api.Connection, client clients, below string, into planner.State) error {
+func (s *source) readStops(cmd *cobra.Command, c *api.Connection, client clients, below string, into *stored.Project) error {
 	if s.stopColumns == nil {
 		return nil
 	}
@@ -134,13 +135,13 @@ func (s *source) readStops(cmd *cobra.Command, c *api.Connection, client clients
 	}
 	kept := map[string]int{} // by the column that they need
 	err := catalogue.New(cmd.Context(), client.node, c.Project).Stops(&accessv1.ListResourceStopsRequest{ResourceUri: below}, func(stop *accessv1.ResourceStop) bool {
-		for r := range planner.Stops(cli.HolderOf(stop), stop.ResourceUri, stop.Permissions) {
-			if column := s.stopColumns.Lacks(r); column != "" {
+		into.Take(stored.In(stop), func(e *stored.Entry) bool {
+			column := s.stopColumns.Lacks(e.Record)
+			if column != "" {
 				kept[column]++
-			} else {
-				into.Put(r, nil)
 			}
-		}
+			return column == ""
+		})
 		return true
 	})
 	for _, column := range slices.Sorted(maps.Keys(kept)) {

@@ -128,13 +128,12 @@ func changedAnything(applied *changesv1.ApplyResponse) (changed, isKnown bool) {
 	return changed, changed || isKnown
 }
 
-// takesAway reports whether a plan may take access away. A saved plan has only its lines and changes to tell by.
+// takesAway reports whether a plan may take access away.
 func (p *plan) takesAway() bool {
-	if !p.isSaved {
-		return len(p.strays) > 0 || slices.ContainsFunc(p.comparison.SplitRoles(p.differences), (*planner.Difference).Restricts)
-	}
-	return slices.ContainsFunc(p.lines, func(line string) bool { return !strings.HasPrefix(line, "+") }) ||
-		slices.ContainsFunc(p.changes, func(c *changesv1.Change) bool { return isRuleChange(c) || c.GetCloseResource() != nil })
+	return slices.ContainsFunc(p.changes, func(c *changesv1.Change) bool {
+		d := planner.DirectionOfChange(c)
+		return d.MayRemove && (!d.MayAdd || !p.onlyAdds)
+	})
 }
 
 // A maker makes the changes of a plan.

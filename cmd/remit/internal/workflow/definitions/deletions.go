@@ -12,6 +12,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/client/catalogue"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 
+	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
@@ -161,27 +162,27 @@ func (d *deletions) addTypes(l looker, changes []*changesv1.Change) error {
 func (d *deletions) addDependents(l looker, most uint) error {
 	spans, err := d.spans(l)
 	pages := 0
-	take := func(answer *changesv1.ExportResponse) (isDone bool, err error) {
-		for _, row := range answer.GetRows() {
-			for r := range planner.RecordsOf(row) {
-				isGone, isNamed := d.stored[r]
-				isDeleted := r.IsRole && d.roles[l.roles[r.Name].GetId()] || !r.IsRole && d.permissions[r.Name]
-				if r.Kind == planner.Membership {
-					isDeleted = d.groups[r.Name]
-				}
-				if !isGone && r.Kind != planner.StoppedOn && (isDeleted || d.groups[r.Principal] && !isNamed) {
-					d.stored[r] = true // a page can come twice
-					d.count[r.Kind]++
-				}
-			}
+	count := func(e *stored.Entry) bool {
+		r := e.Record
+		isGone, isNamed := d.stored[r]
+		isDeleted := r.IsRole && d.roles[l.roles[r.Name].GetId()] || !r.IsRole && d.permissions[r.Name]
+		if r.Kind == planner.Membership {
+			isDeleted = d.groups[r.Name]
 		}
+		if !isGone && r.Kind != planner.StoppedOn && (isDeleted || d.groups[r.Principal] && !isNamed) {
+			d.stored[r] = true // a page can come twice
+			d.count[r.Kind]++
+		}
+		return false
+	}
+	isDone := func(answer *changesv1.ExportResponse) (bool, error) {
 		pages++
 		d.isPartial = pages >= catalogue.SamplePages && uint(d.total()) > most && answer.GetPagination().GetNextCursor() != ""
 		return d.isPartial, nil
 	}
 	for i := 0; i < len(spans) && err == nil && !d.isPartial; i++ {
 		top, hasGroups := spans[i].top, len(d.groups) > 0
-		_, err = l.export(&changesv1.ExportRequest{ResourceUri: top, GrantsOnly: !hasGroups, NeededOnly: hasGroups && top != "/"}, math.MaxInt, take)
+		_, err = l.export(&changesv1.ExportRequest{ResourceUri: top, GrantsOnly: !hasGroups, NeededOnly: hasGroups && top != "/"}, math.MaxInt, count, isDone)
 	}
 	return api.ExplainLook(err, "--max-deletions counts the grants that are deleted with a role, permission or group: "+
 		"it reads all grants in their scope or, if they have none, in the project")

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remit-io/remit/cmd/remit/internal/format/zanzibar"
-	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 )
 
 const withLinks = "owns: /w\npermissions: {read: }\nroles: {r: [read]}\ngrants: {/w/a: {anna: r}}\n"
@@ -98,7 +98,7 @@ func TestLinkStagesAllowNoMoreThanTheEnds_Long(t *testing.T) {
 
 func TestMoveIsNotSplitBetweenCalls(t *testing.T) {
 	f, _ := read("f", []byte("owns: /\nlinks: {/moved: /new}"))
-	now := &project{State: planner.NewState()}
+	now := &project{Project: *stored.NewProject()}
 	now.Put(link("/moved", "/old"), nil)
 	for i := range maxChanges - 1 {
 		now.Put(link(fmt.Sprint("/", i), "/old"), nil)

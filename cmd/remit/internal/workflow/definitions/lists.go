@@ -36,3 +36,11 @@ func setOfNames[T named](all []T) map[string]bool {
 }
 
 func sorted[V any](set map[string]V) []string { return slices.Sorted(maps.Keys(set)) }
+
+// last returns the zero value for an empty list.
+func last[T any](all []T) (t T) {
+	if len(all) > 0 {
+		t = all[len(all)-1]
+	}
+	return t
+}

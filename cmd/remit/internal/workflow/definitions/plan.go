@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 
+	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
@@ -18,6 +18,8 @@ type plan struct {
 	lines   []string // for people
 	changes []*changesv1.Change
 	isSaved bool // whether it comes from a file that remit diff --out wrote
+	// onlyAdds says that no difference takes access away. A change that replaces a role does not show that.
+	onlyAdds bool
 
 	// A saved plan has none of these.
 	strays      []*changesv1.Change // those that delete stray groups
@@ -36,7 +38,7 @@ func newPlan(f *file, now *project, prune bool, today time.Time) *plan {
 	p := &plan{token: now.token, types: f.types.plan(now.types)}
 	p.lines = p.types.lines()
 	for _, group := range sorted(now.strays) {
-		p.deleteStray(group, now.strays[group])
+		p.deleteStray(group, now.strays[group].State)
 	}
 	desired, declared := f.records(today)
 	isPrunable, isLeft := f.prunable(now), f.leftReserved(now)
@@ -45,6 +47,7 @@ func newPlan(f *file, now *project, prune bool, today time.Time) *plan {
 	}}
 	omitInherited(&p.comparison, textsOf(f.roles))
 	p.differences = p.comparison.Differences()
+	p.onlyAdds = len(p.strays) == 0 && !slices.ContainsFunc(p.comparison.SplitRoles(p.differences), (*planner.Difference).Restricts)
 	sortAsListed(p.differences, declared)
 	for _, d := range p.differences {
 		p.lines = append(p.lines, p.line(d))
@@ -145,18 +148,14 @@ func closedMark(uri string) planner.Record {
 
 // withDefinitions adds the permissions, roles and groups that were read to the project's records, and returns those.
 func (p *project) withDefinitions() planner.State {
-	for name, permission := range p.permissions {
-		p.Put(planner.Record{Kind: planner.Permission, Name: name}, &planner.Definition{Description: permission.GetDescription(), Sensitive: permission.GetSensitive()})
-		p.putRules(permission)
+	for _, permission := range p.permissions {
+		p.Take(stored.In(permission), nil)
 	}
-	for name, r := range p.roles {
-		p.Put(planner.Record{Kind: planner.Role, Name: name}, &planner.Definition{
-			Permissions: planner.SetOf(cli.Names(r.GetPermissions())).Minus(planner.SetOf(r.GetIncludedRoles().GetPermissions())),
-			Includes:    planner.SetOf(r.GetIncludedRoles().GetRoles()), Conditions: planner.SetOf(r.GetConditions()), Description: r.GetDescription(), ID: r.GetId(),
-		})
+	for _, role := range p.roles {
+		p.Take(stored.In(role), nil)
 	}
-	for name, g := range p.groups {
-		p.Put(planner.Record{Kind: planner.Group, Name: name}, &planner.Definition{Description: g.GetDescription()})
+	for _, group := range p.groups {
+		p.Take(stored.In(group), nil)
 	}
 	return p.State
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 
+	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
@@ -37,11 +38,6 @@ const maxDescribed = 500
 
 // lookAtPrincipalNames reads the display names of the principals that a file names and, with prune, all that it owns.
 func (l looker) lookAtPrincipalNames(f *file, prune bool) error {
-	note := func(all []*accessv1.NamedPrincipal) {
-		for _, named := range all {
-			l.PrincipalNames[named.GetPrincipalId()] = planner.Label{Text: named.GetDisplayName()}
-		}
-	}
 	for some := range slices.Chunk(f.principalNames, maxDescribed) {
 		answer, err := l.access.DescribePrincipals(l.ctx, &accessv1.DescribePrincipalsRequest{
 			ProjectName: l.name, PrincipalIds: mapped(some, func(d displayName) string { return d.of.text }),
@@ -52,15 +48,15 @@ func (l looker) lookAtPrincipalNames(f *file, prune bool) error {
 		} else if err != nil {
 			return err
 		}
-		if note(answer.GetPrincipals()); prune && f.ownsPrincipalNames() { // the export has the others, but an older node would not say so
+		if l.Take(stored.In(answer), nil); prune && f.ownsPrincipalNames() { // the export has the others, but an older node would not say so
 			break
 		}
 	}
 	if !prune || !f.ownsPrincipalNames() {
 		return nil
 	}
-	_, err := l.export(&changesv1.ExportRequest{ResourceUri: "/", WithDefinitions: true}, math.MaxInt, func(answer *changesv1.ExportResponse) (bool, error) {
-		note(answer.GetDefinitions().GetPrincipalNames())
+	keep := func(e *stored.Entry) bool { return e.Kind == planner.PrincipalName }
+	_, err := l.export(&changesv1.ExportRequest{ResourceUri: "/", WithDefinitions: true}, math.MaxInt, keep, func(answer *changesv1.ExportResponse) (bool, error) {
 		return len(answer.GetRows()) > 0, nil // definitions come before all rows
 	})
 	return err

@@ -7,14 +7,13 @@ import (
 	"slices"
 
 	"google.golang.org/grpc"
-	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/client/catalogue"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 
+	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
@@ -31,15 +30,13 @@ type project struct {
 	roles       map[string]*permissionsv1.Role
 	groups      map[string]*accessv1.Group
 	// State has the memberships that were read, and the grants, closed resources, links and display names that the file owns.
-	planner.State
+	stored.Project
 	// mayHaveLinks is whether an export of grants said that it omits links or display names.
 	mayHaveLinks bool
 	// leftScoped is a role or group in a scope that the file owns, if the file has no scopes.
 	leftScoped string
 	// strays has the members and all grants of each stray group, also those that the file does not own. See file.strayGroups.
-	strays map[string]planner.State
-	// reserved has the reserved permissions among the grants that were read.
-	reserved map[string]bool
+	strays map[string]*stored.Project
 	// stopped has the permissions that --prune cannot delete, each with the resource of a stop that names it.
 	stopped map[string]string
 	types   typeState
@@ -61,7 +58,7 @@ func newLooker(ctx context.Context, node grpc.ClientConnInterface, name string) 
 	permissions, access := permissionsv1.NewPermissionsServiceClient(node), accessv1.NewAccessServiceClient(node)
 	return looker{ctx, permissions, access, changesv1.NewChangesServiceClient(node), name, names, &project{
 		permissions: names.Permissions.Known, roles: names.Roles.Known, groups: names.Groups.Known,
-		State: planner.NewState(), strays: map[string]planner.State{}, reserved: map[string]bool{}, stopped: map[string]string{},
+		Project: *stored.NewProject(), strays: map[string]*stored.Project{}, stopped: map[string]string{},
 	}}
 }
 
@@ -129,34 +126,32 @@ func (l looker) lookAtMembers(f *file) error {
 		}
 	}
 	for _, group := range groups {
-		if err := l.lookAtGroup(group, l.State); err != nil {
+		if err := l.lookAtGroup(group, &l.Project); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (l looker) lookAtGroup(group string, into planner.State) error {
+func (l looker) lookAtGroup(group string, into *stored.Project) error {
 	return api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
 		return l.pageOfMembers(group, page, into)
 	})
 }
 
-func (l looker) pageOfMembers(group string, page *paginationv1.PaginationRequest, into planner.State) (*paginationv1.PaginationResponse, error) {
+func (l looker) pageOfMembers(group string, page *paginationv1.PaginationRequest, into *stored.Project) (*paginationv1.PaginationResponse, error) {
 	answer, err := l.access.ListGroupMembers(l.ctx, &accessv1.ListGroupMembersRequest{
 		ProjectName: l.name, Name: group, Pagination: page, Consistency: l.names.Freshness(), Token: l.names.Token(),
 	})
-	for _, m := range answer.GetMembers() {
-		into.Add(membership(group, m.GetPrincipalId()), planner.Value{Until: planner.ExpiryOf(m.GetUntil())})
-	}
+	into.Take(stored.Members(group, answer), nil)
 	return answer.GetPagination(), err
 }
 
 // lookAtStrays reads the members and the grants of the stray groups.
 func (l looker) lookAtStrays(f *file) error {
 	for _, group := range f.strayGroups(l.project) {
-		l.strays[group] = planner.NewState()
-		if err := l.eachAssignment(group, "", l.strays[group].Add); err != nil {
+		l.strays[group] = stored.NewProject()
+		if err := l.readAssignments(group, "", l.strays[group], nil); err != nil {
 			return err
 		}
 		if err := l.lookAtGroup(group, l.strays[group]); err != nil {
@@ -168,9 +163,6 @@ func (l looker) lookAtStrays(f *file) error {
 
 // few is up to how many principals or groups it is quicker to ask for the grants or members of each than for all that there are.
 const few = 50
-
-// exportPage is how many grants a node returns at a time.
-const exportPage = 1000
 
 // requestsPerPage is about how many small requests cost as much as a page of an export.
 const requestsPerPage = 10
@@ -193,11 +185,7 @@ func (l looker) lookAtPrincipals(f *file, spans []span) error {
 		}
 	}
 	for pair := range pairs {
-		err := l.eachAssignment(pair.principal, pair.top, func(r planner.Record, v planner.Value) {
-			if f.owns(r.Resource) {
-				l.Add(r, v)
-			}
-		})
+		err := l.readAssignments(pair.principal, pair.top, &l.Project, f.ownsEntry)
 		if api.IsDenied(err) { // a tenant's key may read the grants on its resources instead
 			if other := l.lookBelow(f, spans); !api.IsDenied(other) {
 				return other
@@ -225,25 +213,13 @@ func eachSpan(spans []span, read func(s span, pages int) (isComplete bool, err e
 	return nil
 }
 
-// export reads up to so many pages of an export, until take says that it has all that it needs. A page can come twice.
-func (l looker) export(request *changesv1.ExportRequest, pages int, take func(*changesv1.ExportResponse) (isDone bool, err error)) (isComplete bool, err error) {
+// export reads up to so many pages of an export, until isDone says that it has all that it needs.
+func (l looker) export(request *changesv1.ExportRequest, pages int, keep stored.Filter, isDone func(*changesv1.ExportResponse) (bool, error)) (isComplete bool, err error) {
 	request.ProjectName, request.Consistency, request.Token = l.name, organisationv1.Consistency(l.names.Freshness()), l.names.Token()
-	request.WithRules = true
-	err = api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
-		page.Limit, request.Pagination = proto.Int32(exportPage), page
-		answer, err := l.changes.Export(l.ctx, request)
-		if err != nil {
-			return nil, err
-		}
-		isDone, err := take(answer)
-		isComplete = err == nil && (isDone || answer.GetPagination().GetNextCursor() == "")
-		if pages--; isDone || pages == 0 {
-			return nil, err
-		}
-		return answer.GetPagination(), err
-	})
-	return isComplete, err
+	return l.Read(l.ctx, l.changes, stored.Query{Request: request, MaxPages: pages, Keep: keep, IsDone: isDone})
 }
+
+func (f *file) ownsEntry(e *stored.Entry) bool { return f.owns(e.Resource) }
 
 // lookBelow reads the grants that a file owns in some spans.
 func (l looker) lookBelow(f *file, spans []span) error {
@@ -253,22 +229,12 @@ func (l looker) lookBelow(f *file, spans []span) error {
 // readRows reads the grants that a file owns in a span and, if asked, the memberships that its export has.
 func (l looker) readRows(f *file, s span, pages int, withMembers bool) (isComplete bool, err error) {
 	request := &changesv1.ExportRequest{ResourceUri: s.top, GrantsOnly: !withMembers, NeededOnly: withMembers && s.top != "/"}
-	return l.export(request, pages, func(answer *changesv1.ExportResponse) (isDone bool, err error) {
+	keep := func(e *stored.Entry) bool {
+		return e.Kind == planner.Membership || e.Kind == planner.Grant && f.ownsEntry(e)
+	}
+	return l.export(request, pages, keep, func(answer *changesv1.ExportResponse) (isDone bool, err error) {
 		l.mayHaveLinks = l.mayHaveLinks || answer.GetOmitsLinks()
-		for _, permission := range answer.GetReservedPermissions() {
-			l.reserved[permission] = true
-		}
-		for _, row := range answer.GetRows() {
-			if row.GetStoppedOn() != "" {
-				continue
-			}
-			if isDone = s.isPast(row.GetResourceUri()); row.GetGroup() != "" || f.owns(row.GetResourceUri()) {
-				for r := range planner.RecordsOf(row) {
-					l.Add(r, planner.Value{Until: planner.ExpiryOf(row.Until)})
-				}
-			}
-		}
-		if !isDone || answer.GetPagination().GetNextCursor() == "" {
+		if row := last(answer.Rows); row == nil || row.GetStoppedOn() != "" || !s.isPast(row.ResourceUri) || answer.GetPagination().GetNextCursor() == "" {
 			return false, nil
 		}
 		return l.names.NodeSupportsScopes() // an older node may ignore grants_only, and sort by principal
@@ -288,38 +254,23 @@ func (l looker) lookAtClosed(f *file, spans []span) error {
 	}
 	return eachSpan(spans, func(s span, pages int) (bool, error) {
 		request := &changesv1.ExportRequest{ResourceUri: s.top, WithDefinitions: true, ClosedOnly: true}
-		return l.export(request, pages, func(answer *changesv1.ExportResponse) (isDone bool, err error) {
-			for _, uri := range answer.GetDefinitions().GetClosedResources() {
-				if isDone = s.isPast(uri); f.owns(uri) {
-					l.Put(closedMark(uri), nil)
-				}
-			}
-			return isDone || len(answer.GetRows()) > 0, nil // closed resources come before all grants
+		keep := func(e *stored.Entry) bool { return e.Kind == planner.Closed && f.ownsEntry(e) }
+		return l.export(request, pages, keep, func(answer *changesv1.ExportResponse) (isDone bool, err error) {
+			uri := last(answer.GetDefinitions().GetClosedResources())
+			return uri != "" && s.isPast(uri) || len(answer.GetRows()) > 0, nil // closed resources come before all grants
 		})
 	})
 }
 
-// eachAssignment reads the stored grants of a principal below a resource, or all of them if that is empty.
-func (l looker) eachAssignment(principal, below string, each func(planner.Record, planner.Value)) error {
+// readAssignments reads the stored grants of a principal below a resource, or all of them if that is empty.
+func (l looker) readAssignments(principal, below string, into *stored.Project, keep stored.Filter) error {
 	who := cli.Holder(principal)
 	return api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
 		answer, err := l.permissions.GetAllAssignmentsForPrincipal(l.ctx, &permissionsv1.GetAllAssignmentsForPrincipalRequest{
 			ProjectName: l.name, PrincipalId: who.GetPrincipalId(), Everyone: who.GetEveryone(), Below: below, Pagination: page,
 			Consistency: l.names.Freshness(), Token: l.names.Token(),
 		})
-		for _, a := range answer.GetAssignments() {
-			add := func(name string, isRole bool, until *timestamppb.Timestamp) {
-				each(planner.Record{Kind: planner.Grant, IsRole: isRole, Principal: principal, Resource: a.GetResourceUri(), Name: name},
-					planner.Value{Until: planner.ExpiryOf(until)})
-			}
-			for _, p := range a.GetPermissions() {
-				add(p.GetName(), false, p.GetUntil())
-				l.reserved[p.GetName()] = p.GetReserved()
-			}
-			for _, r := range a.GetRoles() {
-				add(r.GetName(), true, r.GetUntil())
-			}
-		}
+		into.Take(stored.Assignments(principal, answer), keep)
 		return answer.GetPagination(), err
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 
+	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
@@ -11,21 +12,18 @@ import (
 func (l looker) lookAtLinks(f *file, spans []span, most int) error {
 	return eachSpan(spans, func(s span, pages int) (bool, error) {
 		request := &changesv1.ExportRequest{ResourceUri: s.top, LinksOnly: true}
-		return l.export(request, min(pages, most), func(answer *changesv1.ExportResponse) (isDone bool, err error) {
+		keep := func(e *stored.Entry) bool {
+			return (e.Kind == planner.Link || e.Kind == planner.DisplayName) && f.ownsEntry(e)
+		}
+		return l.export(request, min(pages, most), keep, func(answer *changesv1.ExportResponse) (isDone bool, err error) {
 			all := answer.GetDefinitions()
 			if all == nil && len(f.links)+len(f.displayNames) > 0 {
 				return true, &cli.Failure{Message: "this node is too old for links and display names", Hint: "upgrade it, or remove them from the file"}
 			}
-			for _, stored := range all.GetLinks() {
-				child := stored.GetResourceUri()
-				if isDone = s.isPast(child) && !f.hasDisplayNames; f.owns(child) {
-					l.Put(link(child, stored.GetParentUri()), nil)
-				}
-			}
-			for _, r := range all.GetDisplayNames() { // which follow all links
-				if isDone = s.isPast(r.GetResourceUri()) || !f.hasDisplayNames; f.owns(r.GetResourceUri()) {
-					l.Names[r.GetResourceUri()] = planner.Label{Text: r.GetDisplayName()}
-				}
+			if named := last(all.GetDisplayNames()); named != nil { // which follow all links
+				isDone = s.isPast(named.ResourceUri) || !f.hasDisplayNames
+			} else if link := last(all.GetLinks()); link != nil {
+				isDone = s.isPast(link.ResourceUri) && !f.hasDisplayNames
 			}
 			return isDone || all == nil, nil
 		})

@@ -8,6 +8,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 
+	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -40,16 +41,6 @@ func (p permission) addRules(desired planner.State, declare func(planner.Record)
 	}
 	if p.reserved {
 		desired.Put(reservation(p.text), nil)
-	}
-}
-
-// putRules adds the stored rules of a permission to the project's records.
-func (p *project) putRules(permission *permissionsv1.Permission) {
-	for _, required := range permission.GetRequirements() {
-		p.Put(planner.Requires(permission.GetName(), required.GetPermission(), required.GetOn()), nil)
-	}
-	if permission.GetReserved() {
-		p.Put(reservation(permission.GetName()), nil)
 	}
 }
 
@@ -110,13 +101,9 @@ func (f *file) leftReserved(now *project) func(planner.Record) bool {
 // lookAtStops reads the stops that a file owns in some spans.
 func (l looker) lookAtStops(f *file, spans []span) error {
 	for _, s := range spans {
-		err := l.names.Stops(&accessv1.ListResourceStopsRequest{ResourceUri: s.top}, func(stored *accessv1.ResourceStop) bool {
-			if f.owns(stored.ResourceUri) {
-				for r := range planner.Stops(cli.HolderOf(stored), stored.ResourceUri, stored.Permissions) {
-					l.Put(r, nil)
-				}
-			}
-			return !s.isPast(stored.ResourceUri)
+		err := l.names.Stops(&accessv1.ListResourceStopsRequest{ResourceUri: s.top}, func(stop *accessv1.ResourceStop) bool {
+			l.Take(stored.In(stop), f.ownsEntry)
+			return !s.isPast(stop.ResourceUri)
 		})
 		if api.IsTooOld(err) { // then it has none, and requireRules reports those of the file
 			return nil
@@ -178,15 +165,12 @@ var ruleProbe = &accessv1.StopOnResourceRequest{PrincipalId: "probe", ResourceUr
 
 // usesRequirements reports whether any permission of the project may have requirements.
 func (l looker) usesRequirements(f *file) bool {
-	top, uses := "/", true
+	top := "/"
 	if owned := f.spans(); len(owned) > 0 {
 		top = owned[0].top
 	}
-	_, _ = l.export(&changesv1.ExportRequest{ResourceUri: top, GrantsOnly: true}, 1, func(answer *changesv1.ExportResponse) (isDone bool, err error) {
-		uses = answer.GetUsesRequirements()
-		return true, nil
-	})
-	return uses
+	_, err := l.export(&changesv1.ExportRequest{ResourceUri: top, GrantsOnly: true}, 1, func(*stored.Entry) bool { return false }, nil)
+	return err != nil || l.UsesRequirements
 }
 
 // uncomparedRules warns about the reserved grants and the permissions that stay, although the file does not have them.

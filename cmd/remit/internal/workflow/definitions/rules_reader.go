@@ -112,7 +112,7 @@ func (f *file) reservedness(now *project) func(permission string) bool {
 		if isReserved, ok := declared[permission]; ok {
 			return isReserved
 		}
-		return now.reserved[permission] || now.permissions[permission].GetReserved()
+		return now.Reserved[permission] || now.permissions[permission].GetReserved()
 	}
 }
 

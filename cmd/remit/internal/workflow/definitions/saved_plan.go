@@ -25,6 +25,8 @@ type savedPlan struct {
 	Compared string            `json:"compared"`
 	Lines    []string          `json:"lines"`
 	Changes  []json.RawMessage `json:"changes"` // each a change of changes.v1
+	// OnlyAdds says that no change takes access away. Earlier releases omit it.
+	OnlyAdds bool `json:"only_adds,omitempty"`
 }
 
 const planVersion = 1
@@ -33,7 +35,7 @@ const newPlanAdvice = "create a new plan and have it reviewed: remit diff -f FIL
 
 // writeJSON writes a plan in the form in which it is saved.
 func (p *plan) writeJSON(to io.Writer) (err error) {
-	saved := savedPlan{planVersion, p.project, p.token, append([]string{}, p.lines...), make([]json.RawMessage, len(p.changes))}
+	saved := savedPlan{planVersion, p.project, p.token, append([]string{}, p.lines...), make([]json.RawMessage, len(p.changes)), p.onlyAdds && len(p.changes) > 0}
 	for i, change := range p.changes {
 		if saved.Changes[i], err = (protojson.MarshalOptions{UseProtoNames: true}).Marshal(change); err != nil {
 			return err
@@ -72,7 +74,7 @@ func readPlan(cmd *cobra.Command, path string) (*plan, error) {
 	if saved.Version != planVersion || saved.Project == "" || saved.Compared == "" {
 		return nil, &cli.Failure{Message: cli.Name(path) + " is a plan from another version of remit", Hint: newPlanAdvice}
 	}
-	p := &plan{project: saved.Project, token: saved.Compared, lines: saved.Lines, isSaved: true}
+	p := &plan{project: saved.Project, token: saved.Compared, lines: saved.Lines, isSaved: true, onlyAdds: saved.OnlyAdds}
 	for _, text := range saved.Changes {
 		change := &changesv1.Change{}
 		if err := protojson.Unmarshal(text, change); err != nil { // nothing may be left out, as by an older release

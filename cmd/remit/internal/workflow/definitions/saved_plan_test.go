@@ -12,6 +12,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/spf13/cobra"
 )
 
 // save writes a plan, and returns its path.
@@ -168,6 +169,30 @@ func TestSavedPlanThatClosesTakesAway(t *testing.T) {
 	} {
 		if p := (&plan{isSaved: true, lines: []string{"+ /a"}, changes: []*changesv1.Change{change}}); p.takesAway() != want {
 			t.Errorf("%v: want %t", change, want)
+		}
+	}
+}
+
+// A change that creates a role may also replace one, so a plan records which it is. Its lines do not count.
+func TestSavedPlanSaysWhetherItOnlyAdds(t *testing.T) {
+	for text, want := range map[string]bool{
+		`"changes": [{"create_role": {}}], "only_adds": true, "lines": ["~ role a: + read"]`: false,
+		`"changes": [{"create_role": {}}], "lines": ["+ role a"]`:                            true,
+		`"changes": [{"revoke": {}}], "only_adds": true, "lines": ["+ anna"]`:                true,
+		`"changes": [{"grant": {}}]`:                                                         false,
+	} {
+		for range 2 { // also after it is written again
+			cmd, written := &cobra.Command{}, &strings.Builder{}
+			if !strings.HasPrefix(text, "{") {
+				text = `{"remit_plan": 1, "project": "p", "compared": "t", ` + text + "}"
+			}
+			cmd.SetContext(t.Context())
+			cmd.SetIn(strings.NewReader(text))
+			p, err := readPlan(cmd, "-")
+			if err != nil || p.takesAway() != want || p.writeJSON(written) != nil {
+				t.Fatalf("%s: %v, want %t", text, err, want)
+			}
+			text = written.String()
 		}
 	}
 }

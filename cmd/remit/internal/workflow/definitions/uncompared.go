@@ -2,8 +2,9 @@ package definitions
 
 import (
 	"cmp"
-	"google.golang.org/protobuf/proto"
 	"slices"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
@@ -20,7 +21,7 @@ func (l looker) lookAtUncompared(f *file, prune bool) error {
 	first := l.firstMembers()
 	for _, g := range f.groups {
 		if g.isBare && l.groups[g.text] != nil && first[g.text] == "" {
-			if _, err := l.pageOfMembers(g.text, &paginationv1.PaginationRequest{Limit: proto.Int32(1)}, l.State); err != nil && !api.IsDenied(err) {
+			if _, err := l.pageOfMembers(g.text, &paginationv1.PaginationRequest{Limit: proto.Int32(1)}, &l.Project); err != nil && !api.IsDenied(err) {
 				return err
 			}
 		}

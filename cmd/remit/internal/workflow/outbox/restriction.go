@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -15,15 +16,16 @@ import (
 // if it is repeated, and deletes nothing that another change could need.
 func restrictionOf(change *changesv1.Change) *changesv1.Change {
 	switch c := change.GetChange().(type) {
-	case *changesv1.Change_Revoke, *changesv1.Change_RemoveMembers, *changesv1.Change_RemovePrincipal, *changesv1.Change_RemovePrincipalFromResource,
-		*changesv1.Change_UnlinkResource, *changesv1.Change_CloseResource, *changesv1.Change_StopPrincipal, *changesv1.Change_InvalidateKey,
-		*changesv1.Change_StopOnResource:
-		return change
+	case *changesv1.Change_DeletePermission, *changesv1.Change_DeleteRole, *changesv1.Change_DeleteGroup:
 	case *changesv1.Change_LinkResource:
 		if move := c.LinkResource; move.PreviousParentUri != nil && canonical(*move.PreviousParentUri) != canonical(move.ParentUri) {
 			return &changesv1.Change{Change: &changesv1.Change_UnlinkResource{UnlinkResource: &changesv1.UnlinkResourceRequest{
 				ProjectName: move.ProjectName, ResourceUri: move.ResourceUri, ParentUri: *move.PreviousParentUri,
 			}}}
+		}
+	default:
+		if planner.DirectionOfChange(change) == (fsm.Direction{MayRemove: true}) {
+			return change
 		}
 	}
 	return nil

@@ -52,7 +52,7 @@ func (d *Desired) Plan(ctx context.Context) (*Plan, error) {
 	// remit is about to remove what has expired.
 	maps.DeleteFunc(stored.Records, func(r planner.Record, v planner.Value) bool { return v.Until <= d.now && !d.Has(r) })
 	p := newPlan(stored.State, d.State, d.On, d.failures, stored.types)
-	p.comparison.UsesRequirements = stored.usesRequirements
+	p.comparison.UsesRequirements = stored.UsesRequirements
 	p.Rows, p.NotCompared = d.rows, slices.Sorted(maps.Keys(stored.ignored))
 	return p, nil
 }

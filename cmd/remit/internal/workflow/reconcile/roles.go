@@ -82,7 +82,7 @@ func (d *Desired) role(name string) *planner.Definition {
 
 // completeRoles turns the desired roles into what remit will store. A role keeps what the query has no column for, and a permission that
 // it inherits unconditionally does not become its own.
-func (d *Desired) completeRoles(stored *stored) {
+func (d *Desired) completeRoles(stored *storedSide) {
 	was := func(name string) *planner.Definition { return cmp.Or(stored.Role(name), &planner.Definition{}) }
 	for name, role := range d.roles {
 		if !d.roleColumns["description"] {

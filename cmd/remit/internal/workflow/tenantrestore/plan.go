@@ -64,7 +64,7 @@ func (r *restore) plan(from *source) (*plan, error) {
 		return nil, err
 	}
 	b := &builder{shared: newShared(r, from, now), plan: p, desired: planner.NewState(), clock: planner.ExpiryAt(p.readAt)}
-	if p.token = now.token; types.AreEnforced() {
+	if p.token = now.Token; types.AreEnforced() {
 		b.types = types
 	}
 	if p.Notes, err = b.compareDefinitions(b.clock); err != nil {
@@ -80,7 +80,7 @@ func (r *restore) plan(from *source) (*plan, error) {
 		return nil, b.err
 	}
 	comparison := &planner.Comparison{
-		Stored: now.State, Desired: b.desired, UsesRequirements: now.usesRequirements,
+		Stored: now.State, Desired: b.desired, UsesRequirements: now.UsesRequirements,
 		Boundary: func(record planner.Record) bool { return record.Kind != planner.Link || r.tenant.has(record.Resource) },
 	}
 	p.steps = comparison.Order(comparison.Differences()).All()
@@ -265,7 +265,7 @@ func (b *builder) addNames() {
 func (b *builder) keepUntouched() {
 	for _, r := range b.now.sorted() {
 		v := b.now.Records[r]
-		isReserved := r.IsDirectGrant() && b.now.reserved[r.Name]
+		isReserved := r.IsDirectGrant() && b.now.Reserved[r.Name]
 		if r.Kind != planner.StoppedOn && !isReserved {
 			continue
 		}
@@ -298,12 +298,12 @@ func (b *builder) noteOutside(inbound []planner.Record) {
 			b.leaveOut(r, 0, crossesOver)
 		}
 	}
-	for _, uri := range b.from.restrictions.ClosedResources {
-		if !slices.Contains(b.now.restrictions.ClosedResources, uri) {
+	for _, uri := range b.from.Restrictions.ClosedResources {
+		if !slices.Contains(b.now.Restrictions.ClosedResources, uri) {
 			b.leaveOut(planner.Record{Kind: planner.Closed, Resource: uri}, 0, isAbove)
 		}
 	}
-	if b.from.usesScopes && !b.now.usesScopes {
+	if b.from.UsesScopes && !b.now.UsesScopes {
 		for r := range b.desired.Records {
 			if r.Kind == planner.Role || r.Kind == planner.Group {
 				b.Notes = append(b.Notes, "the tenant's roles and groups turn scopes on for this project, permanently")

@@ -44,7 +44,7 @@ func (s *shared) findPrincipal(name string) counterpart {
 		return counterpart{name: name}
 	}
 	_, err := s.c.Access().GetGroup(s.cmd.Context(), &accessv1.GetGroupRequest{
-		ProjectName: s.c.Project, Name: name, Consistency: permissionsv1.Consistency_AT_LEAST_AS_FRESH, Token: s.now.token,
+		ProjectName: s.c.Project, Name: name, Consistency: permissionsv1.Consistency_AT_LEAST_AS_FRESH, Token: s.now.Token,
 	})
 	switch {
 	case api.IsDenied(err) && s.now.principals[name]: // deleting it would have removed its grants and memberships
@@ -60,7 +60,7 @@ func (s *shared) findPrincipal(name string) counterpart {
 // organisation has other IDs, and may not have provisioned it yet.
 func (s *shared) findProvisioned(name, provider string, entry *fsm.Pushed) counterpart {
 	request := &identityv1.ListEntriesRequest{
-		Provider: provider, Kind: identityv1.EntryKind_USER, Count: 1, Consistency: permissionsv1.Consistency_AT_LEAST_AS_FRESH, Token: s.now.token,
+		Provider: provider, Kind: identityv1.EntryKind_USER, Count: 1, Consistency: permissionsv1.Consistency_AT_LEAST_AS_FRESH, Token: s.now.Token,
 	}
 	if entry.IsGroup {
 		request.Kind = identityv1.EntryKind_GROUP

@@ -6,6 +6,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 )
@@ -62,7 +63,7 @@ func (w *watch) check() error {
 	scan := func(maxChanges uint32) (*historyv1.ListEventsResponse, error) {
 		return w.eachEvent(maxChanges, func(event *historyv1.Event) bool {
 			if event.Revision > since.revision && !w.own[event.Revision] {
-				if hasOthers = true; w.takesAway(event) {
+				if hasOthers = true; w.conflictsWith(event) {
 					conflict = event
 				}
 			}
@@ -93,15 +94,16 @@ func (w *watch) check() error {
 	return nil
 }
 
-func (w *watch) takesAway(event *historyv1.Event) bool {
+func (w *watch) conflictsWith(event *historyv1.Event) bool {
 	for _, c := range event.Changes {
 		until := c.GetRecord().GetUntil()
 		switch {
 		case !w.tenant.has(c.ResourceUri) && !w.tenant.hasScopeOf(c.GetRecord().GetName()):
-		case c.Type == historyv1.RecordType_DISPLAY_NAME || c.Type == historyv1.RecordType_RESOURCE_STOP || c.Type == historyv1.RecordType_REVIEW:
-		case c.Action == historyv1.Action_GRANTED || c.Action == historyv1.Action_CREATED || c.Action == historyv1.Action_LINKED:
+		case c.Type == historyv1.RecordType_RESOURCE_STOP: // a restore lifts none
 		case c.Action == historyv1.Action_REVOKED && until != nil && !until.AsTime().After(event.Time.AsTime()): // it expired
-		default:
+		case planner.DirectionOfEvent(c).MayRemove,
+			c.Action == historyv1.Action_OPENED,                                          // restored grants would reach further than the preview showed
+			c.Action == historyv1.Action_UPDATED && c.Type == historyv1.RecordType_GROUP: // its description would be overwritten
 			return true
 		}
 	}

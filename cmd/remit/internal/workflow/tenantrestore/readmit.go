@@ -20,7 +20,7 @@ const maxListedMembers = 1000
 func (b *builder) admit() {
 	b.present = map[string]bool{}
 	for r := range b.now.Records {
-		isReserved := r.IsDirectGrant() && b.now.reserved[r.Name]
+		isReserved := r.IsDirectGrant() && b.now.Reserved[r.Name]
 		if (r.Kind == planner.Grant || r.Kind == planner.Membership) && r.Principal != fsm.Everyone && !isReserved {
 			b.present[r.Principal] = true
 		}

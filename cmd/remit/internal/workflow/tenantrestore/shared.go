@@ -52,7 +52,7 @@ func (s *shared) getRole(nameOrID string) *permissionsv1.Role {
 	role, isKnown := s.roles[nameOrID]
 	if !isKnown && s.err == nil {
 		r, err := permissionsv1.NewPermissionsServiceClient(s.c.Node()).GetRole(s.cmd.Context(), &permissionsv1.GetRoleRequest{
-			ProjectName: s.c.Project, Id: nameOrID, Consistency: permissionsv1.Consistency_AT_LEAST_AS_FRESH, Token: s.now.token,
+			ProjectName: s.c.Project, Id: nameOrID, Consistency: permissionsv1.Consistency_AT_LEAST_AS_FRESH, Token: s.now.Token,
 		})
 		if s.exists(err) && !s.now.ownsRole(r.Name) {
 			role = &permissionsv1.Role{Id: r.Id, Name: r.Name, Permissions: r.Permissions, IncludedRoles: r.IncludedRoles, Conditions: r.Conditions}
@@ -67,7 +67,7 @@ func (s *shared) getPermission(nameOrID string) *permissionsv1.GetPermissionResp
 	permission, isKnown := s.permissions[nameOrID]
 	if !isKnown && s.err == nil {
 		found, err := permissionsv1.NewPermissionsServiceClient(s.c.Node()).GetPermission(s.cmd.Context(), &permissionsv1.GetPermissionRequest{
-			ProjectName: s.c.Project, Name: nameOrID, Consistency: permissionsv1.Consistency_AT_LEAST_AS_FRESH, Token: s.now.token,
+			ProjectName: s.c.Project, Name: nameOrID, Consistency: permissionsv1.Consistency_AT_LEAST_AS_FRESH, Token: s.now.Token,
 		})
 		if s.exists(err) {
 			permission = found

@@ -77,7 +77,7 @@ func inUse(s planner.State) map[string]bool {
 // noteStopsAbove names the source's stops above the tenant that are gone.
 func (b *builder) noteStopsAbove() {
 	above := func(c *contents) (stops []planner.Record) {
-		for _, stop := range c.restrictions.StopsAbove {
+		for _, stop := range c.Restrictions.StopsAbove {
 			stops = slices.AppendSeq(stops, planner.Stops(cli.HolderOf(stop), stop.ResourceUri, stop.Permissions))
 		}
 		return stops
@@ -109,10 +109,10 @@ func (b *builder) isReadmitted(principal string) bool {
 // stopsFromOutside returns the stops above a moved tenant and in its whole project, as stops on the tenant: it can change no other record.
 func (b *builder) stopsFromOutside() (all []planner.Record) {
 	above := func(c *contents) (stops []planner.Record) {
-		for _, stop := range c.restrictions.StopsAbove {
+		for _, stop := range c.Restrictions.StopsAbove {
 			stops = slices.AppendSeq(stops, planner.Stops(cli.HolderOf(stop), b.Tenant, stop.Permissions))
 		}
-		for _, principal := range c.restrictions.StoppedPrincipals {
+		for _, principal := range c.Restrictions.StoppedPrincipals {
 			stops = append(stops, planner.Record{Kind: planner.StoppedOn, Principal: principal, Resource: b.Tenant})
 		}
 		slices.SortFunc(stops, planner.Record.Compare)
@@ -135,7 +135,7 @@ func (b *builder) stopsFromOutside() (all []planner.Record) {
 // noteStopsLeftBehind counts the project-wide stops that a move omits because no stored record gives their principals access. A check can,
 // by sending a group. To copy them all would show the tenant who is stopped in all others.
 func (b *builder) noteStopsLeftBehind() {
-	moved, left := planner.SetOf(b.from.restrictions.StoppedPrincipals), 0
+	moved, left := planner.SetOf(b.from.Restrictions.StoppedPrincipals), 0
 	for principal := range b.from.project.Stopped("") {
 		if !moved.Has(principal) && !strings.HasPrefix(principal, "key:") {
 			left++
