@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -17,8 +18,10 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/internal/api/changes"
 	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/internal/undo"
 	"github.com/remit-io/remit/server/seed"
 )
 
@@ -402,5 +405,38 @@ func TestUndoFailsIfPlanningTakesTooLong(t *testing.T) {
 	o := h.undo(h.empty, start, &changesv1.UndoRequest{InParts: true, Revisions: h.revisionsSince(earlier)})
 	if wantReason(t, o.err, "REQUEST_TOO_LARGE", "0"); h.store.State() != start {
 		t.Error("the undo has changed the state")
+	}
+}
+
+func TestUndoShrinksItsPartsOnASlowNode(t *testing.T) {
+	t.Parallel()
+	api := newNode(t).ready().client(serviceName)
+	api.sample()
+	service, client := api.server.changesService(), changesv1.NewChangesServiceClient(api.conn)
+	service.UndoPartSize = undo.Size{Grants: 8, Others: 8}
+	request := &changesv1.UndoRequest{ProjectName: project, InParts: true}
+	for i := range 8 {
+		do(api, api.GrantUserPermissionsAndRolesOnResource, grantRequest(project, fmt.Sprint("user", i), "/slow", []string{"read"}))
+		request.Revisions = append(request.Revisions, api.store.Revision())
+	}
+	// run follows the cursor, with a node that is too slow for the first calls. It returns how many events each call has undone.
+	run := func(slowCalls int) (undone []int, _ error) {
+		for request.Cursor = ""; len(undone) == 0 || request.Cursor != ""; {
+			if service.Most = time.Hour; len(undone) < slowCalls {
+				service.Most = -1
+			}
+			part, err := client.Undo(api.ctx, request)
+			if err != nil {
+				return undone, err
+			}
+			undone, request.Cursor = append(undone, len(part.Undone)), part.NextCursor
+		}
+		return undone, nil
+	}
+	if undone, err := run(100); reason.Of(err) != "REQUEST_TOO_LARGE" || !slices.Equal(undone, []int{0, 0, 0}) {
+		t.Errorf("if every part is too slow: %v, %v", undone, err)
+	}
+	if undone, err := run(1); err != nil || !slices.Equal(undone, []int{0, 2, 2, 2, 2}) {
+		t.Errorf("if the first part is too slow: %v, %v", undone, err)
 	}
 }

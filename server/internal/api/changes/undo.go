@@ -30,6 +30,14 @@ import (
 // PartChanges is how many records a part of an undo restores, if not all of them are grants. So each is quick, also on a busy node.
 const PartChanges = 2000
 
+// maxPartDivisor limits how much smaller the parts become on a node that is too slow for them.
+const maxPartDivisor = 64
+
+// isTooSlow tells problem.ChangesTooSlow from the others with its reason.
+func isTooSlow(err error) bool {
+	return problem.ChangesTooSlow.Is(err) && reason.Metadata(err)["took"] != ""
+}
+
 // An undoCall is a validated request. Its cursor has no position in the undo, since a plan is always for what remains.
 type undoCall struct {
 	*changesv1.UndoRequest
@@ -91,7 +99,11 @@ func (s *Service) Undo(ctx context.Context, req *changesv1.UndoRequest) (*change
 		s.undoJobs.drop(job)
 		panic(job.panicked) // which the call logs and reports
 	} else if err = job.err; err == nil {
-		err = s.undoPart(ctx, c, u, job.plan, resp)
+		err = s.undoPart(ctx, c, u, job, resp)
+	}
+	if req.InParts && job.err == nil && isTooSlow(err) && job.divisor < maxPartDivisor {
+		job.divisor, err = 4*job.divisor, nil // the next call tries a smaller part
+		resp.NextCursor, resp.NextRevision = u.cursor(c.State), c.State.Revision
 	}
 	open, isOpen := errors.AsType[*rpc.AttemptError](err)
 	mayBeUsed := job.err == nil && (err == nil && req.DryRun || isOpen && open.NotApplied) // by the undo itself, or by the next attempt
@@ -126,14 +138,14 @@ func (s *Service) undoRequest(ctx context.Context, c *rpc.Call, u *undoCall, w *
 }
 
 // undoPart previews or writes the next part of a plan, and lists as many of its conflicts as fit.
-func (s *Service) undoPart(ctx context.Context, c *rpc.Call, u *undoCall, plan *undo.Plan, resp *changesv1.UndoResponse) error {
-	w := s.reader.LongWork(ctx, c)
+func (s *Service) undoPart(ctx context.Context, c *rpc.Call, u *undoCall, job *undoJob, resp *changesv1.UndoResponse) error {
+	plan, w := job.plan, s.reader.LongWork(ctx, c)
 	defer w.Done()
 	request, failure := s.undoRequest(ctx, c, u, w)
 	var t *transaction
 	part, err := &undo.Part{}, error(nil)
 	if !u.DryRun || !u.previewed {
-		part, err = plan.Part(request, s.partSize(request, u.InParts), func(steps []undo.Step) (impossible map[int]string, err error) {
+		part, err = plan.Part(request, s.partSize(request, u.InParts, job.divisor), func(steps []undo.Step) (impossible map[int]string, err error) {
 			if w.Pause(); len(steps) > MaxChanges {
 				return nil, problem.UndoTooLarge.With(MaxChanges)
 			}

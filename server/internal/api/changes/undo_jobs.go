@@ -42,6 +42,7 @@ type undoJob struct {
 	err      error
 	panicked string
 	isLarge  bool
+	divisor  int // of the size of a part
 }
 
 // lock waits until the plan is ready, and no other call uses it. It returns false if the context ends first, or if it may give up.
@@ -96,7 +97,7 @@ func (s *Service) undoJob(ctx context.Context, c *rpc.Call, u *undoCall) *undoJo
 			j.key = "" // another call waits for it, which would cancel this one's in turn
 		}
 	}
-	j := &undoJob{key: key, request: c.Origin.Request, revision: c.State.Revision, free: make(chan struct{}, 1)}
+	j := &undoJob{key: key, request: c.Origin.Request, revision: c.State.Revision, free: make(chan struct{}, 1), divisor: 1}
 	ctx, j.cancel = context.WithTimeout(context.WithoutCancel(ctx), s.UndoPlanTime)
 	j.timer, js.all = time.AfterFunc(undoJobTime, func() { js.drop(j) }), append(js.all, j)
 	js.mu.Unlock()
@@ -150,7 +151,7 @@ func (s *Service) planUndo(ctx context.Context, c *rpc.Call, u *undoCall, j *und
 	}
 	plan, err := request.Plan()
 	if after := c; err == nil && failure() == nil {
-		err = plan.Verify(s.partSize(request, true), func(steps []undo.Step) (map[int]string, error) {
+		err = plan.Verify(s.partSize(request, true, 1), func(steps []undo.Step) (map[int]string, error) {
 			if w.Pause(); ctx.Err() != nil || len(steps) == 0 {
 				return nil, ctx.Err()
 			}
@@ -165,11 +166,12 @@ func (s *Service) planUndo(ctx context.Context, c *rpc.Call, u *undoCall, j *und
 	return plan, cmp.Or(failure(), err)
 }
 
-func (s *Service) partSize(r *undo.Request, inParts bool) (size undo.Size) {
+func (s *Service) partSize(r *undo.Request, inParts bool, divisor int) (size undo.Size) {
 	if inParts {
 		if size = s.UndoPartSize; !r.State.CanChangeGrants(r.Project) {
 			size.Grants = size.Others
 		}
+		size = undo.Size{Grants: (size.Grants + divisor - 1) / divisor, Others: (size.Others + divisor - 1) / divisor}
 	}
 	return size
 }
