@@ -6,6 +6,8 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/remit-io/remit/scripts/framework/harness"
@@ -32,6 +34,14 @@ func (c *comparison) compareData(ctx context.Context, place string, caller *clie
 		c.compareAnswers(place, before, now, true)
 	}
 	return err
+}
+
+// awaitSweep waits until the leader has dropped the deleted roles and permissions that it kept for undo, as it does after a recovery.
+func (c *client) awaitSweep(ctx context.Context) error {
+	return harness.Until(ctx, patience, 100*time.Millisecond, "deletions from before the recovery can still be undone", func() (bool, error) {
+		all, err := c.readAll(ctx)
+		return !slices.ContainsFunc(all, func(a answered) bool { return strings.Contains(text(a.answer), `"comes_back":true`) }), err
+	})
 }
 
 // data opens what the earlier release wrote: its folder, the folder of a node that was killed, and a backup.
@@ -67,10 +77,15 @@ func (c *comparison) data(ctx context.Context) error {
 		return err
 	}
 
-	opened := func(place string) error {
+	opened := func(place string, waits ...func(context.Context) error) error {
 		if err := n.StartReady(ctx); err != nil {
 			c.breaks(place, "%v", err)
 			return nil
+		}
+		for _, wait := range waits {
+			if err := wait(ctx); err != nil {
+				return err
+			}
 		}
 		return c.compareData(ctx, place, caller, before)
 	}
@@ -95,7 +110,7 @@ func (c *comparison) data(ctx context.Context) error {
 	if _, err := harness.Exec(ctx, "", c.today, "recover", "--data-dir", killed, "--yes"); err != nil {
 		c.breaks("a recovered folder", "%v", err)
 	}
-	if err := errors.Join(opened("a recovered folder"), n.stop()); err != nil {
+	if err := errors.Join(opened("a recovered folder", caller.awaitSweep), n.stop()); err != nil {
 		return err
 	}
 

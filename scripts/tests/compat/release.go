@@ -13,7 +13,7 @@ import (
 )
 
 // untagged are the releases from before there were tags. Every tag is one, too.
-var untagged = []string{"8546b87", "69e4297", "c100ae5e", "f84dd6ac"}
+var untagged = []string{"8546b87", "69e4297", "c100ae5e", "f84dd6ac", "e2817214"}
 
 // A release is what its sources in the history became.
 type release struct {
