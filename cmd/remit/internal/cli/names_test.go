@@ -12,7 +12,7 @@ import (
 // unusualNames are names that people have, and that programs have mistaken.
 func unusualNames(t *testing.T) []string {
 	t.Helper()
-	text, err := os.ReadFile("../e2e/testdata/unusual_names.json")
+	text, err := os.ReadFile("../testing/e2e/testdata/unusual_names.json")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 func TestImportStore(t *testing.T) {
 	t.Parallel()
 	clitest.StartNode(t)
-	store := "../zanzibar/testdata/newspaper.fga.yaml"
+	store := "../../format/zanzibar/testdata/newspaper.fga.yaml"
 	clitest.Says(t, cli.ExitOK, []string{"import", store, "--dry-run"}, "user:mona gains article.can_publish on /desk/sports")
 	if out := clitest.Says(t, cli.ExitOK, []string{"role", "list"}); strings.Contains(out, "desk") {
 		t.Errorf("a dry run changed something: %s", out)
@@ -70,7 +70,7 @@ func TestImportStoreIntoAProject(t *testing.T) {
 	t.Parallel()
 	clitest.StartNode(t)
 	clitest.Stage(t, "permission create desk.can_plan --description Planning", "role create desk.chief --description Chiefs --permission document.read")
-	store := "../zanzibar/testdata/newspaper.fga.yaml"
+	store := "../../format/zanzibar/testdata/newspaper.fga.yaml"
 	clitest.Says(t, cli.ExitError, []string{"import", store}, "~ role desk.chief: ", "- document.read", "not confirmed, so nothing changed: this removes permissions from existing roles")
 	clitest.Says(t, cli.ExitOK, []string{"import", store, "--yes"}, "9 changes")
 	clitest.Says(t, cli.ExitOK, []string{"role", "get", "desk.chief"}, "Chiefs", "desk.can_plan")
@@ -84,7 +84,7 @@ func TestImportStoreIntoAProject(t *testing.T) {
 func TestStoreAsAFile(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "rights.yaml")
-	clitest.Says(t, cli.ExitOK, []string{"import", "../zanzibar/testdata/clinic.yaml", "--out", file})
+	clitest.Says(t, cli.ExitOK, []string{"import", "../../format/zanzibar/testdata/clinic.yaml", "--out", file})
 	clitest.Says(t, cli.ExitOK, []string{"test", "-f", file}, "11 assertions passed")
 }
 

@@ -313,7 +313,7 @@ func TestRandomStores_Long(t *testing.T) {
 func TestSampleStores(t *testing.T) {
 	t.Parallel()
 	for path, questions := range map[string]int{"newspaper.fga.yaml": 16, "clinic.yaml": 11} {
-		text, err := os.ReadFile("../zanzibar/testdata/" + path)
+		text, err := os.ReadFile("../../format/zanzibar/testdata/" + path)
 		if err != nil {
 			t.Fatal(err)
 		}
