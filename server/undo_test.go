@@ -433,6 +433,10 @@ func TestUndoShrinksItsPartsOnASlowNode(t *testing.T) {
 		}
 		return undone, nil
 	}
+	if undone, err := run(1); reason.Of(err) != "REQUEST_TOO_LARGE" || len(undone) > 0 {
+		t.Errorf("an undo that fits into one part must stay atomic: %v, %v", undone, err)
+	}
+	service.UndoPartSize = undo.Size{Grants: 7, Others: 7}
 	if undone, err := run(100); reason.Of(err) != "REQUEST_TOO_LARGE" || !slices.Equal(undone, []int{0, 0, 0}) {
 		t.Errorf("if every part is too slow: %v, %v", undone, err)
 	}

@@ -3354,7 +3354,7 @@ type UndoRequest struct {
 	// members and display names, and lifting restrictions. All conflicts are found before the first
 	// batch, and a later batch fails only for a new one, unless skip_conflicts is set.
 	//
-	// If planning takes more than 2 seconds, the response is pending: it has a cursor, but no events,
+	// If planning takes over 2 seconds, or a slow batch is split, the response is pending: it has a cursor, but no events,
 	// conflicts or effect. Planning continues in the background. Without this option, a call undoes up
 	// to 10,000 changes atomically, and more is an error.
 	InParts bool `protobuf:"varint,10,opt,name=in_parts,json=inParts,proto3" json:"in_parts,omitempty"`

@@ -101,7 +101,7 @@ func (s *Service) Undo(ctx context.Context, req *changesv1.UndoRequest) (*change
 	} else if err = job.err; err == nil {
 		err = s.undoPart(ctx, c, u, job, resp)
 	}
-	if req.InParts && job.err == nil && isTooSlow(err) && job.divisor < maxPartDivisor {
+	if job.hasParts && req.InParts && isTooSlow(err) && job.divisor < maxPartDivisor {
 		job.divisor, err = 4*job.divisor, nil // the next call tries a smaller part
 		resp.NextCursor, resp.NextRevision = u.cursor(c.State), c.State.Revision
 	}
@@ -153,6 +153,7 @@ func (s *Service) undoPart(ctx context.Context, c *rpc.Call, u *undoCall, job *u
 			return impossible, err
 		})
 	}
+	job.hasParts = job.hasParts || part != nil && part.NextRevision != 0
 	if w.Done(); err != nil || failure() != nil {
 		return cmp.Or(failure(), err)
 	}

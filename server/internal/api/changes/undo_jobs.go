@@ -42,7 +42,8 @@ type undoJob struct {
 	err      error
 	panicked string
 	isLarge  bool
-	divisor  int // of the size of a part
+	hasParts bool // more than one; an undo that fits into one stays atomic
+	divisor  int  // of the size of a part
 }
 
 // lock waits until the plan is ready, and no other call uses it. It returns false if the context ends first, or if it may give up.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/cmd/remit/internal/client/eventtext"
 
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 
-	"github.com/remit-io/remit/cmd/remit/internal/client/eventtext"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
 

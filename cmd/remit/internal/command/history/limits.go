@@ -10,8 +10,8 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
-
 	"github.com/remit-io/remit/cmd/remit/internal/client/eventtext"
+
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 )
 

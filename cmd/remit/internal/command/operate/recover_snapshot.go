@@ -31,8 +31,8 @@ type restoring struct {
 	source      backupsource.Source
 }
 
-// NewRestoreCommand returns the command that prepares a data directory from a backup. It shares its settings with remit serve.
-func NewRestoreCommand() *cobra.Command {
+// NewRecoverSnapshotCommand returns the command that prepares a data directory from a backup. It shares its settings with remit serve.
+func NewRecoverSnapshotCommand() *cobra.Command {
 	r := &restoring{}
 	cmd := &cobra.Command{
 		Use:   "snapshot FILE",

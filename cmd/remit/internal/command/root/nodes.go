@@ -15,6 +15,6 @@ func newServeCommand() *cobra.Command { return serve.NewCommand() }
 
 func newRecoverCommand() *cobra.Command {
 	cmd := operate.NewRecoverCommand()
-	cmd.AddCommand(operate.NewRestoreCommand())
+	cmd.AddCommand(operate.NewRecoverSnapshotCommand())
 	return cmd
 }

@@ -13,11 +13,11 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/cmd/remit/internal/client/eventtext"
 	"github.com/remit-io/remit/cmd/remit/internal/client/namecheck"
 	"github.com/remit-io/remit/cmd/remit/internal/client/sources"
 	"github.com/remit-io/remit/fsm"
 
-	"github.com/remit-io/remit/cmd/remit/internal/client/eventtext"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"

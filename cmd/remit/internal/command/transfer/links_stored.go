@@ -9,9 +9,9 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 	"github.com/remit-io/remit/fsm"
 
-	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
@@ -25,7 +25,7 @@ const maxDescribed = 100
 // storedLinks is what a project has for the resources of an import and their ancestors, as far as the key may read it.
 type storedLinks struct {
 	stored.Project
-	parents map[string][]string // the links, which Records omits
+	parents map[string][]string // the links, which would take much more memory in Records
 }
 
 func tooOldForLinks() error {
@@ -54,15 +54,8 @@ func (s *storedLinks) readSubtree(ctx context.Context, c *api.Connection, client
 		Request: &changesv1.ExportRequest{
 			ProjectName: c.Project, ResourceUri: top, LinksOnly: true, AcceptRestrictions: true, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
 		},
-		MaxPages: pages, IsDone: stored.RequireDefinitions(tooOldForLinks()),
+		MaxPages: pages, Keep: s.index, OnRestart: func() { clear(s.parents) }, IsDone: stored.RequireDefinitions(tooOldForLinks()),
 	})
-	for link := range s.Records {
-		s.index(&stored.Entry{Record: link})
-	}
-	for _, parents := range s.parents {
-		slices.Sort(parents)
-	}
-	s.Records = map[planner.Record]planner.Value{} // the index is much smaller
 	for _, uri := range s.Restrictions.ClosedResources {
 		s.Put(closedMark(uri), nil)
 	}

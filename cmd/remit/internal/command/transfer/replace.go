@@ -14,8 +14,8 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
-
 	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
+
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 )

@@ -14,8 +14,8 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/client/catalogue"
 	"github.com/remit-io/remit/cmd/remit/internal/format/table"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
-
 	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
+
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 )
 

@@ -1,4 +1,4 @@
-// Package stored reads the stored side of a comparison for the planner. It alone turns a node's responses into records. Callers choose
+// Package stored reads the stored side of a comparison for the planner. It turns a node's responses into records. Callers choose
 // the requests, whose costs and admin permissions differ, and which records to keep.
 package stored
 
@@ -70,8 +70,9 @@ type Query struct {
 	Request *changesv1.ExportRequest
 	// MaxPages is 0 for no limit.
 	MaxPages int
-	// Keep sees the entries again if the export expires and starts over.
-	Keep Filter
+	Keep     Filter
+	// OnRestart is optional. It is called if the export expires and starts over, after which Keep sees the entries again.
+	OnRestart func()
 	// IsDone is optional. After the entries of each page, it reports whether the other pages are unneeded.
 	IsDone func(page *changesv1.ExportResponse) (bool, error)
 }
@@ -91,7 +92,12 @@ func (s *Project) Read(ctx context.Context, client changesv1.ChangesServiceClien
 	read, request := NewProject(), proto.CloneOf(q.Request)
 	request.WithRules = true
 	paging := api.Paging{Limit: min(cmp.Or(q.MaxPages, math.MaxInt32), math.MaxInt32)}
-	_, err = paging.EachKept(func() { read = NewProject() }, func(at *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
+	restart := func() {
+		if read = NewProject(); q.OnRestart != nil {
+			q.OnRestart()
+		}
+	}
+	_, err = paging.EachKept(restart, func(at *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
 		at.Limit, request.Pagination = new(int32(pageRows)), at
 		page, err := client.Export(ctx, request)
 		if err != nil {

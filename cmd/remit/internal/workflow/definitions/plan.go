@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
-
 	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
+
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 

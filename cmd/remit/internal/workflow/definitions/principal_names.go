@@ -8,9 +8,9 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 	"github.com/remit-io/remit/fsm"
 
-	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )

@@ -3,8 +3,8 @@ package definitions
 import (
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
-
 	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
+
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
-
 	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
+
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
