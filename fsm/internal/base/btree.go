@@ -2,6 +2,7 @@ package base
 
 import (
 	"cmp"
+	"reflect"
 	"unsafe"
 
 	"github.com/tidwall/btree"
@@ -11,14 +12,44 @@ import (
 // For the state's B-trees, that is seconds per package. So they are only named in the bodies of functions that are never inlined, and a
 // tree is held as an untyped pointer. Each type below has one conversion.
 type (
-	stringTree struct{ p unsafe.Pointer }
-	numberTree struct{ p unsafe.Pointer }
-	keyTree    struct{ p unsafe.Pointer }
+	stringTree    struct{ p unsafe.Pointer }
+	numberTree    struct{ p unsafe.Pointer }
+	keyTree       struct{ p unsafe.Pointer }
+	numberKeyTree struct{ p unsafe.Pointer }
 )
 
-func byString(t stringTree) *btree.Map[string, any] { return (*btree.Map[string, any])(t.p) }
-func byNumber(t numberTree) *btree.Map[uint64, any] { return (*btree.Map[uint64, any])(t.p) }
+func byString(t stringTree) *btree.Map[string, unsafe.Pointer] {
+	return (*btree.Map[string, unsafe.Pointer])(t.p)
+}
+func byNumber(t numberTree) *btree.Map[uint64, unsafe.Pointer] {
+	return (*btree.Map[uint64, unsafe.Pointer])(t.p)
+}
 func keysOf(t keyTree) *btree.Map[string, struct{}] { return (*btree.Map[string, struct{}])(t.p) }
+func numbersOf(t numberKeyTree) *btree.Map[uint64, struct{}] {
+	return (*btree.Map[uint64, struct{}])(t.p)
+}
+
+// erase returns what a tree stores for a value: the value itself if it is a pointer, and otherwise a pointer to a copy. An interface would
+// take twice the memory, which is more than the quotas count. Only the size tells the two apart, because that costs a read nothing.
+func erase[V any](v V) unsafe.Pointer {
+	if unsafe.Sizeof(v) != unsafe.Sizeof(&v) {
+		return unsafe.Pointer(new(v))
+	}
+	if reflect.TypeFor[V]().Kind() != reflect.Pointer {
+		panic("base: a value of the size of a pointer must be one")
+	}
+	return *(*unsafe.Pointer)(unsafe.Pointer(&v))
+}
+
+// typed is the inverse of erase. It returns the zero value for nil.
+func typed[V any](p unsafe.Pointer) (v V) {
+	if unsafe.Sizeof(v) == unsafe.Sizeof(p) {
+		*(*unsafe.Pointer)(unsafe.Pointer(&v)) = p
+	} else if p != nil {
+		v = *(*V)(p)
+	}
+	return v
+}
 
 // copyTree returns a copy that can be changed. Others may read or copy the same tree at the same
 // time. The library's Copy writes to the tree that it copies, so it gets a struct of its own.
@@ -42,12 +73,11 @@ func (t stringTree) len() int {
 }
 
 //go:noinline
-func (t stringTree) get(key string) any {
+func (t stringTree) get(key string) (unsafe.Pointer, bool) {
 	if t.p == nil {
-		return nil
+		return nil, false
 	}
-	v, _ := byString(t).Get(key)
-	return v
+	return byString(t).Get(key)
 }
 
 //go:noinline
@@ -60,20 +90,24 @@ func (t stringTree) keyAt(i int) string {
 }
 
 //go:noinline
-func (t stringTree) ascend(from string, yield func(string, any) bool) {
+func (t stringTree) ascend(from string, yield func(string, unsafe.Pointer) bool) {
 	if t.p != nil {
 		byString(t).Ascend(from, yield)
 	}
 }
 
 //go:noinline
-func (t stringTree) set(key string, v any) (any, bool) { return byString(t).Set(key, v) }
+func (t stringTree) set(key string, v unsafe.Pointer) (unsafe.Pointer, bool) {
+	return byString(t).Set(key, v)
+}
 
 //go:noinline
-func (t stringTree) load(key string, v any) (any, bool) { return byString(t).Load(key, v) }
+func (t stringTree) load(key string, v unsafe.Pointer) (unsafe.Pointer, bool) {
+	return byString(t).Load(key, v)
+}
 
 //go:noinline
-func (t stringTree) delete(key string) (any, bool) { return byString(t).Delete(key) }
+func (t stringTree) delete(key string) (unsafe.Pointer, bool) { return byString(t).Delete(key) }
 
 //go:noinline
 func (t numberTree) copy() numberTree { return numberTree{copyTree(byNumber(t))} }
@@ -87,35 +121,36 @@ func (t numberTree) len() int {
 }
 
 //go:noinline
-func (t numberTree) get(key uint64) any {
+func (t numberTree) get(key uint64) (unsafe.Pointer, bool) {
 	if t.p == nil {
-		return nil
+		return nil, false
 	}
-	v, _ := byNumber(t).Get(key)
-	return v
+	return byNumber(t).Get(key)
 }
 
 //go:noinline
-func (t numberTree) at(i int) any {
+func (t numberTree) at(i int) (unsafe.Pointer, bool) {
 	if t.p == nil {
-		return nil
+		return nil, false
 	}
-	_, v, _ := byNumber(t).GetAt(i)
-	return v
+	_, v, ok := byNumber(t).GetAt(i)
+	return v, ok
 }
 
 //go:noinline
-func (t numberTree) ascend(from uint64, yield func(uint64, any) bool) {
+func (t numberTree) ascend(from uint64, yield func(uint64, unsafe.Pointer) bool) {
 	if t.p != nil {
 		byNumber(t).Ascend(from, yield)
 	}
 }
 
 //go:noinline
-func (t numberTree) set(key uint64, v any) (any, bool) { return byNumber(t).Set(key, v) }
+func (t numberTree) set(key uint64, v unsafe.Pointer) (unsafe.Pointer, bool) {
+	return byNumber(t).Set(key, v)
+}
 
 //go:noinline
-func (t numberTree) delete(key uint64) (any, bool) { return byNumber(t).Delete(key) }
+func (t numberTree) delete(key uint64) (unsafe.Pointer, bool) { return byNumber(t).Delete(key) }
 
 //go:noinline
 func (t keyTree) copy() keyTree { return keyTree{copyTree(keysOf(t))} }
@@ -158,3 +193,36 @@ func (t keyTree) load(key string) { keysOf(t).Load(key, struct{}{}) }
 
 //go:noinline
 func (t keyTree) delete(key string) { keysOf(t).Delete(key) }
+
+//go:noinline
+func (t numberKeyTree) copy() numberKeyTree { return numberKeyTree{copyTree(numbersOf(t))} }
+
+//go:noinline
+func (t numberKeyTree) len() int {
+	if t.p == nil {
+		return 0
+	}
+	return numbersOf(t).Len()
+}
+
+//go:noinline
+func (t numberKeyTree) has(key uint64) bool {
+	if t.p == nil {
+		return false
+	}
+	_, ok := numbersOf(t).Get(key)
+	return ok
+}
+
+//go:noinline
+func (t numberKeyTree) ascend(from uint64, yield func(uint64) bool) {
+	if t.p != nil {
+		numbersOf(t).Ascend(from, func(key uint64, _ struct{}) bool { return yield(key) })
+	}
+}
+
+//go:noinline
+func (t numberKeyTree) set(key uint64) { numbersOf(t).Set(key, struct{}{}) }
+
+//go:noinline
+func (t numberKeyTree) delete(key uint64) { numbersOf(t).Delete(key) }

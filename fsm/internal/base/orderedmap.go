@@ -1,9 +1,12 @@
 package base
 
-import "iter"
+import (
+	"iter"
+	"unsafe"
+)
 
 // An OrderedMap is a copy-on-write B-tree with string keys. The zero value is empty. Change only a copy: a published map is immutable.
-// Maps are equal if they are the same copy. V must not be an interface, and unless it is a pointer, each value takes an allocation.
+// Maps are equal if they are the same copy. Unless V is a pointer, each value takes an allocation. For integers, use pointers to them.
 type OrderedMap[V any] struct{ tree stringTree }
 
 // Copy returns a copy that can be changed.
@@ -16,9 +19,9 @@ func (m OrderedMap[V]) IsZero() bool { return m.tree.p == nil }
 func (m OrderedMap[V]) Len() int { return m.tree.len() }
 
 // Get returns the value of a key.
-func (m OrderedMap[V]) Get(key string) (v V, ok bool) {
-	v, ok = m.tree.get(key).(V)
-	return
+func (m OrderedMap[V]) Get(key string) (V, bool) {
+	found, ok := m.tree.get(key)
+	return typed[V](found), ok
 }
 
 // KeyAt returns the key at a position, or "" if there is none.
@@ -26,40 +29,38 @@ func (m OrderedMap[V]) KeyAt(i int) string { return m.tree.keyAt(i) }
 
 // Set stores a value, and reports whether it replaced one.
 func (m OrderedMap[V]) Set(key string, v V) bool {
-	_, replaced := m.tree.set(key, v)
+	_, replaced := m.tree.set(key, erase(v))
 	return replaced
 }
 
 // Load is Set for keys that come in ascending order, for which it is faster. It also returns the replaced value.
-func (m OrderedMap[V]) Load(key string, v V) (old V, ok bool) {
-	found, _ := m.tree.load(key, v)
-	old, ok = found.(V)
-	return
+func (m OrderedMap[V]) Load(key string, v V) (V, bool) {
+	found, ok := m.tree.load(key, erase(v))
+	return typed[V](found), ok
 }
 
 // Delete removes a key, and returns its value.
-func (m OrderedMap[V]) Delete(key string) (old V, ok bool) {
-	found, _ := m.tree.delete(key)
-	old, ok = found.(V)
-	return
+func (m OrderedMap[V]) Delete(key string) (V, bool) {
+	found, ok := m.tree.delete(key)
+	return typed[V](found), ok
 }
 
 // Ascend yields the entries in order of their keys, beginning at the given one.
 func (m OrderedMap[V]) Ascend(from string, yield func(string, V) bool) {
-	m.tree.ascend(from, func(key string, v any) bool { return yield(key, v.(V)) })
+	m.tree.ascend(from, func(key string, v unsafe.Pointer) bool { return yield(key, typed[V](v)) })
 }
 
 // From yields the values in order of their keys, beginning at the given one.
 func (m OrderedMap[V]) From(key string) iter.Seq[V] {
 	return func(yield func(V) bool) {
-		m.tree.ascend(key, func(_ string, v any) bool { return yield(v.(V)) })
+		m.tree.ascend(key, func(_ string, v unsafe.Pointer) bool { return yield(typed[V](v)) })
 	}
 }
 
 // After is From without the value of the given key.
 func (m OrderedMap[V]) After(key string) iter.Seq[V] {
 	return func(yield func(V) bool) {
-		m.tree.ascend(key, func(k string, v any) bool { return k == key || yield(v.(V)) })
+		m.tree.ascend(key, func(k string, v unsafe.Pointer) bool { return k == key || yield(typed[V](v)) })
 	}
 }
 
@@ -73,20 +74,20 @@ func (m NumberMap[K, V]) Copy() NumberMap[K, V] { return NumberMap[K, V]{m.tree.
 func (m NumberMap[K, V]) Len() int { return m.tree.len() }
 
 // Get returns the value of a key.
-func (m NumberMap[K, V]) Get(key K) (v V, ok bool) {
-	v, ok = m.tree.get(uint64(key)).(V)
-	return
+func (m NumberMap[K, V]) Get(key K) (V, bool) {
+	found, ok := m.tree.get(uint64(key))
+	return typed[V](found), ok
 }
 
 // At returns the value at a position.
-func (m NumberMap[K, V]) At(i int) (v V, ok bool) {
-	v, ok = m.tree.at(i).(V)
-	return
+func (m NumberMap[K, V]) At(i int) (V, bool) {
+	found, ok := m.tree.at(i)
+	return typed[V](found), ok
 }
 
 // Set stores a value, and reports whether it replaced one.
 func (m NumberMap[K, V]) Set(key K, v V) bool {
-	_, replaced := m.tree.set(uint64(key), v)
+	_, replaced := m.tree.set(uint64(key), erase(v))
 	return replaced
 }
 
@@ -95,7 +96,7 @@ func (m NumberMap[K, V]) Delete(key K) { m.tree.delete(uint64(key)) }
 
 // Ascend yields the entries in order of their keys, beginning at the given one.
 func (m NumberMap[K, V]) Ascend(from K, yield func(K, V) bool) {
-	m.tree.ascend(uint64(from), func(key uint64, v any) bool { return yield(K(key), v.(V)) })
+	m.tree.ascend(uint64(from), func(key uint64, v unsafe.Pointer) bool { return yield(K(key), typed[V](v)) })
 }
 
 // All yields the entries in order of their keys.

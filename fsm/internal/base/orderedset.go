@@ -64,7 +64,7 @@ func (s OrderedSet) After(key string) iter.Seq[string] {
 }
 
 // A NumberSet is an OrderedSet of integers.
-type NumberSet[K ~uint32 | ~uint64] struct{ tree numberTree }
+type NumberSet[K ~uint32 | ~uint64] struct{ tree numberKeyTree }
 
 // Copy returns a copy that can be changed.
 func (s NumberSet[K]) Copy() NumberSet[K] {
@@ -83,7 +83,7 @@ func (s NumberSet[K]) Len() int {
 }
 
 // Has reports whether the set contains a key.
-func (s NumberSet[K]) Has(key K) bool { return s.tree.get(uint64(key)) != nil }
+func (s NumberSet[K]) Has(key K) bool { return s.tree.has(uint64(key)) }
 
 // Set adds a key or removes it.
 func (s *NumberSet[K]) Set(key K, isIn bool) {
@@ -93,9 +93,9 @@ func (s *NumberSet[K]) Set(key K, isIn bool) {
 		if s.tree.p == nil {
 			s.tree = s.tree.copy()
 		}
-		s.tree.set(uint64(key), struct{}{})
+		s.tree.set(uint64(key))
 	case s.tree.len() == 1:
-		s.tree = numberTree{}
+		s.tree = numberKeyTree{}
 	default:
 		s.tree.delete(uint64(key))
 	}
@@ -104,7 +104,7 @@ func (s *NumberSet[K]) Set(key K, isIn bool) {
 // From yields the keys in order, beginning at the given one.
 func (s NumberSet[K]) From(key K) iter.Seq[K] {
 	return func(yield func(K) bool) {
-		s.tree.ascend(uint64(key), func(k uint64, _ any) bool { return yield(K(k)) })
+		s.tree.ascend(uint64(key), func(k uint64) bool { return yield(K(k)) })
 	}
 }
 

@@ -46,6 +46,13 @@ func (c catalogue[T]) copy() catalogue[T] {
 	return catalogue[T]{c.names.Copy(), c.ids.Copy(), c.numbers.Copy(), c.nameCache, c.bytes, c.order}
 }
 
+// trim frees the trees of an empty catalogue, which a snapshot loads without any.
+func (c *catalogue[T]) trim() {
+	if c.ids.Len() == 0 {
+		*c = catalogue[T]{nameCache: c.nameCache, bytes: c.bytes, order: c.order}
+	}
+}
+
 // find looks up a record by ID if the string has the form of one, and otherwise by name. Names never have that form.
 func (c catalogue[T]) find(s string) (T, bool) {
 	if id, isID := base.ParseID(s); isID {

@@ -94,9 +94,9 @@ func digestProject(d base.Digest, p *Project, level uint32) {
 		}
 	}
 	if p.expiries != nil {
-		p.expiries.times.Ascend("", func(e string, time int64) bool {
+		p.expiries.times.Ascend("", func(e string, time *int64) bool {
 			if _, exists := p.resolveExpiry(ExpiryName(e)); exists {
-				d.Add("end", []byte(e), base.Number64(time))
+				d.Add("end", []byte(e), base.Number64(*time))
 			}
 			return true
 		})

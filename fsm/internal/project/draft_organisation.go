@@ -81,6 +81,7 @@ func (o *OrganisationDraft) Finish(changed func(p *Project, firstExpiry int64)) 
 		d.toEveryone = d.grants.Has(base.Everyone)
 		p := d.own
 		p.providers = o.providers.shared()
+		p.roles.trim()
 		o.projects.Set(p.Name, &p)
 		changed(&p, d.FirstExpiry)
 	}

@@ -16,8 +16,8 @@ const MaxExpiry = 253_402_300_799_999
 
 // expiries say when the grants, memberships and keys of a project expire. They are stored separately, so that a check never reads them.
 type expiries struct {
-	times base.OrderedMap[int64] // by what expires
-	queue base.OrderedSet        // of QueueKeys
+	times base.OrderedMap[*int64] // by what expires
+	queue base.OrderedSet         // of QueueKeys
 	bytes int64
 }
 
@@ -122,8 +122,10 @@ func (x *expiries) Of(e ExpiryName) int64 {
 	if x == nil {
 		return 0
 	}
-	time, _ := x.times.Get(string(e))
-	return time
+	if time, ok := x.times.Get(string(e)); ok {
+		return *time
+	}
+	return 0
 }
 
 // OfGrant yields the permissions and roles of a grant that expire, and when.
@@ -133,12 +135,12 @@ func (x *expiries) OfGrant(principal, pattern string) iter.Seq2[number, int64] {
 			return
 		}
 		first := GrantExpiryPrefix(principal, pattern)
-		x.times.Ascend(first, func(e string, time int64) bool {
+		x.times.Ascend(first, func(e string, time *int64) bool {
 			if !strings.HasPrefix(e, first) {
 				return false
 			}
 			_, _, n := ExpiryName(e).Grant()
-			return yield(n, time)
+			return yield(n, *time)
 		})
 	}
 }
@@ -161,19 +163,19 @@ func (x *expiries) Due(by int64) iter.Seq[ExpiryName] {
 }
 
 func newExpiries() *expiries {
-	return &expiries{times: base.OrderedMap[int64]{}.Copy()}
+	return &expiries{times: base.OrderedMap[*int64]{}.Copy()}
 }
 
 // set replaces an expiry, or removes it if the time is 0. The expiries must be a private copy.
 func (x *expiries) set(e ExpiryName, time int64) {
 	if old, ok := x.times.Delete(string(e)); ok {
-		x.queue.Set(QueueKey(old, e), false)
+		x.queue.Set(QueueKey(*old, e), false)
 		x.bytes -= e.Bytes()
 	}
 	if time != 0 {
 		place := QueueKey(time, e)
 		e = ExpiryName(place[timeBytes:]) // both trees share the text
-		x.times.Set(string(e), time)
+		x.times.Set(string(e), new(time))
 		x.queue.Set(place, true)
 		x.bytes += e.Bytes()
 	}
@@ -260,7 +262,7 @@ func (l *expiryLoader) expiries() *expiries {
 	x, queue := newExpiries(), make([]due, len(l.places))
 	for i, place := range l.places {
 		queue[i] = due{timeOf(place), i}
-		x.times.Load(place[timeBytes:], queue[i].time)
+		x.times.Load(place[timeBytes:], new(queue[i].time))
 		x.bytes += ExpiryName(place[timeBytes:]).Bytes()
 	}
 	slices.SortFunc(queue, func(a, b due) int { return cmp.Or(cmp.Compare(a.time, b.time), a.rank-b.rank) })

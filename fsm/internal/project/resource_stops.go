@@ -25,7 +25,7 @@ type resourceStops struct {
 	index index.Index
 	// named counts the stops that are limited to each permission. Such a permission cannot be deleted, so only a split leaves dead
 	// numbers in stops: see AsStored.
-	named base.NumberMap[number, int]
+	named base.NumberMap[number, *int]
 }
 
 var noResourceStops resourceStops
@@ -57,10 +57,10 @@ func (s *resourceStops) with(principal, uri string, stop eval.Stop) *resourceSto
 
 func (s *resourceStops) count(stop eval.Stop, delta int) {
 	for _, n := range stop.Permissions.Numbers() {
-		if count, _ := s.named.Get(n); count+delta == 0 {
+		if count := s.countOf(n); count+delta == 0 {
 			s.named.Delete(n)
 		} else {
-			s.named.Set(n, count+delta)
+			s.named.Set(n, new(count+delta))
 		}
 	}
 }
@@ -147,7 +147,7 @@ func (p View) StopsNaming(permission *Permission) int { return p.stopsNaming(per
 
 func (p *Project) stopsNaming(n number) (count int) {
 	if p.resourceStops != nil {
-		count, _ = p.resourceStops.named.Get(n)
+		count = p.resourceStops.countOf(n)
 	}
 	return count
 }
@@ -281,4 +281,12 @@ func (p *Project) stopsAround(pattern string, places []string) iter.Seq[Resource
 	overlaps := func(s ResourceStop) bool { return eval.Overlaps(pattern, s.URI) }
 	above := base.FlatMapped(slices.Values(places), func(uri string) iter.Seq[ResourceStop] { return p.ResourceStopsAbove(uri + "/") })
 	return base.Chained(base.Where(p.ResourceStops(eval.Plain(pattern), ResourceStop{}), overlaps), above)
+}
+
+// countOf returns how many stops name a permission.
+func (s *resourceStops) countOf(n number) int {
+	if count, ok := s.named.Get(n); ok {
+		return *count
+	}
+	return 0
 }

@@ -96,7 +96,7 @@ func (b *Loader) addResourceStop(r *ResourceStopRecord) error {
 		return fmt.Errorf("invalid or misplaced stop of %q on %q", base.Excerpt(r.Principal), base.Excerpt(r.URI))
 	}
 	if b.rules.stops == nil {
-		b.rules.stops = &resourceStops{named: base.NumberMap[number, int]{}.Copy()}
+		b.rules.stops = &resourceStops{named: base.NumberMap[number, *int]{}.Copy()}
 	}
 	b.rules.stops.count(stop, 1)
 	b.rules.index.Add(r.Principal, uri, stop.Value())
