@@ -256,24 +256,24 @@ func TestProposalsToJoinWork(t *testing.T) {
 // TestRemovalNamesOtherProjects, TestStopCommand, TestExplainWithActor and the tests of logins and providers compare them word for word.
 var comparedProposals = []string{
 	"access/elsewhere.go principal remove", "api/undo_hint.go undo", "api/undo_hint.go undo",
-	"history/undo_trail.go admin key invalidate", "history/undo_trail.go key invalidate", "history/undo_trail.go key invalidate",
-	"history/undo_trail.go undo", "history/undo_trail.go undo", "history/undo_trail.go history",
-	"access/explain.go start", "history/stop.go undo", "history/stop.go history", "history/stop.go stop",
+	"undo/undo_trail.go admin key invalidate", "undo/undo_trail.go key invalidate", "undo/undo_trail.go key invalidate",
+	"undo/undo_trail.go undo", "undo/undo_trail.go undo", "undo/undo_trail.go history",
+	"access/explain.go start", "stop/stop.go undo", "stop/stop.go history", "stop/stop.go stop",
 	"api/person.go principals", "login/configure.go admin grant", "login/login.go login configure",
 	"login/scim.go admin key invalidate", "login/scim.go admin key invalidate", "tokens/source.go login",
-	"api/undo_size.go history limits",                                                 // TestImportTooLargeToUndo_Long
-	"internal/dbsync/reconcile.go undo",                                               // TestReconcile in scripts/tests/databases
-	"internal/tenantrestore/apply.go undo", "internal/tenantrestore/races.go history", // TestPreview, TestConcurrentWrites_Long
-	"history/undo.go undo",                                                                    // TestUndoFinishesOrFails
+	"api/undo_size.go history limits",                               // TestImportTooLargeToUndo_Long
+	"dbsync/reconcile.go undo",                                      // TestReconcile in scripts/tests/databases
+	"tenantrestore/apply.go undo", "tenantrestore/races.go history", // TestPreview, TestConcurrentWrites_Long
+	"undo/undo.go undo",                                                                       // TestUndoFinishesOrFails
 	`api/scope_flag.go kind + " create"`,                                                      // TestScopedNameWithoutScope
 	"access/removal_remains.go where",                                                         // TestRemovePrincipalFromResource
 	"access/removal.go resource closed",                                                       // TestRemoveTenant
 	"api/scope_advice.go group create",                                                        // TestTenantKeyIsFirstToUseScopes
 	"organisation/key_scope.go key invalidate", `transfer/scopes.go string(kind) + " create"`, // TestSuggestionsForTenants
 	"api/advice.go permission get", "api/advice.go stop", // TestPermissionInUse
-	"access/explain_restrictions.go start",                          // TestExplainRestrictions
-	"internal/sources/stops.go stop",                                // TestStopOnResource
-	"api/types.go type list", "internal/resourcetype/show.go check", // TestShow
+	"access/explain_restrictions.go start",                 // TestExplainRestrictions
+	"sources/stops.go stop",                                // TestStopOnResource
+	"api/types.go type list", "resourcetype/show.go check", // TestShow
 	"access/closing_rules.go grant",                                      // TestKeepCopiesNoRuleOfEveryone
 	"role/split.go permission create", "role/split.go permission delete", // TestInterruptedSplit
 }
@@ -291,6 +291,7 @@ func TestProposalsAreTried(t *testing.T) {
 			return err
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)
+		site := filepath.Base(filepath.Dir(path)) + "/" + entry.Name()
 		ast.Inspect(file, func(n ast.Node) bool {
 			if literal, ok := n.(*ast.BasicLit); ok && strings.HasPrefix(literal.Value, `"`) { // others are help
 				text, _ := strconv.Unquote(literal.Value)
@@ -304,12 +305,12 @@ func TestProposalsAreTried(t *testing.T) {
 			if !ok || len(call.Args) < 2 {
 				return true
 			}
-			if called, ok := call.Fun.(*ast.SelectorExpr); ok && called.Sel.Name == "Command" && types.ExprString(called.X) != "exec" && path != "api/scope.go" {
+			if called, ok := call.Fun.(*ast.SelectorExpr); ok && called.Sel.Name == "Command" && types.ExprString(called.X) != "exec" && site != "api/scope.go" {
 				what := types.ExprString(call.Args[0])
 				if literal, err := strconv.Unquote(what); err == nil {
 					what = literal
 				}
-				made = append(made, filepath.ToSlash(path)+" "+what)
+				made = append(made, site+" "+what)
 			}
 			return true
 		})
@@ -356,7 +357,7 @@ func startPeople(t *testing.T) *people {
 	p := &people{t: t, folders: t.TempDir(), node: clitest.StartProxyFor(t, clitest.StartEmptyNode(t, clitest.WithGossip))}
 	clitest.Respond(p.node, nil, &organisationv1.GetProjectsForOrganisationResponse{})
 	clitest.Respond(p.node, nil, &organisationv1.ListOrganisationsResponse{})
-	text, err := os.ReadFile("e2e/testdata/unusual_names.json")
+	text, err := os.ReadFile("internal/testing/e2e/testdata/unusual_names.json")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,7 +24,7 @@ import (
 func (s testProject) exported() (text string, notes []string) {
 	s.Helper()
 	e, l := NewExport("/"), newLooker(s.context(), s.conn, s.project)
-	_, err := l.export(&changesv1.ExportRequest{WithDefinitions: true}, -1, nil, func(page *changesv1.ExportResponse) (bool, error) {
+	_, err := l.export(&changesv1.ExportRequest{WithDefinitions: true}, 0, nil, func(page *changesv1.ExportResponse) (bool, error) {
 		e.Add(page)
 		return false, nil
 	})
