@@ -65,6 +65,9 @@ var (
 	}
 )
 
+// keyed has the forms of the ids and positions in a tenant's history, which depend on the cluster's secret.
+var keyed = map[string]*regexp.Regexp{"id": regexp.MustCompile(`^[\w-]{22}$`), "position": regexp.MustCompile(`^[\w-]{54}$`)}
+
 func general(text string) string {
 	for _, f := range forms {
 		text = f.form.ReplaceAllString(text, f.name)
@@ -115,6 +118,9 @@ func lostAt(path, name string, before, now any, exact bool) []string {
 	case string:
 		now, ok := now.(string)
 		if ok && (before == now || everChanging.MatchString(name) || !exact && (varying.MatchString(name) || general(before) == general(now))) {
+			return nil
+		}
+		if form := keyed[name]; !exact && form != nil && form.MatchString(before) && form.MatchString(now) {
 			return nil
 		}
 	case float64:
