@@ -236,6 +236,7 @@ func TestExpensiveCallsWait_Long(t *testing.T) {
 			"what is inherited": &permissionsv1.GetUserPermissionsAndRolesOnResourceRequest{
 				ProjectName: project, UserId: "anna", ResourceUri: deep + "/b", IncludeInherited: true},
 			"a role of many permissions": &permissionsv1.CreateRoleRequest{ProjectName: project, Name: "r", Permissions: many},
+			"decoding a large request":   &permissionsv1.CheckPermissionRequest{ProjectName: project, PrincipalId: strings.Repeat("a", 100_000)},
 		} {
 			ctx, leave := context.WithCancel(api.ctx)
 			failed := make(chan error)

@@ -72,8 +72,8 @@ type Received struct {
 	rejected error // by admit
 }
 
-// Admit waits until a large message of some size may be decoded. The whole message has arrived by then.
-type Admit func(bytes int) error
+// Admit waits until a large message of some size may be decoded, which ends with done. The whole message has arrived by then.
+type Admit func(bytes int) (done func(), err error)
 
 // Receive reads a message by a function of gRPC's.
 func Receive(decode func(any) error, message any, most int) error {
@@ -118,9 +118,11 @@ func (c messages) read(data mem.BufferSlice, r *Received) error {
 		return c.decode(data, message)
 	}
 	if r.admit != nil {
-		if r.rejected = r.admit(data.Len()); r.rejected != nil {
+		var done func()
+		if done, r.rejected = r.admit(data.Len()); r.rejected != nil {
 			return r.rejected
 		}
+		defer done()
 	}
 	c.large <- struct{}{}
 	defer func() { <-c.large }()

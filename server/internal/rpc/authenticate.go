@@ -238,7 +238,9 @@ func (a admitting) keyed(method string, handle grpc.MethodHandler) grpc.MethodHa
 		}
 		defer share.release()
 		message, err := handle(service, context.WithValue(ctx, admittedKey{}, c), func(request any) error {
-			err := codec.ReceiveAdmitted(decode, request, MaxRequestBytes, a.pipeline.Calls.admitBulk(ctx, c, op, &share))
+			err := codec.ReceiveAdmitted(decode, request, MaxRequestBytes, func(bytes int) (func(), error) {
+				return a.pipeline.admitLarge(ctx, c, op, &share, bytes)
+			})
 			exchange.began = time.Now() // a client that sends slowly does not make the call slow
 			share.shrink(sizeOf(request) + callOverhead)
 			return err
@@ -258,6 +260,17 @@ func (a admitting) keyed(method string, handle grpc.MethodHandler) grpc.MethodHa
 		stop := ConnectionOf(ctx).AfterClose(release) // gRPC drops unsent responses without freeing their buffers
 		return &codec.Held{Data: data, Release: func() { stop(); release() }}, nil
 	}
+}
+
+// admitLarge waits for the turn in which a large message is decoded. Without one, decoding would take the core that is left for cheap calls.
+func (p *Pipeline) admitLarge(ctx context.Context, c *Call, op *Operation, share *memoryShare, bytes int) (done func(), err error) {
+	share.shrink(int64(bytes) + callOverhead) // or a few waiting calls would block the key's checks
+	if op.Bulk && bytes >= bulkBytes {
+		if err := p.Calls.admitBulk(ctx, c, share); err != nil {
+			return nil, err
+		}
+	}
+	return p.Reader.translating(c)(ctx)
 }
 
 func (p *Pipeline) encode(ctx context.Context, c *Call, message proto.Message) ([]byte, error) {

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/fsm"
-	"github.com/remit-io/remit/server/internal/codec"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 )
@@ -112,20 +111,11 @@ func (m *callMemory) take(ctx context.Context, c *Call, bytes int64) (memoryShar
 
 // admitBulk runs an organisation's bulk writes one at a time. They queue undecoded, which takes a fraction of the memory, and before their
 // timeout starts. If the queue stalls, as it does without a quorum, they proceed anyway.
-func (m *callMemory) admitBulk(ctx context.Context, c *Call, op *Operation, share *memoryShare) codec.Admit {
-	if !op.Bulk {
-		return nil
+func (m *callMemory) admitBulk(ctx context.Context, c *Call, share *memoryShare) error {
+	if slot := m.Of(BudgetOf{ID: c.Caller.Organisation.ID, Bulk: true}, 1); acquire(ctx, slot, 1) == nil {
+		share.bulk = slot
 	}
-	return func(bytes int) error {
-		if bytes < bulkBytes {
-			return nil
-		}
-		share.shrink(int64(bytes) + callOverhead) // or a few waiting writes would block the key's checks
-		if slot := m.Of(BudgetOf{ID: c.Caller.Organisation.ID, Bulk: true}, 1); acquire(ctx, slot, 1) == nil {
-			share.bulk = slot
-		}
-		return ctx.Err()
-	}
+	return ctx.Err()
 }
 
 // importing takes what an import needs, for as long as it lasts. That has a budget of its own: a client that sends for an hour must not
