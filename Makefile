@@ -8,6 +8,9 @@ FUZZTIME ?= 10s
 BENCHTIME ?= 1s
 export GO FUZZTIME
 
+# go test drops debug information when it links, and so do releases, so it is not compiled. Use go build for a binary to debug.
+export GOFLAGS := -gcflags=all=-dwarf=false -ldflags=-w $(shell $(GO) env GOFLAGS)
+
 .DEFAULT_GOAL := help
 .PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions bench-sync test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat chart release test-release test-packages nightly clean
 
