@@ -123,9 +123,10 @@ func (c messages) read(data mem.BufferSlice, r *Received) error {
 			return r.rejected
 		}
 		defer done()
+	} else {
+		c.large <- struct{}{}
+		defer func() { <-c.large }()
 	}
-	c.large <- struct{}{}
-	defer func() { <-c.large }()
 	whole := data.MaterializeToBuffer(mem.DefaultBufferPool())
 	defer whole.Free()
 	limit, kind := MaxValues, protoreflect.MessageDescriptor(nil)
