@@ -23,6 +23,11 @@ func must(t *testing.T, err error) {
 // documented returns the guide's block that starts with the comment "# NAME". Each pair replaces a text that the block must have.
 func documented(t *testing.T, name string, pairs ...string) string {
 	t.Helper()
+	return documentedIn(t, guide, name, pairs...)
+}
+
+func documentedIn(t *testing.T, guide, name string, pairs ...string) string {
+	t.Helper()
 	page, err := os.ReadFile(guide)
 	must(t, err)
 	for _, block := range pages.Blocks(guide, string(page)) {
@@ -60,11 +65,7 @@ var proxies = []proxy{
 	{name: "nginx", install: "apt-get install nginx", arguments: func(t *testing.T, dir, addr string, pairs []string) []string {
 		site := writeFile(t, dir, "wiki.conf", documented(t, "/etc/nginx/conf.d/wiki.conf", append(pairs,
 			"listen 8000", "listen "+addr, "location / {", "location / { client_max_body_size 100m;")...))
-		main := "daemon off;\nmaster_process off;\npid nginx.pid;\nevents {}\nhttp {\naccess_log off;\ninclude " + site + ";\n"
-		for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
-			main += kind + "_temp_path " + kind + ";\n"
-		}
-		return []string{"-p", dir, "-e", "stderr", "-c", writeFile(t, dir, "nginx.conf", "error_log stderr;\n"+main+"}\n")}
+		return nginxArguments(t, dir, site)
 	}},
 	{name: "caddy", install: "apt-get install caddy", arguments: func(t *testing.T, dir, addr string, pairs []string) []string {
 		host, port, _ := strings.Cut(addr, ":")
@@ -108,4 +109,12 @@ func (p proxy) start(t *testing.T, addr string, pairs ...string) *harness.Proces
 		}
 	})
 	return process
+}
+
+func nginxArguments(t *testing.T, dir, site string) []string {
+	main := "daemon off;\nmaster_process off;\npid nginx.pid;\nevents {}\nhttp {\naccess_log off;\ninclude " + site + ";\n"
+	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
+		main += kind + "_temp_path " + kind + ";\n"
+	}
+	return []string{"-p", dir, "-e", "stderr", "-c", writeFile(t, dir, "nginx.conf", "error_log stderr;\n"+main+"}\n")}
 }

@@ -64,7 +64,7 @@ func keepWatching(c *api.Connection, cmd *cobra.Command, watch func(*cli.Progres
 		case cmd.Context().Err() != nil:
 			return nil
 		case c.TokenHasEnded(cmd.Context(), err):
-		case status.Code(err) == codes.Unavailable:
+		case isInterruption(err):
 			tell.Wait(err)
 		case !errors.Is(err, io.EOF):
 			return err
@@ -73,6 +73,14 @@ func keepWatching(c *api.Connection, cmd *cobra.Command, watch func(*cli.Progres
 			return nil
 		}
 	}
+}
+
+// isInterruption reports whether a stream broke on its way. A proxy resets it when its node fails or a timeout passes, which gRPC reports
+// with one of several codes. A node's own errors have a reason.
+func isInterruption(err error) bool {
+	s, isStatus := status.FromError(err)
+	ofProxies := []codes.Code{codes.Internal, codes.Unknown, codes.Canceled, codes.DeadlineExceeded}
+	return s.Code() == codes.Unavailable || isStatus && len(s.Details()) == 0 && slices.Contains(ofProxies, s.Code())
 }
 
 // watch prints the events after a token until the stream ends. It returns the token to go on with,
