@@ -3,6 +3,7 @@ package definitions
 import (
 	"context"
 	"errors"
+	"os"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
@@ -17,6 +18,10 @@ import (
 
 // Diff shows what a policy file would change, and saves that as a plan unless out is empty.
 func Diff(cmd *cobra.Command, c *api.Connection, path, out string, prune bool) error {
+	source, _ := os.Stat(path)
+	if target, err := os.Stat(out); err == nil && target.Mode().IsRegular() && os.SameFile(source, target) {
+		return cli.Usagef("--out %s would overwrite the policy file: choose another name for the plan", cli.ShellWord(out))
+	}
 	f, err := readFile(cmd, path)
 	if err != nil {
 		return err

@@ -292,6 +292,9 @@ func TestPlans(t *testing.T) {
 	s := newSession(t)
 	plan := filepath.Join(s.dir, "plan.json")
 	path := s.write("owns: /a\npermissions: {read: }\nroles: {reader: [read]}\ngrants: {/a: {anna: reader}}")
+	if _, _, err := s.remit("diff", "-f", path, "--out", path); err == nil || !strings.Contains(err.Error(), "would overwrite") {
+		t.Fatalf("a plan in place of its policy file: %v", err)
+	}
 	planned := "+ permission read\n+ role reader: + read\n+ anna: role reader on /a\n"
 	if _, _, err := s.remit("diff", "-f", path, "--out", plan); !errors.Is(err, cli.ErrDiffers) {
 		t.Fatal(err)
