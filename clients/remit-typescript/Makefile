@@ -6,7 +6,7 @@ export PRISMA_SCHEMA_ENGINE_BINARY = /bin/false
 DIST ?= .
 bin := node_modules/.bin
 
-.PHONY: install lint format test test-node test-databases test-slow package
+.PHONY: install lint format test test-node test-databases test-slow test-runtimes test-oldest package
 
 install: build/test/puppet.js
 
@@ -64,6 +64,28 @@ test-slow: install slow/node_modules/.package-lock.json slow/jest/node_modules/.
 	$(bin)/tsc -p slow
 	cp -R slow/generated/*-classic slow/build/slow/generated
 	node --test --test-reporter=spec --test-concurrency=1 slow/build/slow/*.test.js
+
+slow/runtimes/node_modules/.package-lock.json: slow/runtimes/package-lock.json
+	cd slow/runtimes && CFLAGS=-O0 CXXFLAGS=-O0 npm ci --loglevel=error
+
+test-runtimes: install slow/runtimes/node_modules/.package-lock.json
+	rm -rf slow/runtimes/node_modules/@remit-io
+	mkdir -p slow/runtimes/node_modules/@remit-io/client
+	cp -R dist package.json slow/runtimes/node_modules/@remit-io/client
+	cd slow/runtimes && REMIT_BINARY="$(abspath ../../bin/remit)" node --test-reporter=spec runtimes.test.js
+
+# A copy of the package finds the lowest versions that package.json accepts, and all else in the directory above.
+oldest = $(shell node -p "const p = require('./package.json'); ({ ...p.peerDependencies, ...p.engines })['$1'].match(/[0-9.]+/g)[$(or $2,0)]")
+
+test-oldest: install
+	rm -rf build/oldest
+	mkdir -p build/oldest/build
+	npm install --prefix build/oldest --ignore-scripts --loglevel=error drizzle-orm@$(call oldest,drizzle-orm) \
+		fastify@$(call oldest,fastify) express@$(call oldest,express,1) express4@npm:express@$(call oldest,express)
+	cp -R dist package.json build/oldest
+	cp build/test/*.test.js build/oldest/build
+	ln -s ../../test/support build/oldest/build/support
+	node --test --test-reporter=spec $(patsubst %,build/oldest/build/%.test.js,middleware list-filter sql)
 
 package: dist/index.js
 	mkdir -p "$(DIST)"

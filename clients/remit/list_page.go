@@ -76,11 +76,17 @@ func ListPage[R any](
 			return nil, err
 		}
 		o.token, o.consistent = filter.Token, false
+		if isCandidates && p.hasNoCursor {
+			continue
+		}
 		if isDone, err := p.scan(ctx, c, filter, isCandidates, maxHidden); err != nil {
 			return nil, err
 		} else if isDone {
 			return p.rows, nil
 		}
+	}
+	if p.hasNoCursor {
+		return nil, cursorIgnored()
 	}
 	return nil, &Error{Code: codes.ResourceExhausted, Reason: PageIncomplete, Message: fmt.Sprintf(
 		"the list filter is too large, and the page is not full after %d rows that are not allowed: fix a column, or narrow the query", p.hidden)}
@@ -93,6 +99,8 @@ type pager[R any] struct {
 	rows     []R
 	first    []R // the first row that it has read
 	hidden   int // how many rows it has left out
+	// hasNoCursor means that the query ignores After, as one with an offset does. Only an exact filter gives it the right rows.
+	hasNoCursor bool
 }
 
 // scan checks rows until the page is complete, or has left out so many. It checks those of an exact filter too, in case the query misapplies it.
@@ -102,9 +110,18 @@ func (p *pager[R]) scan(ctx context.Context, c *Client, filter ListFilter, isCan
 		if isCandidates {
 			limit = min(maxQuestions, 2*limit+hidden)
 		}
+		before, isFirst := p.After, p.first == nil
 		rows, err := p.read(ctx, filter, limit)
 		if err != nil || len(rows) == 0 {
 			return true, err
+		}
+		if isFirst && isCandidates {
+			rows = slices.Clone(rows) // the query may reuse its slice
+			following, err := p.Query(ctx, filter, new(rows[0]), limit)
+			if p.hasNoCursor = len(following) > 0 && reflect.DeepEqual(following[0], rows[0]); err != nil || p.hasNoCursor {
+				p.After, p.first = before, nil
+				return false, err
+			}
 		}
 		var questions []Question
 		var asked []R
@@ -149,10 +166,14 @@ func (p *pager[R]) read(ctx context.Context, filter ListFilter, limit int) ([]R,
 		seen = append(seen, *p.After)
 	}
 	if slices.ContainsFunc(seen, func(row R) bool { return reflect.DeepEqual(row, first) || reflect.DeepEqual(row, last) }) {
-		return nil, invalidArgument(CursorIgnored, "the query returned a row again: return only the rows that follow after, in an order without ties")
+		return nil, cursorIgnored()
 	}
 	if p.After = &last; p.first == nil {
 		p.first = []R{first}
 	}
 	return rows, nil
+}
+
+func cursorIgnored() error {
+	return invalidArgument(CursorIgnored, "the query returned a row again: return only the rows that follow after, in an order without ties")
 }

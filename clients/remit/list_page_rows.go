@@ -2,6 +2,7 @@ package remit
 
 import (
 	"cmp"
+	"database/sql"
 	"database/sql/driver"
 	"fmt"
 	"maps"
@@ -115,6 +116,11 @@ func (b *rowBinder) fill(template fsm.Template, row fsm.Row) (uri string) {
 
 // columnText writes a value as a list filter does. Without a kind, it takes any value that some kind does.
 func columnText(kind fsm.ColumnKind, value any) (text string, isNull, ok bool) {
+	bits := 64
+	switch value.(type) {
+	case float32, *float32, sql.Null[float32]: // as a float64, 0.1 would become 0.10000000149
+		bits = 32
+	}
 	value, err := driver.DefaultParameterConverter.ConvertValue(value)
 	if err != nil {
 		return "", false, false
@@ -134,7 +140,7 @@ func columnText(kind fsm.ColumnKind, value any) (text string, isNull, ok bool) {
 	case bool:
 		return strconv.FormatBool(v), false, cmp.Or(kind, fsm.ColumnBool) == fsm.ColumnBool
 	case float64:
-		return strconv.FormatFloat(v, 'f', -1, 64), false, cmp.Or(kind, fsm.ColumnDecimal) == fsm.ColumnDecimal
+		return strconv.FormatFloat(v, 'f', -1, bits), false, cmp.Or(kind, fsm.ColumnDecimal) == fsm.ColumnDecimal
 	}
 	return fmt.Sprint(value), false, false
 }

@@ -108,7 +108,8 @@ func TestListPageWithAWrongQuery(t *testing.T) {
 			alter      func(after *int, limit int) (*int, int)
 			want       string
 		}{
-			"no cursor":              {5000, nil, func(_ *int, limit int) (*int, int) { return nil, limit }, CursorIgnored},
+			"an offset":              {5000, nil, func(_ *int, limit int) (*int, int) { return nil, limit }, "[10 20 30]"},
+			"no cursor":              {300_000, nil, func(_ *int, limit int) (*int, int) { return nil, limit }, CursorIgnored},
 			"no cursor, filter":      {1, new(30), func(_ *int, limit int) (*int, int) { return nil, limit }, CursorIgnored},
 			"includes the cursor":    {5000, new(30), func(after *int, limit int) (*int, int) { return new(*after - 1), limit }, CursorIgnored},
 			"a lower limit":          {5000, nil, func(after *int, _ int) (*int, int) { return after, 3 }, "[10 20 30]"},

@@ -91,8 +91,15 @@ func (m mysql) compareDecimal(c column, sign, bound string) string {
 	_, fraction, _ := strings.Cut(bound, ".")
 	places := min(len(fraction), maxPlaces)
 	sign, bound = rounded(sign, bound, places)
-	return fmt.Sprintf("%s %s CAST(%s AS DECIMAL(65, %d))", c.sql, sign, m.bind(bound), places)
+	cast := fmt.Sprintf("CAST(%s AS DECIMAL(65, %d))", m.bind(bound), places)
+	wider := map[byte]string{'<': "%s <= %s + ABS(%[2]s * 2e-5)", '>': "%s >= %s - ABS(%[2]s * 2e-5)"}[sign[0]] // for an index
+	return fmt.Sprintf(wider, c.sql, cast) + fmt.Sprintf(" AND CASE WHEN ABS(%[1]s + 0e0 - %[3]s) <= ABS(%[1]s * 1e-5) AND CONCAT(%[1]s) + 0e0 <> %[1]s + 0e0 "+
+		"THEN ~0 + LENGTH(CONCAT('%[4]s', %[1]s)) ELSE %[1]s %[2]s %[3]s END", c.sql, sign, cast, floatDiffers)
 }
+
+// floatDiffers fails the query where the result depends on the driver, which reads a FLOAT with 6 to 17 digits. An overflow is the only
+// error with which an expression can show a message.
+const floatDiffers = "remit: drivers round FLOAT differently, so use DOUBLE or DECIMAL"
 
 // mysqlLikeEscapes avoids the backslash, whose meaning depends on the SQL mode.
 var mysqlLikeEscapes = strings.NewReplacer("!", "!!", "%", "!%", "_", "!_")

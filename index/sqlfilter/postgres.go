@@ -2,6 +2,7 @@ package sqlfilter
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -69,7 +70,7 @@ func (p postgres) in(c column, values []string) string {
 	case c.kind == exactText:
 		return p.textIn(c.sql, values)
 	case c.kind == textType:
-		return p.textIn(c.sql+"::text", values)
+		return p.textIn(c.sql+"::text", withCasts(values))
 	case c.kind != intType || len(values) < longArray:
 		return p.equalsAny(c.sql, c.kind, values)
 	}
@@ -97,7 +98,35 @@ func (p postgres) candidates(columns []column, values []string) string {
 
 func (postgres) recheck(condition string) string { return "COALESCE(" + condition + ", false)" }
 
+// text fails the query for a row that checks would see differently: the cast drops the padding of char(n), and adds a netmask to inet,
+// whereas concat writes what a driver gets. For a boolean, that is "t". Drivers also decode a JSON string or null.
 func (postgres) text(c column) string {
+	if c.kind != textType {
+		return castToText(c)
+	}
+	return fmt.Sprintf("CASE WHEN octet_length(concat(%[1]s)) <> octet_length(%[1]s::text) AND pg_typeof(%[1]s) <> 'bool'::regtype "+
+		`OR pg_typeof(%[1]s) IN ('json'::regtype, 'jsonb'::regtype) AND ascii(%[1]s::text) IN (34, 110) `+
+		`THEN concat('%[2]s', pg_typeof(%[1]s))::int::text ELSE %[1]s::text END COLLATE "C"`, c.sql, castDiffers)
+}
+
+const castDiffers = "remit: drivers read this column differently from its cast to text, so use varchar or text instead of "
+
+var address = regexp.MustCompile(`^([0-9]+(\.[0-9]+){3}|[0-9a-f]*:[0-9a-f]*:[0-9a-f:.]*)$`)
+
+// withCasts adds what the cast would make of each value, so that such a row gets as far as that error.
+func withCasts(values []string) []string {
+	all := slices.Clip(values)
+	for _, value := range values {
+		if strings.HasSuffix(value, " ") {
+			all = append(all, strings.TrimRight(value, " "))
+		} else if strings.ContainsAny(value, ".:") && address.MatchString(value) {
+			all = append(all, value+"/32", value+"/128")
+		}
+	}
+	return all
+}
+
+func castToText(c column) string {
 	if c.kind == exactText {
 		c.sql = "(" + c.sql + ")" // it can be an expression
 	}
@@ -111,7 +140,7 @@ func (p postgres) textIn(text string, values []string) string {
 }
 
 func (p postgres) isSegment(c column) string {
-	return p.text(c) + " !~ " + p.cast(notInSegment, "text")
+	return castToText(c) + " !~ " + p.cast(notInSegment, "text")
 }
 
 // number reads a float as it is printed. Otherwise, the bound would be rounded to a float.
@@ -129,13 +158,13 @@ func (p postgres) compareDecimal(c column, sign, bound string) string {
 // startsWith uses LIKE, because a range is wrong in most collations.
 func (p postgres) startsWith(c column, prefix string, _ bool) string {
 	if c.kind != exactText {
-		c.sql = p.text(c)
+		c.sql = castToText(c)
 	}
 	return c.sql + " LIKE " + p.bind(likeEscapes.Replace(prefix)+"%")
 }
 
-func (p postgres) segment(path column, n int) string {
-	return fmt.Sprintf("split_part(%s, '/', %d)", p.text(path), n+1)
+func (postgres) segment(path column, n int) string {
+	return fmt.Sprintf("split_part(%s, '/', %d)", castToText(path), n+1)
 }
 
 // segmentsIn must keep its expression, because users index it.

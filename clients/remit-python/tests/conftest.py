@@ -20,6 +20,7 @@ settings.configure(
     SECRET_KEY="for tests",
     ALLOWED_HOSTS=["*"],
     ROOT_URLCONF="test_django",
+    REST_FRAMEWORK={"UNAUTHENTICATED_USER": None, "DEFAULT_AUTHENTICATION_CLASSES": []},
     DATABASES={
         "default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"},
         "mariadb": {"ENGINE": "django.db.backends.mysql", "OPTIONS": {"charset": "utf8mb4"}},

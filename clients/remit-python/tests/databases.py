@@ -14,6 +14,7 @@ from django.db import connections, models
 from sqlalchemy import orm
 from sqlalchemy.dialects.postgresql import CITEXT
 
+import column_types
 from models import DjangoFolder, DjangoNote, Folder, Note, leaf
 from remit_client import (
     EVERYONE,
@@ -54,7 +55,7 @@ TYPES = {
     "INT": (sa.BigInteger, models.BigIntegerField),
     "UUID": (HyphenatedUuid, HyphenatedUuidField),
     "BOOL": (sa.Boolean, models.BooleanField),
-    "DECIMAL": (sa.Numeric, models.DecimalField),
+    "DECIMAL": (sa.Numeric(asdecimal=False), models.DecimalField),
 }
 
 
@@ -252,6 +253,18 @@ def test_pages_of_models(database: Database, max_values: int | None) -> None:
         notes = remit.list_page("anna", "list", first, with_sqlalchemy, size=3, max_values=max_values)
         others = remit.list_page("anna", "list", second, with_django, size=3, max_values=max_values)
     assert [note.id for note in notes] == [note.id for note in others] == [1, 3, 40]
+
+
+def test_column_types(database: Database) -> None:
+    server = {"postgresql": "postgres", "default": "sqlite"}.get(database.alias, database.alias)
+    cases, wrong = [case for case in SHARED["column_types"] if case["server"] == server], []
+    assert cases
+    with Remit(**SHARED["remit"], project="columns", timeout=60) as remit:
+        for case in cases:
+            for name, describe in ("SQLAlchemy", column_types.with_sqlalchemy), ("Django", column_types.with_django):
+                if (got := column_types.outcome(remit, case, *describe(database, case))) != case["outcomes"][name]:
+                    wrong.append(f'{server} | {case["title"]} | {name}: got "{got}"')
+    assert not wrong, "the reference is wrong:\n" + "\n".join(wrong)
 
 
 def test_uuids_as_the_orms_store_them(database: Database) -> None:

@@ -242,7 +242,8 @@ def test_resource():
     for name in ("", ".", ".."):
         with pytest.raises(InvalidArgumentError, match="INVALID_RESOURCE_URI"):
             resource("documents", name)
-    for name in (None, True, 7.0, b"7", Decimal(7)):
+    assert resource("flag", True) == "/flag/True"
+    for name in (None, 7.0, b"7", Decimal(7)):
         with pytest.raises(TypeError):
             resource("documents", name)
         with pytest.raises(TypeError):

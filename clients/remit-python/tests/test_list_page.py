@@ -94,10 +94,16 @@ def test_a_page_fails_rather_than_end_early(monkeypatch: pytest.MonkeyPatch) -> 
     assert tenant.caps == [4000, 16_000, 64_000, 2**31 - 1]
 
 
+@pytest.mark.parametrize("filter_size", [1, 5000])
+def test_an_offset_counts_allowed_rows(filter_size: int) -> None:
+    tenant = Tenant(100, filter_size, EVEN)
+    assert tenant.page(lambda where, _, limit: tenant.query(where, None, 100)[3 : 3 + limit]) == [8, 10, 12]
+
+
 def test_a_wrong_query_is_noticed_or_does_no_harm() -> None:
     large, small = Tenant(100, 5000, TENS), Tenant(100, 1, TENS)
     with pytest.raises(RemitError, match="CURSOR_IGNORED"):
-        large.page(lambda where, _, limit: large.query(where, None, limit))
+        Tenant(100, 300_000, TENS).page(lambda where, _, limit: large.query(where, None, limit))
     with pytest.raises(RemitError, match="CURSOR_IGNORED"):
         small.page(lambda where, after, limit: small.query(where, Row(after.id - 1), limit), after=Row(30))
     for tenant, limit in ((large, 3), (small, 9)):

@@ -15,7 +15,7 @@ import { PgColumn } from 'drizzle-orm/pg-core';
 import { SQLiteColumn } from 'drizzle-orm/sqlite-core';
 
 import { invalid } from './errors.js';
-import type { ListFilter } from './list-filter.js';
+import { type ColumnType, comparedValues, expressionOf, type ListFilter } from './list-filter.js';
 import type { ResourceList } from './list.js';
 import { type Database, filterCondition, listCondition } from './render/condition.js';
 import type { Piece } from './render/dialect.js';
@@ -45,6 +45,8 @@ export function permitted(filter: ListFilter, table: Columns, ...joined: Columns
       'expected a Drizzle table for PostgreSQL, MySQL or SQLite, or an object of its columns',
     );
   const columns = new Map(named.toReversed());
+  for (const { column, values } of comparedValues(expressionOf(filter)))
+    requireUnconverted(columns.get(column.name), column.type, values);
   const isJoined = (column: Column) => getTableUniqueName(column.table) !== getTableUniqueName(first.table);
   const condition = build(filterCondition(filter, database), (name) => {
     const column = columns.get(name);
@@ -69,6 +71,32 @@ export function covered(list: ResourceList, column: PgColumn | SQLiteColumn): SQ
     'UNSUPPORTED_DATABASE',
     'the column is not a PostgreSQL or SQLite column: use permitted() with MySQL, and filter() with other databases',
   );
+}
+
+/** Returns undefined if the conversion rejects the value. */
+function attempt(convert: () => unknown): { value: unknown } | undefined {
+  try {
+    return { value: convert() };
+  } catch {
+    return undefined;
+  }
+}
+
+/** A check gets what a custom type makes of a value, and a filter compares what is stored. Samples tell whether they differ. */
+function requireUnconverted(column: Column | undefined, type: ColumnType, values: readonly string[]): void {
+  if (column?.dataType !== 'custom' && column?.dataType !== 'json') return;
+  const isText = (type === 'TEXT' || type === 'UUID') && !/^(\w*int(eger|\d)?|\w*serial)\b/i.test(column.getSQLType());
+  const normal = isText ? String : Number;
+  const numbers = type === 'BOOL' ? [0, 1] : [1, 100, ...(type === 'DECIMAL' ? [1.5] : [])];
+  const samples = isText ? [...(type === 'TEXT' ? [' Aa ', '"a"'] : []), ...values.slice(0, 100)] : numbers;
+  const stored = samples.flatMap((sample) => [sample, attempt(() => column.mapToDriverValue(sample))?.value ?? sample]);
+  const isConverted = stored.some((value) => {
+    const read = is(value, SQL) ? undefined : attempt(() => column.mapFromDriverValue(value));
+    return read && normal(read.value) !== normal(value);
+  });
+  if (!isConverted) return;
+  const message = `the type of the column ${column.name} converts its values, so a filter would differ from checks: use a column that Drizzle reads unchanged`;
+  throw invalid('UNSUPPORTED_FILTER', message, { column: column.name });
 }
 
 function namesOf(table: Columns): [string, Column][] {

@@ -123,6 +123,24 @@ function parseColumn({ name, type }: Readonly<Record<string, unknown>>): FilterC
   return { name, type };
 }
 
+/** Returns each column of each comparison, with the values that it is compared with. */
+export function comparedValues(
+  e: Expression,
+): { operator: Comparison['operator']; column: FilterColumn; values: string[] }[] {
+  if ('operands' in e) return e.operands.flatMap(comparedValues);
+  if (!('columns' in e)) return [];
+  const { operator, columns, values } = e;
+  return columns.map((column, at) => ({
+    operator,
+    column,
+    values: values.filter((_, i) => i % columns.length === at),
+  }));
+}
+
+/** The key under which a page's filter has the columns of the row `after`. Both module formats share it. */
+export const cursorRow = Symbol.for('remit.cursorRow');
+export type PageFilter = ListFilter & { readonly [cursorRow]?: () => unknown };
+
 export function unsupportedFilter(message: string): RemitError {
   return invalid('UNSUPPORTED_FILTER', message);
 }

@@ -2,8 +2,9 @@
 import type { Question } from './client.js';
 import { invalid, RemitError } from './errors.js';
 import { type FilterRequest, filterOrCandidates, noCap, validCap } from './filter-request.js';
-import type { ListFilter } from './list-filter.js';
+import { cursorRow, type ListFilter, type PageFilter } from './list-filter.js';
 import type { ListFilterOptions, QuestionOptions } from './options.js';
+import { cursorIgnored, isRowOf, isSameRow, requireExactCursor } from './page-cursor.js';
 import { RowBinder } from './page-rows.js';
 import type { Session } from './session.js';
 import { quote } from './text.js';
@@ -12,7 +13,7 @@ import { quote } from './text.js';
 export interface ListPageOptions<Row> extends ListFilterOptions {
   /** The number of rows. */
   size: number;
-  /** The last row of the previous page. Only `query` reads it. */
+  /** The last row of the previous page. It needs only the columns of the order. */
   after?: Row | undefined;
   /**
    * Returns up to `limit` rows that match the filter and follow `after`, in an order without ties. It can be called
@@ -43,6 +44,8 @@ export class Pager<Row> {
   #after: Row | undefined;
   #rows: Row[] = [];
   #hidden = 0;
+  /** Whether the query ignores `after`, as one with an offset does. Only an exact filter gives it the right rows. */
+  #hasNoCursor = false;
 
   constructor(request: FilterRequest, options: ListPageOptions<Row>) {
     if (!Number.isSafeInteger(options?.size) || options.size < 1 || typeof options.query !== 'function') {
@@ -63,9 +66,15 @@ export class Pager<Row> {
         maxValues,
       });
       this.#options = { ...this.#options, token: filter.token, consistent: false };
+      if (isCandidates && this.#hasNoCursor) continue;
+      if (!isCandidates) {
+        // A cursor can rely on its row being selected, and this filter leaves out the denied ones.
+        [this.#first, this.#after] = [undefined, this.#rows.at(-1) ?? this.#options.after ?? undefined];
+      }
       const maxHidden = share > 1 ? part(maxValues, valuesPerCheck) : maxHiddenRows;
       if (await this.#scan(filter, isCandidates, maxHidden, checkMany)) return this.#rows;
     }
+    if (this.#hasNoCursor) throw cursorIgnored();
     const message = `the list filter is too large, and the page is not full after ${this.#hidden} rows that are not allowed: fix a column, or narrow the query`;
     throw new RemitError('RESOURCE_EXHAUSTED', 'PAGE_INCOMPLETE', message);
   }
@@ -78,33 +87,52 @@ export class Pager<Row> {
     while (this.#hidden < maxHidden) {
       const missing = this.#options.size - this.#rows.length;
       const limit = Math.min(maxBatch, isCandidates ? 2 * missing + this.#hidden : missing);
-      const rows = await this.#read(filter, limit);
+      const query = (after: Row | undefined, count: number) => this.#query(filter, after, count);
+      const before = this.#after;
+      const rows = await query(before, limit);
       if (rows.length === 0) return true;
+      if (isCandidates && this.#first === undefined) {
+        this.#hasNoCursor = isSameRow((await query(rows[0], limit))[0], rows[0]);
+        if (this.#hasNoCursor) return false;
+      }
+      this.#advance(rows);
       const questions = rows.map((row) => this.#question(row));
       const asked = questions.filter((question) => question !== undefined);
       const results = await checkMany(asked, this.#options);
       const allowed = rows.filter((_, i) => questions[i]).filter((_, i) => results[i]);
       this.#rows.push(...allowed.slice(0, missing));
       this.#hidden += rows.length - allowed.length;
-      if (allowed.length >= missing) return true;
+      const last = allowed[missing - 1];
       // Otherwise, a short batch does not prove the end: the query can have a limit of its own.
       if (!isCandidates && allowed.length === rows.length && rows.length < limit) return true;
+      await requireExactCursor(query, before, rows, last === undefined ? rows.length - 1 : rows.indexOf(last));
+      if (allowed.length >= missing) return true;
     }
     return false;
   }
 
-  /** Runs the query, and moves the cursor. */
-  async #read(filter: ListFilter, limit: number): Promise<Row[]> {
-    const rows = (await this.#options.query(filter, this.#after, limit)).slice(0, limit);
-    if (rows.length === 0) return rows;
-    const seen = new Set([this.#first, this.#rows[0], this.#after].map(contentOf));
-    if ([rows[0], rows.at(-1)].map(contentOf).some((content) => content !== undefined && seen.has(content))) {
-      const advice = 'return only the rows that follow after, in an order without ties';
-      throw invalid('CURSOR_IGNORED', `the query returned a row again: ${advice}`);
+  async #query(filter: ListFilter, after: Row | undefined, limit: number): Promise<Row[]> {
+    const extended: PageFilter = { ...filter, [cursorRow]: () => after && this.#columnsOfCursor(after) };
+    const rows = await this.#options.query(extended, after, limit);
+    if (!rows?.slice) throw invalid('INVALID_ROW', `the query returned ${quote(rows)}: expected an array of rows`);
+    return rows.slice(0, limit);
+  }
+
+  #columnsOfCursor(row: Row): unknown {
+    try {
+      return this.#options.columnsOf?.(row) ?? row;
+    } catch {
+      return undefined; // the caller's cursor need not be a whole row
     }
+  }
+
+  /** Moves the cursor. */
+  #advance(rows: readonly Row[]): void {
+    const seen = [this.#first, this.#rows[0], this.#after];
+    if ([rows[0], rows.at(-1)].some((row) => seen.some((other) => isSameRow(row, other)))) throw cursorIgnored();
+    if (rows.some((row) => isRowOf(this.#options.after, row))) throw cursorIgnored();
     this.#first ??= rows[0];
     this.#after = rows.at(-1);
-    return rows;
   }
 
   #question(row: Row): Question | undefined {
@@ -112,15 +140,5 @@ export class Pager<Row> {
     const { columnsOf } = this.#options;
     const { resource, ...about } = (this.#binder ??= new RowBinder(table)).bind(columnsOf ? columnsOf(row) : row);
     return resource === null ? undefined : { subject, permission, resource, ...about };
-  }
-}
-
-/** Returns what tells rows apart, or undefined if a row does not show it. */
-function contentOf(row: unknown): string | undefined {
-  try {
-    const text = JSON.stringify(row, (_, value: unknown) => (typeof value === 'bigint' ? String(value) : value));
-    return text === '{}' ? undefined : text;
-  } catch {
-    return undefined; // it has a cycle
   }
 }

@@ -17,6 +17,9 @@ const certificateStart = '-----BEGIN CERTIFICATE-----';
 // Firewalls forget idle connections without a word, and the next attempt on one would hang.
 const idleMs = 30_000;
 
+/** How long a TLS handshake may go on after its attempt has ended. */
+const handshakeMs = 10_000;
+
 export const defaultConcurrency = 64;
 
 export function warn(message: string): void {
@@ -58,8 +61,18 @@ function exchange(
       method,
       headers: { host: url.host, ...headers },
     });
-    cancellation.cancel = () => request.destroy();
     let isConnected = false;
+    cancellation.cancel = () => {
+      if (isConnected || !isSecure || !request.socket || 'remit-request-id' in headers) {
+        request.destroy();
+        return;
+      }
+      // On a busy CPU, every handshake of a burst can outlast its attempt. So a read goes on, and leaves its connection
+      // to a later attempt. A write must not be sent after its caller has given up.
+      request.socket.unref();
+      const timer = setTimeout(() => request.destroy(), handshakeMs).unref();
+      request.once('close', () => clearTimeout(timer));
+    };
     request.on('socket', (socket) => {
       if (isBackground) socket.unref();
       if (socket.connecting) socket.once(isSecure ? 'secureConnect' : 'connect', () => (isConnected = true));

@@ -1,11 +1,21 @@
+import { isObject } from './answer.js';
 import { invalid } from './errors.js';
 import { layersOf } from './layers.js';
-import { expressionOf, type ListFilter, unsupportedFilter } from './list-filter.js';
+import {
+  comparedValues,
+  cursorRow,
+  expressionOf,
+  type ListFilter,
+  type PageFilter,
+  unsupportedFilter,
+} from './list-filter.js';
 import type { ResourceList } from './list.js';
 import { type Database, filterCondition, validDatabase } from './render/condition.js';
 import type { Parameter } from './render/dialect.js';
 import { type ColumnOptions, identifier } from './render/names.js';
+import { withEnumGuards, withMemberNames } from './render/prisma-enums.js';
 import { anyOf, type Where } from './render/prisma-paths.js';
+import { storedModel } from './render/prisma-schema.js';
 import { type FieldReference, PrismaWhere } from './render/prisma-where.js';
 import { quote } from './text.js';
 
@@ -36,7 +46,42 @@ export function permitted<Fields extends Record<keyof Fields, FieldReference>>(
 ): { AND: object[] } {
   if (!model?.fields) throw unsupportedFilter(`invalid model (${quote(model)}): expected one such as prisma.document`);
   const fields = new Map(Object.entries<FieldReference>(model.fields));
-  return { AND: [new PrismaWhere(fields, validDatabase(provider), exactText).render(expressionOf(filter))] };
+  const [tree, stored] = [expressionOf(filter), storedModel(model)];
+  const real = comparedValues(tree).find(
+    ({ operator, column }) => operator !== 'NOT_NULL' && stored?.fields.get(column.name)?.nativeType === 'Real',
+  );
+  if (real)
+    throw unsupportedFilter(
+      `Prisma would round the bound of ${real.column.name}, which is real: use permittedSql() with $queryRaw`,
+    );
+  const where = new PrismaWhere(fields, validDatabase(provider), exactText).render(tree);
+  // With `cursor`, `skip: 1` drops the first row that matches. So the cursor's row must match, even if it is not allowed.
+  const cursor = cursorKey(filter, stored?.keys ?? [], fields);
+  return { AND: [cursor ? { OR: [where, cursor] } : where] };
+}
+
+/** Returns the first unique key that the cursor of a page has. */
+function cursorKey(
+  filter: PageFilter,
+  keys: readonly (readonly string[])[],
+  fields: ReadonlyMap<string, FieldReference>,
+): object | undefined {
+  const row = filter[cursorRow]?.();
+  if (!isObject(row)) return undefined;
+  // An ID from a URL is still a string.
+  const valueOf = (name: string) => (fields.get(name)?.typeName === 'Int' ? Number(row[name]) : row[name]);
+  const key = keys.find((names) =>
+    names.every((name) => row[name] !== undefined && row[name] !== null && !Number.isNaN(valueOf(name))),
+  );
+  return key && Object.fromEntries(key.map((name) => [name, { equals: valueOf(name) }]));
+}
+
+export interface PrismaSqlOptions extends ColumnOptions {
+  /**
+   * The models whose columns the templates name, such as `[prisma.doc]`. An enum with `@map` is then compared by the
+   * names of its members, as `findMany` returns them.
+   */
+  models?: readonly { readonly fields: object }[] | undefined;
 }
 
 interface Namespace<Sql> {
@@ -48,17 +93,21 @@ interface Namespace<Sql> {
  * Returns a condition for `$queryRaw` that selects the rows of a list filter. Never negate it.
  *
  * @param namespace `Prisma`, imported from your generated client.
- * @example prisma.$queryRaw`SELECT * FROM docs WHERE ${permittedSql(filter, Prisma, 'mysql')} LIMIT 50`
+ * @example prisma.$queryRaw`SELECT * FROM docs WHERE ${permittedSql(filter, Prisma, 'mysql', { models: [prisma.doc] })}`
  */
 export function permittedSql<Sql>(
   filter: ListFilter,
   namespace: Pick<Namespace<Sql>, 'Sql'> | Pick<Namespace<Sql>, 'sql'>,
   provider: Database,
-  options: ColumnOptions = {},
+  options: PrismaSqlOptions = {},
 ): Sql {
   const texts = [''];
   const values: Parameter[] = [];
-  for (const piece of filterCondition(filter, provider)) {
+  const condition = filterCondition(filter, provider);
+  const pieces = options.models
+    ? withMemberNames(condition, provider, options.models, options)
+    : withEnumGuards(condition, provider, expressionOf(filter));
+  for (const piece of pieces) {
     if (typeof piece === 'string') texts[values.length] += piece;
     else if ('column' in piece) texts[values.length] += identifier(piece.column, provider, options);
     else texts[values.push(piece.value)] = '';

@@ -1,5 +1,5 @@
 import { invalid, type RemitError } from './errors.js';
-import { byteLength, quote } from './text.js';
+import { byteLength, mayBeRounded, quote } from './text.js';
 
 const maxBytes = 2048;
 const maxSegments = 64;
@@ -8,14 +8,14 @@ const maxSegments = 64;
  * Builds a resource path with exactly one segment for each name, escaping special characters.
  *
  * @example resource('files', 'a/b.txt') // '/files/a%2Fb.txt'
- * @throws {RemitError} `INVALID_RESOURCE_URI` for an empty name, `.`, `..` and a number that is not a safe integer.
+ * @throws {RemitError} `INVALID_RESOURCE_URI` for an empty name, `.`, `..` and a number that is not finite or exceeds 2^53.
  */
 export function resource(...names: readonly (string | number | bigint)[]): string {
   return `/${names.map(segment).join('/')}`;
 }
 
 export function segment(name: unknown): string {
-  if (typeof name === 'bigint' || Number.isSafeInteger(name)) return String(name);
+  if (typeof name === 'bigint' || (Number.isFinite(name) && !mayBeRounded(name))) return String(name);
   if (typeof name === 'number') {
     const message = `invalid resource segment ${name}: the number is not a safe integer; pass a bigint or a string`;
     throw invalid('INVALID_RESOURCE_URI', message);

@@ -25,6 +25,8 @@ const maxDecimalLength = 60;
 const boolTexts = new Map<unknown, string>([
   [true, 'true'],
   [1, 'true'],
+  [1n, 'true'],
+  [0n, 'false'],
   [false, 'false'],
   [0, 'false'],
 ]);

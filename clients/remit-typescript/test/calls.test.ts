@@ -93,7 +93,8 @@ test('a number that may have been rounded is never sent', async (t) => {
   const { remit, sent } = scripted(t, yes);
   const rounded = Number('9007199254740993');
   assert.equal(resource('doc', 2 ** 53 - 1, 9007199254740993n, -0), '/doc/9007199254740991/9007199254740993/0');
-  for (const id of [rounded, -rounded, 1e21, 1.5, NaN])
+  assert.equal(resource('api', 1.5), '/api/1.5');
+  for (const id of [rounded, -rounded, 1e21, Infinity, NaN])
     assert.throws(() => resource('doc', id), { reason: 'INVALID_RESOURCE_URI', message: /safe integer/ });
   const expected = { reason: 'INVALID_PARAMETER' };
   await assert.rejects(remit.request('GET', '/history-service/v1/events', { revision: rounded }), expected);

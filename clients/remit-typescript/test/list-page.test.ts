@@ -68,7 +68,10 @@ test('a page fails rather than end early', async (t) => {
 test('a wrong query is noticed, or does no harm', async (t) => {
   const { page, query } = world(t, 100, 5000, (id) => id % 10 === 0);
   const ignored = { reason: 'CURSOR_IGNORED' };
-  await assert.rejects(page({ query: (filter, _, limit) => query(filter, undefined, limit) }), ignored);
+  await assert.rejects(
+    world(t, 100, 300_000, even).page({ query: (filter, _, limit) => query(filter, undefined, limit) }),
+    ignored,
+  );
   const inclusive: typeof query = (filter, after, limit) => query(filter, after && { id: after.id - 1 }, limit);
   await assert.rejects(page({ query: inclusive, after: { id: 30 } }), ignored);
   assert.deepEqual(await page({ query: (filter, after) => query(filter, after, 3) }), [10, 20, 30]);

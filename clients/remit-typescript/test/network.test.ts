@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
+import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
@@ -13,7 +14,7 @@ import { promisify } from 'node:util';
 
 import { Remit } from '@remit-io/client';
 
-import { grant, key, question, token } from './support/nodes.js';
+import { grant, key, question, token, untyped } from './support/nodes.js';
 import { listen } from './support/servers.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'remit-client'));
@@ -62,6 +63,19 @@ test('a name with several addresses fails over when one accepts and hangs', asyn
   for (let i = 0; i < 4; i++) assert.equal(await remit.check(...question), true);
   assert.ok(hung > 0);
   assert.deepEqual(new Set(hosts), new Set([`remit.test:${port}`]));
+});
+
+test('a handshake that outlasts its attempt is used by a later one', async (t) => {
+  const secure = https.createServer(tls, yes);
+  const sockets: net.Socket[] = [];
+  // Only the first connection ever gets a handshake, and only once the client has given up on it.
+  const slow = net.createServer({ pauseOnConnect: true }, (socket) => {
+    if (sockets.push(socket.on('error', () => {})) === 2) secure.emit('connection', sockets[0]);
+  });
+  const closeAllConnections = () => sockets.forEach((socket) => socket.destroy());
+  const port = await listen(t, untyped(Object.assign(slow, { closeAllConnections })));
+  resolveTo(t, () => ['127.0.0.1']);
+  assert.equal(await new Remit({ ...patient, url: `https://remit.test:${port}`, ca }).check(...question), true);
 });
 
 test('the certificate has to be trusted, and to have the name', async (t) => {

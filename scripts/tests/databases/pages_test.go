@@ -112,8 +112,7 @@ func (c pageCase) read(ctx context.Context, client *sdk.Client, d database, stra
 	}
 }
 
-// rowsAfter returns the values as the driver has them.
-func (d database) rowsAfter(ctx context.Context, filter sdk.ListFilter, after *object, limit int) (all []object, _ error) {
+func (d database) rowsAfter(ctx context.Context, filter sdk.ListFilter, after *object, limit int) ([]object, error) {
 	where, args, err := d.render(filter.Filter)
 	if err != nil {
 		return nil, err
@@ -121,21 +120,30 @@ func (d database) rowsAfter(ctx context.Context, filter sdk.ListFilter, after *o
 	if after != nil {
 		where += fmt.Sprint(" AND pk < ", (*after)["pk"])
 	}
-	rows, err := d.QueryContext(ctx, fmt.Sprintf("SELECT * FROM docs WHERE %s ORDER BY pk DESC LIMIT %d", where, limit), args...)
+	return d.rows(ctx, fmt.Sprintf("SELECT * FROM docs WHERE %s ORDER BY pk DESC LIMIT %d", where, limit), args...)
+}
+
+// rows returns the values as the driver has them.
+func (d database) rows(ctx context.Context, query string, args ...any) (all []object, _ error) {
+	rows, err := d.QueryContext(ctx, query, args...)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
+	names, err := rows.Columns()
+	if err != nil {
+		return nil, err
+	}
 	for rows.Next() {
-		cells, row := make([]any, len(tableColumns)), object{}
+		cells, row := make([]any, len(names)), object{}
 		for i := range cells {
 			cells[i] = new(any)
 		}
 		if err := rows.Scan(cells...); err != nil {
 			return nil, err
 		}
-		for i, column := range tableColumns {
-			row[column.Name] = *cells[i].(*any)
+		for i, name := range names {
+			row[name] = *cells[i].(*any)
 		}
 		all = append(all, row)
 	}

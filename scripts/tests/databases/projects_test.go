@@ -72,7 +72,7 @@ func TestProjects(t *testing.T) {
 	if t.Logf("%d projects: %v", count, seen.counts); count >= sharedProjects {
 		seen.require(t, count)
 	}
-	runSDKs(t, node, databases, append(shared, rare...), verifyPages(t, node, databases, first))
+	runSDKs(t, node, databases, append(shared, rare...), verifyPages(t, node, databases, first), verifyColumnTypes(t, node, databases))
 }
 
 // rareCases returns lookups of text that too few random projects have.

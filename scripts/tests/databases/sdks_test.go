@@ -18,7 +18,7 @@ import (
 )
 
 // runSDKs writes the file that README.md describes, and runs the other SDKs on it.
-func runSDKs(t *testing.T, node remit, databases []database, cases []filterCase, pageCases []pageCase) {
+func runSDKs(t *testing.T, node remit, databases []database, cases []filterCase, pageCases []pageCase, columnTypes []object) {
 	sdks, kept := strings.Fields(os.Getenv("REMIT_TEST_SDKS")), os.Getenv("REMIT_TEST_KEEP")
 	if len(sdks) == 0 && kept == "" {
 		return
@@ -32,6 +32,7 @@ func runSDKs(t *testing.T, node remit, databases []database, cases []filterCase,
 	}
 	content := object{"tables": object{"docs": object{"primary_key": "pk", "columns": tableColumns}}, "cases": encoded, "lists": drawLists()}
 	content["pages"], content["remit"] = pages, object{"url": node.node.URL(""), "key": node.node.Key}
+	content["column_types"] = columnTypes
 	for _, d := range databases {
 		content[d.server] = d.address
 	}

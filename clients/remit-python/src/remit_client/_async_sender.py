@@ -172,7 +172,7 @@ async def _send_with(transport: httpx.AsyncBaseTransport, request: httpx.Request
     async with aclosing(await transport.handle_async_request(request)) as response:
         assert isinstance(response.stream, httpx.AsyncByteStream)
         content = bytearray()
-        async for chunk in response.stream:
+        async for chunk in response.aiter_bytes() if response.is_stream_consumed else response.stream:
             content += chunk
             if len(content) > MAX_ANSWER_BYTES:
                 break

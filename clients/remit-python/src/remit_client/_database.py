@@ -30,6 +30,7 @@ Statements: TypeAlias = Generator[Query | Sleep, Row, T]
 
 
 def run(db: Any, steps: Statements[T]) -> T:
+    db = _unscoped(db)
     if hasattr(db, "__aenter__") or hasattr(db, "sync_engine"):
         raise TypeError(f"{type(db).__name__} is asynchronous: use the outbox functions that start with async_")
     try:
@@ -43,6 +44,7 @@ def run(db: Any, steps: Statements[T]) -> T:
 
 
 async def async_run(db: Any, steps: Statements[T]) -> T:
+    db = _unscoped(db)
     try:
         step = next(steps)
         while True:
@@ -55,11 +57,17 @@ async def async_run(db: Any, steps: Statements[T]) -> T:
 
 def in_transaction(db: Any) -> bool:
     """Return whether the caller has a transaction open. With an unknown driver, assume so, and never roll back."""
+    db = _unscoped(db)
     if hasattr(db, "in_transaction"):  # SQLAlchemy
         return bool(db.in_transaction())
     if hasattr(db, "get_autocommit"):  # Django
         return not db.get_autocommit()
     return not _is_engine(db) and getattr(getattr(db, "info", None), "transaction_status", None) != 0
+
+
+def _unscoped(db: Any) -> Any:
+    """Return the session behind a scoped session of SQLAlchemy, which proxies only some of its methods."""
+    return db() if hasattr(db, "session_factory") and callable(db) else db
 
 
 def _is_engine(db: Any) -> bool:

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from django.core.exceptions import FieldError
-from django.db import models
+from django.db import connections, models
 from django.db.models import Expression, F, Func, Lookup
 from django.db.models.sql import Query
 
@@ -88,17 +88,21 @@ def _model_type(field: Any) -> ModelType:
     if getattr(field, "generated", False):
         return _model_type(field.output_field)
     doubt = "which converts its values" if hasattr(field, "from_db_value") else ""
+
+    def read(stored: object) -> object:
+        return field.from_db_value(stored, None, connections["default"]) if doubt else stored
+
     match field:
         case models.CharField() | models.TextField():
             return ModelType(name, TEXT_TYPES, doubt)
         case models.IntegerField():
-            return ModelType(name, ("int",), doubt)
+            return ModelType(name, ("int",), doubt, read)
         case models.UUIDField():
             return ModelType(name, ("uuid",), doubt)
         case models.BooleanField():
-            return ModelType(name, ("bool",), doubt)
+            return ModelType(name, ("bool",), doubt, read)
         case models.DecimalField() | models.FloatField():
-            return ModelType(name, ("decimal",), doubt)
+            return ModelType(name, ("decimal",), doubt, read)
     return ModelType(name)
 
 
@@ -152,7 +156,7 @@ class _Query:
         connection = self._compiler.connection
         sql_type = (field.db_type(connection) or "").lower()
         if column.type != "UUID":
-            return Storage(sql_type)
+            return Storage(sql_type, places=getattr(field, "decimal_places", None))
         return Storage.of_uuid(column.name, sql_type, field.get_db_prep_value(Storage.SAMPLE, connection))
 
     def column(self, name: str) -> str:

@@ -2,18 +2,22 @@
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import TypeAlias
+from typing import Any, TypeAlias
+
+MaybeNone: TypeAlias = Any
+"""As in typeshed: a field accepts None, but code that reads it need not expect that."""
 
 
 @dataclass(frozen=True)
 class Link:
     """Makes a resource inherit from a parent, for one request. `LinkResource` stores a link.
 
-    In a check, a link with None at either end is missing, like one with a NULL column in a list filter.
+    In a check, a link with None at either end is missing, like one with a NULL column in a list filter. In a
+    result, both ends are paths.
     """
 
-    resource: str | None
-    parent: str | None
+    resource: str | MaybeNone
+    parent: str | MaybeNone
 
 
 Parents: TypeAlias = Iterable[str | Link | None]

@@ -45,6 +45,7 @@ class Pager(Generic[R]):
         self._first: list[R] = []  # and the first
         self._rows: list[R] = []
         self._hidden = 0
+        self._has_no_cursor = False  # as with an offset, for which only an exact filter gives the right rows
 
     def fill(self) -> Steps[list[R]]:
         last = self._request.max_values or NO_CAP
@@ -52,9 +53,13 @@ class Pager(Generic[R]):
             cap = max(1, min(last, TOP_CAP) // share) if share > 1 else last
             found, is_candidates = yield from self._core.filter_or_candidates(replace(self._request, max_values=cap))
             self._request = replace(self._request, token=found.token, consistent=False)
+            if is_candidates and self._has_no_cursor:
+                continue
             max_hidden = max(1, cap // VALUES_PER_CHECK) if share > 1 else MAX_HIDDEN_ROWS
             if (yield from self._scan(found, is_candidates, max_hidden)):
                 return self._rows
+        if self._has_no_cursor:
+            raise _cursor_ignored()
         message = f"the list filter is too large, and the page is not full after {self._hidden} rows that are not"
         raise ResourceExhaustedError("PAGE_INCOMPLETE", message + " allowed: fix a column, or narrow the query")
 
@@ -66,9 +71,15 @@ class Pager(Generic[R]):
         while self._hidden < max_hidden:
             missing = self._size - len(self._rows)
             limit = min(MAX_PART_QUESTIONS, 2 * missing + self._hidden if is_candidates else missing)
-            rows = yield from self._read(where, limit)
+            rows = yield from self._read(where, self._after, limit)
             if not rows:
                 return True
+            if is_candidates and not self._first:
+                following = yield from self._read(where, rows[0], limit)
+                self._has_no_cursor = _content(rows[0]) in map(_content, following)
+                if self._has_no_cursor:
+                    return False
+            self._advance(rows)
             questions = list(map(self._question, rows))
             asked = filter(None, questions)
             results = yield from self._core.check_many(asked, where.token, False, self._request.timeout)
@@ -80,18 +91,17 @@ class Pager(Generic[R]):
                 return True
         return False
 
-    def _read(self, where: ListFilter, limit: int) -> Steps[list[R]]:
-        """Run the query, and move the cursor."""
-        step = Fetch(lambda: self._query(where, self._after, limit))
+    def _read(self, where: ListFilter, after: R | None, limit: int) -> Steps[list[R]]:
+        step = Fetch(lambda: self._query(where, after, limit))
         yield step
-        rows: list[R] = list(step.rows)[:limit]
-        if rows:
-            seen = [_content(row) for row in (*self._first, *self._rows[:1], self._after) if row is not None]
-            if _content(rows[0]) in seen or _content(rows[-1]) in seen:
-                advice = "return only the rows that follow after, in an order without ties"
-                raise InvalidArgumentError("CURSOR_IGNORED", f"the query returned a row again: {advice}")
-            self._first, self._after = self._first or rows[:1], rows[-1]
-        return rows
+        return list(step.rows)[:limit]
+
+    def _advance(self, rows: list[R]) -> None:
+        """Move the cursor."""
+        seen = [_content(row) for row in (*self._first, *self._rows[:1], self._after) if row is not None]
+        if _content(rows[0]) in seen or _content(rows[-1]) in seen:
+            raise _cursor_ignored()
+        self._first, self._after = self._first or rows[:1], rows[-1]
 
     @cached_property
     def _binder(self) -> RowBinder:
@@ -104,6 +114,11 @@ class Pager(Generic[R]):
             return None
         shared = request.values or {}
         return Question(request.subject, request.permission, resource, values={**shared, **values}, parents=parents)
+
+
+def _cursor_ignored() -> InvalidArgumentError:
+    advice = "return only the rows that follow after, in an order without ties"
+    return InvalidArgumentError("CURSOR_IGNORED", f"the query returned a row again: {advice}")
 
 
 def _content(row: object) -> object:

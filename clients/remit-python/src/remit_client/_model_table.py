@@ -2,7 +2,10 @@
 
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
+from decimal import Decimal
+from enum import Enum
 from typing import TYPE_CHECKING, Any
 
 from ._links import Link, Parents
@@ -14,6 +17,7 @@ if TYPE_CHECKING:
     from .typed import ResourceType
 
 TEXT_TYPES = ("text", "escaped", "path")
+_SAMPLES = {"int": (1, 100), "bool": (False, True), "decimal": (Decimal(1), Decimal(100))}
 
 # The node reports malformed templates.
 _PLACEHOLDER = re.compile(r"\{\{|\}\}|\{([^{}:]*)(?::([^{}]*))?\}")
@@ -28,6 +32,19 @@ class ModelType:
     """The types that a template can declare. The first is inferred."""
     doubt: str = ""
     """Why none is inferred."""
+    read: Callable[[object], object] = lambda stored: stored
+    """How the model converts a stored value."""
+
+    def differs(self, kind: str) -> bool:
+        """Return whether the attribute may differ from what is stored. A number may only be wrapped, as in an enum."""
+        if kind in TEXT_TYPES:
+            return bool(self.doubt)
+        for stored in _SAMPLES.get(kind, ()):
+            with suppress(Exception):  # the application's converter may reject a sample
+                value = self.read(stored)
+                if not isinstance(value, Enum) and isinstance(value, int | float | Decimal) and value != stored:
+                    return True
+        return False
 
     def choose(self, column: str, declared: str | None) -> str:
         about = f"the column {column!r} is {self.name} in the model"
@@ -74,16 +91,16 @@ class TypedTable(TableDescription):
         table = create(model, given.resource, parents=given.parents, values=given.values, columns=columns)
         # A check sends the attribute, and a filter compares what is stored. With !=, that would select too many rows.
         for name, found in table._model_types.items():
-            if found.doubt and table._types[name] in TEXT_TYPES and name not in (columns or {}):
+            if found.differs(table._types[name]) and name not in (columns or {}):
                 raise ValueError(
-                    f"the column {name!r} is {found.name} in the model, {found.doubt}: store the text that the "
+                    f"the column {name!r} is {found.name} in the model, {found.doubt}: store the value that the "
                     "attribute has, or pass an expression for it in columns"
                 )
         return table
 
     def _derived_columns(self) -> list[str]:
-        doubtful = [name for name, found in self._model_types.items() if found.doubt]
-        return [*self._columns, *(name for name in doubtful if self._types[name] in TEXT_TYPES)]
+        converted = [name for name, found in self._model_types.items() if found.differs(self._types[name])]
+        return [*self._columns, *converted]
 
     def _require_mentioned(self, names: Iterable[str]) -> None:
         # After a typo, the filter would silently use the model's own column.

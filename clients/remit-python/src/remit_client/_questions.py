@@ -6,7 +6,7 @@ from dataclasses import KW_ONLY, dataclass
 from decimal import Decimal
 from typing import Any, Final, TypeAlias
 
-from ._links import Parents, as_parents
+from ._links import Link, MaybeNone, as_parents
 
 Json: TypeAlias = dict[str, Any]
 Values: TypeAlias = Mapping[str, str | int | float | Decimal | None]
@@ -55,8 +55,8 @@ class Question:
     permission: str
     resource: str
     _: KW_ONLY
-    values: Values | None = None
-    parents: Parents = ()
+    values: Mapping[str, str | int | float | Decimal | MaybeNone] | None = None
+    parents: Iterable[str | Link | MaybeNone] = ()
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "parents", as_parents(self.parents))

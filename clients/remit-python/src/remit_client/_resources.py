@@ -21,7 +21,9 @@ def resource(*names: str | int | UUID) -> str:
 
     `resource("files", "a/b")` is `/files/a%2Fb`. An empty name, `.` and `..` raise `InvalidArgumentError`.
     """
-    parts = [id_text(name, "resource name").translate(ESCAPES) for name in names]
+    parts = [
+        str(name) if isinstance(name, bool) else id_text(name, "resource name").translate(ESCAPES) for name in names
+    ]
     uri = "/" + "/".join(parts)
     for part in parts:
         _validate_segment(uri, part, wildcards=False)

@@ -153,7 +153,8 @@ def _send_with(transport: httpx.BaseTransport, request: httpx.Request, deadline:
         with closing(transport.handle_request(request)) as response:
             assert isinstance(response.stream, httpx.SyncByteStream)
             content = bytearray()
-            for chunk in response.stream:
+            # The transport may have read the body. iter_bytes would decompress an unread one without a limit.
+            for chunk in response.iter_bytes() if response.is_stream_consumed else response.stream:
                 content += chunk
                 if len(content) > MAX_ANSWER_BYTES:
                     break

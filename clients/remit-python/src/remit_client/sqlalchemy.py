@@ -1,10 +1,13 @@
 """SQLAlchemy 2 integration: query filters."""
 
+import math
 from collections.abc import Mapping
-from typing import Any
+from functools import partial
+from typing import TYPE_CHECKING, Any
 
 import sqlalchemy as sa
-from sqlalchemy import ColumnElement, ColumnExpressionArgument
+from sqlalchemy import ColumnElement
+from sqlalchemy.engine.default import DefaultDialect
 from sqlalchemy.exc import CompileError
 from sqlalchemy.ext.compiler import compiles
 from sqlalchemy.sql.compiler import SQLCompiler
@@ -17,9 +20,18 @@ from ._model_table import TEXT_TYPES, ModelType, TypedTable
 from ._sql import PATH, Storage, render
 from ._where import Where
 
+if TYPE_CHECKING or hasattr(sa, "ColumnExpressionArgument"):
+    from sqlalchemy import ColumnExpressionArgument
+else:  # SQLAlchemy 2.0.0
+    ColumnExpressionArgument = ColumnElement
+
 __all__ = ["ModelTable", "covered"]
 
 _Columns = Mapping[str, ColumnExpressionArgument[Any]]
+_CONVERSIONS = (
+    *("process_bind_param", "bind_processor", "bind_expression"),
+    *("process_result_value", "result_processor", "column_expression"),
+)
 
 
 class ModelTable(TypedTable):
@@ -88,11 +100,10 @@ def _model_type(kind: TypeEngine[Any]) -> ModelType:
     match kind:
         case sa.TypeDecorator():
             inner = _model_type(kind.impl_instance)
-            conversions = ("process_bind_param", "process_result_value", "bind_processor", "bind_expression")
-            if all(getattr(type(kind), method) is getattr(sa.TypeDecorator, method) for method in conversions):
+            if all(getattr(type(kind), method) is getattr(sa.TypeDecorator, method) for method in _CONVERSIONS):
                 return inner
             uuid = ("uuid",) if inner.fitting == TEXT_TYPES else ()  # as in SQLAlchemy's GUID recipe
-            return ModelType(name, inner.fitting + uuid, "which converts its values")
+            return ModelType(name, inner.fitting + uuid, "which converts its values", partial(_read, kind))
         case NullType():
             return ModelType("untyped", (*TEXT_TYPES, "int", "uuid", "bool", "decimal"), "so it needs a type")
         case sa.Enum() if kind.enum_class and kind.enums != [member.value for member in kind.enum_class]:
@@ -108,6 +119,21 @@ def _model_type(kind: TypeEngine[Any]) -> ModelType:
         case sa.Numeric() | sa.Float():
             return ModelType(name, ("decimal",))
     return ModelType(name)
+
+
+def _places(kind: TypeEngine[Any]) -> int | None:
+    """Return the places of the `Decimal` that SQLAlchemy makes of a float."""
+    if not getattr(kind, "asdecimal", False):
+        return None
+    given = (getattr(kind, name, None) for name in ("decimal_return_scale", "scale"))
+    return next((places for places in given if places is not None), 10)
+
+
+def _read(kind: sa.TypeDecorator[Any], stored: object) -> object:
+    if type(kind).column_expression is not sa.TypeDecorator.column_expression:
+        return math.nan  # only the database could say
+    convert = kind.result_processor(DefaultDialect(), None)
+    return convert(stored) if convert else stored
 
 
 class _Condition(FunctionElement[bool]):
@@ -137,7 +163,7 @@ class _Query:
         except CompileError:  # it is untyped, or lacks a length that only CREATE TABLE needs
             sql_type = ""
         if column.type != "UUID":
-            return Storage(sql_type)
+            return Storage(sql_type, places=_places(kind))
         sample = Storage.SAMPLE if getattr(kind, "as_uuid", True) else str(Storage.SAMPLE)
         convert = kind.dialect_impl(dialect).bind_processor(dialect)
         return Storage.of_uuid(column.name, sql_type, convert(sample) if convert else sample)

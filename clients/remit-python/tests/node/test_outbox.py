@@ -4,12 +4,13 @@ import subprocess
 from contextlib import closing
 
 import psycopg
+import psycopg2
 import pytest
 import sqlalchemy as sa
 from django.db import connections
 from psycopg.rows import dict_row
-from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
-from sqlalchemy.orm import Session, declarative_base
+from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session, async_sessionmaker, create_async_engine
+from sqlalchemy.orm import Session, declarative_base, scoped_session, sessionmaker
 
 from remit_client import CreateGroup, Grant, RemitError, SetDisplayName, outbox
 
@@ -26,8 +27,8 @@ def url(node, postgres_folder):
         relay.kill()
 
 
-def engine(url, create=sa.create_engine):
-    return create(url.replace("postgresql:", "postgresql+psycopg:"), poolclass=sa.NullPool)
+def engine(url, create=sa.create_engine, driver="psycopg"):
+    return create(url.replace("postgresql:", f"postgresql+{driver}:"), poolclass=sa.NullPool)
 
 
 def django(url):
@@ -39,6 +40,8 @@ def django(url):
 DRIVERS = {
     "psycopg": lambda url: psycopg.connect(url, row_factory=dict_row),
     "session": lambda url: Session(engine(url)),
+    "scoped": lambda url: scoped_session(sessionmaker(engine(url))),
+    "psycopg2": psycopg2.connect,
     "connection": lambda url: engine(url).connect(),
     "django": django,
 }
@@ -71,8 +74,10 @@ def test_waiting_keeps_the_objects_of_a_session_loaded(url):
 def test_async_delivery(url):
     async def main():
         pool = engine(url, create_async_engine)
-        for db in await psycopg.AsyncConnection.connect(url), AsyncSession(pool):
-            async with db:
+        scoped = async_scoped_session(async_sessionmaker(pool), asyncio.current_task)
+        with_asyncpg = AsyncSession(engine(url, create_async_engine, "asyncpg"))
+        for db in await psycopg.AsyncConnection.connect(url), AsyncSession(pool), scoped, with_asyncpg:
+            async with db() if db is scoped else db:
                 with pytest.raises(TypeError, match="async_"):
                     outbox.token(db, "async")
                 row = await outbox.async_enqueue(db, "async", [Grant("anna", "/a", roles="reader")])
@@ -141,8 +146,8 @@ DELIVER = "UPDATE remit_outbox SET delivered_at = now(), token = 'done', warning
 
 @pytest.mark.parametrize("name", DRIVERS)
 def test_sql_ascii(ascii_url, relay, name):
-    # SQLAlchemy itself cannot connect with the client encoding SQL_ASCII.
-    db = DRIVERS[name](ascii_url + ("&client_encoding=utf8" if name in ("session", "connection") else ""))
+    # SQLAlchemy itself cannot connect with the client encoding SQL_ASCII, and psycopg2 then sends only ASCII.
+    db = DRIVERS[name](ascii_url + ("&client_encoding=utf8" if name not in ("psycopg", "django") else ""))
     if name == "django":
         db.settings_dict["NAME"] = "ascii"
     with closing(db):

@@ -9,6 +9,7 @@ import { oneOf } from './text.js';
  */
 const maxInline = 25_000;
 const maxPlaces = 30;
+const floatDiffers = 'remit: drivers round FLOAT differently, so use DOUBLE or DECIMAL';
 const notASCII = /\P{ASCII}/u;
 
 /** Even utf8mb4_bin ignores trailing spaces. */
@@ -83,7 +84,11 @@ export class MySQL extends Dialect {
   compareDecimal(c: Column, sign: string, bound: string): string {
     const places = Math.min(placesOf(bound), maxPlaces);
     const [newSign, newBound] = rounded(sign, bound, places);
-    return `${c.sql} ${newSign} CAST(${this.bind(newBound)} AS DECIMAL(65, ${places}))`;
+    const cast = `CAST(${this.bind(newBound)} AS DECIMAL(65, ${places}))`;
+    // Drivers read a FLOAT with 6 to 17 digits. Where that matters, an overflow fails the query, and shows the message.
+    const differs = `ABS(${c.sql} + 0e0 - ${cast}) <= ABS(${c.sql} * 1e-5) AND CONCAT(${c.sql}) + 0e0 <> ${c.sql} + 0e0`;
+    const wider = newSign.startsWith('<') ? `<= ${cast} +` : `>= ${cast} -`; // for an index
+    return `${c.sql} ${wider} ABS(${cast} * 2e-5) AND CASE WHEN ${differs} THEN ~0 + LENGTH(CONCAT('${floatDiffers}', ${c.sql})) ELSE ${c.sql} ${newSign} ${cast} END`;
   }
 
   /** Compares only the start that every character set has. The meaning of a backslash would depend on the SQL mode. */

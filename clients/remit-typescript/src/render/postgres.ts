@@ -9,6 +9,19 @@ const types = { TEXT: 'text', INT: 'bigint', UUID: 'uuid', BOOL: 'boolean', DECI
 /** From so many values, it matters that PostgreSQL hashes an array. */
 const longArray = 50;
 
+const castDiffers =
+  'remit: drivers read this column differently from its cast to text, so use varchar or text instead of ';
+const castToText = (c: Column) => `${c.sql}::text COLLATE "C"`;
+
+/** Adds what the cast would make of each value, so that such a row gets as far as the error in `text`. */
+function withCasts(values: readonly string[]): string[] {
+  const casts = values.flatMap((value) => {
+    if (value.endsWith(' ')) return [value.replace(/(?<! ) +$/, '')];
+    return /^(\d+(\.\d+){3}|[\da-f]*:[\da-f]*:[\da-f:.]*)$/.test(value) ? [`${value}/32`, `${value}/128`] : [];
+  });
+  return [...values, ...casts];
+}
+
 export class Postgres extends Dialect {
   readonly #bound = new Map<string, string>();
 
@@ -17,7 +30,7 @@ export class Postgres extends Dialect {
   }
 
   in(c: Column, values: readonly string[]): string {
-    if (c.type === 'TEXT') return this.textIn(`${c.sql}::text`, values);
+    if (c.type === 'TEXT') return this.textIn(`${c.sql}::text`, withCasts(values));
     if (c.type !== 'INT' || values.length < longArray) return this.#equalsAny(c.sql, c.type, values);
     // An array is hashed only if it has the column's type, which may be integer or bigint. CASE converts it to that.
     const [small, large] = [values.filter(isInt32), values.filter((value) => !isInt32(value))];
@@ -32,8 +45,16 @@ export class Postgres extends Dialect {
     return `COALESCE(${condition}, false)`;
   }
 
+  /**
+   * Fails the query for a row that checks would see differently: the cast drops the padding of char(n), and adds a
+   * netmask to inet, whereas concat writes what a driver gets. For a boolean, that is "t".
+   */
   text(c: Column): string {
-    return `${c.sql}::text COLLATE "C"`;
+    if (c.type !== 'TEXT') return castToText(c);
+    const differs = `octet_length(concat(${c.sql})) <> octet_length(${c.sql}::text) AND pg_typeof(${c.sql}) <> 'bool'::regtype`;
+    // Drivers also decode a JSON string or null.
+    const isJSON = `pg_typeof(${c.sql}) IN ('json'::regtype, 'jsonb'::regtype) AND ascii(${c.sql}::text) IN (34, 110)`;
+    return `CASE WHEN ${differs} OR ${isJSON} THEN concat('${castDiffers}', pg_typeof(${c.sql}))::int::text ELSE ${c.sql}::text END COLLATE "C"`;
   }
 
   joined(texts: readonly string[]): string {
@@ -45,7 +66,7 @@ export class Postgres extends Dialect {
   }
 
   isSegment(c: Column): string {
-    return `${this.text(c)} !~ ${this.#cast(notInSegment, 'text')}`;
+    return `${castToText(c)} !~ ${this.#cast(notInSegment, 'text')}`;
   }
 
   /** Reads a float as it is printed. Otherwise, the bound would be rounded to a float. */
@@ -59,11 +80,11 @@ export class Postgres extends Dialect {
 
   /** Uses LIKE, because a range is wrong in most collations. */
   startsWith(c: Column, prefix: string): string {
-    return `${this.text(c)} LIKE ${this.bind(`${escapeLike(prefix)}%`)}`;
+    return `${castToText(c)} LIKE ${this.bind(`${escapeLike(prefix)}%`)}`;
   }
 
   segment(path: Column, n: number): string {
-    return `split_part(${this.text(path)}, '/', ${n + 1})`;
+    return `split_part(${castToText(path)}, '/', ${n + 1})`;
   }
 
   segmentsIn(path: Column, positions: readonly number[], keys: readonly string[]): string {

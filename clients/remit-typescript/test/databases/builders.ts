@@ -35,6 +35,6 @@ function settingsOf(server: string): [Knex.Config, Dialect] {
     ];
   }
   const { socket: socketPath, user, database } = untyped(shared)[server];
-  const connection = { socketPath, user, database };
+  const connection = { socketPath, user, database, supportBigNumbers: true };
   return [{ client: 'mysql2', connection }, new MysqlDialect({ pool: untyped(createPool(connection)) })];
 }

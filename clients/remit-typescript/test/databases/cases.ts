@@ -39,7 +39,16 @@ export interface PageCase extends Case {
   size: number;
 }
 
+export interface ColumnCase extends Record<
+  'server' | 'title' | 'table' | 'sql' | 'kind' | 'drizzle' | 'prisma' | 'conversion',
+  string
+> {
+  conditions: string[];
+  outcomes: Record<string, string>;
+}
+
 interface Shared {
+  column_types: ColumnCase[];
   remit: { url: string; key: string };
   pages: PageCase[];
   postgres: { host: string; port: number; user: string; database: string };

@@ -23,6 +23,7 @@ interface Connection {
   query(text: string, values?: Parameter[]): Promise<Rows>;
   schema: DrizzleTable;
   select(where: SQL): Promise<Rows>;
+  orm: unknown;
   adapter: unknown;
   /** Selects a column. Text gets a collation that compares byte for byte. */
   exact(column: Table['columns'][number]): string;
@@ -47,6 +48,7 @@ export async function postgres(tableName: string, table: Table): Promise<Connect
     query: async (text, values) => (await client.query(text, values)).rows,
     schema,
     select: (where) => drizzlePostgres(client).select(keyOf(table)).from(schema).where(where),
+    orm: drizzlePostgres(client),
     adapter: new PrismaPg(shared.postgres),
     // Prisma's Int is an integer by default. A smallint would reject larger parameters.
     exact: (c) =>
@@ -64,7 +66,7 @@ export async function mysql(
 ): Promise<Connection> {
   const { socket: socketPath, user, database } = shared[server];
   const noPad = server === 'mysql' ? 'utf8mb4_0900_bin' : 'utf8mb4_nopad_bin';
-  const client = await createConnection({ socketPath, user, database });
+  const client = await createConnection({ socketPath, user, database, supportBigNumbers: true });
   const schema = mysqlCore.mysqlTable(
     tableName,
     columnsOf(table, (name) => mysqlCore.text(name)),
@@ -76,6 +78,7 @@ export async function mysql(
     query: async (text, values) => (await client.execute<RowDataPacket[]>(text, values))[0],
     schema,
     select: (where) => drizzleMySQL(client).select(keyOf(table)).from(schema).where(where),
+    orm: drizzleMySQL(client),
     adapter: new PrismaMariaDb({ socketPath, user, database, connectionLimit: 1 }),
     exact: ({ name, type }) =>
       type === 'TEXT' ? `CONVERT(\`${name}\` USING utf8mb4) COLLATE ${noPad} AS \`${name}\`` : `\`${name}\``,
@@ -96,6 +99,7 @@ export async function sqlite(tableName: string, table: Table): Promise<Connectio
     query: async (text, values) => (await client.execute(text, values)).rows,
     schema,
     select: (where) => drizzleSQLite(client).select(keyOf(table)).from(schema).where(where),
+    orm: drizzleSQLite(client),
     adapter: new PrismaLibSql({ url }),
     exact: ({ name }) => `\`${name}\``, // CREATE TABLE AS drops collations
     close: () => client.close(),

@@ -14,7 +14,7 @@ interface Client {
   $disconnect(): Promise<void>;
   row: {
     fields: Record<string, { name: string; typeName: string; isList: boolean }>;
-    findMany(query: { where: object; select: object }): Promise<Rows>;
+    findMany(query: object): Promise<Rows>;
   };
 }
 
@@ -29,6 +29,19 @@ export function prismaClient(provider: Database, adapter: unknown, tableName: st
     type: postgres === 'bigint' ? 'BigInt' : types[type],
     attributes: name === table.primary_key ? ' @id' : type === 'UUID' && provider === 'postgresql' ? '? @db.Uuid' : '?',
   }));
+  return clientOf(provider, adapter, { Row: { fields, dbName: tableName } });
+}
+
+type Models = Record<string, { dbName: string; fields: Record<'name' | 'kind' | 'type' | 'attributes', string>[] }>;
+
+export function clientOf(provider: Database, adapter: unknown, models: Models, enums = ''): Client {
+  const blocks = Object.entries(models).map(
+    ([model, { fields, dbName }]) => `
+      model ${model} {
+        ${fields.map(({ name, type, attributes }) => `${name} ${type}${attributes}`).join('\n')}
+        @@map("${dbName}")
+      }`,
+  );
   const compiler = `@prisma/client/runtime/query_compiler_small_bg.${provider}`;
   const PrismaClient = getPrismaClient({
     previewFeatures: [],
@@ -39,11 +52,9 @@ export function prismaClient(provider: Database, adapter: unknown, tableName: st
       datasource db {
         provider = "${provider}"
       }
-      model Row {
-        ${fields.map(({ name, type, attributes }) => `${name} ${type}${attributes}`).join('\n')}
-        @@map("${tableName}")
-      }`,
-    runtimeDataModel: untyped({ models: { Row: { fields, dbName: tableName } }, enums: {}, types: {} }),
+      ${enums}
+      ${blocks.join('')}`,
+    runtimeDataModel: untyped({ models, enums: {}, types: {} }),
     parameterizationSchema: { strings: [], graph: 'AAAA' }, // empty: it serves only the cache of query plans
     compilerWasm: {
       getRuntime: async () => require(`${compiler}.js`),

@@ -13,7 +13,9 @@ import * as plain from '@remit-io/client/sql';
 import { untyped } from '../support/nodes.js';
 import { builders } from './builders.js';
 import { shared } from './cases.js';
+import { testColumnTypes } from './column-types.js';
 import { mariadb, mysql, postgres, sqlite } from './connections.js';
+import { testCursors } from './cursors.js';
 import { readPages } from './pages.js';
 import { prismaClient, type Rows } from './prisma.js';
 
@@ -150,3 +152,8 @@ for (const [tableName, table] of Object.entries(shared.tables)) {
     });
   }
 }
+
+for (const connect of [postgres, mariadb, mysql, sqlite])
+  test(`column types in ${connect.name}`, { skip: !(connect.name in shared) }, (t) => testColumnTypes(t, connect));
+
+test('pagination as the manuals show it', { skip: !('postgres' in shared) }, testCursors);

@@ -22,6 +22,8 @@ class Storage:
     """In lowercase, or empty if it is unknown."""
     is_hex: bool = False
     """Whether a UUID is sent as 32 hexadecimal digits."""
+    places: int | None = None
+    """The decimal places to which the ORM rounds a number when it reads it."""
 
     SAMPLE = UUID("01234567-89ab-4def-8123-456789abcdef")
 

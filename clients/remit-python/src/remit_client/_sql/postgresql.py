@@ -1,7 +1,7 @@
 """PostgreSQL."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from itertools import count
 
 from .dialect import NOT_IN_SEGMENT, Column, Dialect, any_of
@@ -9,6 +9,21 @@ from .dialect import NOT_IN_SEGMENT, Column, Dialect, any_of
 _TYPES = {"TEXT": "text", "INT": "bigint", "UUID": "uuid", "BOOL": "boolean", "DECIMAL": "numeric"}
 # From so many values, it matters that PostgreSQL hashes an array.
 _LONG_ARRAY = 50
+_CAST_DIFFERS = "remit: drivers read this column differently from its cast to text, so use varchar or text instead of "
+_ADDRESS = re.compile(r"[0-9]+(\.[0-9]+){3}|[0-9a-f]*:[0-9a-f]*:[0-9a-f:.]*")
+
+
+def _cast_to_text(column: Column) -> str:
+    return f'{column.sql}::text COLLATE "C"'
+
+
+def _casts_of(values: Sequence[str]) -> Iterator[str]:
+    """Yield what the cast would make of each value, so that such a row gets as far as the error in `text`."""
+    for value in values:
+        if value.endswith(" "):
+            yield value.rstrip(" ")
+        elif _ADDRESS.fullmatch(value):
+            yield from (value + "/32", value + "/128")
 
 
 def _compared_as(column: Column) -> str:
@@ -53,6 +68,8 @@ class PostgreSQL(Dialect):
     def is_in(self, column: Column, values: Sequence[str]) -> str:
         if column.type != "INT" or len(values) < _LONG_ARRAY:
             sql_type = _compared_as(column)
+            if column.type == "TEXT":
+                values = [*values, *_casts_of(values)]
             left = f"{column.sql}::text" if sql_type == "text" else column.sql  # it may be an enum
             return self._equals_any(left, column.as_texts(values) if column.storage.is_hex else values, sql_type)
         # An array is hashed only if it has the column's type, which may be integer or bigint. CASE converts it to that.
@@ -70,8 +87,15 @@ class PostgreSQL(Dialect):
         return f"COALESCE({condition}, false)"
 
     def text(self, column: Column) -> str:
-        text = f'{column.sql}::text COLLATE "C"'
-        return f"replace(lower({text}), '-', '')" if column.type == "UUID" else text
+        if column.type != "TEXT":
+            text = _cast_to_text(column)
+            return f"replace(lower({text}), '-', '')" if column.type == "UUID" else text
+        # This fails the query for a row that checks would see differently: the cast drops the padding of char(n), and
+        # adds a netmask to inet, whereas concat writes what a driver gets. For a boolean, that is "t".
+        c = column.sql
+        differs = f"octet_length(concat({c})) <> octet_length({c}::text) AND pg_typeof({c}) <> 'bool'::regtype"
+        error = f"concat('{_CAST_DIFFERS}', pg_typeof({c}))::int::text"
+        return f'CASE WHEN {differs} THEN {error} ELSE {c}::text END COLLATE "C"'
 
     def joined(self, texts: Sequence[str]) -> str:
         return " || chr(31) || ".join(texts)
@@ -80,7 +104,7 @@ class PostgreSQL(Dialect):
         return self._equals_any(text, values, "text")
 
     def is_segment(self, column: Column) -> str:
-        return f"{self.text(column)} !~ {self._value(NOT_IN_SEGMENT)}"
+        return f"{_cast_to_text(column)} !~ {self._value(NOT_IN_SEGMENT)}"
 
     def number(self, column: Column) -> str:
         # This reads a float as it is printed. Otherwise, the bound would be rounded to a float.
@@ -91,10 +115,10 @@ class PostgreSQL(Dialect):
 
     def starts_with(self, path: Column, prefix: str, *, is_broad: bool) -> str:
         # A range is wrong in most collations.
-        return f"{self.text(path)} LIKE " + self.bind(re.sub(r"[\\%_]", r"\\\g<0>", prefix) + "%")
+        return f"{_cast_to_text(path)} LIKE " + self.bind(re.sub(r"[\\%_]", r"\\\g<0>", prefix) + "%")
 
     def segment(self, path: Column, position: int) -> str:
-        return f"split_part({self.text(path)}, '/', {position + 1})"
+        return f"split_part({_cast_to_text(path)}, '/', {position + 1})"
 
     def segments_in(self, path: Column, positions: Sequence[int], keys: Sequence[str]) -> str:
         return self.text_in(" || '/' || ".join(self.segment(path, n) for n in positions), keys)

@@ -52,10 +52,14 @@ class SQLite(Dialect):
         float_sign, nearest = for_floats(sign, bound)
         int_sign, whole = for_places(sign, bound, 0)
         int_bound = int(whole) if -(2**63) <= int(whole) < 2**63 else 2 * nearest  # beyond all integers
-        return (
-            f"CASE typeof({column.sql}) WHEN 'integer' THEN {column.sql} {int_sign} {self.bind(int_bound)} "
-            f"ELSE {column.sql} {float_sign} {self.bind(nearest)} END"
-        )
+        c, compared = column.sql, f"{float_sign} {self.bind(nearest)}"
+        floats = f"{c} {compared}"
+        if (places := column.storage.places) is not None:
+            # The ORM rounds when it reads. If its rule for ties decides, an invalid JSON path fails the query.
+            low, high = (f"(round({c} {way} 1e-{places + 4}, {places}) {compared})" for way in "-+")
+            error = f"json_extract('0', 'remit: the ORM rounds to {places} places, so store no more, unlike ' || {c})"
+            floats = f"CASE WHEN {low} <> {high} THEN {error} ELSE {low} END"
+        return f"CASE typeof({c}) WHEN 'integer' THEN {c} {int_sign} {self.bind(int_bound)} ELSE {floats} END"
 
     def starts_with(self, path: Column, prefix: str, *, is_broad: bool) -> str:
         # LIKE ignores case, and uses no index for an argument. The character after '/' is '0'.
