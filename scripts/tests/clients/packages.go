@@ -32,6 +32,7 @@ const goPuppet = "bin/puppet"
 type trial struct {
 	packages  []string
 	parts     []string
+	pages     string
 	histories int
 	seed      uint64
 	kills     time.Duration

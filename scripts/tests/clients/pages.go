@@ -37,7 +37,7 @@ type way struct {
 }
 
 const (
-	newVenv = "python3 -m venv .venv; . .venv/bin/activate; export PIP_DISABLE_PIP_VERSION_CHECK=1"
+	newVenv = "python3 -m venv .venv; . .venv/bin/activate; export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_COMPILE=0"
 	// onlyClient fails if the server is in the application's build, or Raft in its go.sum. Only the fake may add the server's modules there.
 	onlyClient = `test -z "$(go list -deps . | grep -E 'remit/(server|cluster)'; grep -E 'raft|memberlist|bbolt|prometheus|cobra|/pgx' go.sum)"` +
 		` && rm main_test.go && go mod tidy && ! grep go-jose go.sum`
@@ -89,6 +89,7 @@ func (t trial) followPages(ctx context.Context, n *tlsNode, dir string) error {
 	for _, name := range t.packages {
 		for i, w := range u.ways(name) {
 			started := time.Now()
+			w.page = filepath.Join(t.pages, w.page)
 			if err := u.follow(ctx, w, filepath.Join(dir, fmt.Sprint(name, "-", i))); err != nil {
 				return fmt.Errorf("%s from %s: %w", name, w.name, err)
 			}

@@ -1,5 +1,5 @@
 // Compat checks that what was written against earlier releases of remit works with the one in this tree: commands,
-// calls, data folders, metrics and Go packages. Run it in the repository's root, with bin/remit built:
+// calls, data folders, metrics, Go packages and SDKs. Run it in the repository's root, with bin/remit built:
 //
 //	go run ./scripts/tests/compat [-only commands,data] [8546b87 v1.2.0 …]
 //
@@ -58,6 +58,8 @@ var parts = []part{
 	{"closed", (*comparison).closed},
 	{"metrics", (*comparison).metrics},
 	{"packages", (*comparison).packages},
+	{"sdk-types", (*comparison).sdkTypes},
+	{"sdk-readmes", (*comparison).sdkReadmes},
 }
 
 func main() {

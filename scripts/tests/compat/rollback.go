@@ -60,7 +60,7 @@ func (c *comparison) rollback(ctx context.Context) error {
 			return err
 		}
 		c.count(rollingBack, 1)
-		if err := n.run(ctx, c.remit, "verify"); err != nil {
+		if err := n.verify(ctx, c.remit); err != nil {
 			c.breaks(rollingBack, "remit verify: %v", err)
 		}
 	}
@@ -86,7 +86,7 @@ func (c *comparison) finalize(ctx context.Context, nodes harness.Cluster[*node])
 	if err := awaitNewestLevel(ctx, nodes); err != nil {
 		return err
 	}
-	return nodes[0].run(ctx, c.today, "verify")
+	return nodes[0].verify(ctx, c.today)
 }
 
 // upgradeHeld upgrades each node, and turns on the features that keep files in its data directory.

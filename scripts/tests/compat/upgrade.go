@@ -115,7 +115,7 @@ func (c *comparison) upgrade(ctx context.Context) error {
 		return err
 	}
 
-	if err := nodes[0].run(ctx, c.remit, "verify"); err != nil {
+	if err := nodes[0].verify(ctx, c.remit); err != nil {
 		c.breaks(upgrading, "remit verify: %v", err)
 	}
 	for _, n := range nodes {
@@ -129,6 +129,16 @@ func (c *comparison) upgrade(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// verify runs remit verify once all nodes are reached. Until its backoff ends, a connection to a restarted node keeps its last error.
+func (n *node) verify(ctx context.Context, binary string) error {
+	var result error
+	err := harness.Until(ctx, patience, 200*time.Millisecond, "a node refuses connections", func() (bool, error) {
+		result = n.run(ctx, binary, "verify")
+		return result == nil || !strings.Contains(result.Error(), "connection refused"), nil
+	})
+	return cmp.Or(result, err)
 }
 
 func awaitNewestLevel(ctx context.Context, nodes harness.Cluster[*node]) error {
