@@ -21,11 +21,14 @@ func parseFilter(t *testing.T, text string) Filter {
 
 // What a filter selects is tested in scripts/tests/databases.
 func TestFilterPlaceholders(t *testing.T) {
+	const tagText = `CASE WHEN octet_length(concat("tag")) <> octet_length("tag"::text) AND pg_typeof("tag") <> 'bool'::regtype ` +
+		`OR pg_typeof("tag") IN ('json'::regtype, 'jsonb'::regtype) AND ascii("tag"::text) IN (34, 110) THEN concat('` + castDiffers +
+		`', pg_typeof("tag"))::int::text ELSE "tag"::text END COLLATE "C"`
 	f := parseFilter(t, `operator: OR operands: [
 		{operator: IN columns {name: "d.id" type: INT} values: ["7", "8"]}, {operator: IN columns {name: "tag" type: TEXT} values: "'?"}]`)
 	for got, want := range map[string]string{
-		fmt.Sprintln(f.Postgres("$9")): `("d"."id" = ANY($9::bigint[]) OR "tag"::text = $10::text AND COALESCE("tag"::text COLLATE "C" = $10::text, false)) [{"7","8"} '?]`,
-		fmt.Sprintln(f.Postgres("?")):  `("d"."id" = ANY(?::bigint[]) OR "tag"::text = ?::text AND COALESCE("tag"::text COLLATE "C" = ?::text, false)) [{"7","8"} '? '?]`,
+		fmt.Sprintln(f.Postgres("$9")): `("d"."id" = ANY($9::bigint[]) OR "tag"::text = $10::text AND COALESCE(` + tagText + ` = $10::text, false)) [{"7","8"} '?]`,
+		fmt.Sprintln(f.Postgres("?")):  `("d"."id" = ANY(?::bigint[]) OR "tag"::text = ?::text AND COALESCE(` + tagText + ` = ?::text, false)) [{"7","8"} '? '?]`,
 		fmt.Sprintln(f.MySQL()):        "(`d`.`id` IN (?, ?) OR `tag` = ? AND CAST(CONVERT(CONCAT(`tag`) USING utf8mb4) AS BINARY) = ?) [7 8 '? '?]",
 		fmt.Sprintln(f.SQLite("?2")):   "(`d`.`id` IN (?2, ?3) OR `tag` = ?4 AND (CAST(`tag` AS TEXT) COLLATE BINARY = ?5) IS TRUE) [7 8 '? '?]",
 	} {
