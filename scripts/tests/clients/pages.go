@@ -88,6 +88,9 @@ func (t trial) followPages(ctx context.Context, n *tlsNode, dir string) error {
 	}
 	for _, name := range t.packages {
 		for i, w := range u.ways(name) {
+			if t.pages != "" && filepath.Base(w.page) != "README.md" { // not every release has the guide
+				continue
+			}
 			started := time.Now()
 			w.page = filepath.Join(t.pages, w.page)
 			if err := u.follow(ctx, w, filepath.Join(dir, fmt.Sprint(name, "-", i))); err != nil {
