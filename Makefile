@@ -117,7 +117,7 @@ test-oldest: build ## test the SDKs with the oldest libraries and databases that
 		prefix=$(OLDEST)-$${package%%[-=]*}; \
 		[ -d $$prefix/bin ] || micromamba create -q -y -p $$prefix --override-channels -c conda-forge $$package || exit; \
 	done
-	PATH=$(OLDEST)-postgresql/bin:$(OLDEST)-mysql/bin:$$PATH REMIT_TEST_DATABASES='postgres mysql sqlite' \
+	PATH=$(OLDEST)-postgresql/bin:$(OLDEST)-mysql/bin:$$PATH REMIT_TEST_DATABASES='postgres mysql sqlite' REMIT_TEST_WITHOUT_ICU=1 \
 		$(DATABASES) -vet=off -exec 'env LD_PRELOAD=$(OLDEST)-sqlite/lib/libsqlite3.so.0' -run TestProjects .
 
 test-runtimes: build ## test the TypeScript SDK in Bun, Deno and workerd, and with better-sqlite3 (needs a C++ compiler)

@@ -3,6 +3,7 @@ package databases
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -83,7 +84,11 @@ func createTable(t *testing.T, d database) {
 	if d.dialect == "postgres" {
 		quote = `"`
 		execute(t, d.DB, "CREATE EXTENSION citext")
-		execute(t, d.DB, "CREATE COLLATION ignoring_case (provider = icu, locale = 'und-u-ks-level1', deterministic = false)")
+		collation := "(provider = icu, locale = 'und-u-ks-level1', deterministic = false)"
+		if os.Getenv("REMIT_TEST_WITHOUT_ICU") != "" { // conda-forge builds PostgreSQL 14 that way
+			collation = `FROM "C"`
+		}
+		execute(t, d.DB, "CREATE COLLATION ignoring_case "+collation)
 	}
 	var definitions []string
 	for _, c := range tableColumns {

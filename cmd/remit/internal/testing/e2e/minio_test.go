@@ -50,5 +50,5 @@ func TestRecoveryFromMinIO(t *testing.T) {
 	_, err = runRemit(t, env, "recover", "snapshot", url, "--data-dir", f.nodes[0].data)
 	noError(t, err)
 	f.form(inOrder(1))
-	f.nodes[0].must("check", "anna", "read", "/a")
+	f.nodes[0].must("check", "anna", "read", "--on", "/a")
 }
