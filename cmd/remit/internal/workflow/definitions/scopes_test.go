@@ -142,12 +142,14 @@ func TestNotesAboutIncludedRoles(t *testing.T) {
 	s.reports("note: role reader is included by 4 roles outside the file, such as lead@/ws/1/lab: the change applies to them too\n", "diff", wider)
 	s.reports("note: role writer is included by 2 roles outside the file, such as lead@/ws/1/lab: they lose the permissions", "diff", without, "--prune")
 
-	var many strings.Builder
-	many.WriteString("scopes:\n")
-	for i := range 1000 {
-		fmt.Fprintf(&many, "  /a/%d: {roles: {r: {includes: reader}}}\n", i)
+	for first := 0; first < 1000; first += 200 { // with the race detector, one write of them all can time out
+		var many strings.Builder
+		many.WriteString("scopes:\n")
+		for i := range 200 {
+			fmt.Fprintf(&many, "  /a/%d: {roles: {r: {includes: reader}}}\n", first+i)
+		}
+		s.apply(many.String(), "-o", "json")
 	}
-	s.apply(many.String(), "-o", "json")
 	s.reports("note: role reader is included by at least 1000 roles outside the file", "diff", wider)
 	s.reports("note: role writer may be included by roles that were not read", "diff", without, "--prune")
 }
