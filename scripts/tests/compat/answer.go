@@ -52,7 +52,7 @@ func (m memory) fill(text string) string {
 // one node.
 var (
 	everChanging = regexp.MustCompile(`(^|_)(token|cursor|message|watched_since|searched_since|last_needed|compared)$`)
-	varying      = regexp.MustCompile(`(^|_)(token|cursor|at|time|begins|oldest|since|revision|index|term|lag|ms|bytes|rounds|address|version|commit|level|digest|key|p\d\d_microseconds|message|needed|day|sha256|size|data)$`)
+	varying      = regexp.MustCompile(`(^|_)(token|cursor|at|time|begins|oldest|since|revision|index|term|lag|ms|bytes|rounds|address|version|commit|level|digest|key|p\d\d_microseconds|message|needed|day|sha256|size|data|window|retention|full_in)$`)
 	forms        = []struct {
 		form *regexp.Regexp
 		name string
@@ -103,6 +103,11 @@ func lostAt(path, name string, before, now any, exact bool) []string {
 		now, ok := now.([]any)
 		if !ok {
 			break
+		}
+		if strings.HasSuffix(path, "forecast.estimates") { // they depend on the node's age, and begin after a minute
+			if exact = false; len(now) == 0 || len(before) == 0 {
+				return nil
+			}
 		}
 		if len(now) != len(before) {
 			return []string{fmt.Sprintf("%s has %d elements, had %d", path, len(now), len(before))}
