@@ -5,6 +5,7 @@ import http from 'node:http';
 import https from 'node:https';
 import { isIP } from 'node:net';
 import path from 'node:path';
+import tls from 'node:tls';
 
 import { invalid } from './errors.js';
 import { quote } from './text.js';
@@ -106,15 +107,19 @@ function withoutBrackets(host: string): string {
 
 function secureAgent(options: https.AgentOptions, ca: string | undefined): https.Agent {
   if (ca === undefined) return new https.Agent(options);
-  if (ca.includes(certificateStart)) return new https.Agent({ ...options, ca });
-  let trusted = certificates(ca);
-  const file = path.resolve(ca); // the process may change its directory
+  const file = ca.includes(certificateStart) ? undefined : path.resolve(ca); // the process may change its directory
+  let trusted = file ? certificates(ca) : ca;
+  // Node would create one for each connection, which can cost more than the handshake.
+  let secureContext: tls.SecureContext | undefined;
   // A resumed TLS session is not verified again, so it would outlive the removal of its CA.
-  const agent = new https.Agent({ ...options, ca: trusted, maxCachedSessions: 0 });
+  const agent = new https.Agent({ ...options, ca: trusted, ...(file && { maxCachedSessions: 0 }) });
   const connect = agent.createConnection.bind(agent);
   agent.createConnection = (connection, callback) => {
-    trusted = reread(file) ?? trusted;
-    return connect({ ...connection, ca: trusted }, callback);
+    const current = (file && reread(file)) || trusted;
+    if (!secureContext || current !== trusted) secureContext = tls.createSecureContext({ ca: current });
+    trusted = current;
+    const trust = { ca: trusted, secureContext };
+    return connect({ ...connection, ...trust }, callback);
   };
   return agent;
 }
