@@ -23,15 +23,6 @@ func (s *scene) neighbours(ctx context.Context, n *node) (hostile, honest *tenan
 	return hostile, honest, err
 }
 
-// control starts a node that is not attacked. Whatever delays its tenant comes from the machine.
-func (s *scene) control(ctx context.Context) (*tenant, error) {
-	n := s.node()
-	if err := n.start(ctx); err != nil {
-		return nil, err
-	}
-	return n.tenant(ctx, "control")
-}
-
 // disturb starts a node, lets a hostile tenant prepare (if that is not nil), make calls of a kind again and again, so many at once,
 // and then give all of them up. It judges the calls of an honest tenant meanwhile, and from one second later on.
 func (s *scene) disturb(ctx context.Context, n *node, honestCalls func(*tenant) []*probe, callers int, call string, prepare func(*tenant) error) error {
@@ -42,12 +33,7 @@ func (s *scene) disturb(ctx context.Context, n *node, honestCalls func(*tenant) 
 	if err != nil {
 		return err
 	}
-	control, err := s.control(ctx)
-	if err != nil {
-		return err
-	}
-	judged := honestCalls(honest)
-	probes := append(slices.Clone(judged), checks(control)...)
+	probes := honestCalls(honest)
 	during := time.Duration(s.size(6, 2)) * time.Second
 	quiet, err := observeAll(ctx, probes, func() error { return harness.Sleep(ctx, during/2) })
 	if err != nil {
@@ -70,10 +56,9 @@ func (s *scene) disturb(ctx context.Context, n *node, honestCalls func(*tenant) 
 	if err != nil {
 		return err
 	}
-	noise := func(now []record) time.Duration { return max(now[len(judged)].At(0.99)-quiet[len(judged)].At(0.99), 0) }
-	for i, p := range judged {
-		s.calls(p.what, quiet[i], meanwhile[i], noise(meanwhile), slowdown)
-		s.calls("the same one second after all is given up", quiet[i], after[i], noise(after), recovered)
+	for i, p := range probes {
+		s.calls(p.what, quiet[i], meanwhile[i], slowdown)
+		s.calls("the same one second after all is given up", quiet[i], after[i], recovered)
 	}
 	s.memory("memory", growth(), tenantsMemory)
 	return n.death()

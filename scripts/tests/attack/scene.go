@@ -84,11 +84,11 @@ func (s *scene) memory(what string, got, most int) {
 }
 
 // calls judges honest calls against those before the attack: none may fail, and their
-// p99 may be so many times longer, not counting the noise that the control saw at the same time.
-func (s *scene) calls(what string, before, now record, noise time.Duration, times int) {
+// p99 may be so many times longer.
+func (s *scene) calls(what string, before, now record, times int) {
 	most := s.atMost(times, before.At(0.99))
-	s.judge(what, fmt.Sprintf("%s, of which %s is noise; before %s", now, ms(noise), before), fmt.Sprintf("p99 %s, none fails", ms(most)),
-		now.Failed == 0 && now.At(0.99)-noise <= most)
+	s.judge(what, fmt.Sprintf("%s; before %s", now, before), fmt.Sprintf("p99 %s, none fails", ms(most)),
+		now.Failed == 0 && now.At(0.99) <= most)
 }
 
 func (s *scene) broken() bool {
