@@ -181,6 +181,28 @@ func TestTransactionOnSlowLeader(t *testing.T) {
 	}
 }
 
+func TestLargeWriteOnSlowLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t).ready()
+		api := n.localClient()
+		names := strings.Split("abcdefghijklmnopq", "")
+		for _, name := range names {
+			api.permission(name)
+		}
+		n.log.hook(func(l *memoryLog) {
+			l.before = func(ctx context.Context, _ fsm.Kind) error {
+				wait.Sleep(ctx, 2*attemptTimeout)
+				return ctx.Err()
+			}
+		})
+		start := time.Now()
+		api.role("large", names...)
+		if took := time.Since(start); took != 2*attemptTimeout {
+			t.Errorf("the write took %v, want one attempt of %v", took, 2*attemptTimeout)
+		}
+	})
+}
+
 // If no later attempt gets through, the error names the change of leader, not the context that it cancelled.
 func TestTransactionOnReplacedLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 )
 
@@ -34,7 +35,12 @@ func (c *Call) ReadBodyAs(own string, parse func(body []byte) error) error {
 	if err != nil {
 		return err
 	}
+	received, err := c.turnToReceive()
+	if err != nil {
+		return err
+	}
 	body, err := readAll(text, c.r.ContentLength)
+	received()
 	body = bytes.TrimPrefix(body, []byte("\ufeff")) // with which some editors begin a file
 	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
 		// A client that writes all before it reads gets its answer only if what it
@@ -61,6 +67,26 @@ func (c *Call) ReadBodyAs(own string, parse func(body []byte) error) error {
 	}
 	defer done()
 	return parse(body)
+}
+
+// turnToReceive waits for a turn in which to receive a body of megabytes, since copying that would take the core that is left for cheap
+// calls. The turn ends early if the client is slow.
+func (c *Call) turnToReceive() (done func(), err error) {
+	const timePerMiB = 2 * time.Millisecond // less than parsing takes
+	size := min(c.r.ContentLength, maxBody)
+	if size < 1<<20 {
+		return func() {}, nil
+	}
+	give, err := c.AwaitTurn(int(size))
+	if err != nil {
+		return nil, err
+	}
+	slow := time.AfterFunc(timePerMiB*time.Duration(size)>>20, give)
+	return func() {
+		if slow.Stop() {
+			give()
+		}
+	}, nil
 }
 
 // readAll reads a body that is expected to have so many bytes, whose memory the call was admitted with.

@@ -66,7 +66,7 @@ func TestLongRequests_Long(t *testing.T) {
 	var groups, members []string
 	for i := range 1000 { // with names as long as they may be
 		groups = append(groups, fmt.Sprintf("group:%0250d", i))
-		members = append(members, fmt.Sprintf("%0256d", i))
+		members = append(members, fmt.Sprintf("%03d%0253d", i, 0)) // a common prefix is slow to compare with -race
 	}
 	for scheme, cfg := range map[string]Config{"http": plain, "https": secure} {
 		t.Run(scheme, func(t *testing.T) {

@@ -265,6 +265,7 @@ func (a admitting) keyed(method string, handle grpc.MethodHandler) grpc.MethodHa
 // admitLarge waits for the turn in which a large message is decoded. Without one, decoding would take the core that is left for cheap calls.
 func (p *Pipeline) admitLarge(ctx context.Context, c *Call, op *Operation, share *memoryShare, bytes int) (done func(), err error) {
 	share.shrink(int64(bytes) + callOverhead) // or a few waiting calls would block the key's checks
+	c.large = true
 	if op.Bulk && bytes >= bulkBytes {
 		if err := p.Calls.admitBulk(ctx, c, share); err != nil {
 			return nil, err

@@ -63,6 +63,7 @@ type Call struct {
 	NamesProject bool                      // the request did, before it got that of the key
 	PermsKey     bool                      // the caller's key is in the perms format
 	underscore   bool                      // the request and its response write the wildcard as _
+	large        bool                      // its message was decoded in a turn
 	settled      bool                      // its outcome is in the log
 	Undoes       bool                      // it is a part that takes back an earlier change
 	Idle         bool                      // it is a write that found nothing to do, and so the log has not validated it
@@ -248,7 +249,7 @@ func (c *Call) At(state *fsm.State) (*Call, error) {
 	}
 	return &Call{
 		State: state, Caller: caller, Method: c.Method, Op: c.Op, Request: c.Request, NamesProject: c.NamesProject, Origin: c.Origin, reserved: c.reserved,
-		PermsKey: c.PermsKey, underscore: c.underscore,
+		PermsKey: c.PermsKey, underscore: c.underscore, large: c.large,
 	}, nil
 }
 

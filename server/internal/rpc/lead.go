@@ -240,10 +240,10 @@ func (p *Pipeline) attempt(ctx context.Context, c *Call, handler grpc.UnaryHandl
 	return a, err
 }
 
-// attemptTimeout returns the time limit of one attempt. A transaction has none, because a busy leader would start it over
-// with each attempt, and never finish it.
+// attemptTimeout returns the time limit of one attempt. A transaction or a write with many names has none, because a busy leader would
+// start it over with each attempt, and never finish it.
 func (c *Call) attemptTimeout() (_ time.Duration, ok bool) {
-	if c.Op.Weight(c.Request).Changes <= 1 {
+	if w := c.Op.Weight(c.Request); w.Changes <= 1 && w.Names <= freeNames {
 		return attemptTimeout, true
 	}
 	if r, ok := c.Request.(interface{ GetSkipEffect() bool }); !c.isDryRun() || ok && r.GetSkipEffect() {

@@ -147,6 +147,9 @@ func (r *Reader) translating(c *Call) func(ctx context.Context) (done func(), er
 // twice, for a key with many admin permissions.
 const authorizeSteps = 64
 
+// freeNames is how many names a write can have without waiting for a turn.
+const freeNames = freeSteps / authorizeSteps
+
 // largeWrites is how many writes that name much may be under way for each turn. More would
 // keep the cores busy in bursts, and are hardly faster.
 const largeWrites = 4
@@ -156,7 +159,7 @@ const largeWrites = 4
 // is kept until done.
 func (p *Pipeline) admitWrite(ctx context.Context, c *Call) (done func(), err error) {
 	names := c.Op.Weight(c.Request).Names
-	if names*authorizeSteps <= freeSteps {
+	if names <= freeNames {
 		return func() {}, nil
 	}
 	if err := p.LargeWrites.Take(ctx, c.Caller.Organisation.ID, false); err != nil {
@@ -194,4 +197,16 @@ func (c *Call) ReleaseTurn() {
 	if c.turn != nil {
 		c.turn.Done()
 	}
+}
+
+// authorize authorizes a call. A large read waits for a turn first, because long paths are slow to match against many wildcard grants.
+func (p *Pipeline) authorize(ctx context.Context, c *Call) ([]fsm.Requirement, error) {
+	if c.large && c.Op.Runs == AnyNode {
+		done, err := p.Reader.translating(c)(ctx)
+		if err != nil {
+			return nil, err
+		}
+		defer done()
+	}
+	return c.Authorize()
 }

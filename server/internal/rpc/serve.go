@@ -107,7 +107,7 @@ func (p *Pipeline) run(ctx context.Context, c *Call, handler grpc.UnaryHandler) 
 	if err := p.Peers.requireSoundState(c.Op); err != nil { // since the call came, or another node forwarded it
 		return nil, err
 	}
-	if c.Requires, err = c.Authorize(); err != nil {
+	if c.Requires, err = p.authorize(ctx, c); err != nil {
 		return nil, err
 	}
 	if err := c.resolveProject(); err != nil {
