@@ -36,8 +36,8 @@ import (
 const (
 	rootKey = "remit_key-of-the-tests-0123456789abcdef"
 	project = "production"
-	// stalenessBound is long, so that no state is too old because the machine is slow.
-	stalenessBound = 2 * time.Minute
+	// stalenessBound is longer than any test may run, so that no state is too old because the machine is slow.
+	stalenessBound = time.Hour
 )
 
 // computesLong leaves a test out of short runs: those of the race detector, where it would take
