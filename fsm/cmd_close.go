@@ -39,6 +39,7 @@ func (c *CloseResource) apply(b *batch) Result {
 
 // close closes canonical URIs, all or none. Below level 18, a project can have up to most closed resources.
 func (b *batch) close(o *project.OrganisationDraft, p *project.Draft, most int, uris ...string) *Error {
+	all := slices.Clone(uris)
 	uris = slices.DeleteFunc(uris, p.IsClosed)
 	var bytes int64
 	for _, uri := range uris {
@@ -49,6 +50,11 @@ func (b *batch) close(o *project.OrganisationDraft, p *project.Draft, most int, 
 	}
 	if err := b.checkQuotas(o, Usage{Bytes: bytes}); err != nil {
 		return err
+	}
+	for _, uri := range all {
+		if p.IsClosed(uri) {
+			p.ReleaseClaim("", uri, "")
+		}
 	}
 	for _, uri := range uris {
 		p.SetClosed(uri, true)
@@ -64,6 +70,7 @@ func (b *batch) open(o *project.OrganisationDraft, p *project.Draft, uris ...str
 			continue
 		}
 		p.SetClosed(uri, false)
+		p.ReleaseClaim("", uri, "")
 		b.changed(Change{Action: Opened, Type: TypeResource, Scope: scopeIn(o, p), Grant: Grant{URI: uri}, Escalation: p.SensitiveCount() > 0})
 	}
 }

@@ -14,12 +14,24 @@ type SetCursor struct {
 	Value    string `msgpack:"value,omitempty"`
 }
 
+// ClaimName returns the name of the cursor with which a consumer claims a stop or a closed resource. The cursor is deleted when that
+// restriction is lifted, or placed while it exists. So a consumer that sets it before placing the restriction, and deletes it before
+// lifting that, each in one transaction, never lifts what somebody else has placed too.
+//
+// The permission is a name. What the restriction lacks is empty, such as the principal of a closed resource.
+func ClaimName(principal, uri, permission string) string {
+	return project.ClaimName(principal, uri, permission)
+}
+
+// IsClaim reports whether a cursor has such a name.
+func IsClaim(name string) bool { return project.IsClaim(name) }
+
 // RequireCursors fails if the cluster's level is too low for cursors.
 func (s *State) RequireCursors() error { return base.OrNil(s.requireLevel(base.LevelOfCursors)) }
 
 func (c *SetCursor) apply(b *batch) Result {
 	record := project.CursorRecord{Name: c.Name, Value: c.Value}
-	if err := base.FirstOf(b.requireLevel(base.LevelOfCursors), record.Validate()); err != nil {
+	if err := base.FirstOf(b.requireLevel(base.LevelOfCursors), record.Validate(b.state.Level)); err != nil {
 		return failed(err)
 	}
 	o, p, err := b.project(c.Scope)

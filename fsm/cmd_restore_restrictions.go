@@ -93,6 +93,10 @@ func (b *batch) keepStops(was, restored *Organisation) {
 				restoredStops(was, restored, p, same)(func(s project.StoredStop, _ []*Permission) bool { return yield(s) })
 			})
 		}
+		if b.state.Level >= base.LevelOfClaims && project.ViewOf(p).StopCount()+p.ResourceStopCount() > 0 {
+			_, draft, _ := b.project(Scope{Organisation: restored.ID, Project: same.ID})
+			draft.KeepClaims(p)
+		}
 	}
 }
 

@@ -27,6 +27,7 @@ func (c *Stop) apply(b *batch) Result {
 	}
 	if p.IsStopped(c.Principal) == !c.Started {
 		b.noOp(p.ID, Record{Type: TypePrincipal, Who: c.Principal})
+		p.ReleaseClaim(c.Principal, "", "")
 		return Result{}
 	}
 	id, isKey := project.KeyOfPrincipal(c.Principal)
@@ -50,6 +51,7 @@ func (c *Stop) apply(b *batch) Result {
 	action := Stopped
 	if c.Started {
 		action = Started
+		p.ReleaseClaim(c.Principal, "", "")
 	}
 	b.countingOwner(o, p, c.Principal, ManagementURI(o.ID), func() { p.SetStopped(c.Principal, !c.Started) })
 	b.changed(Change{

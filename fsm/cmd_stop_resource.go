@@ -65,11 +65,14 @@ func (c *StopOnResource) apply(b *batch) Result {
 	record := Record{Type: TypeResourceStop, Who: c.Principal, On: uri}
 	if len(numbers) == 0 && old.All == next.All {
 		b.noOp(p.ID, record)
+		p.ReleaseClaim(c.Principal, uri, "")
 	}
 	for _, n := range slices.Compact(numbers) {
 		if _, was := slices.BinarySearch(had, n); was != c.Started {
-			record.ID = base.Must(p.PermissionTable().ByNumber(n)).ID
+			permission := base.Must(p.PermissionTable().ByNumber(n))
+			record.ID = permission.ID
 			b.noOp(p.ID, record)
+			p.ReleaseClaim(c.Principal, uri, permission.Name)
 		}
 	}
 	return Result{}
@@ -115,6 +118,13 @@ func (b *batch) setResourceStop(o *project.OrganisationDraft, p *project.Draft, 
 	}
 	report(Stopped, old, next)
 	report(Started, next, old)
+	lifted := liftedBy(old, next)
+	if lifted.All {
+		p.ReleaseClaim(principal, uri, "")
+	}
+	for _, permission := range p.PermissionTable().Existing(lifted.Permissions.Numbers()) {
+		p.ReleaseClaim(principal, uri, permission.Name)
+	}
 }
 
 func (b *batch) placeStops(o *project.OrganisationDraft, p *project.Draft, all []project.StoredStop) {

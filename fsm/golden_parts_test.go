@@ -262,7 +262,10 @@ func goldenLogOfParts(t testing.TB, level uint32) (log []*Command) {
 	if log = append(log, goldenLogOfLevel28()...); level == 28 {
 		return log
 	}
-	return append(log, goldenLogOfSplits()...)
+	if log = append(log, goldenLogOfSplits()...); level == 29 {
+		return log
+	}
+	return append(log, goldenLogOfClaims()...)
 }
 
 // goldenLogFile compares a log with the dump in a file and returns the commands of the dump. See goldenCommand.

@@ -503,6 +503,7 @@ func TestGoldenSnapshots(t *testing.T) {
 		"_of_level_21": goldenStateOfLevel21(t), "_of_level_22": goldenStateOfLevel22(t), "_of_level_23": goldenStateOfLevel23(t),
 		"_of_level_24": goldenStateOfLevel24(t), "_of_level_25": goldenStateOfLevel25(t), "_of_level_26": goldenStateOfLevel26(t),
 		"_of_level_27": goldenStateOfLevel27(t), "_of_level_28": goldenStateOfLevel28(t), "_of_level_29": goldenStateOfSplits(t),
+		"_of_level_30": machineWithClaims(t).store.State(),
 	} {
 		newest = max(newest, want.Level)
 		written := snapshotOf(t, want)

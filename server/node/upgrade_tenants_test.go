@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -13,7 +15,8 @@ import (
 	"github.com/remit-io/remit/proto/reason"
 )
 
-// The raised limits of level 28 and the splits of level 29 wait for the last node, and then apply to the data from before the upgrade.
+// The raised limits of level 28, the splits of level 29 and the claims of level 30 wait for the last node, and then apply to the data from
+// before the upgrade.
 func TestUpgradeFromLevel27_Long(t *testing.T) {
 	t.Parallel()
 	leader := newMember(t, "leader", 1, nil)
@@ -71,7 +74,27 @@ func TestUpgradeFromLevel27_Long(t *testing.T) {
 	if err := split(); err != nil {
 		t.Fatalf("a split at level 29: %v", err)
 	}
-	replica.reopen(29, 0)
+	claim := func(from string) error {
+		return replica.call(func(ctx context.Context, conn *grpc.ClientConn) error {
+			_, err := changesv1.NewChangesServiceClient(conn).SetCursor(ctx,
+				&changesv1.SetCursorRequest{ProjectName: project, Name: fsm.ClaimName("ben", "", ""), ExpectedValue: from, Value: "mapping"})
+			return err
+		})
+	}
+	stop := &changesv1.Change{Change: &changesv1.Change_StopPrincipal{StopPrincipal: &accessv1.StopPrincipalRequest{PrincipalId: "ben"}}}
+	leader.apply(stop)
+	if err := claim(""); status.Code(err) != codes.InvalidArgument {
+		t.Fatalf("a claim at level 29: %v", err)
+	}
+	upgradeReplica(30)
+	if err := claim(""); err != nil {
+		t.Fatalf("a claim at level 30: %v", err)
+	}
+	leader.apply(stop)
+	if err := claim("mapping"); reason.Of(err) != "CURSOR_MOVED" {
+		t.Fatalf("a claim after the stop was repeated: %v", err)
+	}
+	replica.reopen(30, 0)
 	for _, m := range []*member{leader, replica} {
 		m.until(m.cfg.NodeName+" allows the new permission through the 17th parent", func() bool { return m.mayRead("anna", "/doc") })
 	}

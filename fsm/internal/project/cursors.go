@@ -31,7 +31,10 @@ func (p *Project) hasRoomForCursor(level uint32) bool {
 }
 
 // Validate fails unless the name and the value are short, printable ASCII. Only the value may be empty.
-func (r CursorRecord) Validate() *Error {
+func (r CursorRecord) Validate(level uint32) *Error {
+	if level >= base.LevelOfClaims {
+		r.Name = strings.TrimPrefix(r.Name, claimPrefix)
+	}
 	for i, text := range [...]string{r.Name, r.Value} {
 		if i == 0 && text == "" || len(text) > maxCursorText || strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' }) {
 			return base.CursorInvalid.With(base.Excerpt(text), maxCursorText)
@@ -42,7 +45,7 @@ func (r CursorRecord) Validate() *Error {
 
 // SetCursor sets a cursor, or removes it if the value is empty. A new one fails if admit rejects the growth.
 func (d *Draft) SetCursor(c CursorRecord, level uint32, admit func(growth Usage) *Error) *Error {
-	if d.Cursor(c.Name) == "" && c.Value != "" {
+	if d.Cursor(c.Name) == "" && c.Value != "" && (!IsClaim(c.Name) || d.cursors.Len() >= freeClaims) {
 		if !d.hasRoomForCursor(level) {
 			return base.TooManyCursors.With(maxCursors)
 		}

@@ -456,7 +456,7 @@ func (b *Loader) addCursor(r *CursorRecord) error {
 		p.cursors = p.cursors.Copy()
 	}
 	last := p.cursors.KeyAt(p.cursors.Len() - 1)
-	if b.level < base.LevelOfCursors || r.Validate() != nil || r.Value == "" || r.Name <= last || !p.hasRoomForCursor(b.level) {
+	if b.level < base.LevelOfCursors || r.Validate(b.level) != nil || r.Value == "" || r.Name <= last || !p.hasRoomForCursor(b.level) {
 		return fmt.Errorf("invalid or misplaced cursor %q", base.Excerpt(r.Name))
 	}
 	p.cursors.Load(r.Name, *r)

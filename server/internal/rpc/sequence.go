@@ -27,8 +27,8 @@ type Sequence struct {
 	submitErr error
 }
 
-// submitAtOnce is how many commands share a commit, which overlaps with the dry runs of the next ones.
-const submitAtOnce = 128
+// submitAtOnce is how many commands share a commit, which overlaps with the dry runs of the next ones. A large one goes at once.
+const submitAtOnce, largeCommand = 128, 16 << 10
 
 // A Written is the outcome of a step that was applied.
 type Written struct {
@@ -71,7 +71,7 @@ func (s *Sequence) Add(ctx context.Context, step *Call, body fsm.Body) error {
 		return err
 	}
 	s.state, s.steps, s.commands = trial.Next(), append(s.steps, step), append(s.commands, data)
-	if len(s.commands) == submitAtOnce {
+	if len(s.commands) == submitAtOnce || len(data) >= largeCommand {
 		s.submit(ctx)
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
@@ -114,11 +115,12 @@ func validateSequence(req *changesv1.ApplySequenceRequest) error {
 	return nil
 }
 
-// onlyCursor returns nil unless a transaction sets exactly one cursor.
+// onlyCursor returns nil unless a transaction sets exactly one cursor that is not a claim.
 func onlyCursor(req *changesv1.ApplyRequest) *changesv1.SetCursorRequest {
 	changes := req.GetChanges()
-	i := slices.IndexFunc(changes, setsCursor)
-	if i < 0 || slices.ContainsFunc(changes[i+1:], setsCursor) {
+	advances := func(c *changesv1.Change) bool { return setsCursor(c) && !fsm.IsClaim(c.GetSetCursor().Name) }
+	i := slices.IndexFunc(changes, advances)
+	if i < 0 || slices.ContainsFunc(changes[i+1:], advances) {
 		return nil
 	}
 	return changes[i].GetSetCursor()
