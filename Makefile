@@ -13,7 +13,7 @@ export GO FUZZTIME
 export GOFLAGS := -gcflags=all=-dwarf=false -ldflags=-w $(shell $(GO) env GOFLAGS)
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions bench-sync test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio chart release test-release test-packages nightly clean
+.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions bench-sync test-mapping-broken test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio chart release test-release test-packages nightly clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -181,11 +181,14 @@ test-sync-versions: build bin/remit-f84dd6ac ## test remit sync on the oldest an
 		prefix=$(CURDIR)/bin/conda/postgresql-$$version; \
 		[ -d $$prefix/bin ] || micromamba create --quiet --yes --prefix $$prefix --override-channels --channel conda-forge postgresql=$$version; \
 		$$prefix/bin/postgres --version && PATH=$$prefix/bin:$$PATH REMIT_TEST_EARLIER=$(CURDIR)/bin/remit-f84dd6ac \
-			$(DATABASES) -vet=off -timeout 30m -run 'TestSync|TestReconcile' . || exit; \
+			$(DATABASES) -vet=off -timeout 30m -run 'TestSync|TestReconcile|TestMapping' . || exit; \
 	done
 
-bench-sync: build ## measure the latency and throughput of remit sync (needs the same; ROWS=50000)
-	REMIT_TEST_BACKLOG=$(or $(ROWS),50000) $(DATABASES) -vet=off -timeout 30m -run TestSyncSpeed .
+bench-sync: build ## measure the latency and throughput of remit sync (needs the same; RECORDS=1000000 for a mapping, ROWS=50000 for an outbox; 0 skips one)
+	REMIT_TEST_RECORDS=$(or $(RECORDS),1000000) REMIT_TEST_BACKLOG=$(or $(ROWS),50000) $(DATABASES) -vet=off -timeout 40m -run 'Test(Mapping|Sync)Speed' .
+
+test-mapping-broken: build ## plant a bug in each step of the mapping's relay, and require the random test to find it (needs the same)
+	REMIT_TEST_PLANTED=1 $(DATABASES) -vet=off -timeout 40m -parallel 3 -run TestMappingPlantedBugs .
 
 test-helm: ## test the chart with Helm 3 and 4 against a real Kubernetes control plane (needs those on PATH, or micromamba)
 	scripts/tests/kubernetes/with-programs $(GO) test -count=1 -parallel 6 -timeout 30m ./scripts/tests/kubernetes

@@ -43,6 +43,7 @@ nav:
       - guides/list-filtering.md
       - guides/generated-code.md
       - guides/transactions.md
+      - guides/mapping.md
       - guides/database-sync.md
       - guides/watch.md
       - guides/tenant-audit-log.md
@@ -93,6 +94,7 @@ nav:
       - reference/api.md
       - reference/bulk-api.md
       - reference/list-filter.md
+      - reference/mapping.md
       - reference/admin-permissions.md
       - reference/cli.md
       - reference/configuration.md

@@ -230,7 +230,7 @@ func TestCommandsStandAlone(t *testing.T) {
 }
 
 // connectionFlags are the flags of user commands that have variables.
-var connectionFlags = []string{"addr", "key", "project", "timeout", "tls", "tls-ca", "insecure", "output", "database", "database-schema"}
+var connectionFlags = []string{"addr", "key", "project", "timeout", "tls", "tls-ca", "insecure", "output", "database", "database-schema", "mapping-schema"}
 
 func TestEveryCommandIsDocumented(t *testing.T) {
 	t.Parallel()

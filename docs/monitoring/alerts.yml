@@ -139,3 +139,18 @@ groups:
           sum by (job) ((remit_sync_warnings_total unless remit_sync_warnings_total offset 1h) or increase(remit_sync_warnings_total[1h])) > 0
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.job }} delivered rows with warnings in the last hour, so a revocation may have missed its target"}
+      - alert: RemitMappingIsBlocked
+        expr: max by (job) (remit_sync_mapping_blocked > 0 or remit_sync_mapping_rows{state="holding"} > 0)
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.job }} cannot read a table, apply a restriction or load its mapping, so a revocation may be missing"}
+      - alert: RemitMappingHasBadRows
+        expr: max by (job) (remit_sync_mapping_rows{state="bad"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.job }} has {{ $value }} bad rows, which give no access"}
+      - alert: RemitMappingHasDrifted
+        expr: >-
+          sum by (job) ((remit_sync_mapping_drift_total unless remit_sync_mapping_drift_total offset 1h) or increase(remit_sync_mapping_drift_total[1h])) > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.job }} repaired records in the last hour, which may have brought back access that was revoked by hand"}

@@ -43,6 +43,9 @@ func (r *reconciled) testRules() {
 	}
 	r.says(r.reconcile(2, "/ws/1", "--roles", `SELECT 'a@/ws/1' AS role, 'plan' AS permissions`), "nothing was changed", "plan is reserved")
 
+	r.says(r.reconcile(0, "/ws/1", "--reserved", "plan", "--grants", `SELECT principal, resource, role, permission, until FROM grants WHERE principal IS NOT NULL`),
+		"no differences", "need the column everyone")
+
 	// Another tenant's row mentions the plan, and without any, the flag does.
 	r.exec(`UPDATE grants SET resource = '/ws/2' WHERE everyone`)
 	r.says(r.reconcile(1, "/ws/1", append(grants, "--dry-run")...), "remove 1 grant")

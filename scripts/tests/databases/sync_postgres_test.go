@@ -246,8 +246,8 @@ func (s *syncRig) testSQLASCII() {
 	s.holds("zoë /a", "ben /a")
 }
 
-// testPgBouncer uses transaction mode with one server connection.
-func (s *syncRig) testPgBouncer() {
+// startPgBouncer uses transaction mode with one server connection, and returns the directory of its socket.
+func (s *syncRig) startPgBouncer() string {
 	program, err := exec.LookPath("pgbouncer")
 	if err != nil {
 		if program, err = exec.LookPath("/usr/sbin/pgbouncer"); err != nil {
@@ -256,10 +256,14 @@ func (s *syncRig) testPgBouncer() {
 	}
 	dir := memoryDir(s.t)
 	config := filepath.Join(dir, "pgbouncer.ini")
-	must(s.t, os.WriteFile(config, fmt.Appendf(nil, "[databases]\npostgres = host=%s user=postgres\n[pgbouncer]\nunix_socket_dir = %s\n"+
+	must(s.t, os.WriteFile(config, fmt.Appendf(nil, "[databases]\n* = host=%s user=postgres\n[pgbouncer]\nunix_socket_dir = %s\n"+
 		"listen_port = 5432\nauth_type = any\npool_mode = transaction\ndefault_pool_size = 1\n", s.pg.dir, dir), 0o644))
 	serve(s.t, postgres("exec", program, config), syscall.SIGKILL, "postgres", postgresSource(dir))
-	byPath := s.at(s.pg.dir, dir)
+	return dir
+}
+
+func (s *syncRig) testPgBouncer() {
+	byPath := s.at(s.pg.dir, s.startPgBouncer())
 	bySetting := byPath.at("&search_path="+s.schema, "")
 	bySetting.env = append(bySetting.env, "REMIT_DATABASE_SCHEMA="+s.schema)
 

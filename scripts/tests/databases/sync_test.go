@@ -16,7 +16,7 @@ import (
 
 func TestSync(t *testing.T) {
 	t.Parallel()
-	pg := newPostgres(t, memoryDir(t), "fsync=off", "autovacuum=off", "max_connections=300")
+	pg := newPostgres(t, memoryDir(t), "fsync=off", "autovacuum=off", "max_connections=300", "bytea_output=escape")
 	var all sync.WaitGroup // they mostly wait, so more run at once than -parallel allows
 	running := make(chan struct{}, 6)
 	run := func(tests map[string]func(*syncRig), orders ...syncOrder) {

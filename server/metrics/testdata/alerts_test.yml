@@ -263,6 +263,30 @@ tests:
       - expr: *firing
         eval_time: 70m
 
+  - name: a mapping has bad rows and drift, and later a suspended table
+    interval: 1m
+    input_series:
+      - {series: 'up{job="remit-relay", instance="1"}', values: 1x90}
+      - {series: 'remit_sync_up{job="remit-relay", instance="1"}', values: 1x90}
+      - {series: 'remit_sync_lag_seconds{job="remit-relay", instance="1"}', values: 0x90}
+      - {series: 'remit_sync_mapping_drift_total{job="remit-relay", instance="1"}', values: 1x90}
+      - {series: 'remit_sync_mapping_rows{job="remit-relay", instance="1", state="bad"}', values: 1x20 0x69}
+      - {series: 'remit_sync_mapping_rows{job="remit-relay", instance="1", state="holding"}', values: 1x20 0x69}
+      - {series: 'remit_sync_mapping_blocked{job="remit-relay", instance="1"}', values: 0x75 1x14}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="RemitMappingIsBlocked", job="remit-relay"}', value: 1}
+          - {labels: '{alertname="RemitMappingHasBadRows", job="remit-relay"}', value: 1}
+          - {labels: '{alertname="RemitMappingHasDrifted", job="remit-relay"}', value: 1}
+      - expr: *firing
+        eval_time: 70m
+      - expr: *firing
+        eval_time: 80m
+        exp_samples:
+          - {labels: '{alertname="RemitMappingIsBlocked", job="remit-relay"}', value: 1}
+
   - name: local replicas reconnect, exit and reload once
     interval: 1m
     input_series:

@@ -16,6 +16,7 @@ import (
 	"github.com/remit-io/remit/clients/remit"
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
@@ -25,31 +26,40 @@ import (
 // endpoints are the two sides, as the flags name them.
 type endpoints struct {
 	*api.Connection
-	url, schema string
+	url, schema, mappingSchema string
 }
 
 // NewCommand returns remit sync.
 func NewCommand(c *api.Connection) *cobra.Command {
-	e, r := &endpoints{Connection: c}, new(relayFlags)
+	e := &endpoints{Connection: c}
+	r := &relayFlags{endpoints: e}
 	cmd := cli.CommandGroup(&cobra.Command{
 		Use:   "sync",
 		Short: "Keep remit in sync with a PostgreSQL database",
-		Long: `Runs the relay of a transactional outbox. Your application inserts its changes into the table
-remit_outbox, in its own transaction, and the relay delivers each row to remit exactly once and in
-order. It runs until you stop it, and retries through outages of either side. Run two for availability.
+		Long: `Runs the relay, which keeps remit current in either or both of two ways. It runs until you stop it, and
+retries through outages of either side. Run two for availability.
 
-A row that remit rejects is kept with its error. It blocks later rows with the same ordering key until
-you retry or skip it. With remit sync init --order per-key, their revocations still take effect.
+With a mapping, it follows your application's tables, however they are changed, and repairs drift.
+
+With a transactional outbox, your application inserts its changes into the table remit_outbox, and the
+relay delivers each row exactly once and in order. A row that remit rejects is kept with its error. It
+blocks later rows with the same ordering key until you retry or skip it. With remit sync init --order
+per-key, their revocations still take effect.
 
 The database URL can also be read from the file that REMIT_DATABASE_FILE names.`,
-		Example: `  remit sync init --order per-key --database postgres://app@localhost/app
+		Example: `  remit sync init --mapping mapping.yaml --database postgres://app@localhost/app
+  remit sync init --order per-key --database postgres://app@localhost/app
   remit sync --database postgres://app@localhost/app --metrics-addr 127.0.0.1:7605`,
-	}, e.newSchemaCommand(), e.newInitCommand(), e.newStatusCommand(), e.newRetryCommand(), e.newSkipCommand(), e.newResetCommand(), e.newReconcileCommand())
+	}, e.newSchemaCommand(), e.newInitCommand(), e.newStatusCommand(), e.newValidateCommand(), e.newDiffCommand(), e.newConfirmCommand(),
+		e.newRetryCommand(), e.newSkipCommand(), e.newResetCommand(), e.newReconcileCommand())
 	cmd.RunE = e.withRemit(r.run)
 	c.AddFlags(cmd)
 	cmd.PersistentFlags().StringVar(&e.url, "database", "", "PostgreSQL `URL`; prefer the environment variable, because other users of this machine can see flags")
 	cmd.PersistentFlags().StringVar(&e.schema, "database-schema", "", "`name` of the schema that has the outbox tables, if it is not in the search path")
-	cli.OfferEnv(cmd.PersistentFlags(), "database", "database-schema")
+	cmd.PersistentFlags().StringVar(&e.mappingSchema, "mapping-schema", "", "`name` of the schema for a mapping's own tables, if not "+relay.DefaultSchema)
+	cli.OfferEnv(cmd.PersistentFlags(), "database", "database-schema", "mapping-schema")
+	cmd.Flags().DurationVar(&r.repairInterval, "repair-interval", time.Minute, "the shortest pause between two searches for drift from a mapping")
+	cmd.Flags().UintVar(&r.maxDeletions, "max-deletions", 100, "hold back a new or changed mapping that would delete more than this `number` of records")
 	cmd.Flags().DurationVar(&r.pollInterval, "poll-interval", 20*time.Millisecond, "how often to look for new rows")
 	cmd.Flags().DurationVar(&r.retention, "retention", 7*24*time.Hour, "how long to keep delivered rows")
 	cmd.Flags().StringVar(&r.metricsAddr, "metrics-addr", "", "serve Prometheus metrics at /metrics on this `address`, such as 127.0.0.1:7605")
@@ -76,6 +86,9 @@ func (e *endpoints) withDatabase(run func(*cobra.Command, *outbox.Database, []st
 		if e.url == "" {
 			return cli.Usagef("a PostgreSQL URL is required: set REMIT_DATABASE or --database")
 		}
+		if err := outbox.ValidateSchema(e.mappingSchema); err != nil {
+			return cli.Usagef("--mapping-schema: %v", err)
+		}
 		db, err := outbox.Open(cmd.Context(), e.url, outbox.Options{Schema: e.schema, Writable: isRelay(cmd)})
 		if err != nil {
 			return cli.Usagef("%v", err)
@@ -83,6 +96,31 @@ func (e *endpoints) withDatabase(run func(*cobra.Command, *outbox.Database, []st
 		defer db.Close()
 		return run(cmd, db, args)
 	}
+}
+
+// usage says what a database has.
+type usage struct{ mapping, outbox bool }
+
+// require fails for a database with neither.
+func (u usage) require() error {
+	if u.mapping || u.outbox {
+		return nil
+	}
+	return errors.New("the database has no mapping and no outbox: install a mapping with remit sync init --mapping, " +
+		"create the outbox tables with remit sync init, or name their schema with --database-schema")
+}
+
+func (e *endpoints) usageOf(ctx context.Context, db *outbox.Database) (u usage, err error) {
+	if u.outbox, err = db.IsUsed(ctx); err != nil || u.outbox && e.ignoresMapping(db) {
+		return u, err
+	}
+	u.mapping, err = e.tables(db).IsInstalled(ctx)
+	return u, err
+}
+
+// ignoresMapping is true of an outbox in a schema of its own, which may serve another project than the database's mapping does.
+func (e *endpoints) ignoresMapping(db *outbox.Database) bool {
+	return db.NamesSchema() && e.mappingSchema == ""
 }
 
 // withRemit makes no call yet, so the outbox lacks its project until findProject.

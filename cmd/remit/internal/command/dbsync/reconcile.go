@@ -299,6 +299,17 @@ func (r *reconciler) print(cmd *cobra.Command, result *reconciliation) error {
 		}
 		return cli.WriteLines(cmd, append([]string{fmt.Sprintf("%s on %s: read %s", outcome, cli.Name(r.On), cli.Count(result.Rows.Read, "row"))}, notCompared...))
 	}
+	if err := printDifferences(cmd, all); err != nil {
+		return err
+	}
+	summary := cli.Count(len(all), "change") + ": " + reconcile.Summary(all)
+	if r.dryRun {
+		return cli.WriteLines(cmd, append(notCompared, "would apply "+summary))
+	}
+	return cli.WriteLines(cmd, append(notCompared, "applied "+summary, "to undo: "+r.undoCommand(result)))
+}
+
+func printDifferences(cmd *cobra.Command, all reconcile.Differences) error {
 	var rows [][]string
 	for _, d := range all[:min(len(all), maxDifferencesShown)] {
 		expiry := cmp.Or(d.Until, d.Stored).String()
@@ -307,17 +318,8 @@ func (r *reconciler) print(cmd *cobra.Command, result *reconciliation) error {
 		}
 		rows = append(rows, []string{string(d.Action), d.Kind.Noun(), reconcile.Describe(d), expiry})
 	}
-	if err := cli.WriteTable(cmd.OutOrStdout(), []string{"ACTION", "KIND", "RECORD", "EXPIRES"}, rows); err != nil {
+	if err := cli.WriteTable(cmd.OutOrStdout(), []string{"ACTION", "KIND", "RECORD", "EXPIRES"}, rows); err != nil || len(rows) == len(all) {
 		return err
 	}
-	var lines []string
-	if more := len(all) - len(rows); more > 0 {
-		lines = append(lines, fmt.Sprintf("and %d more, which -o json lists", more))
-	}
-	lines = append(lines, notCompared...)
-	summary := cli.Count(len(all), "change") + ": " + reconcile.Summary(all)
-	if r.dryRun {
-		return cli.WriteLines(cmd, append(lines, "would apply "+summary))
-	}
-	return cli.WriteLines(cmd, append(lines, "applied "+summary, "to undo: "+r.undoCommand(result)))
+	return cli.WriteLines(cmd, []string{fmt.Sprintf("and %d more, which -o json lists", len(all)-len(rows))})
 }

@@ -1,23 +1,31 @@
 package dbsync
 
 import (
+	"cmp"
+	"context"
+	"crypto/rand"
 	"fmt"
 	"log/slog"
+	"math"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
 )
 
 type relayFlags struct {
-	pollInterval, retention time.Duration
-	metricsAddr             string
+	*endpoints
+	pollInterval, retention, repairInterval time.Duration
+	maxDeletions                            uint
+	metricsAddr                             string
 }
 
 func (f *relayFlags) run(cmd *cobra.Command, o *outbox.Outbox) error {
@@ -26,8 +34,10 @@ func (f *relayFlags) run(cmd *cobra.Command, o *outbox.Outbox) error {
 		return cli.Usagef("--poll-interval %s: must be at least 1ms", f.pollInterval)
 	case f.retention < time.Minute:
 		return cli.Usagef("--retention %s: must be at least 1m, because applications wait for their rows", f.retention)
+	case f.repairInterval < time.Second:
+		return cli.Usagef("--repair-interval %s: must be at least 1s", f.repairInterval)
 	}
-	ctx, m := cmd.Context(), newMetrics(o.Database)
+	ctx, m := cmd.Context(), f.newMetrics(o.Database)
 	if f.metricsAddr != "" {
 		stop, err := m.serve(f.metricsAddr)
 		if err != nil {
@@ -49,29 +59,77 @@ func (f *relayFlags) run(cmd *cobra.Command, o *outbox.Outbox) error {
 		logger.Warn("a row has a warning", "row", w.ID, "ordering_key", w.OrderingKey, "warning", w.Warning)
 	}
 	h := &health{logger: logger, metrics: m}
-	for err := findProject(ctx, o); err != nil; err = findProject(ctx, o) {
+	var u usage
+	discover := func() (err error) {
+		if err = findProject(ctx, o); err == nil {
+			u, err = f.usageOf(ctx, o.Database)
+		}
+		return err
+	}
+	for err := discover(); err != nil; err = discover() {
 		if outbox.IsMisconfigured(err) {
 			return err
 		}
-		if h.report(err); cli.Sleep(ctx, time.Second) != nil {
-			break
+		if h.report(&h.outbox, err); cli.Sleep(ctx, time.Second) != nil {
+			return nil
 		}
 	}
-	h.logger = logger.With("project", o.Project)
+	if err := u.require(); err != nil {
+		return err
+	}
+	h.logger, h.outbox = logger.With("project", o.Project), nil
+	return f.relayBoth(ctx, o, u, h)
+}
+
+// relayBoth runs a relay for the outbox and one for the mapping, each from when the database has it. If it has both, an error of one does not
+// end the other, which may have revocations to deliver.
+func (f *relayFlags) relayBoth(ctx context.Context, o *outbox.Outbox, atStart usage, h *health) error {
 	host, _ := os.Hostname()
-	return (&outbox.Relay{
-		Outbox: o, Name: fmt.Sprintf("%s/%d", strings.Trim(strconv.QuoteToASCII(host), `"`), os.Getpid()),
-		PollInterval: f.pollInterval, Retention: f.retention, OnResult: h.report, OnLayout: h.inspect,
-	}).Run(ctx)
+	name := fmt.Sprintf("%s/%d", strings.Trim(strconv.QuoteToASCII(host), `"`), os.Getpid())
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	var relays sync.WaitGroup
+	var fatal error
+	start := func(isUsed func(usage) bool, result *error, run func(context.Context) error) {
+		relays.Go(func() {
+			for u, err := atStart, error(nil); ctx.Err() == nil; u, err = f.usageOf(ctx, o.Database) {
+				if err == nil && isUsed(u) {
+					if err = run(ctx); isUsed(atStart) && atStart.mapping != atStart.outbox {
+						fatal = err
+						stop()
+					} else if err != nil {
+						h.report(result, err)
+					}
+				}
+				_ = cli.Sleep(ctx, 2*time.Second)
+			}
+		})
+	}
+	start(func(u usage) bool { return u.outbox }, &h.outbox, (&outbox.Relay{
+		Outbox: o, Name: name, PollInterval: f.pollInterval, Retention: f.retention,
+		OnResult: func(err error) { h.report(&h.outbox, err) }, OnLayout: h.inspect,
+	}).Run)
+	start(func(u usage) bool { return u.mapping }, &h.mapping, (&relay.Relay{
+		Endpoints: f.mapped(o), Name: name + "/" + rand.Text()[:4], // containers can share a host name and a process ID
+		PollInterval: f.pollInterval, RepairInterval: f.repairInterval, MaxDeletions: int64(min(f.maxDeletions, math.MaxInt32)), Logger: h.logger,
+		OnResult:    func(err error) { h.report(&h.mapping, err) },
+		OnDelivered: func(n int) { h.metrics.records.Add(float64(n)) },
+		OnDrift:     func(n int) { h.metrics.drift.Add(float64(n)) },
+	}).Run)
+	relays.Wait()
+	return fatal
 }
 
 // health logs when the relay starts or stops working, and repeats an error at intervals.
 type health struct {
 	logger  *slog.Logger
 	metrics *metrics
-	isUp    bool
-	warned  time.Time
-	notices []string
+	mu      sync.Mutex
+	// outbox and mapping are the latest errors of the two relays.
+	outbox, mapping error
+	isUp            bool
+	warned          time.Time
+	notices         []string
 }
 
 // inspect logs each risk of the tables once.
@@ -89,8 +147,12 @@ func noticesOf(layout *outbox.Layout) []string {
 	return slices.DeleteFunc([]string{layout.Exposure(), layout.Risk()}, func(notice string) bool { return notice == "" })
 }
 
-func (h *health) report(err error) {
+func (h *health) report(of *error, err error) {
 	const repeatAfter = 10 * time.Second
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	*of = err
+	err = cmp.Or(h.outbox, h.mapping)
 	switch {
 	case err == nil && !h.isUp:
 		h.metrics.up.Set(1)

@@ -29,12 +29,16 @@ func isPerKey(cmd *cobra.Command) (bool, error) {
 func (e *endpoints) newSchemaCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "schema",
-		Short: "Print the SQL that creates the outbox tables",
-		Long:  "Prints the SQL that remit sync init runs, so that you can add it to your own migrations.\n\n" + orderHelp,
-		Example: `  remit sync schema --order per-key
+		Short: "Print the SQL that installs a mapping or an outbox",
+		Long:  "Prints the SQL that remit sync init runs, so that you can add it to your own migrations. With --mapping, it\nneeds a database that has the mapped tables, and does not change it.\n\n" + orderHelp,
+		Example: `  remit sync schema --mapping mapping.yaml > remit_mapping.sql
+  remit sync schema --order per-key
   remit sync schema --order per-key --database-schema remit > remit_outbox.sql`,
 		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if hasMapping(cmd) {
+				return e.withDatabase(e.printMappingSQL)(cmd, nil)
+			}
 			perKey, err := isPerKey(cmd)
 			if err != nil {
 				return err
@@ -47,27 +51,36 @@ func (e *endpoints) newSchemaCommand() *cobra.Command {
 		},
 	}
 	addOrderFlag(cmd)
+	addMappingFlag(cmd, "the mapping `file` to install, instead of an outbox")
 	return cmd
 }
 
 func (e *endpoints) newInitCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init",
-		Short: "Create or upgrade the outbox tables",
-		Long: `Creates the outbox tables in --database-schema or the first schema of the search path, or upgrades those of an
-earlier release. Only their owner can use new tables, whatever the database's default privileges are.
+		Short: "Install a mapping, or create or upgrade an outbox",
+		Long: `With --mapping, installs or replaces a mapping: a trigger on each mapped table, and remit's own tables in a
+separate schema. Run it as the owner of the mapped tables. It briefly blocks writes to them.
+
+Otherwise, creates the outbox tables in --database-schema or the first schema of the search path, or upgrades
+those of an earlier release. Only their owner can use new tables, whatever the default privileges are.
 
 ` + orderHelp,
-		Example: `  remit sync init --order per-key
+		Example: `  remit sync init --mapping mapping.yaml
+  remit sync init --order per-key
   remit sync init --order per-key --database postgres://app@localhost/app`,
 		Args: cli.ExactArgs(),
 		RunE: e.withDatabase(e.initialize),
 	}
 	addOrderFlag(cmd)
+	addMappingFlag(cmd, "the mapping `file` to install, instead of an outbox")
 	return cmd
 }
 
 func (e *endpoints) initialize(cmd *cobra.Command, db *outbox.Database, _ []string) error {
+	if hasMapping(cmd) {
+		return e.installMapping(cmd, db)
+	}
 	perKey, err := isPerKey(cmd)
 	if err != nil {
 		return err

@@ -1,12 +1,15 @@
 package dbsync
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
 )
 
@@ -19,16 +22,35 @@ func (e *endpoints) newStatusCommand() *cobra.Command {
 latest warnings, and shows whether a relay is delivering. It needs only the database.
 
 With --check, the exit code is 1 if no relay is delivering, a row is rejected or has been pending for 30
-seconds, row-level security may hide rows, or default privileges let a role insert them. It is 2 on error.`,
+seconds, row-level security may hide rows, or default privileges let a role insert them. It is 2 on error.
+
+For a mapping, it lists the first 100 bad rows. These, a suspended table, and a load that awaits its
+confirmation also fail --check.`,
 		Example: `  remit sync status
   remit sync status --check -o json`,
 		Args: cli.ExactArgs(),
 		RunE: e.withDatabase(func(cmd *cobra.Command, db *outbox.Database, _ []string) error {
-			h, err := db.Health(cmd.Context())
+			u, err := e.usageOf(cmd.Context(), db)
+			err = cmp.Or(err, u.require())
+			var s struct {
+				*outbox.Health
+				Mapping *relay.Status `json:"mapping,omitempty"`
+			}
+			var lines, problems []string
+			if err == nil && u.outbox {
+				if s.Health, err = db.Health(cmd.Context()); err == nil {
+					lines, problems = describeHealth(s.Health), s.Problems
+				}
+			}
+			if err == nil && u.mapping {
+				if s.Mapping, err = e.tables(db).Status(cmd.Context()); err == nil {
+					lines, problems = append(lines, describeMapping(s.Mapping)...), append(problems, s.Mapping.Problems...)
+				}
+			}
 			if err != nil {
 				return err
 			}
-			if err := e.say(cmd, h, describeHealth(h)...); err != nil || !check || len(h.Problems) == 0 {
+			if err := e.say(cmd, s, lines...); err != nil || !check || len(problems) == 0 {
 				return err
 			}
 			return cli.ErrUnhealthy
@@ -56,14 +78,29 @@ func describeHealth(h *outbox.Health) []string {
 	if h.Cursor != "" {
 		lines = append(lines, fmt.Sprintf("%s has %s order", cli.Printable(h.Cursor), h.Order))
 	}
-	for _, r := range h.Relays {
+	return append(lines, describeRelays(h.Relays, h.Delivering, h.Problems)...)
+}
+
+func describeMapping(s *relay.Status) []string {
+	lines := []string{fmt.Sprintf("mapping: %d pending, %s", s.Pending, cli.Count(int(s.Bad), "bad row"))}
+	if s.Pending > 0 {
+		lines[0] += fmt.Sprintf("; the oldest change has waited %s", time.Duration(s.LagSeconds*1000)*time.Millisecond)
+	}
+	if s.Activity != "" {
+		lines = append(lines, s.Activity)
+	}
+	return slices.Concat(lines, describeBadRows(s.BadRows, int(s.Bad)), describeRelays(s.Relays, s.Delivering, s.Problems))
+}
+
+func describeRelays(relays []outbox.Heartbeat, isDelivering bool, problems []string) (lines []string) {
+	for _, r := range relays {
 		if r.IsUp() {
 			lines = append(lines, "relay "+cli.Printable(r.Name)+" is delivering")
-		} else if h.Delivering && r.Error != "" {
+		} else if isDelivering && r.Error != "" {
 			lines = append(lines, "relay "+cli.Printable(r.Name)+" has failed: "+cli.Printable(r.Error))
 		}
 	}
-	for _, problem := range h.Problems {
+	for _, problem := range problems {
 		lines = append(lines, "problem: "+cli.Printable(problem))
 	}
 	return lines

@@ -12,9 +12,6 @@ func (f *file) prunable(now *project) func(planner.Record) bool {
 	used := f.references()
 	permissions, roles, groups := f.keptPermissions(now), setOfNames(used.roles), setOfNames(used.groups)
 	maps.Copy(groups, f.principals())
-	hasSection := map[planner.Kind]bool{
-		planner.Grant: true, planner.Closed: f.hasClosed, planner.StoppedOn: f.hasStops, planner.Link: f.hasLinks, planner.DisplayName: f.hasDisplayNames,
-	}
 	return func(r planner.Record) bool {
 		switch r.Kind {
 		case planner.Permission:
@@ -26,8 +23,16 @@ func (f *file) prunable(now *project) func(planner.Record) bool {
 		case planner.PrincipalName:
 			return f.ownsPrincipalNames()
 		}
-		return hasSection[r.Kind] && f.owns(r.Resource)
+		return f.hasSection(r.Kind) && f.owns(r.Resource)
 	}
+}
+
+// hasSection reports whether the file says which records of a kind there are, on the resources that it owns.
+func (f *file) hasSection(kind planner.Kind) bool {
+	return [...]bool{
+		planner.Grant: true, planner.Closed: f.hasClosed, planner.StoppedOn: f.hasStops, planner.Link: f.hasLinks, planner.DisplayName: f.hasDisplayNames,
+		planner.Group: f.hasScopes, planner.Role: f.hasScopes,
+	}[kind]
 }
 
 // strayGroups returns the groups of the project that a file only grants to, although it owns them. The file means a name that

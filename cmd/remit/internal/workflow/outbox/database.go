@@ -100,6 +100,9 @@ func acceptAnyBytes(ctx context.Context, conn *pgx.Conn) (err error) {
 	return err
 }
 
+// Pool returns the connections, for a mapping to share.
+func (d *Database) Pool() *pgxpool.Pool { return d.pool }
+
 // Close closes the connections.
 func (d *Database) Close() { d.pool.Close() }
 
@@ -116,7 +119,7 @@ const begin = `BEGIN ISOLATION LEVEL READ COMMITTED`
 
 // configure queues a statement that applies settings, and makes the tables' names resolve.
 func (d *Database) configure(b *pgx.Batch, s settings) {
-	all := settings{}
+	all := settings{"bytea_output": "hex"} // pgx cannot read the older format
 	maps.Copy(all, s)
 	if d.schema != "" {
 		all["search_path"] = pgx.Identifier{d.schema}.Sanitize()

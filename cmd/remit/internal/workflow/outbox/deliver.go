@@ -97,7 +97,7 @@ func (s *Session) attempt(ctx context.Context, rows []*row) (rest []*row, held i
 		all[failed].rows[0].isFirst = true
 	case failed < applied || applied > 0 && isTooSlow(rejection.Err):
 		return rows, 0, nil
-	case isGone(rejection.Err) && all[failed].blame(rejection.Err).isRestriction():
+	case IsGone(rejection.Err) && all[failed].blame(rejection.Err).isRestriction():
 		return rows, dropGone(rows, all[failed].blame(rejection.Err), rejection.Err), nil
 	default:
 		if err := all[failed].repair(rejection.Err, s.layout()); err != nil {

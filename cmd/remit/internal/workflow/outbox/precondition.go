@@ -264,7 +264,7 @@ func renewed(change *changesv1.Change, old []string, token string) *changesv1.Ch
 
 // mustNotWait reports an error of a read that would hold back revocations if it were retried.
 func mustNotWait(err error) bool {
-	return isPermanent(err) || status.Code(err) == codes.ResourceExhausted
+	return IsPermanent(err) || status.Code(err) == codes.ResourceExhausted
 }
 
 // probeGrants returns the holdings of a row's preconditions, as far as they can be read.

@@ -89,7 +89,7 @@ func IsMisconfigured(err error) bool {
 		return len(e.Code) > 2 && slices.Contains([]string{"28", "3D", "42"}, e.Code[:2])
 	}
 	code := status.Code(err)
-	return errors.Is(err, ErrDiverged) || code == codes.Unauthenticated || code == codes.Unimplemented || isPermanent(err) && !isTooSlow(err)
+	return errors.Is(err, ErrDiverged) || code == codes.Unauthenticated || code == codes.Unimplemented || IsPermanent(err) && !isTooSlow(err)
 }
 
 // report sends a heartbeat if one is due, and returns all that keeps the relay from delivering every row.

@@ -90,7 +90,7 @@ func (r *row) repair(p *part, err error) (ok bool) {
 	case p.change.GetSetDisplayName() != nil, p.change.GetSetPrincipalName() != nil:
 		r.repairDisplayName(p, err)
 	case p.kind == probe:
-		if p.change = nil; isGone(err) {
+		if p.change = nil; IsGone(err) {
 			r.warn("change %d: %s, so nothing was deleted: check that it was not misspelled or renamed", p.index+1, whatIsGone(err))
 		}
 	case p.kind == mask && slices.Contains([]codes.Code{codes.InvalidArgument, codes.NotFound, codes.PermissionDenied}, status.Code(err)):
@@ -152,7 +152,8 @@ var goneFields = map[string]string{
 	"ROLE_NOT_FOUND": "role", "PERMISSION_NOT_FOUND": "permission", "GROUP_NOT_FOUND": "group", "API_KEY_NOT_FOUND": "key", "LINK_NOT_FOUND": "parent",
 }
 
-func isGone(err error) bool { return goneFields[reason.Of(err)] != "" }
+// IsGone reports whether a change has named something that does not exist.
+func IsGone(err error) bool { return goneFields[reason.Of(err)] != "" }
 
 func whatIsGone(err error) string {
 	field := goneFields[reason.Of(err)]

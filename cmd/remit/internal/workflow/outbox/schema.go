@@ -46,6 +46,15 @@ func (d *Database) Init(ctx context.Context, perKey bool) (lockedOut []string, e
 	return lockedOut, err
 }
 
+// IsUsed reports whether the database should have an outbox: its tables are there, or their schema was named.
+func (d *Database) IsUsed(ctx context.Context) (found bool, err error) {
+	err = d.query(ctx, into(&found), `SELECT to_regclass('remit_outbox') IS NOT NULL OR $1 <> ''`, d.schema)
+	return found, err
+}
+
+// NamesSchema reports whether an option or the URL selects one of possibly several outboxes.
+func (d *Database) NamesSchema() bool { return d.schema != "" || d.searchPath != "" }
+
 // A Layout says which features the tables have, and what is wrong with them.
 type Layout struct {
 	// PerKey means that order holds only within an ordering key, and that blocked rows' revocations are applied early.

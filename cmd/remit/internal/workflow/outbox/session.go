@@ -205,7 +205,7 @@ func (s *Session) send(ctx context.Context, all []*transaction) (applied int, er
 		return applied, nil
 	case reason.Of(failure) == "CURSOR_MOVED":
 		return applied, ErrSuperseded
-	case isPermanent(failure), reason.Of(failure) == groupBeingDeleted:
+	case IsPermanent(failure), reason.Of(failure) == groupBeingDeleted:
 		return applied, &Rejection{failure}
 	}
 	return applied, failure
@@ -253,8 +253,8 @@ func WithoutWaiting(ctx context.Context, method string, req, reply any, conn *gr
 	return err
 }
 
-// isPermanent reports whether remit will fail the same request again, until somebody changes something.
-func isPermanent(err error) bool {
+// IsPermanent reports whether remit will fail the same request again, until somebody changes something.
+func IsPermanent(err error) bool {
 	switch status.Code(err) {
 	case codes.InvalidArgument, codes.NotFound, codes.AlreadyExists, codes.FailedPrecondition, codes.OutOfRange, codes.PermissionDenied, codes.Aborted:
 		return true

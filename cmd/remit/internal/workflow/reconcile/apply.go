@@ -95,7 +95,7 @@ func (w *writer) write(ctx context.Context, left Differences) error {
 		case number < 1 || number > len(sources):
 			return rejection.Err
 		case reason.Of(rejection.Err) == "INVALID_END" && metadata["now"] != "":
-			now, _ := parseExpiry(metadata["now"]) // in whole seconds
+			now, _ := ParseExpiry(metadata["now"]) // in whole seconds
 			w.passed = max(now, sources[number-1].Until)
 		default:
 			d, why := sources[number-1], strings.TrimPrefix(rejection.Error(), "change "+metadata["change"]+": ")

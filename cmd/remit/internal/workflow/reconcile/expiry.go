@@ -13,8 +13,8 @@ import (
 // Applications use the year 9999 for "never". A time zone can turn its last day into the year 10000.
 var farFuture = regexp.MustCompile(`^(infinity$|(9999|[1-9]\d{4,})-\d\d-\d\d)`)
 
-// parseExpiry parses PostgreSQL's text for a time or a date. NULL is empty.
-func parseExpiry(text string) (planner.Expiry, error) {
+// ParseExpiry parses PostgreSQL's text for a time or a date. NULL is empty.
+func ParseExpiry(text string) (planner.Expiry, error) {
 	switch {
 	case text == "" || farFuture.MatchString(text):
 		return planner.Never, nil

@@ -17,8 +17,8 @@ func addsAccess(d *planner.Difference) bool {
 	return !d.Restricts() && !d.Kind.IsName() && d.Kind != planner.Group && (d.Kind != planner.Role || d.Action == planner.Widen)
 }
 
-// isDeletion reports whether a query that returns too little could cause it. That includes dropping a restriction.
-func isDeletion(d *planner.Difference) bool {
+// IsDeletion reports whether a query that returns too little could cause it. That includes dropping a restriction.
+func IsDeletion(d *planner.Difference) bool {
 	if d.Action == planner.Widen {
 		return len(d.StoredDefinition.Conditions.Minus(d.Definition.Conditions)) > 0
 	}
@@ -43,7 +43,7 @@ type Plan struct {
 
 func newPlan(stored, desired planner.State, on string, f *failures, types *enforcedTypes) *Plan {
 	p := &Plan{failures: f}
-	p.comparison = planner.Comparison{Stored: stored, Desired: desired, Boundary: func(r planner.Record) bool { return api.IsBelow(placeOf(r), on) }}
+	p.comparison = planner.Comparison{Stored: stored, Desired: desired, Boundary: func(r planner.Record) bool { return api.IsBelow(PlaceOf(r), on) }}
 	all := p.comparison.SplitRoles(p.comparison.Differences())
 	for _, d := range all {
 		if d.Restricts() {
@@ -100,7 +100,7 @@ func (p *Plan) withoutTypeErrors(all Differences, types *enforcedTypes) (fitting
 
 // LimitDeletions fails if the plan has more deletions than most.
 func (p *Plan) LimitDeletions(most uint) error {
-	deletions := slices.DeleteFunc(slices.Clone(p.Differences), func(d *planner.Difference) bool { return !isDeletion(d) })
+	deletions := slices.DeleteFunc(slices.Clone(p.Differences), func(d *planner.Difference) bool { return !IsDeletion(d) })
 	if uint(len(deletions)) <= most {
 		return nil
 	}

@@ -66,9 +66,10 @@ type Desired struct {
 	// mentioned has the permissions that --reserved names or a row grants, even one that is expired or outside the resource.
 	mentioned map[string]bool
 
-	roleColumns map[string]bool
-	stopColumns planner.StopColumns
-	otherRoles  map[string]*permissionsv1.Role // those that the queries refer to
+	grantsEveryone bool // the query has that column
+	roleColumns    map[string]bool
+	stopColumns    planner.StopColumns
+	otherRoles     map[string]*permissionsv1.Role // those that the queries refer to
 }
 
 func (d *Desired) read(ctx context.Context, snapshot pgx.Tx) error {
@@ -124,6 +125,8 @@ func (d *Desired) query(ctx context.Context, conn *pgx.Conn, kind planner.Kind) 
 		has[c.Name] = true
 	}
 	switch kind {
+	case planner.Grant:
+		d.grantsEveryone = has["everyone"]
 	case planner.Role:
 		d.roleColumns = has
 	case planner.StoppedOn:
@@ -162,7 +165,7 @@ func (d *Desired) add(r row) {
 		d.mentioned[r.Name] = true
 	}
 	switch {
-	case !api.IsBelow(placeOf(r.Record), d.On):
+	case !api.IsBelow(PlaceOf(r.Record), d.On):
 		d.rows.Outside++
 	case r.until <= d.now:
 		d.rows.Expired++

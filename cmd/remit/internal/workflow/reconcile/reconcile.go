@@ -59,7 +59,7 @@ func (d *Desired) Plan(ctx context.Context) (*Plan, error) {
 
 // covers reports whether a record is the application's, and on or below the resource. Both sides use it.
 func (c *Comparison) covers(ctx context.Context, r planner.Record) (bool, error) {
-	if !api.IsBelow(placeOf(r), c.On) {
+	if !api.IsBelow(PlaceOf(r), c.On) {
 		return false, nil
 	}
 	provider, err := c.Remit.ProviderOf(ctx, columnsOf(r).Group)

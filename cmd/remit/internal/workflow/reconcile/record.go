@@ -29,8 +29,8 @@ func Plural(k planner.Kind) string {
 	}[k], k.Noun()+"s")
 }
 
-// placeOf returns the resource that a record belongs to.
-func placeOf(r planner.Record) string { return cmp.Or(r.Resource, api.ScopeInName(r.Name), "/") }
+// PlaceOf returns the resource that a record belongs to.
+func PlaceOf(r planner.Record) string { return cmp.Or(r.Resource, api.ScopeInName(r.Name), "/") }
 
 // columns are the fields of a record, under the names that queries and the JSON output use.
 type columns struct {

@@ -67,7 +67,7 @@ func parseRow(kind planner.Kind, columns []pgconn.FieldDescription, values [][]b
 		return r, err
 	}
 	if err = r.canonicalize(); err == nil {
-		r.until, err = parseExpiry(texts["until"])
+		r.until, err = ParseExpiry(texts["until"])
 	}
 	return r, err
 }
@@ -83,6 +83,13 @@ func checkValues(kind planner.Kind, texts map[string]string) error {
 		}
 	}
 	return nil
+}
+
+// Canonical validates what needs no other record. A grant or a stop without a principal is for everyone.
+func Canonical(record planner.Record) (planner.Record, error) {
+	r := row{Record: record}
+	err := r.canonicalize()
+	return r.Record, err
 }
 
 // canonicalize also validates what needs no other record.

@@ -20,10 +20,11 @@ type storedSide struct {
 	*Comparison
 	*stored.Project
 	ignored map[string]bool // what else remit stores there
-	// mentioned and stopColumns are those of the desired side.
-	mentioned   map[string]bool
-	stopColumns planner.StopColumns
-	types       *enforcedTypes
+	// grantsEveryone, mentioned and stopColumns are those of the desired side.
+	grantsEveryone bool
+	mentioned      map[string]bool
+	stopColumns    planner.StopColumns
+	types          *enforcedTypes
 }
 
 func (d *Desired) stored(ctx context.Context) (*storedSide, error) {
@@ -33,6 +34,7 @@ func (d *Desired) stored(ctx context.Context) (*storedSide, error) {
 	}
 	s := &storedSide{
 		Comparison: d.Comparison, Project: stored.NewProject(), ignored: map[string]bool{}, mentioned: d.mentioned, stopColumns: d.stopColumns, types: types,
+		grantsEveryone: d.grantsEveryone,
 	}
 	// The rows that follow the definitions would include the members of every group with a grant, so they come from a second export.
 	for _, withDefinitions := range []bool{true, false} {
@@ -90,6 +92,8 @@ func (s *storedSide) compares(ctx context.Context, e *stored.Entry) (bool, error
 		s.ignored["stops that need the column "+s.stopColumns.Lacks(e.Record)+" in --resource-stops"] = true
 	case e.IsReserved && !s.mentioned[e.Name]:
 		s.ignored["grants of the reserved permission "+cli.Name(e.Name)+" (see --reserved)"] = true
+	case e.Kind == planner.Grant && e.Principal == fsm.Everyone && !s.grantsEveryone:
+		s.ignored["grants that need the column everyone in --grants"] = true
 	default:
 		return true, nil
 	}

@@ -108,7 +108,7 @@ func newFailures(tenants Tenants) *failures {
 	}
 }
 
-func (f *failures) tenantOf(d *planner.Difference) string { return f.tenants.of(placeOf(d.Record)) }
+func (f *failures) tenantOf(d *planner.Difference) string { return f.tenants.of(PlaceOf(d.Record)) }
 
 // add fails the tenant of a path, unless the error is nil.
 func (f *failures) add(path string, err error) {

@@ -126,9 +126,9 @@ func (n *resolver) permission(of planner.Record, text string) string {
 
 // fail reports an error once for each tenant.
 func (n *resolver) fail(of planner.Record, err error) {
-	if key := [2]string{n.desired.Tenants.of(placeOf(of)), err.Error()}; !n.reported[key] {
+	if key := [2]string{n.desired.Tenants.of(PlaceOf(of)), err.Error()}; !n.reported[key] {
 		n.reported[key] = true
-		n.desired.failures.add(placeOf(of), err)
+		n.desired.failures.add(PlaceOf(of), err)
 	}
 }
 
@@ -160,7 +160,7 @@ func (d *Desired) addGroups(ctx context.Context, names *catalogue.Catalogue, all
 		case group == nil && !isCovered:
 			failParents(fmt.Errorf("%q does not exist, and is not scoped on or below %s: create it first", name, d.On))
 		case group != nil && isCovered && d.On != "/" && group.GetScope() != api.ScopeInName(name):
-			d.failures.add(placeOf(r), fmt.Errorf("%q has no scope, because the project does not use scopes: reconcile it with --on /", name))
+			d.failures.add(PlaceOf(r), fmt.Errorf("%q has no scope, because the project does not use scopes: reconcile it with --on /", name))
 		case isCovered && (group == nil || d.Queries[planner.Group] != ""):
 			d.Put(r, nil)
 		}

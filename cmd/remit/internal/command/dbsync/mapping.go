@@ -1,0 +1,235 @@
+package dbsync
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/definitions"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/reconcile"
+)
+
+func (e *endpoints) tables(db *outbox.Database) *relay.Database {
+	return relay.NewDatabase(db.Pool(), cmp.Or(e.mappingSchema, relay.DefaultSchema))
+}
+
+func (e *endpoints) mapped(o *outbox.Outbox) *relay.Endpoints {
+	return &relay.Endpoints{Database: e.tables(o.Database), Remit: o.Conn, Project: o.Project}
+}
+
+func addMappingFlag(cmd *cobra.Command, usage string) {
+	cmd.Flags().String("mapping", "", usage)
+	_ = cmd.MarkFlagFilename("mapping", "yaml", "yml")
+}
+
+func hasMapping(cmd *cobra.Command) bool { return cmd.Flag("mapping").Changed }
+
+func readMapping(cmd *cobra.Command) (*mapping.Mapping, error) {
+	path := cmd.Flag("mapping").Value.String()
+	if path == "" {
+		return nil, cli.Usagef("--mapping must name a mapping file")
+	}
+	if order := cmd.Flag("order"); order != nil && order.Changed {
+		return nil, cli.Usagef("--order is for an outbox: run the command once with --order, and once with --mapping")
+	}
+	text, err := cli.ReadTextFile(cmd, path, mapping.MaxFileBytes)
+	if err != nil {
+		return nil, err
+	}
+	m, err := mapping.Parse(text)
+	return m, inMapping(cmd, err)
+}
+
+// inMapping lists the errors of a mapping file.
+func inMapping(cmd *cobra.Command, err error) error {
+	if err == nil {
+		return nil
+	}
+	message := "cannot use " + cli.Name(cmd.Flag("mapping").Value.String()) + ":"
+	for line := range strings.SplitSeq(err.Error(), "\n") {
+		message += "\n  " + cli.Printable(line)
+	}
+	return &cli.Failure{Message: message, Cause: err}
+}
+
+// prepare reads the mapping file, validates it against the tables, and prints its warnings.
+func (e *endpoints) prepare(cmd *cobra.Command, db *outbox.Database) (*mapping.Mapping, *relay.Installation, error) {
+	m, err := readMapping(cmd)
+	if err != nil {
+		return nil, nil, err
+	}
+	in, err := e.tables(db).Prepare(cmd.Context(), m)
+	if err != nil {
+		return nil, nil, inMapping(cmd, err)
+	}
+	for _, warning := range in.Warnings {
+		cmd.PrintErrln("warning:", cli.Printable(warning))
+	}
+	return m, in, nil
+}
+
+func (e *endpoints) printMappingSQL(cmd *cobra.Command, db *outbox.Database, _ []string) error {
+	_, in, err := e.prepare(cmd, db)
+	if err == nil {
+		_, err = fmt.Fprint(cmd.OutOrStdout(), in.SQL)
+	}
+	return err
+}
+
+func (e *endpoints) installMapping(cmd *cobra.Command, db *outbox.Database) error {
+	if hasOutbox, err := db.IsUsed(cmd.Context()); err != nil {
+		return err
+	} else if hasOutbox && e.ignoresMapping(db) {
+		return cli.Usagef("--database-schema or search_path selects an outbox: to use a mapping too, add --mapping-schema %s here and for the relay", relay.DefaultSchema)
+	}
+	m, in, err := e.prepare(cmd, db)
+	if err == nil {
+		err = e.tables(db).Install(cmd.Context(), in)
+	}
+	if err != nil {
+		return err
+	}
+	return e.say(cmd, struct{}{}, "the mapping of "+cli.Count(len(m.Tables), "table")+" is ready: remit sync loads and follows it")
+}
+
+func (e *endpoints) newValidateCommand() *cobra.Command {
+	var paths []string
+	cmd := &cobra.Command{
+		Use:   "validate",
+		Short: "Check a mapping against the tables and the policy",
+		Long: `Fails if a mapping reads a table or column that the database lacks, or one of the wrong type. Run it in
+your CI, after the migrations. It changes nothing, and needs no node.
+
+With --policy, it also fails if the mapping names an undefined role or permission, has a path that fits
+no resource type, or owns records that a policy file owns.`,
+		Example: `  remit sync validate --mapping mapping.yaml
+  remit sync validate --mapping mapping.yaml --policy policy.yaml`,
+		Args: cli.ExactArgs(),
+		RunE: e.withDatabase(func(cmd *cobra.Command, db *outbox.Database, _ []string) error {
+			m, _, err := e.prepare(cmd, db)
+			policies := make([]*definitions.Policy, len(paths))
+			for i := 0; i < len(paths) && err == nil; i++ {
+				policies[i], err = definitions.ReadPolicy(cmd, paths[i])
+			}
+			if err == nil && len(paths) > 0 {
+				err = inMapping(cmd, m.CheckPolicies(policies))
+			}
+			if err != nil {
+				return err
+			}
+			return e.say(cmd, struct{}{}, "the mapping is valid")
+		}),
+	}
+	addMappingFlag(cmd, "the mapping `file` to check")
+	cmd.Flags().StringArrayVar(&paths, "policy", nil, "a policy `file` of the project; repeat it for each one")
+	return cmd
+}
+
+func (e *endpoints) newDiffCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "diff",
+		Short: "Show what a mapping would change",
+		Long: `A dry run that compares the mapped tables with remit. Use it before you install or change a mapping.
+Changes that are on their way appear as differences.
+
+The exit code is 0 if both agree, 1 if there are differences or bad rows, and 2 on error.`,
+		Example: `  remit sync diff --mapping mapping.yaml
+  remit sync diff -o json`,
+		Args: cli.ExactArgs(),
+		RunE: e.withRemit(func(cmd *cobra.Command, o *outbox.Outbox) (err error) {
+			var m *mapping.Mapping
+			if hasMapping(cmd) {
+				m, _, err = e.prepare(cmd, o.Database)
+			} else {
+				m, err = e.tables(o.Database).Installed(cmd.Context())
+			}
+			if err == nil {
+				err = findProject(cmd.Context(), o)
+			}
+			if err != nil {
+				return err
+			}
+			p, err := e.mapped(o).Preview(cmd.Context(), m)
+			if err != nil {
+				return err
+			}
+			if err := e.printPreview(cmd, p, o.Project); err != nil || len(p.Differences)+p.Bad == 0 {
+				return err
+			}
+			return cli.ErrDiffers
+		}),
+	}
+	addMappingFlag(cmd, "the mapping `file`; by default, the mapping that is installed")
+	return cmd
+}
+
+func (e *endpoints) printPreview(cmd *cobra.Command, p *relay.Preview, project string) error {
+	lines := describeBadRows(p.BadRows, p.Bad)
+	if n := len(p.Unclaimed); n > 0 {
+		outcome := "the relay will not lift any of them"
+		if p.Adopts {
+			outcome = "the load adopts each, and lifts it when its row changes"
+		}
+		lines = append(lines, fmt.Sprintf("rows yield %s that somebody else has placed, such as %s: %s", cli.Count(n, "restriction"), p.Unclaimed[0], outcome))
+	}
+	if len(p.Differences) == 0 || e.Output == cli.AsJSON {
+		return e.say(cmd, p, append(lines, fmt.Sprintf("no differences in project %s: read %s", project, cli.Count(p.Rows, "row")))...)
+	}
+	summary := fmt.Sprintf("would apply %s to project %s: %s", cli.Count(len(p.Differences), "change"), project, reconcile.Summary(p.Differences))
+	return errors.Join(printDifferences(cmd, p.Differences), cli.WriteLines(cmd, append(lines, summary)))
+}
+
+func describeBadRows(rows []relay.BadRow, total int) (lines []string) {
+	for _, row := range rows {
+		lines = append(lines, cli.Printable(row.String()))
+	}
+	if total > len(rows) {
+		lines = append(lines, fmt.Sprintf("and %d more bad rows", total-len(rows)))
+	}
+	return lines
+}
+
+func (e *endpoints) newConfirmCommand() *cobra.Command {
+	confirm := cli.Confirmation{Verb: "confirm"}
+	cmd := &cobra.Command{
+		Use:   "confirm",
+		Short: "Resume a mapping after reviewing a dry run",
+		Long: `The relays of a mapping write nothing if the database has been restored or copied, and hold back a load
+that exceeds --max-deletions. This command shows what they would change, and lets them continue if you agree.
+
+A restored database gives back the access that was revoked since its backup, so review the additions too.`,
+		Example: `  remit sync confirm
+  remit sync confirm --yes`,
+		Args: cli.ExactArgs(),
+		RunE: e.withRemit(func(cmd *cobra.Command, o *outbox.Outbox) error {
+			if err := findProject(cmd.Context(), o); err != nil {
+				return err
+			}
+			isReviewed := false
+			err := e.mapped(o).Confirm(cmd.Context(), func(why string, p *relay.Preview) error {
+				isReviewed = true
+				cmd.PrintErrln("note:", cli.Printable(why))
+				if err := e.printPreview(cmd, p, o.Project); err != nil {
+					return err
+				}
+				return confirm.Agree(cmd, "Make project "+o.Project+" follow these tables?", "this makes project "+o.Project+" follow these tables")
+			})
+			switch {
+			case err != nil || isReviewed && e.Output == cli.AsJSON:
+				return err
+			case isReviewed:
+				return cli.WriteLines(cmd, []string{"confirmed: remit sync applies the changes"})
+			}
+			return e.say(cmd, struct{}{}, "nothing awaits a confirmation")
+		}),
+	}
+	confirm.AddFlag(cmd)
+	return cmd
+}

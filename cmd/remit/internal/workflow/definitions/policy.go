@@ -1,0 +1,52 @@
+package definitions
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
+)
+
+// A Policy is what other owners of a project's data need to know of a policy file.
+type Policy struct {
+	planner.State
+	Path  string
+	Types *fsm.Schema // nil if it has none
+	file  *file
+}
+
+// ReadPolicy needs no node, and prints the errors in the file.
+func ReadPolicy(cmd *cobra.Command, path string) (*Policy, error) {
+	f, err := parseFile(cmd, path)
+	if err != nil {
+		return nil, err
+	}
+	records, _ := f.records(time.Now())
+	return &Policy{records, f.path, f.types.schema, f}, nil
+}
+
+// Prunes reports whether --prune deletes records of a kind on any resource or scope that matches a pattern. It is empty for no scope.
+func (p *Policy) Prunes(kind planner.Kind, pattern string) bool {
+	f, segments := p.file, strings.Split(pattern, "/")
+	if pattern == "" {
+		return kind == planner.Group && f.ownsGroups
+	}
+	for _, owned := range slices.AppendSeq(slices.Clone(f.ownsResources), maps.Keys(f.ownsExactly)) {
+		example := slices.Clone(segments)
+		for i, segment := range strings.Split(owned, "/") {
+			if i < len(example) && example[i] == index.Wildcard && segment != index.Wildcard && segment != "" {
+				example[i] = segment
+			}
+		}
+		if f.owns(strings.ReplaceAll(strings.Join(example, "/"), index.Wildcard, "any")) {
+			return f.hasSection(kind)
+		}
+	}
+	return false
+}

@@ -1,0 +1,111 @@
+package mapping
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// A Relation is a table, as PostgreSQL's catalog describes it.
+type Relation struct {
+	Schema, Name string
+	Columns      map[string]*column
+	// Keys are the unique keys without NULLs, with the primary key first.
+	Keys [][]string
+	// Indexed are the columns with which an index starts.
+	Indexed []string
+	// IsRegular means that it and its partitions are logged tables, so that only statements change their rows.
+	IsRegular bool
+}
+
+type column struct {
+	Name string
+	// Type is the base type of a domain, without a length.
+	Type               string
+	IsNullable, IsEnum bool
+	// IsLoose means that different texts can be equal, as with citext.
+	IsLoose bool
+}
+
+// SQL returns its quoted name.
+func (r *Relation) SQL() string { return pgx.Identifier{r.Schema, r.Name}.Sanitize() }
+
+// find takes a name as it is written or, as SQL does, in lowercase.
+func (r *Relation) find(name string) (*column, error) {
+	for _, spelling := range []string{name, strings.ToLower(name)} {
+		if c := r.Columns[spelling]; c != nil {
+			return c, nil
+		}
+	}
+	return nil, fmt.Errorf("table %s has no column %q", r.Name, name)
+}
+
+// A Catalog has the tables that a mapping reads, by their names in it.
+type Catalog map[string]*Relation
+
+// ReadCatalog takes no locks on the tables.
+func (m *Mapping) ReadCatalog(ctx context.Context, tx pgx.Tx) (c Catalog, err error) {
+	var written, schemas, names []string
+	for _, t := range m.Tables {
+		written = append(written, t.Reads()...)
+	}
+	for _, name := range written {
+		schema, name := m.Qualify(name)
+		schemas, names = append(schemas, schema), append(names, name)
+	}
+	// A trigger cannot read a virtual generated column.
+	err = tx.QueryRow(ctx, `
+		SELECT coalesce(json_object_agg(w.written, json_build_object('Schema', w.schema, 'Name', w.name,
+			'Columns', (
+				SELECT json_object_agg(attname, json_build_object('Name', attname, 'Type', format_type(b.oid, -1), 'IsNullable', NOT attnotnull,
+					'IsEnum', b.typtype = 'e',
+					'IsLoose', b.typname = 'citext' OR EXISTS (SELECT FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic)))
+				FROM pg_attribute JOIN pg_type t ON t.oid = atttypid JOIN pg_type b ON b.oid = coalesce(nullif(t.typbasetype, 0), t.oid)
+				WHERE attrelid = c.oid AND attnum > 0 AND attgenerated <> 'v'),
+			'Keys', (
+				SELECT json_agg(k.names ORDER BY indisprimary DESC, k.names) FROM pg_index, LATERAL (
+					SELECT array_agg(attname ORDER BY n) AS names FROM unnest(indkey) WITH ORDINALITY u (number, n)
+					JOIN pg_attribute ON attrelid = c.oid AND attnum = number AND attnotnull WHERE n <= indnkeyatts) k
+				WHERE indrelid = c.oid AND indisunique AND indisvalid AND indpred IS NULL AND cardinality(k.names) = indnkeyatts),
+			'Indexed', ARRAY(SELECT attname FROM pg_index JOIN pg_attribute ON attrelid = c.oid AND attnum = indkey[0] WHERE indrelid = c.oid),
+			'IsRegular', (
+				WITH RECURSIVE tree (oid) AS (SELECT c.oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = tree.oid)
+				SELECT bool_and(p.relkind IN ('r', 'p') AND p.relpersistence = 'p' AND (p.relispartition OR p.oid = c.oid))
+				FROM tree JOIN pg_class p USING (oid)))), '{}')
+		FROM unnest($1::text[], $2::text[], $3::text[]) w (written, schema, name)
+		JOIN pg_namespace s ON s.nspname = w.schema::name JOIN pg_class c ON c.relnamespace = s.oid AND c.relname = w.name::name`,
+		written, schemas, names).Scan(&c)
+	return c, err
+}
+
+// Qualify splits the name of a table.
+func (m *Mapping) Qualify(table string) (schema, name string) {
+	if schema, name, isQualified := strings.Cut(table, "."); isQualified {
+		return schema, name
+	}
+	return m.Schema, table
+}
+
+// Reads returns the names of the table, and of those that it looks up.
+func (t *Table) Reads() []string {
+	all := []string{t.Name}
+	for _, d := range t.With {
+		if table, _, err := parseLookup(d.SQL); err == nil {
+			all = append(all, table)
+		}
+	}
+	return all
+}
+
+func (c Catalog) relation(name string) (*Relation, error) {
+	switch r := c[name]; {
+	case r == nil:
+		return nil, fmt.Errorf("table %q does not exist: check its case and its schema", name)
+	case !r.IsRegular:
+		return nil, fmt.Errorf("%s can change without a trigger: views, unlogged and foreign tables, and inheritance are not supported", name)
+	default:
+		return r, nil
+	}
+}

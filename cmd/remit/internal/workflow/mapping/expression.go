@@ -1,0 +1,194 @@
+package mapping
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// An expression may depend only on columns, because nothing else has a trigger. So it is rebuilt from tokens that are known to be safe, and
+// PostgreSQL checks its syntax and types.
+
+func words(text string) map[string]bool {
+	all := map[string]bool{}
+	for word := range strings.FieldsSeq(text) {
+		all[word] = true
+	}
+	return all
+}
+
+var (
+	keywords  = words("all and any array between case distinct else end false from ilike in is like not null or then true when")
+	functions = words(`abs array_length array_position array_remove array_to_string btrim cardinality coalesce concat concat_ws greatest least
+		left length lower lpad ltrim make_interval md5 num_nonnulls nullif regexp_replace replace right rpad rtrim split_part starts_with
+		string_to_array strpos substr substring to_timestamp trim upper`)
+	castTypes = words("bigint bool boolean date int int2 int4 int8 integer interval jsonb numeric smallint text timestamp timestamptz uuid varchar")
+
+	token      = regexp.MustCompile(`^(?:[\pL_][\pL\pN_]*|"(?:[^"]|"")+"|'(?:[^']|'')*'|\d+(?:\.\d+)?|::|[-+*/<>=~!@#%^&|?]+|[(),.\[\]])`)
+	identifier = regexp.MustCompile(`^[\pL_"]`)
+	clockText  = regexp.MustCompile(`(?i)\b(now|today|tomorrow|yesterday)\b`)
+	clockWord  = regexp.MustCompile(`^(now|age|current_(date|time|timestamp)|localtime(stamp)?|(clock|statement|transaction)_timestamp)$`)
+	timeType   = regexp.MustCompile(`^(date|time|to_timestamp)`)
+
+	errClock = errors.New("it reads the clock, which changes without a trigger: use until for an expiry")
+)
+
+// maxExpressionBytes bounds expressions that use each other repeatedly.
+const maxExpressionBytes = 32 << 10
+
+// Literal quotes a string, whatever standard_conforming_strings is. The result can be within dollar quotes.
+func Literal(text string) string {
+	quoted := "'" + strings.ReplaceAll(text, "'", "''") + "'"
+	if strings.ContainsAny(text, `\$`) {
+		return "E" + strings.NewReplacer(`\`, `\\`, "$", `\044`).Replace(quoted)
+	}
+	return quoted
+}
+
+func tokenize(text string) (all []string, err error) {
+	depth := 0
+	for text = strings.TrimSpace(text); text != "" && depth >= 0; {
+		t := token.FindString(text)
+		if t == "" || !strings.ContainsAny(t[:1], `'"`) && (strings.Contains(t, "--") || strings.Contains(t, "/*")) {
+			return nil, fmt.Errorf("unexpected %.10q", text)
+		}
+		all, text, depth = append(all, t), strings.TrimSpace(text[len(t):]), depth+nesting[t]
+	}
+	if depth != 0 {
+		return nil, errors.New("its parentheses do not match")
+	}
+	return all, nil
+}
+
+var nesting = map[string]int{"(": 1, ")": -1}
+
+func unquote(token string) string {
+	if quote := token[:1]; quote == `"` || quote == "'" {
+		return strings.ReplaceAll(token[1:len(token)-1], quote+quote, quote)
+	}
+	return token
+}
+
+// An equality compares a column of a looked-up table with an expression.
+type equality struct{ column, value string }
+
+// parseLookup reads "members.id = member_id", or several of these with "and".
+func parseLookup(text string) (table string, all []equality, err error) {
+	tokens, err := tokenize(text)
+	start, depth := 0, 0
+	for i, t := range append(tokens, "and") {
+		if depth += nesting[t]; err != nil || depth > 0 || !strings.EqualFold(t, "and") {
+			continue
+		}
+		term := tokens[start:i]
+		n := slices.Index(term, "=")
+		if n != 3 && n != 5 || term[1] != "." || term[n-2] != "." || n == len(term)-1 {
+			return "", nil, errors.New("expected TABLE.COLUMN = EXPRESSION, or several of these with and")
+		}
+		name := unquote(term[n-3])
+		if n == 5 {
+			name = unquote(term[0]) + "." + name
+		}
+		if table != "" && name != table {
+			return "", nil, errors.New("it can read only one table: add another lookup")
+		}
+		table, all, start = name, append(all, equality{unquote(term[n-1]), strings.Join(term[n+1:], " ")}), i+1
+	}
+	return table, all, err
+}
+
+// A reference is a column of the row, or of a lookup.
+type reference struct {
+	*column
+	of *Watch
+}
+
+func (r reference) sql() string { return r.of.alias + "." + pgx.Identifier{r.Name}.Sanitize() }
+
+type expression struct {
+	sql   string
+	reads []reference
+	// mayBeNull is a guess, for a warning.
+	mayBeNull bool
+}
+
+// compile resolves the names in an expression.
+func (s *Source) compile(text string) (e expression, err error) {
+	tokens, err := tokenize(text)
+	var out strings.Builder
+	hasTime, hasClock, hasDefault := false, false, false
+	for tokens = append(tokens, "", ""); err == nil && tokens[0] != ""; tokens = tokens[1:] {
+		t, word, next := tokens[0], strings.ToLower(tokens[0]), strings.ToLower(tokens[1])
+		switch {
+		case t == "::":
+			if t, tokens, hasTime = t+next, tokens[1:], hasTime || timeType.MatchString(next); !castTypes[next] {
+				err = fmt.Errorf("a cast to %q is not supported", next)
+			}
+		case t[0] == '\'':
+			t, hasClock = Literal(unquote(t)), hasClock || clockText.MatchString(t)
+		case t == "." || word == "select" || word == "exists":
+			err = errors.New("it can only read columns: look up other tables under with")
+		case !identifier.MatchString(t), keywords[word]:
+			hasDefault = hasDefault || t == ")" && next == "is"
+		case next == "(" && functions[word], castTypes[word] && strings.HasPrefix(next, "'"):
+			hasTime, hasDefault = hasTime || timeType.MatchString(word), hasDefault || word == "coalesce"
+		case clockWord.MatchString(word) && (next == "(" || strings.ContainsRune(word, '_')):
+			err = errClock
+		case next == "(":
+			err = fmt.Errorf("the function %s is not supported: store its result in a column", t)
+		default:
+			name := unquote(t)
+			if next == "." && tokens[2] != "" {
+				name, tokens = name+"."+unquote(tokens[2]), tokens[2:]
+			}
+			var named expression
+			named, err = s.resolve(name)
+			isTested := strings.EqualFold(tokens[1], "is")
+			for _, r := range named.reads {
+				if hasTime = hasTime || timeType.MatchString(r.Type); r.IsLoose && r.sql() == named.sql && tokens[1] != "::" && !isTested {
+					err = fmt.Errorf("%s does not compare like text: write lower(%[1]s::text)", name)
+				}
+				if !slices.Contains(e.reads, r) {
+					e.reads = append(e.reads, r)
+				}
+			}
+			t, e.mayBeNull = named.sql, e.mayBeNull || named.mayBeNull && !isTested
+		}
+		if out.WriteString(t + " "); out.Len() > maxExpressionBytes {
+			err = errors.New("it is too long")
+		}
+	}
+	if err == nil && hasTime && hasClock {
+		err = errClock
+	}
+	if err != nil {
+		return e, fmt.Errorf("invalid expression %.200q: %w", text, err)
+	}
+	e.sql, e.mayBeNull = "("+strings.TrimSpace(out.String())+")", e.mayBeNull && !hasDefault
+	return e, nil
+}
+
+// resolve returns what a name stands for: an expression under let, a column, or a column of a lookup.
+func (s *Source) resolve(name string) (expression, error) {
+	if e, ok := s.lets[name]; ok {
+		return e, nil
+	}
+	of := s.Watches[0]
+	if lookup, rest, isQualified := strings.Cut(name, "."); isQualified {
+		i := slices.IndexFunc(s.Watches, func(w *Watch) bool { return w.Lookup == lookup })
+		if i < 1 {
+			return expression{}, fmt.Errorf("unknown lookup %q: define it under with, before its first use", lookup)
+		}
+		of, name = s.Watches[i], rest
+	}
+	c, err := of.Relation.find(name)
+	if err != nil {
+		return expression{}, err
+	}
+	r := reference{c, of}
+	return expression{r.sql(), []reference{r}, c.IsNullable || of.Lookup != ""}, nil
+}

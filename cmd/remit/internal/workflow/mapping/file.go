@@ -1,0 +1,233 @@
+// Package mapping says what the rows of an application's tables mean in remit. It parses a mapping file, binds it to PostgreSQL's catalog,
+// and evaluates rows. It stores nothing and does not call remit: package relay does both.
+package mapping
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// MaxFileBytes bounds a mapping file.
+const MaxFileBytes = 256 << 10
+
+// A File is the content of a mapping file. The database stores it as JSON.
+type File struct {
+	// Name tells several mappings of one project apart.
+	Name    string   `json:"name,omitempty"`
+	Project string   `json:"project,omitempty"`
+	Tables  []*Table `json:"tables"`
+	Owns    []*Rule  `json:"owns,omitempty"`
+	// Adopt makes every load claim the existing restrictions that rows newly yield, as the first one does.
+	Adopt bool `json:"adopt,omitempty"`
+	// Schema has the tables whose names do not include one.
+	Schema string `json:"schema"`
+}
+
+// A Table has the rules for each of its rows.
+type Table struct {
+	Name   string `json:"name"`
+	Tenant string `json:"tenant,omitempty"`
+	// Key identifies a row. Binding sets it if the file does not.
+	Key   []string     `json:"key"`
+	With  []Definition `json:"with,omitempty"`
+	Let   []Definition `json:"let,omitempty"`
+	Rules []*Rule      `json:"rules"`
+	line  int
+}
+
+// A Definition names a lookup or an expression.
+type Definition struct {
+	Name string `json:"name"`
+	SQL  string `json:"sql"`
+	line int
+}
+
+// A Rule yields one kind of record.
+type Rule struct {
+	Kind string `json:"kind"`
+	// Fields have templates: alternatives, or the elements of a list.
+	Fields   map[string][]string `json:"fields"`
+	If       string              `json:"if,omitempty"`
+	Everyone bool                `json:"everyone,omitempty"`
+	Optional bool                `json:"optional,omitempty"`
+	line     int
+}
+
+// Parse reads a mapping file. Its errors have line numbers.
+func Parse(text string) (*Mapping, error) {
+	var document yaml.Node
+	if err := yaml.Load([]byte(text), &document); err != nil {
+		return nil, fmt.Errorf(`invalid YAML: %w; write one document, indent with spaces, and quote templates, as in "user:{id}"`, err)
+	}
+	p, f := new(parser), new(File)
+	top := p.fields(document.Content[0], "name", "project", "schema", "tenant", "tables", "owns", "adopt")
+	f.Name, f.Project, f.Schema = p.text(top["name"]), p.text(top["project"]), cmp.Or(p.text(top["schema"]), "public")
+	tenant := p.tenant(top["tenant"], "")
+	p.entries(top["tables"], func(key, value *yaml.Node) { f.Tables = append(f.Tables, p.table(key, value, tenant)) })
+	if f.Owns, f.Adopt = p.rules(top["owns"]), p.truth(top["adopt"]); len(f.Tables) == 0 {
+		p.fail(document.Content[0], "the mapping has no tables: list them under tables")
+	}
+	if err := errors.Join(p.errors...); err != nil {
+		return nil, err
+	}
+	return New(f)
+}
+
+// at adds a line of the file to an error. A mapping from the database has none.
+func at(line int, err error) error {
+	if err == nil || line == 0 {
+		return err
+	}
+	return fmt.Errorf("line %d: %w", line, err)
+}
+
+// A parser collects errors. Its methods take nil for an absent node.
+type parser struct{ errors []error }
+
+func (p *parser) fail(n *yaml.Node, format string, args ...any) {
+	if len(p.errors) < 20 {
+		p.errors = append(p.errors, at(n.Line, fmt.Errorf(format, args...)))
+	}
+}
+
+func (p *parser) is(n *yaml.Node, kind yaml.Kind, expected string) bool {
+	switch {
+	case n == nil:
+	case n.Kind == yaml.AliasNode, n.Style&yaml.TaggedStyle != 0, n.Tag == "!": // "if: ! private" would lose its negation
+		p.fail(n, "YAML aliases and tags are not supported: quote a value that starts with * or !")
+	case n.Kind != kind:
+		p.fail(n, "expected %s", expected)
+	default:
+		return true
+	}
+	return false
+}
+
+func (p *parser) text(n *yaml.Node) string {
+	if !p.is(n, yaml.ScalarNode, `a string; templates need quotes, as in "{id}"`) {
+		return ""
+	}
+	if n.ShortTag() == "!!null" || strings.TrimSpace(n.Value) == "" || strings.ContainsRune(n.Value, 0) {
+		p.fail(n, "invalid value %q: expected text", n.Value)
+	}
+	return n.Value
+}
+
+func (p *parser) texts(n *yaml.Node) (all []string) {
+	if n == nil {
+		return nil
+	}
+	if n.Kind != yaml.SequenceNode {
+		return []string{p.text(n)}
+	}
+	if len(n.Content) == 0 {
+		p.fail(n, "the list is empty: remove it, or add a value")
+	}
+	for _, element := range n.Content {
+		all = append(all, p.text(element))
+	}
+	return all
+}
+
+func (p *parser) truth(n *yaml.Node) bool {
+	text := strings.ToLower(p.text(n))
+	if text != "" && text != "true" && text != "false" {
+		p.fail(n, "invalid value %q: expected true or false", n.Value)
+	}
+	return text == "true"
+}
+
+func (p *parser) entries(n *yaml.Node, take func(key, value *yaml.Node)) {
+	if !p.is(n, yaml.MappingNode, "names with values, as in {name: value}") {
+		return
+	}
+	seen := map[string]bool{}
+	for pair := range slices.Chunk(n.Content, 2) {
+		if name := p.text(pair[0]); seen[name] {
+			p.fail(pair[0], "%q appears twice", name)
+		}
+		seen[pair[0].Value] = true
+		take(pair[0], pair[1])
+	}
+}
+
+func (p *parser) fields(n *yaml.Node, known ...string) map[string]*yaml.Node {
+	all := map[string]*yaml.Node{}
+	p.entries(n, func(key, value *yaml.Node) {
+		if all[key.Value] = value; !slices.Contains(known, key.Value) {
+			p.fail(key, "unknown field %q: expected one of %s; quote a value that has a comma", key.Value, strings.Join(known, ", "))
+		}
+	})
+	return all
+}
+
+func (p *parser) tenant(n *yaml.Node, inherited string) string {
+	if n != nil && n.ShortTag() == "!!null" {
+		return ""
+	}
+	return cmp.Or(p.text(n), inherited)
+}
+
+func (p *parser) table(key, n *yaml.Node, tenant string) *Table {
+	fields := map[string]*yaml.Node{"rules": n}
+	if n.Kind != yaml.SequenceNode {
+		fields = p.fields(n, "tenant", "key", "with", "let", "rules")
+	}
+	t := &Table{
+		Name: key.Value, Tenant: p.tenant(fields["tenant"], tenant), Key: p.texts(fields["key"]),
+		With: p.definitions(fields["with"]), Let: p.definitions(fields["let"]), Rules: p.rules(fields["rules"]), line: key.Line,
+	}
+	if len(t.Rules) == 0 && len(p.errors) == 0 {
+		p.fail(key, "table %s has no rules", t.Name)
+	}
+	return t
+}
+
+func (p *parser) definitions(n *yaml.Node) (all []Definition) {
+	p.entries(n, func(key, value *yaml.Node) { all = append(all, Definition{key.Value, p.text(value), key.Line}) })
+	return all
+}
+
+func (p *parser) rules(n *yaml.Node) (all []*Rule) {
+	if !p.is(n, yaml.SequenceNode, "a list of rules, each starting with -") {
+		return nil
+	}
+	for _, element := range n.Content {
+		p.entries(element, func(key, value *yaml.Node) {
+			if _, known := syntaxes[key.Value]; known {
+				all = append(all, p.rule(key, value))
+			} else {
+				p.fail(key, "unknown rule %q: expected one of %s", key.Value, strings.Join(slices.Sorted(maps.Keys(syntaxes)), ", "))
+			}
+		})
+	}
+	return all
+}
+
+func (p *parser) rule(key, n *yaml.Node) *Rule {
+	slots := syntaxes[key.Value].slots
+	names := slices.Sorted(maps.Keys(slots))
+	fields := p.fields(n, append(names, "everyone", "if", "optional")...)
+	r := &Rule{
+		Kind: key.Value, Fields: map[string][]string{}, If: p.text(fields["if"]),
+		Everyone: p.truth(fields["everyone"]), Optional: p.truth(fields["optional"]), line: key.Line,
+	}
+	for _, name := range names {
+		switch value := fields[name]; {
+		case value == nil:
+		case slots[name].isList():
+			r.Fields[name] = p.texts(value)
+		case value.Kind == yaml.MappingNode && len(value.Content) == 2 && value.Content[0].Value == "first":
+			r.Fields[name] = p.texts(value.Content[1])
+		default:
+			r.Fields[name] = []string{p.text(value)}
+		}
+	}
+	return r
+}

@@ -1,0 +1,66 @@
+package mapping
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/definitions"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/reconcile"
+	"github.com/remit-io/remit/index"
+)
+
+// CheckPolicies fails if the mapping uses what no policy file defines, or if it and a file would delete each other's records.
+func (m *Mapping) CheckPolicies(policies []*definitions.Policy) error {
+	var all []error
+	require := func(kind planner.Kind, names []string) {
+		for _, name := range names {
+			if !slices.ContainsFunc(policies, func(p *definitions.Policy) bool { return p.Has(planner.Record{Kind: kind, Name: name}) }) {
+				all = append(all, fmt.Errorf("%s %q is not in the policy: define it there, or correct the mapping", kind, name))
+			}
+		}
+	}
+	roles, permissions := m.Names()
+	require(planner.Role, roles)
+	require(planner.Permission, permissions)
+	for _, p := range policies {
+		for _, r := range slices.SortedFunc(maps.Keys(p.Records), planner.Record.Compare) {
+			if !r.Kind.IsRestriction() && m.Owns(r) {
+				all = append(all, fmt.Errorf("the mapping would delete a %s of %s (%s): narrow the mapping with owns",
+					r.Kind.Noun(), p.Path, reconcile.Describe(&planner.Difference{Record: r})))
+			}
+		}
+		for _, t := range m.Tables {
+			for _, r := range m.rules[t] {
+				all = append(all, at(r.line, r.checkPolicy(p)))
+			}
+		}
+	}
+	return errors.Join(all...)
+}
+
+var variableSegment = regexp.MustCompile(`[^/]*\{[^/]*`)
+
+func (r *rule) checkPolicy(p *definitions.Policy) error {
+	for _, t := range slices.Concat(r.templates[r.placeSlot()], r.templates[parentSlot]) {
+		path := t.text
+		if t.isScopable {
+			_, path, _ = strings.Cut(path, "@")
+		}
+		if strings.Contains(path, ":path}") { // which can be anywhere
+			continue
+		}
+		path = variableSegment.ReplaceAllString(path, index.Wildcard)
+		if t.slot != parentSlot && r.kind != planner.Membership && p.Prunes(r.kind, path) {
+			return fmt.Errorf("applying the policy with --prune would delete what the rule yields for %s: narrow owns in %s", t.text, p.Path)
+		}
+		if path != "" && p.Types.CheckPath(path) != nil {
+			return fmt.Errorf("%s fits no resource type in %s", t.text, p.Path)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,220 @@
+package mapping
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+// Settings must apply to a transaction that reads sources. Values then have the same text as in triggers, only built-in operators are visible,
+// and a query fails instead of omitting the rows that a policy hides.
+const Settings = `SET LOCAL search_path = pg_catalog; SET LOCAL row_security = off; SET LOCAL DateStyle = 'ISO, MDY'; SET LOCAL TimeZone = UTC;
+	SET LOCAL jit = off; SET LOCAL enable_seqscan = off; SET LOCAL enable_mergejoin = off; SET LOCAL enable_hashjoin = on;
+	SET LOCAL enable_sort = on; SET LOCAL enable_bitmapscan = on; SET LOCAL max_parallel_workers_per_gather = 0`
+
+// maxResults bounds what the lookups of one row can multiply to.
+const maxResults = 50_000
+
+var (
+	errTooMany = fmt.Errorf("its lookups match more than %d rows: put the rule on the table that has them", maxResults)
+	// keyCharacters finds most keys of another type without a query for each.
+	keyCharacters = map[string]string{"integer": "-0123456789", "uuid": "-0123456789abcdef"}
+)
+
+// query runs a statement, whose failure leaves the transaction usable.
+func query(ctx context.Context, tx pgx.Tx, read func(pgx.Rows) error, sql string, args ...any) error {
+	var b pgx.Batch
+	b.Queue(`SAVEPOINT source`)
+	b.Queue(sql, args...).Query(read)
+	err := tx.SendBatch(ctx, &b).Close()
+	if err != nil && !tx.Conn().IsClosed() {
+		if _, err := tx.Exec(ctx, `ROLLBACK TO source; RELEASE source`); err != nil {
+			return err
+		}
+	}
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "42501" {
+		err = fmt.Errorf("%w: grant the database user SELECT, and BYPASSRLS if the table has row-level security", err)
+	}
+	return err
+}
+
+// Keys returns the keys of the next rows after one, or of the first rows.
+func (s *Source) Keys(ctx context.Context, tx pgx.Tx, after string, limit int) (keys []string, err error) {
+	w, where := s.Watches[0], ""
+	columns := strings.Join(w.keyColumns("t"), ", ")
+	if values := s.parseKey(after); values != nil {
+		for i, c := range w.key {
+			values[i] = Literal(values[i]) + "::" + c.Type
+		}
+		where = " WHERE (" + columns + ") > (" + strings.Join(values, ", ") + ")"
+	}
+	err = query(ctx, tx, func(rows pgx.Rows) (err error) {
+		keys, err = pgx.CollectRows(rows, pgx.RowTo[string])
+		return err
+	}, fmt.Sprintf("SELECT %s FROM %s t%s ORDER BY %s LIMIT %d", w.KeySQL("t"), w.Relation.SQL(), where, columns, limit))
+	return keys, err
+}
+
+// parseKey returns nil if no row can have the key, as after a change of its type.
+func (s *Source) parseKey(key string) (values []string) {
+	columns := s.Watches[0].key
+	if json.Unmarshal([]byte(key), &values) != nil || len(values) != len(columns) {
+		return nil
+	}
+	for i, c := range columns {
+		if valid := keyCharacters[c.family()]; valid != "" && strings.Trim(values[i], valid) != "" || c.Type == "uuid" && len(values[i]) != 36 {
+			return nil
+		}
+	}
+	return values
+}
+
+// from returns a FROM clause for the rows with some keys.
+func (s *Source) from(keys []string) (sql string, args []any) {
+	w := s.Watches[0]
+	columns := make([][]string, len(w.key))
+	for _, key := range keys {
+		for i, value := range s.parseKey(key) {
+			columns[i] = append(columns[i], value)
+		}
+	}
+	var arrays, names, on []string
+	for i, name := range w.keyColumns("t") {
+		arrays, names = append(arrays, fmt.Sprintf("$%d::%s[]", i+1, w.key[i].Type)), append(names, fmt.Sprint("c", i))
+		on, args = append(on, name+" = k."+names[i]), append(args, columns[i])
+	}
+	var selected []string
+	for _, name := range w.Columns {
+		selected = append(selected, pgx.Identifier{name}.Sanitize())
+	}
+	// OFFSET keeps the planner from reading the whole table for each page of a scan.
+	return fmt.Sprintf(" FROM unnest(%s) k (%s) CROSS JOIN LATERAL (SELECT %s FROM %s t WHERE %s OFFSET 0) t", strings.Join(arrays, ", "),
+		strings.Join(names, ", "), strings.Join(selected, ", "), w.Relation.SQL(), strings.Join(on, " AND ")), args
+}
+
+// Evaluate returns those of the first n rows that exist, by key. It stops early if bad or large rows take long, but always makes progress.
+// An error concerns the whole source, so without keys it validates the rules.
+func (s *Source) Evaluate(ctx context.Context, tx pgx.Tx, keys []string) (all map[string]*Row, n int, err error) {
+	const maxSearch = 100 * time.Millisecond
+	if all, err = s.read(ctx, tx, keys); len(keys) == 0 || !isDataError(err) {
+		return all, len(keys), err
+	}
+	all, err = s.read(ctx, tx, nil) // which fails if a constant is invalid, such as a renamed enum label
+	// A binary search isolates the rows whose values make the query fail, as in a cast.
+	for size, began := (len(keys)+1)/2, time.Now(); err == nil && n < len(keys) && (n == 0 || time.Since(began) < maxSearch); {
+		size = min(size, len(keys)-n)
+		switch rows, cause := s.read(ctx, tx, keys[n:n+size]); {
+		case !isDataError(cause):
+			maps.Copy(all, rows)
+			n, size, err = n+size, 2*size, cause
+		case size > 1:
+			size /= 2
+		default:
+			n, err = n+1, s.addUnreadable(ctx, tx, keys[n], cause, all)
+		}
+	}
+	return all, n, err
+}
+
+func (s *Source) addUnreadable(ctx context.Context, tx pgx.Tx, key string, cause error, all map[string]*Row) error {
+	from, args := s.from([]string{key})
+	err := query(ctx, tx, func(rows pgx.Rows) error {
+		for rows.Next() {
+			all[key] = &Row{Tenant: s.mapping.TenantAt(string(rows.RawValues()[0])), Err: cause, Holds: s.Watches[0].InsertRevokes}
+		}
+		return rows.Err()
+	}, "SELECT "+s.Watches[0].TenantSQL("t")+from, args...)
+	if isDataError(err) { // the key itself does not fit its type any more
+		return nil
+	}
+	return err
+}
+
+func isDataError(err error) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	const dataException, limitExceeded = "22", "54"
+	return ok && (strings.HasPrefix(e.Code, dataException) || strings.HasPrefix(e.Code, limitExceeded)) || errors.Is(err, errTooMany)
+}
+
+func (s *Source) read(ctx context.Context, tx pgx.Tx, keys []string) (map[string]*Row, error) {
+	outputs, all := make([]string, len(s.outputs)), map[string]*Row{}
+	for i, e := range s.outputs {
+		outputs[i] = e.sql
+	}
+	from, args := s.from(keys)
+	var invalid error
+	err := query(ctx, tx, func(rows pgx.Rows) error {
+		if rows.Err() != nil || len(rows.FieldDescriptions()) == 0 { // the statement has failed
+			rows.Close()
+			return rows.Err()
+		}
+		r := result{Source: s, fields: rows.FieldDescriptions(), types: tx.Conn().TypeMap()}
+		invalid = r.checkTypes()
+		for n := 0; invalid == nil && rows.Next(); n++ {
+			if r.values = rows.RawValues(); n == maxResults {
+				invalid = errTooMany
+			}
+			key := string(r.values[0])
+			if all[key] == nil {
+				all[key] = new(Row)
+			}
+			r.addTo(all[key])
+		}
+		rows.Close()
+		return rows.Err()
+	}, fmt.Sprint("SELECT ", strings.Join(outputs, ", "), from, s.joins, " LIMIT ", maxResults+1), args...)
+	if err == nil {
+		err = invalid
+	}
+	return all, err
+}
+
+// typeAt returns the name of an output's type. Those that the application has defined, such as enums, count as text.
+func (r *result) typeAt(i int) string {
+	if t, isBuiltIn := r.types.TypeForOID(r.fields[i].DataTypeOID); isBuiltIn {
+		return t.Name
+	}
+	if e := r.outputs[i]; slices.ContainsFunc(e.reads, func(c reference) bool { return strings.HasSuffix(c.Type, "[]") }) {
+		return "_text"
+	}
+	return "text"
+}
+
+func (r *result) isArray(p part) bool { return r.typeAt(r.placeholders[p.name])[0] == '_' }
+
+func (r *result) checkTypes() error {
+	for _, w := range r.Watches[1:] {
+		for i, at := range w.values {
+			if c := w.key[i]; !c.IsEnum && familiesByOID[r.fields[at].DataTypeOID] != c.family() {
+				return fmt.Errorf("lookup %s compares %s (%s) with a value of the type %s: add a cast", w.Lookup, c.Name, c.Type, r.typeAt(at))
+			}
+		}
+	}
+	for _, rule := range r.rules {
+		if i, ok := r.ifs[rule]; ok && r.fields[i].DataTypeOID != pgtype.BoolOID {
+			return at(rule.line, fmt.Errorf("if %q has the type %s: expected a boolean", rule.If, r.typeAt(i)))
+		}
+		for _, t := range slices.Concat(rule.templates[:]...) {
+			for i, p := range t.parts {
+				switch name := r.typeAt(r.placeholders[p.name]); {
+				case r.isArray(p) && (!t.slot.isList() || i > 0):
+					return at(rule.line, fmt.Errorf("%s is an array, which can only be the first placeholder in a role's list", p.name))
+				case t.slot == untilSlot && !slices.Contains([]string{"date", "timestamp", "timestamptz", "text", "varchar"}, name):
+					return at(rule.line, fmt.Errorf("until %s has the type %s: convert it to a time under let, as with to_timestamp", p.name, name))
+				case slices.Contains([]string{"bool", "bytea", "json", "jsonb", "record", "float4", "float8"}, name): // its text would pass for a name
+					return at(rule.line, fmt.Errorf("%s has the type %s: convert it to text under let", p.name, name))
+				}
+			}
+		}
+	}
+	return nil
+}

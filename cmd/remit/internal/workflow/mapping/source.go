@@ -1,0 +1,283 @@
+package mapping
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+)
+
+// A Source is a table with its rules, bound to the catalog.
+type Source struct {
+	*Table
+	// Watches has the table itself, and then each lookup.
+	Watches  []*Watch
+	Warnings []string
+	// Defines means that it yields roles or groups, which other records need.
+	Defines bool
+
+	mapping *Mapping
+	rules   []*rule
+	// tenant is nil unless every record that affects access is in the row's tenant.
+	tenant *template
+	lets   map[string]expression
+	joins  string
+	// outputs are the columns of the query. The maps have positions in it.
+	outputs      []expression
+	placeholders map[string]int
+	ifs          map[*rule]int
+}
+
+// A Watch says which changes of a table can affect a source, and so need a marker.
+type Watch struct {
+	Source string
+	// Lookup is empty for the source's own table.
+	Lookup   string
+	Relation *Relation
+	// Columns are all that the rules read. AccessColumns omits those that only labels do.
+	Columns, AccessColumns planner.Set
+	// InsertRevokes and DeleteRevokes say whether that can take access away.
+	InsertRevokes, DeleteRevokes bool
+
+	alias string
+	key   []*column
+	// tenant has one of its columns in each placeholder. It is nil if a change can affect any tenant.
+	tenant *template
+	// values are what a lookup compares its key with. They, probe and found are positions in the query.
+	values       []int
+	probe, found int
+}
+
+// families has the types whose values are equal exactly if their texts are. Only these can be looked up, and only within a family.
+var (
+	families = map[string]string{
+		"smallint": "integer", "integer": "integer", "bigint": "integer", "text": "text", "character varying": "text",
+		"uuid": "uuid", "boolean": "boolean", "date": "date",
+	}
+	familiesByOID = map[uint32]string{
+		pgtype.Int2OID: "integer", pgtype.Int4OID: "integer", pgtype.Int8OID: "integer", pgtype.TextOID: "text", pgtype.VarcharOID: "text",
+		pgtype.UUIDOID: "uuid", pgtype.BoolOID: "boolean", pgtype.DateOID: "date",
+	}
+	otherKeyTypes = []string{"bpchar", "numeric", "timestamp with time zone", "timestamp without time zone"}
+)
+
+func (c *column) family() string {
+	if c.IsEnum {
+		return "text"
+	}
+	return families[c.Type]
+}
+
+// Bind resolves the columns of a table's rules. Their types are checked whenever rows are evaluated.
+func (m *Mapping) Bind(t *Table, catalog Catalog) (*Source, error) {
+	s := &Source{
+		Table: t, mapping: m, rules: m.rules[t], tenant: m.tenants[t],
+		lets: map[string]expression{}, placeholders: map[string]int{}, ifs: map[*rule]int{},
+	}
+	err := at(t.line, s.bindKey(catalog))
+	for i := 0; i < len(t.With) && err == nil; i++ {
+		if err = s.bindLookup(t.With[i], catalog); err != nil {
+			err = at(t.With[i].line, fmt.Errorf("lookup %s: %w", t.With[i].Name, err))
+		}
+	}
+	for i := 0; i < len(t.Let) && err == nil; i++ {
+		s.lets[t.Let[i].Name], err = s.compile(t.Let[i].SQL)
+		err = at(t.Let[i].line, err)
+	}
+	for i := 0; i < len(s.rules) && err == nil; i++ {
+		err = at(s.rules[i].line, s.bindRule(s.rules[i]))
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, w := range s.Watches {
+		if !slices.ContainsFunc(w.key, func(c *column) bool { return slices.Contains(w.Relation.Indexed, c.Name) }) {
+			s.warn("each change of %s reads all of %s: create an index on %[2]s (%s)", s.Name, w.Relation.Name, w.key[0].Name)
+		}
+	}
+	s.classify()
+	return s, nil
+}
+
+func (s *Source) bindKey(catalog Catalog) error {
+	relation, err := catalog.relation(s.Name)
+	if err != nil {
+		return err
+	}
+	if len(s.Key) == 0 && len(relation.Keys) == 0 {
+		return fmt.Errorf("table %s has no unique key without NULLs: add a primary key", s.Name)
+	} else if len(s.Key) == 0 {
+		s.Key = relation.Keys[0]
+	}
+	w := &Watch{Source: s.Name, Relation: relation, alias: "t"}
+	key := expression{}
+	for _, name := range s.Key {
+		c, err := relation.find(name)
+		if err != nil {
+			return err
+		}
+		if c.IsNullable || c.family() == "" && !slices.Contains(otherKeyTypes, c.Type) {
+			return fmt.Errorf("%s.%s (%s) cannot be in a key: under key, name NOT NULL columns with numbers, UUIDs, text or times", s.Name, name, c.Type)
+		}
+		w.key, key.reads = append(w.key, c), append(key.reads, reference{c, w})
+	}
+	s.Watches, key.sql = []*Watch{w}, w.KeySQL(w.alias)
+	s.output(key, true)
+	return nil
+}
+
+func (s *Source) bindLookup(d Definition, catalog Catalog) error {
+	table, equalities, err := parseLookup(d.SQL)
+	if err != nil {
+		return err
+	}
+	w := &Watch{Source: s.Name, Lookup: d.Name, alias: fmt.Sprint("l", len(s.Watches))}
+	if w.Relation, err = catalog.relation(table); err != nil {
+		return err
+	}
+	var on, values []string
+	var found expression
+	for _, q := range equalities {
+		c, missing := w.Relation.find(q.column)
+		value, err := s.compile(q.value)
+		if err = cmp.Or(missing, err); err != nil {
+			return err
+		}
+		if c.family() == "" || c.IsLoose || slices.ContainsFunc(value.reads, func(r reference) bool { return r.IsLoose && r.family() != "" }) {
+			return fmt.Errorf("%s.%s (%s) cannot be looked up: compare integers, UUIDs, dates, enums, or text with a deterministic collation", table, c.Name, c.Type)
+		}
+		r := reference{c, w}
+		on, values = append(on, r.sql()+" = "+value.sql), append(values, value.sql)
+		w.key, w.values = append(w.key, c), append(w.values, s.output(value, true))
+		found = expression{sql: r.sql(), reads: append(found.reads, r)}
+	}
+	w.probe, w.found = s.output(expression{sql: keySQL(values)}, true), s.output(found, true)
+	s.Watches, s.joins = append(s.Watches, w), s.joins+" LEFT JOIN "+w.Relation.SQL()+" "+w.alias+" ON "+strings.Join(on, " AND ")
+	return nil
+}
+
+func (s *Source) bindRule(r *rule) error {
+	if r.If != "" {
+		e, err := s.compile(r.If)
+		if err != nil {
+			return err
+		}
+		if s.ifs[r] = s.output(e, !r.kind.IsName()); e.mayBeNull && r.restricts() {
+			s.warn("the %s of %s also applies if %q is NULL: to avoid that, write (%[3]s) is true", r.Kind, s.Name, r.If)
+		}
+	}
+	for _, t := range slices.Concat(r.templates[:]...) {
+		if r.kind.IsRestriction() && t.slot == principalSlot && s.mapping.isMisspelled(t) {
+			s.warn("%s stops %s, but no grant or member rule spells a principal that way", s.Name, t.text)
+		}
+		for _, p := range t.parts {
+			e, err := s.resolve(p.name)
+			if err != nil {
+				return fmt.Errorf("%s: %w", t.text, err)
+			}
+			s.placeholders[p.name] = s.output(e, !r.kind.IsName() && t.slot != labelSlot)
+		}
+	}
+	return nil
+}
+
+// output adds an expression to the query, watches its columns, and returns its position.
+func (s *Source) output(e expression, affectsAccess bool) int {
+	for _, r := range e.reads {
+		if r.of.Columns = planner.SetOf(r.of.Columns, []string{r.Name}); affectsAccess {
+			r.of.AccessColumns = planner.SetOf(r.of.AccessColumns, []string{r.Name})
+		}
+	}
+	if i := slices.IndexFunc(s.outputs, func(other expression) bool { return other.sql == e.sql }); i >= 0 {
+		return i
+	}
+	s.outputs = append(s.outputs, e)
+	return len(s.outputs) - 1
+}
+
+func (s *Source) warn(format string, args ...any) {
+	s.Warnings = append(s.Warnings, fmt.Sprintf(format, args...))
+}
+
+// classify decides which changes can take access away, and in which tenant.
+func (s *Source) classify() {
+	own := s.Watches[0]
+	for _, r := range s.rules {
+		if r.kind.IsName() {
+			continue
+		}
+		own.InsertRevokes, own.DeleteRevokes = own.InsertRevokes || r.restricts(), own.DeleteRevokes || !r.kind.IsRestriction()
+		if s.Defines = s.Defines || r.kind == planner.Role || r.kind == planner.Group; !r.isWithin(r.placeSlot(), s.Tenant) {
+			s.tenant = nil
+		}
+	}
+	for _, w := range s.Watches {
+		if !s.AffectsAccess() {
+			w.AccessColumns, s.tenant = nil, nil
+			continue
+		}
+		if w != own { // a rule can test that a lookup has found nothing
+			w.InsertRevokes, w.DeleteRevokes = true, true
+		}
+		if w.tenant = s.tenantIn(w); w.tenant == nil && s.mapping.tenant != nil {
+			s.warn("a row of %s does not tell which tenants the rules of %s affect, so a bulk change of %s there delays new access in all of them",
+				w.Relation.Name, s.Name, strings.Join(w.AccessColumns, ", "))
+		}
+	}
+}
+
+// tenantIn expresses the source's tenant in the columns of a watched table, if it can.
+func (s *Source) tenantIn(w *Watch) *template {
+	if s.tenant == nil {
+		return nil
+	}
+	t := &template{parts: slices.Clone(s.tenant.parts), end: s.tenant.end}
+	for i, p := range t.parts {
+		e := s.outputs[s.placeholders[p.name]]
+		if len(e.reads) != 1 || e.sql != e.reads[0].sql() {
+			return nil
+		}
+		if n := slices.IndexFunc(w.values, func(at int) bool { return s.outputs[at].sql == "("+e.sql+")" }); n >= 0 && e.reads[0].of.Lookup == "" {
+			t.parts[i].name = w.key[n].Name
+		} else if t.parts[i].name = e.reads[0].Name; e.reads[0].of != w || w.Lookup != "" && s.Watches[0].InsertRevokes {
+			return nil // a restriction whose lookup misses has no tenant
+		}
+	}
+	return t
+}
+
+// keySQL returns a JSON array of texts. Unlike a cast, concat cannot run a function that the application has defined.
+func keySQL(values []string) string {
+	return "to_json(ARRAY[concat(" + strings.Join(values, "), concat(") + ")])::text"
+}
+
+func (w *Watch) keyColumns(row string) (all []string) {
+	for _, c := range w.key {
+		all = append(all, row+"."+pgx.Identifier{c.Name}.Sanitize())
+	}
+	return all
+}
+
+// KeySQL returns an expression for the key of a row, or for the value by which it is looked up.
+func (w *Watch) KeySQL(row string) string { return keySQL(w.keyColumns(row)) }
+
+// TenantSQL returns an expression for the tenant that a row can affect. It is NULL if that can be any.
+func (w *Watch) TenantSQL(row string) string {
+	if w.tenant == nil {
+		return "NULL::text"
+	}
+	var out strings.Builder
+	for _, p := range w.tenant.parts {
+		out.WriteString(Literal(p.before) + " || replace(replace(replace(nullif(concat(" + row + "." + pgx.Identifier{p.name}.Sanitize() +
+			`) COLLATE "C", ''), '%', '%25'), '/', '%2F'), '*', '%2A') || `)
+	}
+	return out.String() + Literal(w.tenant.end)
+}
+
+// HasTenant reports whether a row's own columns tell its tenant.
+func (s *Source) HasTenant() bool { return s.Watches[0].tenant != nil }
