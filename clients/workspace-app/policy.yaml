@@ -1,4 +1,4 @@
-# The resource types and the standard roles. The application writes everything below /ws, including custom roles and teams.
+# The resource types and the standard roles. mapping.yaml has everything below /ws, including custom roles and teams.
 owns: [permissions, roles]
 
 # After a change, run make generate. Only folders are linked in remit: other parents are sent with each check.

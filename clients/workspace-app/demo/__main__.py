@@ -5,7 +5,7 @@ import os
 import secrets
 import signal
 import socket
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 
 import uvicorn
 from remit_client.testing import start_node
@@ -14,7 +14,9 @@ from .services import POLICY, create_key, create_tables, listen, postgres, relay
 
 
 def serve(listener: socket.socket) -> None:
-    with postgres() as url, start_node(POLICY) as node, relay(node.binary, node.env, url):
+    with postgres() as url, start_node(POLICY) as node, ExitStack() as stack:
+        engine = create_tables(url)
+        stack.enter_context(relay(node.binary, node.env, url))
         # Only the relay writes to remit, so the application's key is read-only.
         os.environ.update(node.env, REMIT_KEY=create_key(node.binary, node.env, "app", "viewer"))
         # Imported late, because authz.py configures its client from the environment.
@@ -22,7 +24,6 @@ def serve(listener: socket.socket) -> None:
 
         from .seed import seed
 
-        engine = create_tables(url)
         seed(engine)
         print(f"\nOpen http://127.0.0.1:{listener.getsockname()[1]} and sign in as Anna.")
         print(f"remit's console is at {node.url}/console/, with the key {node.key}")

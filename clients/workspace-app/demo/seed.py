@@ -1,4 +1,4 @@
-"""Sample data, written through the outbox like any other."""
+"""Sample data."""
 
 import calendar
 from datetime import UTC, datetime, timedelta

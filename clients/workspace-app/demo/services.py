@@ -10,12 +10,13 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from psycopg import pq
+from psycopg import connect, pq
 from sqlalchemy import Engine, create_engine
 
 from workspace.models import Row
 
 POLICY = Path(__file__).parent.parent / "policy.yaml"
+MAPPING = POLICY.with_name("mapping.yaml")
 POSTGRES = Path(__file__).parents[3] / "scripts/framework/postgres"
 
 
@@ -61,7 +62,8 @@ def postgres() -> Iterator[str]:
 
 def create_tables(url: str) -> Engine:
     settings = {"options": "-c lock_timeout=15s -c timezone=UTC"}
-    engine = create_engine(url.replace("postgresql:", "postgresql+psycopg:"), connect_args=settings)
+    # A request can need a second connection, which a full pool would never provide.
+    engine = create_engine(url.replace("postgresql:", "postgresql+psycopg:"), connect_args=settings, max_overflow=-1)
     Row.metadata.create_all(engine)
     return engine
 
@@ -69,8 +71,11 @@ def create_tables(url: str) -> Engine:
 @contextmanager
 def relay(binary: str, env: dict[str, str], url: str) -> Iterator[subprocess.Popen[bytes]]:
     env = {**env, "REMIT_DATABASE": url, "REMIT_KEY": create_key(binary, env, "relay", "editor")}
-    subprocess.run([binary, "sync", "init", "--order", "per-key"], env=env, check=True, stdout=subprocess.DEVNULL)
+    subprocess.run([binary, "sync", "init", "--mapping", MAPPING], env=env, check=True, stdout=subprocess.DEVNULL)
     with running(binary, "sync", env=env) as process:
+        with connect(url, autocommit=True) as db:
+            loaded = "SELECT FROM remit_sync.freshness() WHERE NOT pending"
+            wait_until(lambda: db.execute(loaded).rowcount, "the relay has loaded the mapping")
         yield process
 
 

@@ -11,7 +11,7 @@ from unittest.mock import patch
 import pytest
 import uvicorn
 from cluster import Cluster
-from remit_client import Remit, Revoke
+from remit_client import Remit
 from support import id_of
 
 from demo import services
@@ -27,9 +27,9 @@ def system(tmp_path_factory):
         cluster = Cluster(stack, tmp_path_factory.mktemp("cluster"))
         cluster.cli("apply", "--file", services.POLICY)
         url = stack.enter_context(services.postgres())
-        relay = stack.enter_context(services.relay(cluster.binary, cluster.env, url))
         engine = services.create_tables(url)
         stack.callback(engine.dispose)
+        relay = stack.enter_context(services.relay(cluster.binary, cluster.env, url))
         seed(engine)
         key = services.create_key(cluster.binary, cluster.env, "app", "viewer")
         yield SimpleNamespace(cluster=cluster, relay=relay, engine=engine, key=key)
@@ -141,20 +141,15 @@ def test_an_outsider_does_not_wait_for_the_workspace(system, anna, visit, worksp
     assert [response.status_code for response in responses] == [202, 503, 404]
 
 
-def test_a_warning_is_logged(anna, workspace, caplog):
-    def misspell(access, row):
-        access.changes.append(Revoke("user:1", access.tenant, roles="veiwer"))
-
-    with patch.object(authz.Access, "grant", misspell):
-        anna.do(f"{workspace}/folders", name="a")
-    assert "veiwer" in caplog.text
+def test_the_history_names_the_user(system, visit, workspace):
+    folder = visit("ben").do(f"{workspace}/folders", name="a")
+    history = system.cluster.cli("history", "--for=user:2", "--consistent", "--output=json")
+    assert f"/ws/{id_of(workspace)}/folder/{id_of(folder)}" in history
 
 
 def test_the_assistant_cannot_summarize_what_it_cannot_read(system, anna, workspace):
     document = anna.do(anna.do(f"{workspace}/folders", name="a") + "/documents", title="a")
-    on = f"--on=/ws/{id_of(workspace)}"
-    system.cluster.cli("grant", authz.ASSISTANT, "--permission=comment.create", on)
-    system.cluster.cli("revoke", authz.ASSISTANT, "--role=assistant", on)
+    system.cluster.cli("stop", authz.ASSISTANT, "--permission=doc.read", f"--on=/ws/{id_of(workspace)}")
     anna.do(f"{workspace}/folders", name="b")  # advances the token
     assert anna.submit(f"{document}/assistant/summarize").status_code == 404
 

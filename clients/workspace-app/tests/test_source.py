@@ -18,7 +18,7 @@ def imports(path):
 
 def test_authorization_is_one_short_module_on_the_public_sdk():
     text = (SOURCE / "authz.py").read_text()
-    assert len(text.splitlines()) <= 90
+    assert len(text.splitlines()) <= 55
     assert not [word for word in (".request(", "remit._", "rc._", "fmt:", "noqa") if word in text]
     imported = {(path.name, name) for path in SOURCE.rglob("*.py") for name in imports(path)}
     assert {file for file, name in imported if name.startswith("remit_client")} == {"authz.py", "resource_types.py"}
@@ -28,10 +28,10 @@ def test_authorization_is_one_short_module_on_the_public_sdk():
 
 
 def test_only_the_settings_know_of_suspensions_and_plans():
-    """Other routes cannot have a rule for them. A deleted link takes its suspension along."""
-    for model, also in ("Subscription", set()), ("Suspension", {"sharing.py"}):
+    """Other routes cannot have a rule for them."""
+    for model in "Subscription", "Suspension":
         users = {path.name for path in SOURCE.rglob("*.py") if model in path.read_text()}
-        assert users == {"models.py", "authz.py", "settings.py", *also}
+        assert users == {"models.py", "settings.py"}
 
 
 def test_policy():

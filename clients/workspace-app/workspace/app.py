@@ -35,7 +35,8 @@ def create_app(engine: Engine, session_secret: str) -> FastAPI:
     app.include_router(home.router)
     for router in folders.router, sharing.router, documents.router, settings.router:
         app.include_router(router, prefix="/w/{workspace_id}")
-    for kind in HTTPException, RequestValidationError, IntegrityError, OperationalError, PendingError, RemitError:
+    unavailable = OperationalError, RemitError, TimeoutError
+    for kind in HTTPException, RequestValidationError, IntegrityError, PendingError, *unavailable:
         app.add_exception_handler(kind, error_page)
     app.add_middleware(SessionMiddleware, secret_key=session_secret, session_cookie="workspace")
     app.add_middleware(TrustedHostMiddleware, allowed_hosts=["127.0.0.1", "localhost"])

@@ -1,4 +1,4 @@
-"""The tables. PostgreSQL owns all data, and authz.py mirrors to remit what affects access."""
+"""The tables. PostgreSQL owns all data, and remit follows what mapping.yaml names."""
 
 from datetime import datetime
 
@@ -108,10 +108,6 @@ class Share(TenantRow):
     role: Mapped[Role | None] = relationship()
 
     @property
-    def grantee(self) -> "User | Team | Share":
-        return self.user or self.team or self
-
-    @property
     def name(self) -> str:
         grantee = self.user or self.team
         return grantee.name if grantee else "Anyone with the link"
@@ -125,10 +121,6 @@ class Suspension(TenantRow):
     link_id: Mapped[int | None] = references("shares")
     member: Mapped[Member] = relationship()
     link: Mapped[Share | None] = relationship()
-
-    @property
-    def target(self) -> User | Share:
-        return self.link or self.member.user
 
 
 class Document(TenantRow):

@@ -1,22 +1,20 @@
 """One request's view of one workspace: it loads and saves only that workspace's rows."""
 
-import logging
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+import time
+from collections.abc import Sequence
 from functools import cached_property
 from typing import TypeVar, overload
 
 from fastapi import HTTPException
-from sqlalchemy import select
+from sqlalchemy import func, select
 from sqlalchemy.orm import Session
 
-from .authz import Access, RemitError
+from .authz import Access
 from .models import Comment, Document, Folder, Member, Row, Share, TenantRow, User, Workspace
 from .resource_types import CommentPermission, DocumentPermission, FolderPermission, WorkspacePermission
 
 T = TypeVar("T", bound=TenantRow)
 Permission = CommentPermission | DocumentPermission | FolderPermission | WorkspacePermission
-log = logging.getLogger(__name__)
 
 DELIVERY_TIMEOUT = 10.0
 NOT_FOUND = "This page does not exist, or you do not have access to it."
@@ -49,20 +47,25 @@ class Tenant:
         """
         self.db.refresh(self.workspace, with_for_update=True)
         self._wait()
+        self._name_author()
 
     def commit(self) -> None:
-        """Commit the rows with their outbox row, and return only once the change is in effect."""
-        row_id = self.access.enqueue()
+        """Commit, and return only once the change is in effect."""
         self.db.commit()
         try:
-            self._wait(row_id)
-        except RemitError as error:
+            self._wait()
+        except TimeoutError as error:
             raise PendingError from error
 
-    def _wait(self, row_id: int | None = None) -> None:
-        # A revocation that names something missing is delivered, but may not have removed what it was meant to.
-        for warning in self.access.wait(DELIVERY_TIMEOUT, row_id).warnings:
-            log.warning("%s: %s", self.access.tenant, warning)
+    def _wait(self) -> None:
+        deadline = time.monotonic() + DELIVERY_TIMEOUT
+        while self.access.freshness()[1]:
+            if time.monotonic() > deadline:
+                raise TimeoutError(f"remit lacks changes of {self.access.tenant}: see remit sync status")
+            time.sleep(0.01)
+
+    def _name_author(self) -> None:
+        self.db.execute(select(func.set_config("remit.on_behalf_of", self.access.principal, True)))
 
     def require(self, permission: Permission, row: Row, *, assistant: bool = False) -> None:
         [held] = self.access.permissions(row, assistant=assistant)
@@ -103,21 +106,12 @@ class Tenant:
         row.workspace_id = self.workspace.id
         self.db.add(row)
         self.db.flush()
-        self.access.grant(row)
         return row
 
     def delete(self, *rows: TenantRow) -> None:
         for row in rows:
-            self.access.revoke(row)
             self.db.delete(row)
         self.db.flush()
-
-    @contextmanager
-    def relinking(self, folder: Folder) -> Iterator[None]:
-        """Wrap a change to a folder's parent or privacy. remit applies both halves atomically."""
-        self.access.revoke(folder)
-        yield
-        self.access.grant(folder)
 
     @classmethod
     def create(cls, db: Session, name: str, admin: User) -> "Tenant":
@@ -125,6 +119,6 @@ class Tenant:
         db.add(workspace)
         db.flush()
         tenant = cls(db, workspace, admin)
-        tenant.access.grant(workspace)
+        tenant._name_author()
         tenant.add(Member(user=admin, admin=True))
         return tenant

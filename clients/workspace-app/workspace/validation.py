@@ -1,4 +1,4 @@
-"""Validates writes before they are committed. An outbox row that remit rejects would make its workspace read-only."""
+"""Validates writes before they are committed. A row that remit rejects would give no access."""
 
 from graphlib import CycleError, TopologicalSorter
 from typing import Annotated

@@ -20,7 +20,7 @@ templates = Environment(loader=PackageLoader("workspace"), autoescape=True, trim
 
 
 def database(request: Request) -> Iterator[Session]:
-    # A page reads its rows and its revision token from one snapshot, so a list filter is never older than the rows.
+    # A page reads its rows from one snapshot, and its token later, so a list filter is never older than the rows.
     isolation = "REPEATABLE READ" if request.method == "GET" else "READ COMMITTED"
     with Session(request.app.state.engine.execution_options(isolation_level=isolation), expire_on_commit=False) as db:
         yield db

@@ -51,9 +51,8 @@ def move_folder(request: Request, tenant: CurrentTenant, folder_id: Id, parent_i
     folder = tenant.load(Folder, folder_id, "folder.manage")
     if parent := destination(tenant, parent_id):
         ensure_no_cycle(tenant, folder, parent)
-        tenant.delete(*tenant.all(Shortcut, folder=folder, parent=parent))  # both would be the same link
-    with tenant.relinking(folder):
-        folder.parent = parent
+        tenant.delete(*tenant.all(Shortcut, folder=folder, parent=parent))  # which would be redundant
+    folder.parent = parent
     return saved(request, tenant, "Folder moved.", url(parent or tenant.workspace))
 
 

@@ -42,9 +42,7 @@ def add_member(request: Request, tenant: CurrentTenant, email: Name, admin: Flag
 def remove_member(request: Request, tenant: CurrentTenant, id: FormId) -> Response:
     member = tenant.one(Member, id=id)
     ensure(member.user is not tenant.caller, "You cannot remove yourself. Ask another admin.")
-    tenant.delete(*tenant.all(Suspension, member=member))  # in remit, stops would outlast the member
-    for row in *tenant.all(Share, user=member.user), *tenant.all(TeamMember, user=member.user):
-        tenant.db.delete(row)  # in remit, removing the member covers these
+    tenant.delete(*tenant.all(Share, user=member.user), *tenant.all(TeamMember, user=member.user))
     tenant.delete(member, *tenant.all(Share, creator_id=member.user_id))  # their links would let them back in
     return done(request, tenant, "Member removed.")
 

@@ -7,7 +7,7 @@ from typing import Annotated
 from fastapi import APIRouter, Depends, Form, Request, Response
 
 from .. import authz
-from ..models import Folder, Member, Role, Share, Shortcut, Suspension, Team, User, Workspace
+from ..models import Folder, Member, Role, Share, Shortcut, Team, User, Workspace
 from ..tenant import Tenant
 from ..validation import MAX_SHORTCUTS, Flag, FormId, Id, Name, ensure, ensure_no_cycle, user_by_email
 from ..web import CurrentTenant, render, saved, url
@@ -73,8 +73,7 @@ def create_link(request: Request, tenant: CurrentTenant, folder: Managed, until:
 def unshare(request: Request, tenant: CurrentTenant, folder: Managed, id: FormId) -> Response:
     shares = tenant.all(Share, id=id, folder=folder)  # none if the request is repeated
     is_leaving = any(share.user is tenant.caller for share in shares)
-    for share in shares:
-        tenant.delete(*tenant.all(Suspension, link=share), share)
+    tenant.delete(*shares)
     return saved(request, tenant, "Share removed.", "/" if is_leaving else url(folder, "/share"))
 
 
@@ -98,8 +97,7 @@ def remove_shortcut(request: Request, tenant: CurrentTenant, folder: Managed, id
 @router.post("/privacy")
 def set_privacy(request: Request, tenant: CurrentTenant, folder: Managed, private: Flag) -> Response:
     if private != folder.private:
-        with tenant.relinking(folder):
-            folder.private = private
+        folder.private = private
         if private:  # the manager's own access may have been inherited
             tenant.delete(*tenant.all(Share, folder=folder, user=tenant.caller))
             tenant.add(Share(folder=folder, user=tenant.caller, standard_role="manager"))
