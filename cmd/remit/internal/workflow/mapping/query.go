@@ -5,10 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -101,20 +99,23 @@ func (s *Source) from(keys []string) (sql string, args []any) {
 		strings.Join(names, ", "), strings.Join(selected, ", "), w.Relation.SQL(), strings.Join(on, " AND ")), args
 }
 
-// Evaluate returns those of the first n rows that exist, by key. It stops early if bad or large rows take long, but always makes progress.
+// Evaluate returns those of the first n rows that exist, by key. It stops early at many bad or large rows, but always makes progress.
 // An error concerns the whole source, so without keys it validates the rules.
 func (s *Source) Evaluate(ctx context.Context, tx pgx.Tx, keys []string) (all map[string]*Row, n int, err error) {
-	const maxSearch = 100 * time.Millisecond
 	if all, err = s.read(ctx, tx, keys); len(keys) == 0 || !isDataError(err) {
 		return all, len(keys), err
 	}
 	all, err = s.read(ctx, tx, nil) // which fails if a constant is invalid, such as a renamed enum label
+	const maxQueries = 100
+	entries := 0
 	// A binary search isolates the rows whose values make the query fail, as in a cast.
-	for size, began := (len(keys)+1)/2, time.Now(); err == nil && n < len(keys) && (n == 0 || time.Since(began) < maxSearch); {
+	for size, queries := (len(keys)+1)/2, maxQueries; err == nil && n < len(keys) && (n == 0 || queries > 0 && entries < maxResults); queries-- {
 		size = min(size, len(keys)-n)
 		switch rows, cause := s.read(ctx, tx, keys[n:n+size]); {
 		case !isDataError(cause):
-			maps.Copy(all, rows)
+			for key, row := range rows {
+				all[key], entries = row, entries+len(row.Records)+len(row.Probes)
+			}
 			n, size, err = n+size, 2*size, cause
 		case size > 1:
 			size /= 2
