@@ -66,7 +66,7 @@ serviceMonitor:
   enabled: false
   labels: {} # for example {release: prometheus}, if your Prometheus selects by label
 
-# Relays of remit sync, which deliver a PostgreSQL outbox to this cluster. Create the outbox's tables and the API key first.
+# Relays of remit sync, which follow a mapping or deliver an outbox in PostgreSQL. Run remit sync init, and create the API key first.
 # They share image, imagePullSecrets, nodeSelector, tolerations and priorityClassName with the nodes.
 relay:
   enabled: false
