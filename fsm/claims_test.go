@@ -79,3 +79,26 @@ func TestClaimsFollowTheirRestrictions(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyEditorsClaim(t *testing.T) {
+	m := newTeamFixture(t, MaxLevel)
+	for _, c := range []struct {
+		key       ID
+		name      string
+		isAllowed bool
+	}{{teamKey, "queue", true}, {teamKey, claimable[0].claim, false}, {editorKey, claimable[0].claim, true}} {
+		if err := m.play(by(c.key, &SetCursor{m.scope, c.name, "", "mapping"}))[0].Err; (err == nil) != c.isAllowed {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
+func TestBatchInTransactionNeedsItsLevel(t *testing.T) {
+	c := byCluster(&Transaction{Parts: []*Command{{Body: &ChangeGrants{Scope: goldenScope}}, {Body: &SetCursor{goldenScope, "batch", "", "1"}}}})
+	if _, err := goldenStateOfSplits(t).Try(c); !because(base.PartUnsupported, KindChangeGrants).Is(err) {
+		t.Errorf("below the level: %v", err)
+	}
+	if err := machineWithClaims(t).play(c)[0].Err; err != nil {
+		t.Error(err)
+	}
+}

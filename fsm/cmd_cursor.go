@@ -38,6 +38,12 @@ func (c *SetCursor) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
+	if IsClaim(c.Name) { // it can make a consumer lift any restriction, since its name does not tell which
+		editor := project.Management.Granted[project.NumberOf(base.Must(project.Management.Roles.ByName(RoleEditor)))]
+		if err := b.requireAll(ManagementURI(o.ID), editor); err != nil {
+			return failed(err)
+		}
+	}
 	if actual := p.Cursor(c.Name); actual != c.Expected {
 		return failed(base.CursorMoved.With(c.Name, actual, base.Excerpt(c.Expected)))
 	}

@@ -17,7 +17,7 @@ import (
 // A Transaction makes several changes atomically: all of them or, if one fails, none. Each is authorized as if it came alone after
 // those before it. Together they have one revision, and one entry in the history.
 type Transaction struct {
-	// Parts are the changes. Of their envelopes, only Requires and Until count.
+	// Parts are the changes. Of their envelopes, only Requires and Until count. The first can be a ChangeGrants: see CanBatchInTransaction.
 	Parts []*Command
 }
 
@@ -39,6 +39,9 @@ func (s *State) RequireTransactions() error {
 
 // HasOperations reports whether the cluster's level is high enough for envelopes to have Operation.
 func (s *State) HasOperations() bool { return s.Level >= base.LevelOfOperations }
+
+// CanBatchInTransaction reports whether the cluster's level lets a transaction start with a ChangeGrants.
+func (s *State) CanBatchInTransaction() bool { return s.Level >= base.LevelOfClaims }
 
 // canBePart reports whether a command can be a part of a transaction.
 func canBePart(body Body) bool { return hasTrait(kindOf(body), inTransaction) }
@@ -68,7 +71,7 @@ func (c *Transaction) run(b *batch) (result Result, _ *Error) {
 	for i, part := range c.Parts {
 		r := failed(removals.admit(part.Body))
 		if r.Err == nil {
-			r = b.part(part)
+			r = b.part(part, i == 0)
 		}
 		if removals.add(&r); r.Err != nil {
 			if existed && r.Err.Code == CodeNotFound {
@@ -115,8 +118,8 @@ func fitsEntry(bytes int) *Error {
 }
 
 // part authorizes and makes one change of a transaction.
-func (b *batch) part(c *Command) Result {
-	if !canBePart(c.Body) {
+func (b *batch) part(c *Command, isFirst bool) Result {
+	if isBatch := isFirst && kindOf(c.Body) == KindChangeGrants && b.state.CanBatchInTransaction(); !isBatch && !canBePart(c.Body) {
 		return failed(base.PartUnsupported.With(kindOf(c.Body)))
 	}
 	if err := b.authorizeBody(c); err != nil {
@@ -185,9 +188,9 @@ func (c *Command) EncodeQuickly() ([]byte, error) {
 func (c *Transaction) writeParts(w io.Writer) (err error) {
 	var head, data []byte
 	size := 0
-	for _, part := range c.Parts {
+	for i, part := range c.Parts {
 		kind := kindOf(part.Body)
-		if !hasTrait(kind, inTransaction) { // a node may not even be able to read it
+		if !hasTrait(kind, inTransaction) && (i > 0 || kind != KindChangeGrants) { // a node may not even be able to read it
 			return base.PartUnsupported.With(kind)
 		}
 		if data, err = part.appendTo(data[:0]); err != nil {

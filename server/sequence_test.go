@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -79,5 +80,54 @@ func TestApplySequence(t *testing.T) {
 		if api.store.State().Digest() != digest {
 			t.Error("an invalid sequence has changed something")
 		}
+	})
+}
+
+// Many grants before a cursor are one command, which must not show in results, errors or the history.
+func TestApplySequenceOfManyGrants(t *testing.T) {
+	everyProtocol(t, func(t *testing.T, api *apiClient) {
+		api.sample()
+		step := func(from, to, uri string, more ...*changesv1.Change) *changesv1.ApplyRequest {
+			var all []*changesv1.Change
+			for i := range 40 {
+				all = append(all, grantOf(fmt.Sprint("user-", i), uri, "viewer"))
+			}
+			return cursorStep(from, to, "anna", append(all, more...)...)
+		}
+		apply := func(all ...*changesv1.ApplyRequest) (*changesv1.ApplySequenceResponse, error) {
+			return changesv1.NewChangesServiceClient(api.conn).ApplySequence(api.ctx, &changesv1.ApplySequenceRequest{ProjectName: project, Transactions: all})
+		}
+		rejects := func(request *changesv1.ApplyRequest, why, change string) {
+			t.Helper()
+			_, err := apply(request)
+			if wantReason(t, err, why); reason.Metadata(err)["change"] != change || api.allowed("user-0", "/y", "read") {
+				t.Errorf("got %v, want change %s and no effect", err, change)
+			}
+		}
+		api.apply(grantOf("user-7", "/x", "viewer"), roleCreation("first"), roleCreation("second"))
+		results := must(apply(step("", "1", "/x"))).Responses[0].Results
+		for i, r := range results[:40] {
+			if r.GetGrant().GetChanged() != (i != 7) {
+				t.Errorf("result %d is %v", i, r)
+			}
+		}
+		if e := api.events(api.ctx, &historyv1.ListEventsRequest{ProjectName: project})[0]; len(e.Changes) != 39 || e.OnBehalfOf != "anna" || results[40].GetSetCursor() == nil {
+			t.Errorf("got the event %v and the result %v", e, results[40])
+		}
+		rejects(step("", "1", "/y"), "CURSOR_MOVED", "41")
+		rejects(step("1", "2", "/y", grantOf("ben", "/y", "unknown")), "ROLE_NOT_FOUND", "41")
+
+		meanwhile := func(body fsm.Body) { api.onceBefore(fsm.KindTransaction, func() { api.log.put(t, body) }) }
+		meanwhile(&fsm.DeleteRole{Scope: api.scope(), ID: must(api.view().Project.Role("first")).ID})
+		rejects(step("1", "2", "/y", grantOf("ben", "/y", "first")), "ROLE_NOT_FOUND", "41")
+		meanwhile(&fsm.SetCursor{Scope: api.scope(), Name: "queue", Expected: "1", Value: "other"})
+		rejects(step("1", "2", "/y"), "CURSOR_MOVED", "41")
+
+		meanwhile(&fsm.DeleteRole{Scope: api.scope(), ID: must(api.view().Project.Role("second")).ID})
+		last := step("3", "4", "/y", grantOf("ben", "/y", "second"))
+		if _, err := apply(step("other", "3", "/z"), last); err == nil || reason.NotApplied.Is(err) || !api.allowed("user-0", "/z", "read") {
+			t.Errorf("got %v, but only the first transaction was applied", err)
+		}
+		rejects(last, "ROLE_NOT_FOUND", "41")
 	})
 }

@@ -54,7 +54,7 @@ const (
 
 	LevelOfSplits = 29 // SplitPermission, UnsplitPermission
 
-	LevelOfClaims = 30 // cursors that say who has placed a stop or closed a resource
+	LevelOfClaims = 30 // cursors that say who has placed a stop or closed a resource; ChangeGrants in a transaction
 )
 
 // RequireLevel fails if the current level is below the required one.

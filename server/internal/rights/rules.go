@@ -253,8 +253,9 @@ var Rules = map[string]Rule{
 	"ChangesService/SetDisplayName":   {Reach: InProject, Rights: []Right{{grant, resource}}},
 	"ChangesService/SetPrincipalName": {Reach: InProject, Rights: []Right{{grant, allResources}}},
 	"ChangesService/GetCursor":        {Reach: InProject, Rights: []Right{{"principal.assignment.get", allResources}}},
-	"ChangesService/SetCursor":        {Reach: InProject, Rights: []Right{{"principal.assignment.get", allResources}, {"principal.assignment.delete", allResources}}},
-	"ChangesService/Undo":             {Reach: InProject, Note: "the caller must be able to see the events, and each inverse change requires the admin permissions of the equivalent single call"},
+	"ChangesService/SetCursor": {Reach: InProject, Rights: []Right{{"principal.assignment.get", allResources}, {"principal.assignment.delete", allResources}},
+		Note: "for a mapping's claim on a restriction, the role `editor`"},
+	"ChangesService/Undo": {Reach: InProject, Note: "the caller must be able to see the events, and each inverse change requires the admin permissions of the equivalent single call"},
 	"ChangesService/Undelete": {Reach: InProject, Rights: []Right{
 		{"permission.create", unlessScopedRole}, {"permission.get", unlessScopedRole},
 		{"role.create", organisation.or(deletedScope)}, {"role.get", organisation.or(deletedScope)}, {grant, allResources.or(deletedScope)},

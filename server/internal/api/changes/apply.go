@@ -150,10 +150,14 @@ func (s *Service) dryRunAll(ctx context.Context, c *rpc.Call, req *changesv1.App
 		return nil, err
 	}
 	t, err := s.beginDryRun(c, req, s.Most)
-	if err != nil || t.grants != nil {
-		return t, err
+	if err != nil {
+		return nil, err
 	}
-	for i := range req.Changes {
+	first := 0
+	if t.grants != nil {
+		first = len(t.grants.Grants)
+	}
+	for i := first; i < len(req.Changes); i++ {
 		p, err := s.part(c, t, req, i)
 		if err == nil {
 			_, err = p.run(ctx)
@@ -177,7 +181,7 @@ func (s *Service) liftQuotas(ctx context.Context, c *rpc.Call) error {
 	return nil
 }
 
-// beginDryRun returns an empty transaction that may take some time, or a complete one if the changes can be one command.
+// beginDryRun returns an empty transaction that may take some time, or one with its grants if those can be one command.
 func (s *Service) beginDryRun(c *rpc.Call, req *changesv1.ApplyRequest, most time.Duration) (*transaction, error) {
 	if len(req.Changes) > 1 {
 		if err := c.State.RequireTransactions(); err != nil {
@@ -187,6 +191,7 @@ func (s *Service) beginDryRun(c *rpc.Call, req *changesv1.ApplyRequest, most tim
 	if t := dryRunGrants(c, req); t != nil && t.took > most {
 		return nil, problem.ChangesTooSlow.With(t.took.Round(time.Millisecond))
 	} else if t != nil {
+		t.most = most
 		return t, nil
 	}
 	dryRun, err := c.State.Try()
@@ -206,19 +211,16 @@ func yieldAfter(step int) {
 
 // commit writes the changes of a dry run.
 func (s *Service) commit(ctx context.Context, c *rpc.Call, t *transaction) (*changesv1.ApplyResponse, error) {
-	if t.grants != nil {
-		return s.writeGrants(ctx, c, t)
-	}
 	result, token, err := s.Write(ctx, c, t.body(c))
 	if err != nil {
 		return nil, err
 	}
 	t.applied(result, token)
-	return t.respond(ctx, token)
+	return s.respond(ctx, c, t, token)
 }
 
 // respond runs the handlers of an applied transaction again.
-func (t *transaction) respond(ctx context.Context, token string) (*changesv1.ApplyResponse, error) {
+func (s *Service) respond(ctx context.Context, c *rpc.Call, t *transaction, token string) (*changesv1.ApplyResponse, error) {
 	resp := &changesv1.ApplyResponse{Results: make([]*changesv1.Result, len(t.parts)), Token: token}
 	for i, p := range t.parts {
 		if p.call.Op == nil { // a step of an undo that no call can make
@@ -229,6 +231,9 @@ func (t *transaction) respond(ctx context.Context, token string) (*changesv1.App
 			return nil, err
 		}
 		resp.Results[i] = resultOf(p.call.Op.Change.Field, response)
+	}
+	if t.grants != nil {
+		resp.Results = append(s.grantResults(c, t.grants, token), resp.Results...)
 	}
 	return withoutLarge(resp), nil
 }

@@ -2,7 +2,6 @@ package changes
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,6 +22,7 @@ import (
 type bulkGrants struct {
 	*fsm.ChangeGrants
 	project  *fsm.Project
+	result   *fsm.Result // once it is applied
 	requires []fsm.Requirement
 	places   []int // which change of the call each is, since the command has them in another order
 }
@@ -30,6 +30,9 @@ type bulkGrants struct {
 // MaxShared is how many different things one command grants and revokes, whenever they expire. If each change is another one, there is
 // nothing to share.
 const MaxShared = 256
+
+// minSequenceBatch is from how many grants on a step of a sequence saves more than compressing them costs.
+const minSequenceBatch = 32
 
 // sharedRights are what several changes grant or revoke, with its places in the command: one for each expiry.
 type sharedRights struct {
@@ -51,8 +54,12 @@ type grantOrRevoke interface {
 }
 
 // dryRunGrants makes a dry run of changes as one command. It returns nil if they cannot be one, and also if one of them fails: its own dry run says
-// which one, and why.
+// which one, and why. The cursor that ends a step of a sequence is left to become a part.
 func dryRunGrants(c *rpc.Call, req *changesv1.ApplyRequest) *transaction {
+	if last := len(req.Changes) - 1; last >= minSequenceBatch && setsCursor(req.Changes[last]) &&
+		c.Method == changesv1.ChangesService_ApplySequence_FullMethodName && c.State.CanBatchInTransaction() {
+		req = &changesv1.ApplyRequest{ProjectName: req.ProjectName, Changes: req.Changes[:last]}
+	}
 	many := bulkGrantsOf(c, req)
 	if many == nil {
 		return nil
@@ -171,18 +178,12 @@ func sharedRightsOf(c *rpc.Call, v convert.View, change *changesv1.Change, g gra
 	return shared, requires, err
 }
 
-// writeGrants writes the changes of a dry run as one command, and says what came of each.
-func (s *Service) writeGrants(ctx context.Context, c *rpc.Call, t *transaction) (*changesv1.ApplyResponse, error) {
-	many := t.grants
-	c.DryRun, c.Requires = t.dryRun, many.requires
-	result, token, err := s.Write(ctx, c, many.ChangeGrants)
-	if err != nil {
-		return nil, err
-	}
-	resp := &changesv1.ApplyResponse{Results: make([]*changesv1.Result, len(many.Grants)), Token: token}
+// grantResults says what came of each change, and counts them.
+func (s *Service) grantResults(c *rpc.Call, many *bulkGrants, token string) []*changesv1.Result {
+	results := make([]*changesv1.Result, len(many.Grants))
 	now, maySee := time.Now(), c.MayAskAbout(many.project.Name, "/")
 	for i, place := range many.places {
-		g, changes := &many.Grants[i], result.Parts[i].Changes
+		g, changes := &many.Grants[i], many.result.Parts[i].Changes
 		changed := proto.Bool(len(changes) > 0)
 		if !maySee {
 			changed = c.Changed(many.project.Name, g.URI, changes)
@@ -192,7 +193,7 @@ func (s *Service) writeGrants(ctx context.Context, c *rpc.Call, t *transaction) 
 			if len(changes) > 0 {
 				s.usage.Revoke(c.Caller.Organisation.ID, now)
 			}
-			resp.Results[place] = &changesv1.Result{Result: &changesv1.Result_Revoke{
+			results[place] = &changesv1.Result{Result: &changesv1.Result_Revoke{
 				Revoke: &permissionsv1.RevokeUserPermissionsAndRolesOnResourceResponse{Changed: changed, Until: convert.Until(shared.Until), Token: token},
 			}}
 			continue
@@ -200,9 +201,9 @@ func (s *Service) writeGrants(ctx context.Context, c *rpc.Call, t *transaction) 
 		if len(changes) > 0 {
 			s.usage.Grant(c.Caller.Organisation.ID, now)
 		}
-		resp.Results[place] = &changesv1.Result{Result: &changesv1.Result_Grant{
+		results[place] = &changesv1.Result{Result: &changesv1.Result_Grant{
 			Grant: &permissionsv1.GrantUserPermissionsAndRolesOnResourceResponse{Changed: changed, Until: convert.Until(shared.Until), Token: token},
 		}}
 	}
-	return withoutLarge(resp), nil
+	return results
 }

@@ -3,6 +3,7 @@ package changes
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -45,10 +46,14 @@ func (s *Service) ApplySequence(ctx context.Context, req *changesv1.ApplySequenc
 		yieldAfter(i)
 	}
 	written, err := sequence.Write(ctx)
+	if failed, ok := errors.AsType[*fsm.Error](err); ok && accepted[len(written)].grants != nil && failed.Metadata()[fsm.PartNumber] != "" {
+		// Consumers need to know which change has failed. The dry run of the next attempt tells.
+		err = &rpc.AttemptError{NotApplied: len(written) == 0, Cause: errors.New("the project has changed since the transaction was validated")}
+	}
 	resp := new(changesv1.ApplySequenceResponse)
 	for i, w := range written {
 		accepted[i].applied(w.Result, w.Token)
-		response, err := accepted[i].respond(ctx, w.Token)
+		response, err := s.respond(ctx, c, accepted[i], w.Token)
 		if err != nil {
 			return nil, err
 		}

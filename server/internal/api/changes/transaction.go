@@ -18,10 +18,11 @@ type transaction struct {
 	state  *fsm.State // after the parts so far
 	dryRun *fsm.Trial
 	parts  []*part
-	// grants are all changes, if they are one command. Then there are no parts.
-	grants *bulkGrants
-	since  []sinceCondition // when nothing may have changed that matters to the parts
-	more   bool             // one of the parts is a removal that has to be called again
+	// grants are the changes before the parts, if they are one command. Only a cursor can follow them.
+	grants  *bulkGrants
+	since   []sinceCondition // when nothing may have changed that matters to the parts
+	more    bool             // one of the parts is a removal that has to be called again
+	isAlone bool             // it was written as its only command
 	// implied are the moves that the parts of an undo amount to.
 	implied []*fsm.MoveResource
 	// unchanged, if there is one, is the condition that nobody changes what the parts are about until they are made.
@@ -92,27 +93,37 @@ func changesNames(body fsm.Body) bool {
 	return true
 }
 
-func (t *transaction) isAlone() bool { return len(t.parts) == 1 && t.unchanged == nil }
-
-// body returns what a call writes: one part as if it had come alone, several as a transaction.
-func (t *transaction) body(c *rpc.Call) fsm.Body {
-	if c.DryRun = t.dryRun; t.isAlone() {
-		only := t.parts[0].command
-		c.Requires, c.Until = only.Envelope.Requires, only.Envelope.Until
-		return only.Body
+// contents returns what the transaction consists of.
+func (t *transaction) contents() (all []*fsm.Command) {
+	if t.grants != nil {
+		all = append(all, &fsm.Command{Envelope: fsm.Envelope{Requires: t.grants.requires}, Body: t.grants.ChangeGrants})
 	}
-	transaction := &fsm.Transaction{Parts: convert.All(t.parts, func(p *part) *fsm.Command { return p.command })}
-	if t.unchanged != nil {
-		transaction.Parts = append(transaction.Parts, &fsm.Command{Body: t.unchanged})
+	if all = append(all, convert.All(t.parts, func(p *part) *fsm.Command { return p.command })...); t.unchanged != nil {
+		all = append(all, &fsm.Command{Body: t.unchanged})
 	}
-	return transaction
+	return all
 }
 
-// applied gives each part its result.
+// body returns what a call writes: one command as if it had come alone, several as a transaction.
+func (t *transaction) body(c *rpc.Call) fsm.Body {
+	all := t.contents()
+	if c.DryRun, t.isAlone = t.dryRun, len(all) == 1 && t.unchanged == nil; t.isAlone {
+		c.Requires, c.Until = all[0].Envelope.Requires, all[0].Envelope.Until
+		return all[0].Body
+	}
+	return &fsm.Transaction{Parts: all}
+}
+
+// applied gives each command its result.
 func (t *transaction) applied(result *fsm.Result, token string) {
+	results := result.Parts
+	if t.isAlone {
+		results = []fsm.Result{*result}
+	}
+	if t.grants != nil {
+		t.grants.result, results = &results[0], results[1:]
+	}
 	for i, p := range t.parts {
-		if p.token, p.result = token, result; !t.isAlone() {
-			p.result = &result.Parts[i]
-		}
+		p.token, p.result = token, &results[i]
 	}
 }
