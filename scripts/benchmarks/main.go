@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/remit-io/remit/scripts/framework/harness"
 	"github.com/remit-io/remit/scripts/framework/script"
 )
 
@@ -128,14 +129,14 @@ func (s settings) run(ctx context.Context, chosen []section) error {
 			return err
 		}
 		fmt.Printf("\n## %s\n\n", one.title)
-		others, started := machineCPU()-ownCPU(), time.Now()
+		others, started := harness.MachineCPU()-ownCPU(), time.Now()
 		if err := one.run(ctx, s); err != nil {
 			progress("section %s failed: %v", one.name, err)
 			if failures = append(failures, fmt.Errorf("%s: %w", one.name, err)); ctx.Err() != nil {
 				break
 			}
 		}
-		others, elapsed := machineCPU()-ownCPU()-others, time.Since(started)
+		others, elapsed := harness.MachineCPU()-ownCPU()-others, time.Since(started)
 		fmt.Printf("Measured for %s, while other processes used %.2f cores.\n", elapsed.Round(time.Second), max(others, 0).Seconds()/elapsed.Seconds())
 		if err := os.RemoveAll(s.dir); err != nil {
 			return err

@@ -47,14 +47,18 @@ func TestMappingSpeed(t *testing.T) {
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	must(t, os.Chmod(dir, 0o777))
 	pg := newPostgres(t, dir, "shared_buffers=1GB", "max_wal_size=8GB")
-	b := &mappingBenchmark{mappingRig: newMappingRig(t, pg, startSyncCluster(t, dir)...), tenth: records / 10}
+	nodes := startSyncCluster(t, dir)
+	b := &mappingBenchmark{mappingRig: newMappingRig(t, pg, nodes...), tenth: records / 10}
 	b.unmappedColumn()
 	b.exec(fmt.Sprintf(benchmarkTables, b.tenth))
 	b.install(benchmarkMapping)
+	cpu := harness.MachineCPU()
 	began, relays := time.Now(), []syncRelay{b.relay(), b.relay()}
 	b.catchUp()
 	fmt.Printf("first load: %d records in %.0f s, with %d MB in the relay\n", records, time.Since(began).Seconds(),
 		max(relays[0].Memory("VmHWM"), relays[1].Memory("VmHWM"))/1e6)
+	fmt.Printf("its CPU time: %.0f s, of which the nodes used %.0f s and the relays %.0f s\n", (harness.MachineCPU() - cpu).Seconds(),
+		(nodes[0].CPU() + nodes[1].CPU() + nodes[2].CPU()).Seconds(), (relays[0].CPU() + relays[1].CPU()).Seconds())
 	b.revocations("commit to denial", func(n int) bool { return n < 200 })
 	b.folders()
 	b.throughput(relays)
@@ -143,7 +147,9 @@ func (b *mappingBenchmark) throughput(relays []syncRelay) {
 	}
 	measure("from the first commit", commit)
 	must(b.t, errors.Join(relays[0].Pause(), relays[1].Pause()))
+	began := time.Now()
 	commit()
+	fmt.Printf("PostgreSQL commits them at %.0f/s with the relays paused\n", float64(4*clients*each)/time.Since(began).Seconds())
 	measure("as a backlog", func() { must(b.t, errors.Join(relays[0].Resume(), relays[1].Resume())) })
 }
 

@@ -25,6 +25,7 @@ func TestMapping(t *testing.T) {
 		"ownership": (*mappingRig).testOwnership, "deletions": (*mappingRig).testDeletions, "wrong sides": (*mappingRig).testWrongSides,
 		"drift": (*mappingRig).testDrift, "migrations": (*mappingRig).testMigrations, "locks": (*mappingRig).testLocks,
 		"validation": (*mappingRig).testValidation, "guide": (*mappingRig).testGuide, "pooler and outbox": (*mappingRig).testPoolerAndOutbox,
+		"other features": (*mappingRig).testOtherFeatures,
 	} {
 		running <- struct{}{}
 		all.Go(func() {
@@ -274,6 +275,27 @@ func (s *mappingRig) testDrift() {
 	s.exec(`DELETE FROM members WHERE ws = 2; DELETE FROM remit_sync.mapping_markers`)
 	s.gets(annaViews)
 	s.awaitMetrics(r, "mapping_drift_total 3")
+}
+
+func (s *mappingRig) testOtherFeatures() {
+	r := s.twoTenants("--repair-interval 1s")
+	s.exec(`INSERT INTO folders VALUES (1, 1)`)
+	const link = "link /ws/1/folder/1 /ws/1/root"
+	s.has(annaViews, benViews, link)
+	s.prints("/ws/1/root", "check user:1 read --on /ws/1/folder/1 --explain")
+	s.prints("user:1", "who read --on /ws/1/folder/1")
+	s.prints("/ws/1/root", "where user:1 read")
+
+	s.exec(`SET LOCAL remit.on_behalf_of = 'anna'; UPDATE members SET suspended = true WHERE ws = 1`)
+	want := []string{annaViews, benViews, link, "stop user:1 /ws/1"}
+	s.has(want...)
+	page, err := historyv1.NewHistoryServiceClient(s.node).ListEvents(s.t.Context(), &historyv1.ListEventsRequest{ProjectName: s.node.Project, OnBehalfOf: "anna"})
+	must(s.t, err)
+	s.prints("", fmt.Sprint("undo --yes ", page.Events[0].Revision)) // which is drift, since the row still says otherwise
+	s.awaitMetrics(r, "mapping_drift_total 1")
+	s.has(want...)
+	s.exec(`UPDATE members SET suspended = false`)
+	s.has(want[:3]...)
 }
 
 func (s *mappingRig) testMigrations() {

@@ -187,10 +187,15 @@ func (r *Relay) upkeep(ctx context.Context) (err error) {
 	return err
 }
 
+// EpochOf returns the start of a token, which a restore or a recovery changes.
+func EpochOf(token string) string {
+	const epochLength = 44 // its version, cluster and epoch: 33 bytes in base64
+	return token[:min(epochLength, len(token))]
+}
+
 // renewTokens replaces the tokens that remit no longer accepts. A restore or recovery starts a new epoch, even if it loses no batch.
 func (r *Relay) renewTokens(ctx context.Context, cursor *changesv1.GetCursorResponse) error {
-	const epochLength = 44 // a token starts with its version, cluster and epoch: 33 bytes in base64
-	epoch := cursor.Token[:min(epochLength, len(cursor.Token))]
+	epoch := EpochOf(cursor.Token)
 	if epoch == r.epoch {
 		return nil
 	}

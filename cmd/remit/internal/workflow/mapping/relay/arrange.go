@@ -37,7 +37,7 @@ func (h half) weight() int {
 
 // arrange groups what is left to send into transactions, one for each tenant and author. No addition comes before a revocation that can
 // affect the same tenant. So of several transactions there that have both, only one stays whole, and none unless keepWhole is set.
-func (t *term) arrange(items []*item, keepWhole bool) (all [][]half) {
+func (t *term) arrange(items []*item, keepWhole bool, limit int) (all [][]half) {
 	type key struct {
 		tenant string
 		cause
@@ -78,7 +78,31 @@ func (t *term) arrange(items []*item, keepWhole bool) (all [][]half) {
 			first, last = append(first, u.narrow), append(last, u.widen)
 		}
 	}
-	return slices.Concat(first, whole, last)
+	if all = slices.Concat(first, whole, last); keepWhole {
+		return combine(all, min(limit, transactionWeight))
+	}
+	return all
+}
+
+// combine joins neighbouring transactions without an author or reason, as far as they fit into one. A node copies less of its state then.
+func combine(groups [][]half, limit int) (all [][]half) {
+	room := 0
+	for _, group := range groups {
+		weight := 0
+		for _, h := range group {
+			weight += h.weight()
+		}
+		switch {
+		case len(group) == 0:
+		case group[0].cause != cause{}:
+			all, room = append(all, group), 0
+		case weight <= room:
+			all[len(all)-1], room = append(all[len(all)-1], group...), room-weight
+		default:
+			all, room = append(all, group), limit-weight
+		}
+	}
+	return all
 }
 
 // A transaction has the half that each change of its request is for.

@@ -90,11 +90,15 @@ func (r *round) continueAudit(ctx context.Context) error {
 	if r.audit == nil {
 		r.audit = &audit{seen: map[uuid.UUID]bool{}, touched: map[uuid.UUID]bool{}, roles: planner.NewState(), ofLoad: ofLoad}
 	}
+	page := auditPage
+	if !isUrgent {
+		page = min(page, r.budget)
+	}
 	if r.audit.isExported {
 		r.isBulk = isUrgent
-		return r.auditLedger(ctx)
+		return r.auditLedger(ctx, page)
 	}
-	if err := r.auditRemit(ctx); err != nil { // such as an export that has expired, which must not delay deliveries
+	if err := r.auditRemit(ctx, page); err != nil { // such as an export that has expired, which must not delay deliveries
 		r.complain("", err)
 		r.audit, r.observed = nil, nil
 		return nil
@@ -104,9 +108,9 @@ func (r *round) continueAudit(ctx context.Context) error {
 	return nil
 }
 
-func (r *round) auditRemit(ctx context.Context) error {
+func (r *round) auditRemit(ctx context.Context, limit int) error {
 	a, request := r.audit, r.exportRequest()
-	request.Pagination = &paginationv1.PaginationRequest{Cursor: &a.cursor, Limit: new(int32(auditPage))}
+	request.Pagination = &paginationv1.PaginationRequest{Cursor: &a.cursor, Limit: new(int32(limit))}
 	page, err := r.changes().Export(ctx, request)
 	if err != nil {
 		return err
@@ -137,7 +141,7 @@ func (r *round) auditRemit(ctx context.Context) error {
 	return nil
 }
 
-func (r *round) auditLedger(ctx context.Context) error {
+func (r *round) auditLedger(ctx context.Context, limit int) error {
 	a := r.audit
 	n := min(len(a.unvisited), minBudget)
 	for _, key := range a.unvisited[:n] {
@@ -158,8 +162,8 @@ func (r *round) auditLedger(ctx context.Context) error {
 		if read++; key != (record{}) && !a.seen[a.after] {
 			r.observed[key] = mapping.Value{}
 		}
-	}, &a.after, &key), `SELECT id, record FROM mapping_ledger WHERE id > $1 ORDER BY id LIMIT $2`, a.after, auditPage)
-	a.isDone = read < auditPage
+	}, &a.after, &key), `SELECT id, record FROM mapping_ledger WHERE id > $1 ORDER BY id LIMIT $2`, a.after, limit)
+	a.isDone = read < limit
 	return err
 }
 

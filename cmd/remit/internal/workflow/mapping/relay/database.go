@@ -56,12 +56,9 @@ const begin = `BEGIN ISOLATION LEVEL READ COMMITTED`
 func (d *Database) query(ctx context.Context, read func(pgx.Rows) error, sql string, args ...any) error {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	var b pgx.Batch
-	b.Queue(begin)
-	b.Queue(d.settings)
-	b.Queue(sql, args...).Query(read)
-	b.Queue(`COMMIT`)
-	return d.explain(d.pool.SendBatch(ctx, &b).Close())
+	return d.explain(d.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
+		return execute(ctx, conn.Conn(), []string{begin, d.settings}, []string{`COMMIT`}, read, sql, args)
+	}))
 }
 
 // snapshot runs several reads.
@@ -81,6 +78,11 @@ func into(values ...any) func(pgx.Rows) error { return each(func() {}, values...
 
 // each scans each row into the values, and calls a function.
 func each(call func(), values ...any) func(pgx.Rows) error {
+	for i, value := range values {
+		if id, ok := value.(*uuid.UUID); ok { // as an sql.Scanner, it would be formatted and parsed
+			values[i] = (*[16]byte)(id)
+		}
+	}
 	return func(rows pgx.Rows) error {
 		_, err := pgx.ForEachRow(rows, values, func() error { call(); return nil })
 		return err
@@ -112,9 +114,6 @@ func hash(texts ...string) uuid.UUID {
 	sum := sha256.Sum256([]byte(strings.Join(texts, "\x00")))
 	return uuid.UUID(sum[:16])
 }
-
-// array returns the text of a uuid[].
-func array(ids []uuid.UUID) string { return "{" + strings.Join(uuid.UUIDs(ids).Strings(), ",") + "}" }
 
 func asJSON(value any) string {
 	text, err := json.Marshal(value)

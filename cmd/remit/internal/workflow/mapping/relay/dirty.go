@@ -113,6 +113,9 @@ func (r *round) take(ctx context.Context, narrow bool, held holds) (all []*item,
 	if r.state.Load != nil {
 		limits[loadLane] = 0
 	}
+	if r.isBrief {
+		limits = limits[:bulkLane]
+	}
 	var it item
 	from, before := held.gaps()
 	counts := map[lane]int{}
@@ -126,7 +129,10 @@ func (r *round) take(ctx context.Context, narrow bool, held holds) (all []*item,
 			SELECT d.* FROM unnest($4::text[], $5::text[]) gap (low, high), LATERAL (
 				SELECT * FROM mapping_dirty WHERE narrow = $1 AND lane = number - 1 AND tenant >= low AND tenant >= start AND tenant < high
 				ORDER BY tenant, rank LIMIT most) d
-			LIMIT most) d`, narrow, limits, after, from, before)
+			LIMIT most) d`, narrow, limits, after[:len(limits)], from, before)
+	if r.isBrief {
+		return all, err
+	}
 	if counts[bulkLane] < limits[bulkLane] {
 		if r.nextTenant[narrow] = ""; err == nil && counts[bulkLane] == 0 && after[bulkLane] != "" {
 			return r.take(ctx, narrow, held)

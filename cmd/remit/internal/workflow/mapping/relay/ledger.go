@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/google/uuid"
 
@@ -25,16 +26,16 @@ type entry struct {
 // ofRows selects the entries of the rows in the two arrays before it.
 const ofRows = ` r (source, origin), LATERAL (SELECT ctid, * FROM mapping_ledger WHERE source = r.source AND origin = r.origin OFFSET 0) l`
 
+func rowsOf(all []*visit) []any {
+	return []any{texts(all, func(v *visit) string { return v.source }), ids(all, func(v *visit) uuid.UUID { return v.origin })}
+}
+
 // compareRows finds the rows that yield something else than the ledger says.
 func (r *round) compareRows(ctx context.Context) error {
 	if len(r.visits) == 0 {
 		return nil
 	}
-	var sources []string
-	var origins []uuid.UUID
-	for _, v := range r.visits {
-		sources, origins = append(sources, v.source), append(origins, v.origin)
-	}
+	visits := slices.Collect(maps.Values(r.visits))
 	var origin, id uuid.UUID
 	var e entry
 	err := r.read(ctx, each(func() {
@@ -45,7 +46,7 @@ func (r *round) compareRows(ctx context.Context) error {
 		v.before[id] = e
 	}, &origin, &id, &e.Record, &e.Until, &e.Content, &e.Tenant, &e.Parent, &e.Error, &e.Holds),
 		`SELECT l.origin, id, record, until, content, tenant, coalesce(parent, ''), coalesce(error, ''), holds
-		FROM unnest($1::text[], $2::uuid[])`+ofRows, sources, array(origins))
+		FROM unnest($1::text[], $2::uuid[])`+ofRows, rowsOf(visits)...)
 	for _, v := range r.visits {
 		if v.after = r.entriesOf(v); v.resend || !maps.Equal(v.before, v.after) {
 			r.changed = append(r.changed, v)
@@ -98,7 +99,7 @@ type tally struct {
 
 // compareRecords finds the records that become dirty. A record exists while any row yields it.
 func (r *round) compareRecords(ctx context.Context) error {
-	tallies := map[uuid.UUID]*tally{}
+	tallies := make(map[uuid.UUID]*tally, len(r.changed)+len(r.observed))
 	of := func(id uuid.UUID, key record) *tally {
 		if tallies[id] == nil {
 			tallies[id] = &tally{record: key}
@@ -207,8 +208,7 @@ func (r *round) writeLedger(w *statement) {
 		}
 	}
 	if len(replaced) > 0 {
-		w.add(`DELETE FROM mapping_ledger WHERE ctid = ANY (ARRAY(SELECT l.ctid FROM unnest(?, ?)`+ofRows+`)) AND`+guarded,
-			texts(replaced, func(v *visit) string { return v.source }), ids(replaced, func(v *visit) uuid.UUID { return v.origin }))
+		w.add(`DELETE FROM mapping_ledger WHERE ctid = ANY (ARRAY(SELECT l.ctid FROM unnest(?, ?)`+ofRows+`)) AND`+guarded, rowsOf(replaced)...)
 	}
 	if len(rows) == 0 {
 		return
@@ -227,5 +227,5 @@ func (r *round) writeLedger(w *statement) {
 		texts(rows, func(r row) string { return r.e.Record.text() }),
 		texts(rows, func(r row) string { return r.e.Parent }),
 		texts(rows, func(r row) string { return r.e.Error }),
-		texts(rows, func(r row) string { return array(r.e.Record.needs(r.e.Value)) }))
+		texts(rows, func(r row) string { return "{" + strings.Join(r.e.Record.needs(r.e.Value).Strings(), ",") + "}" }))
 }

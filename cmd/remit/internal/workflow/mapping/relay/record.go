@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
@@ -32,12 +33,12 @@ func (r record) text() string {
 	return kind + "\t" + principal + "\t" + r.Resource + "\t" + r.Name
 }
 
-// Scan implements sql.Scanner. NULL is the zero record.
-func (r *record) Scan(value any) error {
-	if *r = (record{}); value == nil {
+// ScanText implements pgtype.TextScanner. NULL is the zero record.
+func (r *record) ScanText(value pgtype.Text) error {
+	if *r = (record{}); !value.Valid {
 		return nil
 	}
-	text, _ := value.(string)
+	text := value.String
 	fields := strings.SplitN(text, "\t", 4)
 	for kind := range planner.Kinds {
 		if isRole := fields[0] == roleGrant; len(fields) == 4 && (fields[0] == kind.String() || isRole && kind == planner.Grant) {
@@ -62,7 +63,7 @@ func (r record) isDefinition() bool { return r.Kind == planner.Role || r.Kind ==
 func probeID(source, lookup, key string) uuid.UUID { return hash(source, lookup, key) }
 
 // needs returns the IDs of the groups and scoped roles whose deletion takes the record, or a part of it, out of remit.
-func (r record) needs(v mapping.Value) (all []uuid.UUID) {
+func (r record) needs(v mapping.Value) (all uuid.UUIDs) {
 	add := func(kind planner.Kind, names ...string) {
 		for _, name := range names {
 			if kind == planner.Group && fsm.IsGroup(name) || kind == planner.Role && api.ScopeInName(name) != "" {

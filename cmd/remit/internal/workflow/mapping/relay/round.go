@@ -55,6 +55,8 @@ type round struct {
 
 	// isBulk means that the next round probably has more to do. hasBacklog means that the snapshot may have more markers.
 	isBulk, isLoad, hasBacklog, mayRepair bool
+	// isBrief means that it takes only small transactions.
+	isBrief bool
 }
 
 // A visit is the evaluation of one row.
@@ -74,12 +76,14 @@ func (v *visit) mark(m *marker) {
 	}
 }
 
-func (t *term) newRound() *round {
-	return &round{
+func (t *term) newRound(hasMarkers bool) *round {
+	r := &round{
 		term: t, visits: map[uuid.UUID]*visit{}, scanned: map[string]*scan{}, skipped: map[string]bool{}, observed: map[record]mapping.Value{},
-		// Repairs give way to bulk work, but only a load stops them.
-		mayRepair: !t.isBusy && time.Now().After(t.rested) || t.delivered == 0 && time.Since(t.rested) > 4*tick,
+		isBrief: hasMarkers && t.isBusy && !t.wasBrief,
 	}
+	// Repairs give way to other work, but only a load stops them.
+	r.mayRepair = !r.isBrief && (!t.isBusy && !hasMarkers && time.Now().After(t.rested) || t.delivered == 0 && time.Since(t.rested) > 4*tick)
+	return r
 }
 
 func (r *round) visit(source, key string, why cause) *visit {
@@ -99,15 +103,23 @@ func inOrder(ctx context.Context, steps ...func(context.Context) error) error {
 	return nil
 }
 
+func (r *round) unlessBrief(step func(context.Context) error) func(context.Context) error {
+	if r.isBrief {
+		return func(context.Context) error { return nil }
+	}
+	return step
+}
+
 func (r *round) run(ctx context.Context) error {
-	return inOrder(ctx, r.releaseLoad, r.continueAudit, r.compute, r.commit, r.deliver)
+	return inOrder(ctx, r.releaseLoad, r.unlessBrief(r.continueAudit), r.compute, r.commit, r.deliver)
 }
 
 func (r *round) compute(ctx context.Context) error {
 	r.settings = r.ownSettings()
 	return r.snapshot(ctx, r.settings, func(tx pgx.Tx) error {
 		r.tx = tx
-		return r.explain(inOrder(ctx, r.takeSmall, r.takeLarge, r.followMarkers, r.continueScans, r.evaluate, r.compareRows, r.compareRecords))
+		return r.explain(inOrder(ctx,
+			r.takeSmall, r.unlessBrief(r.takeLarge), r.followMarkers, r.unlessBrief(r.continueScans), r.evaluate, r.compareRows, r.compareRecords))
 	})
 }
 
@@ -128,8 +140,7 @@ func (r *round) read(ctx context.Context, read func(pgx.Rows) error, sql string,
 	if err := r.use(ctx, r.ownSettings()); err != nil {
 		return err
 	}
-	rows, _ := r.tx.Query(ctx, sql, args...) // the rows have the error
-	return read(rows)
+	return execute(ctx, r.tx.Conn(), nil, nil, read, sql, args)
 }
 
 // readSource queries the application's tables. If one is locked or broken, it suspends the source, and the round continues without it.
@@ -153,12 +164,12 @@ func (r *round) readSource(ctx context.Context, name string, read func(*source) 
 }
 
 func (r *round) evaluate(ctx context.Context) error {
-	keys := map[string][]string{}
+	keys, visits := map[string][]string{}, map[string][]*visit{}
 	for name := range r.scanned { // even an empty table must be readable
 		keys[name] = nil
 	}
 	for _, v := range r.visits {
-		keys[v.source] = append(keys[v.source], v.key)
+		keys[v.source], visits[v.source] = append(keys[v.source], v.key), append(visits[v.source], v)
 	}
 	for name, keys := range keys {
 		var rows map[string]*mapping.Row
@@ -181,9 +192,9 @@ func (r *round) evaluate(ctx context.Context) error {
 		if n < len(keys) || r.skipped[name] {
 			delete(r.scanned, name)
 		}
-		for i, key := range keys {
-			if v := r.visits[hash(name, key)]; i < n {
-				v.row = rows[key]
+		for i, v := range visits[name] {
+			if i < n {
+				v.row = rows[v.key]
 			} else {
 				r.postpone(v)
 			}

@@ -22,7 +22,8 @@ const patientRejections = 3
 func (r *round) send(ctx context.Context, items []*item) error {
 	limit, rejections, began, isFenced := maxWeight, 0, time.Now(), true
 	for {
-		call := nextCall(r.arrange(items, rejections < patientRejections), min(limit, r.callWeight))
+		weight := min(limit, r.callWeight)
+		call := nextCall(r.arrange(items, rejections < patientRejections, weight), weight)
 		// Each rejection takes a call. Many of them must not delay the next round's revocations.
 		if len(call) == 0 || rejections > patientRejections && time.Since(began) > roundTime {
 			r.isBulk = r.isBulk || len(call) > 0
@@ -92,7 +93,7 @@ func (t *term) apply(ctx context.Context, call []*transaction) (rejection, err e
 		cursor, token = actual.Value, actual.Token
 	}
 	applied := slices.IndexFunc(call, func(one *transaction) bool { return one.cursor == cursor }) + 1
-	if applied == 0 && cursor != s.cursor || epochOf(token) != epochOf(s.token) {
+	if applied == 0 && cursor != s.cursor || outbox.EpochOf(token) != outbox.EpochOf(s.token) {
 		return nil, errStale
 	}
 	for _, one := range call[:applied] {

@@ -116,9 +116,6 @@ func (e *Endpoints) readCursor(ctx context.Context, f *mapping.File) (*changesv1
 	})
 }
 
-// epochOf returns the start of a token, which a restore or a recovery changes: its version, cluster and epoch.
-func epochOf(token string) string { return token[:min(len(token), 44)] }
-
 // verify reads the cursor, and fails with ErrDiverged unless this database has set it.
 func (e *Endpoints) verify(ctx context.Context, s *state) (*changesv1.GetCursorResponse, error) {
 	cursor, err := e.readCursor(ctx, &s.file)

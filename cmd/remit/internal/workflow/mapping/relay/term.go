@@ -14,10 +14,11 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/client/catalogue"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
 )
 
 const (
-	// Bulk work is sized so that a round takes about roundTime, because a revocation waits for up to two rounds. A load takes longer ones.
+	// Bulk work is sized so that a round takes about roundTime, because a revocation waits for it to end. A load takes longer ones.
 	roundTime, loadRoundTime = 60 * time.Millisecond, 500 * time.Millisecond
 	minBudget, maxBudget     = 100, 5000
 	// maxIdle is how long the cursor stands still. An older physical copy of the database is therefore behind it.
@@ -39,6 +40,8 @@ type term struct {
 	// nextTenant is the place of the bulk lane's round-robin, for revocations (true) and for additions.
 	nextTenant map[bool]string
 	isBusy     bool
+	// wasBrief gives the next round to bulk work, however many small transactions arrive.
+	wasBrief bool
 	// isRejecting means that remit has rejected a record since the last retry.
 	isRejecting bool
 	// isCounted and delivered are about the deletions and the records of a load.
@@ -77,7 +80,7 @@ func (r *Relay) begin(ctx context.Context) (*term, error) {
 	if err = cmp.Or(err, t.bindSources(ctx)); err != nil {
 		return nil, err
 	}
-	if parsePosition(cursor.Value).isBefore(parsePosition(s.cursor)) || s.token != "" && epochOf(s.token) != epochOf(cursor.Token) {
+	if parsePosition(cursor.Value).isBefore(parsePosition(s.cursor)) || s.token != "" && outbox.EpochOf(s.token) != outbox.EpochOf(cursor.Token) {
 		s.IsRestored = true
 		r.Logger.Warn("remit has been restored: new access waits until its records have been compared with the tables")
 	}
@@ -162,16 +165,18 @@ func (t *term) complain(name string, err error) {
 func (t *term) step(ctx context.Context) error {
 	now := time.Now()
 	isDue := t.isBusy || now.After(t.retry) || t.isRepairing() && now.After(t.rested)
-	if !isDue {
-		if found, err := t.hasMarkers(ctx); !found {
-			return err
-		}
+	hasMarkers, err := t.hasMarkers(ctx)
+	if err != nil || !isDue && !hasMarkers {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	r := t.newRound()
+	r := t.newRound(hasMarkers)
 	if err := r.run(ctx); err != nil {
 		return err
+	}
+	if t.wasBrief = r.isBrief; r.isBrief {
+		return nil
 	}
 	t.pace(r, time.Since(now))
 	t.logLoad(r)
@@ -181,7 +186,7 @@ func (t *term) step(ctx context.Context) error {
 		return nil
 	}
 	cursor, err := t.readCursor(ctx, t.mapping.File)
-	if err == nil && (cursor.Value != t.state.cursor || epochOf(cursor.Token) != epochOf(t.state.token)) {
+	if err == nil && (cursor.Value != t.state.cursor || outbox.EpochOf(cursor.Token) != outbox.EpochOf(t.state.token)) {
 		return errStale
 	}
 	return err
