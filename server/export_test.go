@@ -121,6 +121,32 @@ func TestExportWithDefinitions(t *testing.T) {
 	})
 }
 
+// A live export continues after a stop, and after the deletion of the group at which a page has ended.
+func TestLiveExport(t *testing.T) {
+	api := newNode(t).run().localClient()
+	for _, group := range []string{"group:a", "group:b"} {
+		api.apply(changeWith(&accessv1.CreateGroupRequest{Name: group}), changeWith(&accessv1.AddGroupMembersRequest{Name: group, Members: []string{"anna", "ben"}}))
+	}
+	client := changesv1.NewChangesServiceClient(api.conn)
+	req := &changesv1.ExportRequest{ProjectName: project, Live: true, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(1)}}
+	first, err := client.Export(api.ctx, req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	api.apply(changeWith(&accessv1.StopPrincipalRequest{PrincipalId: "zoe"}))
+	api.apply(changeWith(&accessv1.DeleteGroupRequest{Name: "group:a"}))
+	req.Pagination = &paginationv1.PaginationRequest{Cursor: &first.Pagination.NextCursor}
+	if rest, err := client.Export(api.ctx, req); err != nil || len(rest.Rows) != 2 || rest.Rows[0].Group != "group:b" || rest.Token == first.Token {
+		t.Errorf("the second page is %v, %v", rest, err)
+	}
+	for _, invalid := range []*changesv1.ExportRequest{{Pagination: req.Pagination}, {Live: true, ResourceUri: "/a"}} {
+		invalid.ProjectName = project
+		if _, err := client.Export(api.ctx, invalid); err == nil {
+			t.Errorf("%v was accepted", invalid)
+		}
+	}
+}
+
 // All pages come from the revision of the first one.
 func TestExportOfOneRevision(t *testing.T) {
 	api := newNode(t).run().localClient()

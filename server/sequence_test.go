@@ -105,7 +105,11 @@ func TestApplySequenceOfManyGrants(t *testing.T) {
 			}
 		}
 		api.apply(grantOf("user-7", "/x", "viewer"), roleCreation("first"), roleCreation("second"))
-		results := must(apply(step("", "1", "/x"))).Responses[0].Results
+		resp, err := apply(step("", "1", "/x"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		results := resp.Responses[0].Results
 		for i, r := range results[:40] {
 			if r.GetGrant().GetChanged() != (i != 7) {
 				t.Errorf("result %d is %v", i, r)
@@ -124,10 +128,9 @@ func TestApplySequenceOfManyGrants(t *testing.T) {
 		rejects(step("1", "2", "/y"), "CURSOR_MOVED", "41")
 
 		meanwhile(&fsm.DeleteRole{Scope: api.scope(), ID: must(api.view().Project.Role("second")).ID})
-		last := step("3", "4", "/y", grantOf("ben", "/y", "second"))
-		if _, err := apply(step("other", "3", "/z"), last); err == nil || reason.NotApplied.Is(err) || !api.allowed("user-0", "/z", "read") {
+		_, err = apply(step("other", "3", "/z"), step("3", "4", "/y", grantOf("ben", "/y", "second")))
+		if m := reason.Metadata(err); m["transaction"] != "2" || m["change"] != "41" || !api.allowed("user-0", "/z", "read") {
 			t.Errorf("got %v, but only the first transaction was applied", err)
 		}
-		rejects(last, "ROLE_NOT_FOUND", "41")
 	})
 }

@@ -3836,6 +3836,10 @@ type ExportRequest struct {
 	// this option, an export that has any of them fails with RESTRICTIONS_NOT_EXPORTED, and
 	// grants_only omits the direct grants of reserved permissions.
 	WithRules bool `protobuf:"varint,10,opt,name=with_rules,json=withRules,proto3" json:"with_rules,omitempty"`
+	// Read each page at the current revision, so that the export does not expire. It has every record
+	// that exists throughout, but is not a consistent copy. It cannot be combined with resource_uri.
+	// A node of an earlier release ignores this field.
+	Live bool `protobuf:"varint,11,opt,name=live,proto3" json:"live,omitempty"`
 	// The consistency level of the read.
 	Consistency v13.Consistency `protobuf:"varint,110,opt,name=consistency,proto3,enum=organisation.v1.Consistency" json:"consistency,omitempty"`
 	// With AT_LEAST_AS_FRESH, the revision token from an earlier response.
@@ -3940,6 +3944,13 @@ func (x *ExportRequest) GetLinksOnly() bool {
 func (x *ExportRequest) GetWithRules() bool {
 	if x != nil {
 		return x.WithRules
+	}
+	return false
+}
+
+func (x *ExportRequest) GetLive() bool {
+	if x != nil {
+		return x.Live
 	}
 	return false
 }
@@ -6257,7 +6268,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\fon_behalf_of\x18\x04 \x01(\tR\n" +
 	"onBehalfOf\"(\n" +
 	"\x10UndeleteResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token\"\xfe\x03\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\"\x92\x04\n" +
 	"\rExportRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12E\n" +
@@ -6276,7 +6287,8 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"links_only\x18\t \x01(\bR\tlinksOnly\x12\x1d\n" +
 	"\n" +
 	"with_rules\x18\n" +
-	" \x01(\bR\twithRules\x12>\n" +
+	" \x01(\bR\twithRules\x12\x12\n" +
+	"\x04live\x18\v \x01(\bR\x04live\x12>\n" +
 	"\vconsistency\x18n \x01(\x0e2\x1c.organisation.v1.ConsistencyR\vconsistency\x12\x14\n" +
 	"\x05token\x18o \x01(\tR\x05tokenB\r\n" +
 	"\v_pagination\"\x99\x04\n" +

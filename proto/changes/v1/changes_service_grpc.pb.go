@@ -86,7 +86,7 @@ type ChangesServiceClient interface {
 	// contained it.
 	Undelete(ctx context.Context, in *UndeleteRequest, opts ...grpc.CallOption) (*UndeleteResponse, error)
 	// Export returns a page of a project's grants, memberships and stops on resources. All pages are
-	// read at the same revision.
+	// read at the same revision, unless live is set.
 	Export(ctx context.Context, in *ExportRequest, opts ...grpc.CallOption) (*ExportResponse, error)
 	// Import creates grants and group memberships from any number of rows. Up to 10,000 rows are
 	// applied atomically, so one invalid row rejects them all. Larger imports are applied in several
@@ -355,7 +355,7 @@ type ChangesServiceServer interface {
 	// contained it.
 	Undelete(context.Context, *UndeleteRequest) (*UndeleteResponse, error)
 	// Export returns a page of a project's grants, memberships and stops on resources. All pages are
-	// read at the same revision.
+	// read at the same revision, unless live is set.
 	Export(context.Context, *ExportRequest) (*ExportResponse, error)
 	// Import creates grants and group memberships from any number of rows. Up to 10,000 rows are
 	// applied atomically, so one invalid row rejects them all. Larger imports are applied in several

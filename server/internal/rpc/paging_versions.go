@@ -104,6 +104,22 @@ func VersionPage[T any](ctx context.Context, s *Versions, c *Call, v convert.Vie
 	return taken, next, at.token, nil
 }
 
+// LivePage is VersionPage for a list that reads each page from the state of its call, and therefore keeps nothing.
+func LivePage[T any](ctx context.Context, s *Versions, c *Call, v convert.View, list Listing, req PagedRequest, from func(convert.View) (Source[T], error)) (
+	taken []T, next *paginationv1.PaginationResponse, token string, err error,
+) {
+	list.Call = "live " + list.Call
+	limit, after, err := list.Page(c.State, req.GetPagination(), MaxLongPage)
+	if err != nil {
+		return nil, nil, "", err
+	}
+	taken, after, err = versionReader[T]{s, ctx, c, list, limit, from}.read(kept.Version{Project: v.Project, Organisation: v.Organisation}, after, func() {})
+	if next = new(paginationv1.PaginationResponse); after != "" {
+		next.NextCursor = list.Cursor(c.State, after)
+	}
+	return taken, next, s.TokenOf(c.State), err
+}
+
 // begin reads the first page from the state of the call, as a check would. If there are more, the node keeps the version for them.
 func (r versionReader[T]) begin(v convert.View) (taken []T, at versionPosition, err error) {
 	now := r.Uptime()

@@ -56,6 +56,9 @@ func (s *Sequence) Step(request proto.Message) (*Call, error) {
 	return step, step.validateOrigin()
 }
 
+// Refresh makes further steps see the node's current state, instead of the dry runs of the earlier ones.
+func (s *Sequence) Refresh() { s.state = s.writer.States.Store.State() }
+
 // Add appends the write of a step.
 func (s *Sequence) Add(ctx context.Context, step *Call, body fsm.Body) error {
 	if err := s.writer.checkTypes(step, body); err != nil {

@@ -35,6 +35,8 @@ func (s *Service) Export(ctx context.Context, req *changesv1.ExportRequest) (*ch
 	}
 	hasRestrictions := !req.GrantsOnly && !req.ClosedOnly
 	switch {
+	case req.Live && below != "/":
+		return nil, problem.FieldsExclusive.With("live", "resource_uri")
 	case req.GrantsOnly && req.WithDefinitions:
 		return nil, problem.FieldsExclusive.With("grants_only", "with_definitions")
 	case req.GrantsOnly && req.ClosedOnly:
@@ -54,7 +56,11 @@ func (s *Service) Export(ctx context.Context, req *changesv1.ExportRequest) (*ch
 	}
 	hasLinks := req.LinksOnly || req.WithDefinitions && !req.ClosedOnly
 	var usesScopes, usesRequirements, omitsLinks bool
-	taken, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[rows.Exported], error) {
+	page := rpc.VersionPage[rows.Exported]
+	if req.Live {
+		page = rpc.LivePage
+	}
+	taken, next, token, err := page(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[rows.Exported], error) {
 		usesScopes, usesRequirements, v.Project = v.Project.UsesScopes(), v.Project.HasRequirements(), c.Confine(v.Project)
 		omitsLinks = !hasLinks && rows.HasLinks(v.Project, below)
 		mayRead := readableBy(c, v.Project)

@@ -47,8 +47,14 @@ func (s *Service) ApplySequence(ctx context.Context, req *changesv1.ApplySequenc
 	}
 	written, err := sequence.Write(ctx)
 	if failed, ok := errors.AsType[*fsm.Error](err); ok && accepted[len(written)].grants != nil && failed.Metadata()[fsm.PartNumber] != "" {
-		// Consumers need to know which change has failed. The dry run of the next attempt tells.
-		err = &rpc.AttemptError{NotApplied: len(written) == 0, Cause: errors.New("the project has changed since the transaction was validated")}
+		// A batch does not say which change has failed, which consumers need to know. Another dry run does.
+		sequence.Refresh()
+		if _, _, err = s.dryRunStep(ctx, sequence, req.ProjectName, req.Transactions[len(written)]); err == nil {
+			err = &rpc.AttemptError{Cause: errors.New("the project has changed since the transaction was validated")}
+		}
+		if open, ok := errors.AsType[*rpc.AttemptError](err); ok {
+			open.NotApplied = len(written) == 0
+		}
 	}
 	resp := new(changesv1.ApplySequenceResponse)
 	for i, w := range written {
@@ -72,13 +78,7 @@ func (s *Service) ApplySequence(ctx context.Context, req *changesv1.ApplySequenc
 
 // addStep adds a transaction whose dry run succeeds within the time that is left.
 func (s *Service) addStep(ctx context.Context, sequence *rpc.Sequence, project string, one *changesv1.ApplyRequest, left time.Duration) (*transaction, error) {
-	// The request stays as it was sent, for another attempt.
-	req := &changesv1.ApplyRequest{ProjectName: project, Changes: one.Changes, Reason: one.Reason, OnBehalfOf: one.OnBehalfOf, Operation: one.Operation}
-	step, err := sequence.Step(req)
-	if err != nil {
-		return nil, err
-	}
-	t, err := s.dryRunAll(ctx, step, req)
+	step, t, err := s.dryRunStep(ctx, sequence, project, one)
 	switch {
 	case err != nil:
 		return nil, err
@@ -86,6 +86,17 @@ func (s *Service) addStep(ctx context.Context, sequence *rpc.Sequence, project s
 		return nil, problem.ChangesTooSlow.With((s.Most - left + t.took).Round(time.Millisecond))
 	}
 	return t, sequence.Add(ctx, step, t.body(step))
+}
+
+func (s *Service) dryRunStep(ctx context.Context, sequence *rpc.Sequence, project string, one *changesv1.ApplyRequest) (*rpc.Call, *transaction, error) {
+	// The request stays as it was sent, for another attempt.
+	req := &changesv1.ApplyRequest{ProjectName: project, Changes: one.Changes, Reason: one.Reason, OnBehalfOf: one.OnBehalfOf, Operation: one.Operation}
+	step, err := sequence.Step(req)
+	if err != nil {
+		return nil, nil, err
+	}
+	t, err := s.dryRunAll(ctx, step, req)
+	return step, t, err
 }
 
 // prepareSequence names everyone in each change.
