@@ -8,6 +8,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	"github.com/remit-io/remit/scripts/framework/harness"
@@ -25,7 +26,7 @@ func TestMapping(t *testing.T) {
 		"ownership": (*mappingRig).testOwnership, "deletions": (*mappingRig).testDeletions, "wrong sides": (*mappingRig).testWrongSides,
 		"drift": (*mappingRig).testDrift, "migrations": (*mappingRig).testMigrations, "locks": (*mappingRig).testLocks,
 		"validation": (*mappingRig).testValidation, "guide": (*mappingRig).testGuide, "pooler and outbox": (*mappingRig).testPoolerAndOutbox,
-		"other features": (*mappingRig).testOtherFeatures,
+		"other features": (*mappingRig).testOtherFeatures, "renamed role": (*mappingRig).testRenamedRole, "busy repair": (*mappingRig).testBusyRepair,
 	} {
 		running <- struct{}{}
 		all.Go(func() {
@@ -296,6 +297,41 @@ func (s *mappingRig) testOtherFeatures() {
 	s.has(want...)
 	s.exec(`UPDATE members SET suspended = false`)
 	s.has(want[:3]...)
+}
+
+func (s *mappingRig) testRenamedRole() {
+	const mapping = `{tenant: "/ws/{ws}", tables: {members: [grant: {to: "user:{id}", role: viewer, on: ./root}]}}`
+	s.exec(`CREATE TABLE members (ws int, id int PRIMARY KEY); INSERT INTO members VALUES (1, 1), (2, 2)`)
+	s.install(mapping)
+	s.relay()
+	s.has(annaViews, benViews)
+	s.prints("", "role update viewer --rename reader")
+	s.exec(`DELETE FROM members WHERE ws = 2`)
+	s.awaitStatus(false, "holds back new access")
+	s.isFresh("/ws/2", "revoking")
+	s.install(strings.Replace(mapping, "viewer", "reader", 1))
+	s.has("grant user:1 /ws/1/root reader")
+}
+
+// testBusyRepair has drift on an export's last page, while rows keep stopping and starting a principal.
+func (s *mappingRig) testBusyRepair() {
+	s.exec(`CREATE TABLE users (id int PRIMARY KEY, banned boolean NOT NULL); INSERT INTO users SELECT generate_series(1, 3000), false`)
+	s.install(`tables: {users: [grant: {to: "user:{id}", role: viewer, on: /a}, stop: {who: "user:{id}", if: banned}]}`)
+	r := s.relay("--repair-interval 1s")
+	s.awaitValue("false", `SELECT pending FROM remit_sync.freshness()`)
+	s.prints("", "grant user:zoe --role viewer --on /a")
+	request := s.node.CheckRequest("user:zoe", "/a")
+	request.Permissions = []string{"read"}
+	id := 0
+	must(s.t, harness.Until(s.t.Context(), 2*harness.Timeout, 20*time.Millisecond, "not repaired", func() (bool, error) {
+		id++
+		s.exec(fmt.Sprint(`UPDATE users SET banned = NOT banned WHERE id = `, 1+id%50))
+		resp, err := s.node.Permissions().Check(s.t.Context(), request)
+		return !resp.GetPassed(), err
+	}))
+	must(s.t, r.Stop())
+	s.exec(`UPDATE remit_sync.mapping_state SET progress = progress - 'repair_ended' || jsonb_build_object('repair_began', now() - interval '1 day')`)
+	s.awaitStatus(false, "has not ended")
 }
 
 func (s *mappingRig) testMigrations() {

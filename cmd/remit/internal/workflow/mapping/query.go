@@ -65,7 +65,12 @@ func (s *Source) Keys(ctx context.Context, tx pgx.Tx, after string, limit int) (
 // parseKey returns nil if no row can have the key, as after a change of its type.
 func (s *Source) parseKey(key string) (values []string) {
 	columns := s.Watches[0].key
-	if json.Unmarshal([]byte(key), &values) != nil || len(values) != len(columns) {
+	if inner, ok := strings.CutPrefix(key, `["`); ok && strings.Count(key, `"`) == 2 && !strings.Contains(key, `\`) { // as most are
+		values = []string{strings.TrimSuffix(inner, `"]`)}
+	} else if json.Unmarshal([]byte(key), &values) != nil {
+		return nil
+	}
+	if len(values) != len(columns) {
 		return nil
 	}
 	for i, c := range columns {

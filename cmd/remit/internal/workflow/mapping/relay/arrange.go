@@ -78,10 +78,9 @@ func (t *term) arrange(items []*item, keepWhole bool, limit int) (all [][]half) 
 			first, last = append(first, u.narrow), append(last, u.widen)
 		}
 	}
-	if all = slices.Concat(first, whole, last); keepWhole {
-		return combine(all, min(limit, transactionWeight))
-	}
-	return all
+	// Pure revocations stay apart from additions, which remit may reject.
+	limit = min(limit, transactionWeight)
+	return slices.Concat(combine(first, limit), combine(whole, limit), combine(last, limit))
 }
 
 // combine joins neighbouring transactions without an author or reason, as far as they fit into one. A node copies less of its state then.

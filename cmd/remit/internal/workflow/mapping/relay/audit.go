@@ -24,12 +24,12 @@ const (
 	clockSkew = 5000
 )
 
-// An audit compares remit with the ledger, a page in each round. It reads one revision of remit, and then looks for what that has lacked.
+// An audit compares remit with the ledger, a page in each round. It reads an export, and then looks for what that has lacked.
 type audit struct {
 	cursor             string
 	isExported, isDone bool
 	after              uuid.UUID
-	// seen are the records of the revision. touched are those that the relay has delivered since.
+	// seen are the records of the export. touched are those that the relay has delivered since it began.
 	seen, touched map[uuid.UUID]bool
 	// unvisited are compared after the export, a few at a time. A restriction can take a call for its claim. A role needs all roles, because
 	// a node does not store a permission as its own if it inherits that.
@@ -98,7 +98,7 @@ func (r *round) continueAudit(ctx context.Context) error {
 		r.isBulk = isUrgent
 		return r.auditLedger(ctx, page)
 	}
-	if err := r.auditRemit(ctx, page); err != nil { // such as an export that has expired, which must not delay deliveries
+	if err := r.auditRemit(ctx, page); err != nil { // which must not delay deliveries
 		r.complain("", err)
 		r.audit, r.observed = nil, nil
 		return nil
@@ -110,6 +110,7 @@ func (r *round) continueAudit(ctx context.Context) error {
 
 func (r *round) auditRemit(ctx context.Context, limit int) error {
 	a, request := r.audit, r.exportRequest()
+	request.Live = true // any other expires after ten minutes, or at the next stop
 	request.Pagination = &paginationv1.PaginationRequest{Cursor: &a.cursor, Limit: new(int32(limit))}
 	page, err := r.changes().Export(ctx, request)
 	if err != nil {

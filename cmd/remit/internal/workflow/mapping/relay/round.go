@@ -77,13 +77,13 @@ func (v *visit) mark(m *marker) {
 }
 
 func (t *term) newRound(hasMarkers bool) *round {
-	r := &round{
+	// Repairs give way to bulk work, but only a load stops them.
+	mayRepair := !t.isBusy && time.Now().After(t.rested) || t.delivered == 0 && time.Since(t.rested) > 4*tick
+	isBrief := hasMarkers && !t.wasBrief && (t.isBusy || mayRepair && t.isRepairing())
+	return &round{
 		term: t, visits: map[uuid.UUID]*visit{}, scanned: map[string]*scan{}, skipped: map[string]bool{}, observed: map[record]mapping.Value{},
-		isBrief: hasMarkers && t.isBusy && !t.wasBrief,
+		isBrief: isBrief, mayRepair: mayRepair && !isBrief,
 	}
-	// Repairs give way to other work, but only a load stops them.
-	r.mayRepair = !r.isBrief && (!t.isBusy && !hasMarkers && time.Now().After(t.rested) || t.delivered == 0 && time.Since(t.rested) > 4*tick)
-	return r
 }
 
 func (r *round) visit(source, key string, why cause) *visit {

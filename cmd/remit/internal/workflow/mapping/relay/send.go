@@ -153,7 +153,10 @@ func (r *round) reject(ctx context.Context, items []*item, culprit half, rejecti
 		culprit.claimed = culprit.claimed[:1]
 		return nil
 	}
-	if outbox.IsGone(rejection) && (action == planner.Remove || action == planner.Shorten) {
+	// A role or permission that the mapping names may have been renamed. Its grants would remain, and no repair would own them.
+	roles, permissions := r.mapping.Names()
+	isNamed := key.Kind == planner.Grant && (roles.Has(metadata["role"]) || permissions.Has(metadata["permission"]))
+	if outbox.IsGone(rejection) && !isNamed && (action == planner.Remove || action == planner.Shorten) {
 		for _, it := range alike {
 			half{it, culprit.narrows}.finish()
 		}

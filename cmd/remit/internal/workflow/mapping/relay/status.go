@@ -14,6 +14,9 @@ import (
 // maxLag is how long a change can be pending before that is a problem.
 const maxLag = 30 * time.Second
 
+// maxRepair is how long a search for drift may take. It starts its comparison again in each term.
+const maxRepair = 12 * time.Hour
+
 // Status says how far remit is behind the tables, and why.
 type Status struct {
 	// Pending counts changed rows that have not been read, and records that have not been delivered.
@@ -25,7 +28,7 @@ type Status struct {
 	BadRows []BadRow `json:"bad_rows"`
 	// Activity describes a load, a rescan or the repair after a restore.
 	Activity string `json:"activity,omitempty"`
-	// Blocked counts the problems that need an operator: suspended tables, and a load that awaits its confirmation.
+	// Blocked counts the problems that need an operator: suspended tables, a load that awaits its confirmation, and a stuck repair.
 	Blocked    int                `json:"blocked"`
 	Delivering bool               `json:"delivering"`
 	Relays     []outbox.Heartbeat `json:"relays"`
@@ -122,6 +125,9 @@ func (s *Status) describe(st *state) {
 		s.Activity = "repairing remit after a restore"
 	case !st.HeldSince.IsZero() || !maps.Equal(st.Fingerprint.Tables, st.fingerprint.Tables):
 		s.Activity = "new access waits until the tables that have changed without a trigger are read again"
+	case st.RepairBegan.After(st.RepairEnded) && time.Since(st.RepairBegan) > maxRepair:
+		s.Problems = append(s.Problems, "the search for drift that began at "+st.RepairBegan.UTC().Format(time.RFC3339)+
+			" has not ended: check whether the relays are overloaded, or keep restarting")
 	}
 	s.Blocked, s.Delivering = len(s.Problems), slices.ContainsFunc(s.Relays, outbox.Heartbeat.IsUp)
 	if !s.Delivering {

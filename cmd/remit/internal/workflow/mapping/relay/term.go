@@ -201,7 +201,7 @@ func (t *term) pace(r *round, took time.Duration) {
 	if r.isLoad {
 		target = loadRoundTime
 	}
-	if r.isBulk {
+	if r.isBulk || r.mayRepair && t.isRepairing() {
 		t.budget = min(max(int(time.Duration(t.budget)*target/max(took, 1)), minBudget), 2*t.budget, maxBudget)
 	}
 	if !r.isLoad { // short rounds without much work say little about the next one
