@@ -2,41 +2,12 @@ package serve
 
 import (
 	"context"
-	"os"
-	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
 )
-
-// headroom is how much garbage may gather before it is collected, however little else there
-// is, but at most an eighth of the memory. On a small heap the collector would run all the time,
-// and take a third of the processor from calls.
-const headroom = 256 << 20
-
-// leaveHeadroom makes it so after each collection, unless GOGC says what to do.
-func leaveHeadroom(memory uint64) {
-	if os.Getenv("GOGC") != "" {
-		return
-	}
-	room := uint64(headroom)
-	if memory > 0 {
-		room = min(room, memory/8)
-	}
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	percent := 100
-	var collected func(struct{})
-	collected = func(struct{}) {
-		metrics.Read(live)
-		wanted := int(max(100, room*100/max(live[0].Value.Uint64(), 4<<20)))
-		if wanted < percent*3/4 || wanted > percent*5/4 { // each change stops the world
-			percent = wanted
-			debug.SetGCPercent(percent)
-		}
-		runtime.AddCleanup(new([64]byte), collected, struct{}{})
-	}
-	collected(struct{}{})
-}
 
 // returnInterval is how often a node looks whether it has memory to give back.
 const returnInterval = 5 * time.Second
@@ -74,5 +45,5 @@ type heapUse struct{ held, allocated int64 }
 // hasSpare reports whether much more is held than was needed the last time. A busy node has none: it would ask for it again at once.
 func (now heapUse) hasSpare(needed int64, before heapUse) bool {
 	spare := now.held - needed
-	return spare > 2*headroom && now.allocated-before.allocated < spare/8
+	return spare > 2*cli.Headroom && now.allocated-before.allocated < spare/8
 }

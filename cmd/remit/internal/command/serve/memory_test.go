@@ -4,24 +4,26 @@ import (
 	"runtime"
 	"runtime/debug"
 	"testing"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
 )
 
 // TestLeaveHeadroom: a small heap is not collected for every few MiB of garbage.
 func TestLeaveHeadroom(t *testing.T) {
 	t.Setenv("GOGC", "")
 	t.Cleanup(func() { debug.SetGCPercent(100) })
-	leaveHeadroom(0)
+	cli.LeaveHeadroom(0)
 	collections := func() uint32 {
 		var stats runtime.MemStats
 		runtime.ReadMemStats(&stats)
 		return stats.NumGC
 	}
 	before := collections()
-	for range headroom / 2 / 1024 {
+	for range cli.Headroom / 2 / 1024 {
 		litter = make([]byte, 1024)
 	}
 	if got := collections() - before; got > 1 {
-		t.Errorf("%d MiB of garbage took %d collections, 1 at most", headroom/2>>20, got)
+		t.Errorf("%d MiB of garbage took %d collections, 1 at most", cli.Headroom/2>>20, got)
 	}
 }
 

@@ -175,7 +175,7 @@ func (o *serveOptions) run(cmd *cobra.Command) (err error) {
 	o.tls.Logger = o.node.Logger
 	o.node.Version = cli.ReadBuild().Version
 	o.node.MemoryLimit = nodeconfig.LimitMemory(o.memoryLimit<<20, o.node.Logger)
-	leaveHeadroom(o.node.MemoryLimit)
+	cli.LeaveHeadroom(o.node.MemoryLimit)
 	o.node.Halt = func(err error) {
 		o.manager.tell(status(fmt.Sprintf("this node cannot continue: %v", err)))
 		o.stderr.end(fmt.Sprintf("remit: this node cannot continue: %v\n", err))

@@ -19,6 +19,9 @@ import (
 // tick is the interval of heartbeats, retries, and rounds without markers, which notice changes of the catalog.
 const tick = 500 * time.Millisecond
 
+// expectedMemory is what a relay needs at most for a million records.
+const expectedMemory = 500 << 20
+
 var errStuck = errors.New("the database or remit has not responded for " + maxLag.String())
 
 // Endpoints connect a database to a project.
@@ -50,6 +53,7 @@ type Relay struct {
 
 // Run returns nil when the context ends. It fails only if it is misconfigured from the start, and retries everything else.
 func (r *Relay) Run(ctx context.Context) (fatal error) {
+	cli.LeaveHeadroom(expectedMemory)
 	beating, stop := context.WithCancel(ctx)
 	var heart sync.WaitGroup
 	heart.Go(func() {
