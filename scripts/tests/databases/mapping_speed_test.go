@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -117,15 +118,12 @@ func (b *mappingBenchmark) folders() {
 	fmt.Printf("one change among %d folders: median %s, and among 300: %s\n", 3*b.tenth, large[25], small[25])
 }
 
-func (b *mappingBenchmark) pgbench(args ...string) (perSecond float64) {
+func (b *mappingBenchmark) pgbench(args ...string) string {
 	out, err := postgres(slices.Concat([]string{"exec", "pgbench"}, args, []string{b.url})...).CombinedOutput()
 	if err != nil {
 		b.t.Fatalf("pgbench: %v: %s", err, out)
 	}
-	if match := regexp.MustCompile(`tps = ([\d.]+)`).FindSubmatch(out); match != nil {
-		perSecond, _ = strconv.ParseFloat(string(match[1]), 64)
-	}
-	return perSecond
+	return string(out)
 }
 
 // throughput times single-row transactions, of which every fourth deletes a member: as they commit, and as a backlog. The first also
@@ -153,18 +151,25 @@ func (b *mappingBenchmark) throughput(relays []syncRelay) {
 	measure("as a backlog", func() { must(b.t, errors.Join(relays[0].Resume(), relays[1].Resume())) })
 }
 
-// unmappedColumn alternates runs of pgbench's default script with and without a trigger on the accounts.
+// unmappedColumn runs pgbench's default script on two copies of the accounts, of which one has a trigger. Their transactions alternate at
+// random in one run, because separate runs differ by more than the trigger costs.
 func (b *mappingBenchmark) unmappedColumn() {
 	b.pgbench("-i")
-	b.prints("is ready", "sync init --mapping-schema bank --mapping "+
-		b.file(`{tenant: "/branch/{bid}", tables: {pgbench_accounts: [grant: {to: "user:{aid}", role: viewer, on: .}]}}`))
-	var ratios []float64
-	for range 11 {
-		b.exec(`ALTER TABLE pgbench_accounts DISABLE TRIGGER USER`)
-		without := b.pgbench("-T", "1")
-		b.exec(`ALTER TABLE pgbench_accounts ENABLE TRIGGER USER`)
-		ratios = append(ratios, without/b.pgbench("-T", "1"))
+	args := []string{"-n", "-T", "30"}
+	for _, table := range []string{"plain", "mapped"} {
+		b.exec(fmt.Sprintf(`CREATE TABLE %[1]s (LIKE pgbench_accounts INCLUDING ALL); INSERT INTO %[1]s TABLE pgbench_accounts`, table))
+		b.exec(`VACUUM ANALYZE ` + table)
+		script := filepath.Join(memoryDir(b.t), "script.sql")
+		must(b.t, os.WriteFile(script, []byte(strings.ReplaceAll(b.pgbench("--show-script=tpcb-like"), "pgbench_accounts", table)), 0o644))
+		args = append(args, "-f", script)
 	}
-	slices.Sort(ratios)
-	fmt.Printf("pgbench's default script takes %.2f times as long with a trigger (median; %.2f to %.2f)\n", ratios[5], ratios[0], ratios[10])
+	b.prints("is ready", "sync init --mapping-schema bank --mapping "+
+		b.file(`{tenant: "/branch/{bid}", tables: {mapped: [grant: {to: "user:{aid}", role: viewer, on: .}]}}`))
+	var means []float64
+	for _, match := range regexp.MustCompile(` - latency average = ([\d.]+)`).FindAllStringSubmatch(b.pgbench(args...), -1) {
+		mean, err := strconv.ParseFloat(match[1], 64)
+		must(b.t, err)
+		means = append(means, mean)
+	}
+	fmt.Printf("pgbench's default script takes %.3f ms, and %.3f times as long with a trigger\n", means[0], means[1]/means[0])
 }

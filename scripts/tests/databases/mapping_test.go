@@ -27,6 +27,7 @@ func TestMapping(t *testing.T) {
 		"drift": (*mappingRig).testDrift, "migrations": (*mappingRig).testMigrations, "locks": (*mappingRig).testLocks,
 		"validation": (*mappingRig).testValidation, "guide": (*mappingRig).testGuide, "pooler and outbox": (*mappingRig).testPoolerAndOutbox,
 		"other features": (*mappingRig).testOtherFeatures, "renamed role": (*mappingRig).testRenamedRole, "busy repair": (*mappingRig).testBusyRepair,
+		"dates": (*mappingRig).testDates,
 	} {
 		running <- struct{}{}
 		all.Go(func() {
@@ -356,6 +357,20 @@ func (s *mappingRig) testMigrations() {
 	s.exec(`ALTER TABLE members DROP ws; INSERT INTO members VALUES ('c', 'viewer'); DROP TABLE roles; DELETE FROM folders`)
 	s.gets(annaViews)
 	s.awaitStatus(false, `table "roles" does not exist`)
+}
+
+func (s *mappingRig) testDates() {
+	const mapping = `tables: {shifts: [grant: {to: "user:{who}", role: viewer, on: "/ws/{who}/root"}]}`
+	s.exec(`CREATE TABLE shifts (at int PRIMARY KEY, who int); INSERT INTO shifts VALUES (1, 1), (2, 2)`)
+	s.install(mapping)
+	s.relay()
+	s.has(annaViews, benViews)
+	s.exec(`ALTER TABLE shifts ALTER at TYPE timestamptz USING to_timestamp(at)`)
+	s.awaitStatus(false, "its trigger cannot record")
+	s.install(mapping)
+	s.has(annaViews, benViews)
+	s.exec(`SET LOCAL TimeZone = 'Asia/Tokyo'; SET LOCAL DateStyle = German; DELETE FROM shifts WHERE who = 2`)
+	s.has(annaViews)
 }
 
 func (s *mappingRig) testLocks() {

@@ -279,5 +279,18 @@ func (w *Watch) TenantSQL(row string) string {
 	return out.String() + Literal(w.tenant.end)
 }
 
+// MayHaveDates reports whether the texts of its key or tenant can depend on DateStyle or TimeZone.
+func (w *Watch) MayHaveDates() bool {
+	columns := slices.Clone(w.key)
+	if w.tenant != nil {
+		for _, p := range w.tenant.parts {
+			columns = append(columns, w.Relation.Columns[p.name])
+		}
+	}
+	return slices.ContainsFunc(columns, func(c *column) bool {
+		return c.family() == "date" || c.family() == "" && c.Type != "numeric" && c.Type != "bpchar"
+	})
+}
+
 // HasTenant reports whether a row's own columns tell its tenant.
 func (s *Source) HasTenant() bool { return s.Watches[0].tenant != nil }

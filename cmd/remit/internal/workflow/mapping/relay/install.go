@@ -36,6 +36,8 @@ type trigger struct {
 	Columns  planner.Set      `json:"columns"`
 	Table    string           `json:"-"`
 	Watches  []*mapping.Watch `json:"-"`
+	// IsDateless saves the settings for dates, which would be a third of what an update of another column pays.
+	IsDateless bool `json:"dateless,omitempty"`
 }
 
 // bind returns all sources, or all errors.
@@ -112,24 +114,25 @@ func triggersOf(sources []*mapping.Source) (all []*trigger) {
 				all, byTable[table] = append(all, t), t
 			}
 			t.Columns, t.Watches = planner.SetOf(t.Columns, w.Columns), append(t.Watches, w)
+			t.IsDateless = !slices.ContainsFunc(t.Watches, (*mapping.Watch).MayHaveDates)
 		}
 	}
 	return all
 }
 
-// changedSQL compares texts, because not every type has an equality, and that of citext ignores case.
+// changedSQL compares bytes, because not every type has an equality, and that of citext ignores case.
 func changedSQL(columns planner.Set) string {
 	if len(columns) == 0 {
 		return "false"
 	}
-	text := func(row string) string {
+	values := func(row string) string {
 		names := make([]string, len(columns))
 		for i, c := range columns {
 			names[i] = row + "." + pgx.Identifier{c}.Sanitize()
 		}
-		return "ROW(" + strings.Join(names, ", ") + ")::text"
+		return "ROW(" + strings.Join(names, ", ") + ")"
 	}
-	return text("OLD") + " <> " + text("NEW")
+	return "record_image_ne(" + values("OLD") + ", " + values("NEW") + ")"
 }
 
 func marksSQL(w *mapping.Watch, before, after string) string {

@@ -56,9 +56,10 @@ type fingerprint struct {
 	File     string `json:"file"`
 	Database string `json:"database"`
 	Tables   map[string]struct {
-		Rows      string `json:"rows"`
-		Columns   string `json:"columns"`
-		IsTracked bool   `json:"tracked"`
+		Rows       string `json:"rows"`
+		Columns    string `json:"columns"`
+		IsTracked  bool   `json:"tracked"`
+		IsDateless bool   `json:"dateless,omitempty"`
 	} `json:"tables"`
 }
 

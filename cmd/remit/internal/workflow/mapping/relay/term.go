@@ -127,16 +127,30 @@ func (t *term) bindSources(ctx context.Context) error {
 	t.sources, t.state.Problems = map[string]*source{}, map[string]string{}
 	for i, table := range t.mapping.Tables {
 		bound, err := t.mapping.Bind(table, catalog)
-		for _, name := range t.tablesOf(table) {
-			if err == nil && !t.state.fingerprint.Tables[name].IsTracked {
-				bound, err = nil, fmt.Errorf("the trigger on %s is missing or disabled", name)
-			}
+		if err == nil {
+			err = t.requireTriggers(bound)
+		}
+		if err != nil {
+			bound = nil
 		}
 		if t.sources[table.Name] = (&source{Source: bound, queue: resendQueue - 1 - int64(i), page: maxBudget}); err != nil {
 			t.complain(table.Name, fmt.Errorf("%w; correct the table or the mapping, and run remit sync init --mapping", err))
 		}
 	}
 	t.large = slices.DeleteFunc(slices.Clone(t.state.Open), func(xid int64) bool { return xid > 0 })
+	return nil
+}
+
+// requireTriggers fails if a change of a source could go unnoticed.
+func (t *term) requireTriggers(s *mapping.Source) error {
+	for _, w := range s.Watches {
+		name := w.Relation.Schema + "." + w.Relation.Name
+		if table := t.state.fingerprint.Tables[name]; !table.IsTracked {
+			return fmt.Errorf("the trigger on %s is missing or disabled", name)
+		} else if table.IsDateless && w.MayHaveDates() {
+			return fmt.Errorf("a key of %s has changed to a type that its trigger cannot record", name)
+		}
+	}
 	return nil
 }
 
