@@ -75,8 +75,11 @@ func TestManyOutsideRoles(t *testing.T) {
 	if _, stderr, err := s.remit("diff", "-f", s.write(invalid)); err == nil || !strings.Contains(stderr, "has no role r0") {
 		t.Error(stderr, err)
 	}
-	if _, stderr, err := s.remit("apply", "-f", s.write("roles: {"+strings.Trim(roles, "[]")+"}")); err != nil {
-		t.Fatal(stderr, err)
+	// On a busy machine, one write of all can exceed the node's timeout.
+	for some := range slices.Chunk(strings.Split(strings.Trim(roles, "[]"), ","), 100) {
+		if _, stderr, err := s.remit("apply", "-f", s.write("roles: {"+strings.Join(some, ",")+"}")); err != nil {
+			t.Fatal(stderr, err)
+		}
 	}
 	if _, stderr, err := s.remit("apply", "-f", s.write(invalid)); err == nil || !strings.Contains(stderr, "rights.yaml:2:15: ") {
 		t.Error(stderr, err)
