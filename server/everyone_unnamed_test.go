@@ -96,7 +96,7 @@ func TestNothingNamesEveryone(t *testing.T) {
 				"principal_id": "anna", "user_id": "anna", "ListHolders role": "viewer", "Search search": "everyone", "ListEvents principal_id": "", "PollEvents principal_id": "",
 				"ListEvents resource_uri": "", "PollEvents resource_uri": "", "ListEvents permission": "", "PollEvents permission": "", "reviews": "false", "escalations": "false",
 				"GetUsage this_node_only": "false", "ListEvents following": "false", "stored": "false", "grants_only": "false", "scope": "/",
-				"links_only": "false", "principal_ids": "anna", "resource_template": "/{name}",
+				"links_only": "false", "live": "false", "principal_ids": "anna", "resource_template": "/{name}",
 			}
 			calls := 0
 			for method := range rights.Rules {

@@ -190,7 +190,7 @@ func (s *Service) finishPart(
 	switch {
 	case !u.DryRun:
 		// Apply looks for races by principal and resource, which does not cover definitions. A transaction also needs one part.
-		if c.State.HasOperations() && (len(t.parts) == 0 || slices.ContainsFunc(t.dryRun.Changes(), isDefinition)) {
+		if c.State.HasOperations() && t.grants == nil && (len(t.parts) == 0 || slices.ContainsFunc(t.dryRun.Changes(), isDefinition)) {
 			t.unchanged = &fsm.Require{Scope: scope, Unchanged: &fsm.Since{Epoch: c.State.Epoch, Revision: c.State.Revision}}
 		}
 		if len(t.parts) == MaxChanges && t.unchanged != nil {
