@@ -83,9 +83,11 @@ func (t trial) playCases(ctx context.Context, n *tlsNode, kinds []kind) error {
 			if i%2 == 1 { // which must make no difference
 				s.CacheMs = 30_000
 			}
+			// On a busy machine, a large write can exceed the SDK's default timeout, and the node's.
+			s.TimeoutMs = 30_000
 			p.open(s)
-			if len(c.Given) > 0 {
-				p.must(command{Op: "apply", Changes: withPermissions(c.Given)})
+			for some := range slices.Chunk(withPermissions(c.Given), 500) {
+				p.must(command{Op: "apply", Changes: some})
 			}
 			atNode := c.play(p, "the node")
 			if !c.NodeOnly || p.name == "go" {
