@@ -102,3 +102,10 @@ func TestBatchInTransactionNeedsItsLevel(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestGoldenBatchInTransaction(t *testing.T) {
+	batch := &ChangeGrants{goldenScope, []SharedRights{{Roles: []ID{goldenID(0x19)}}}, []GrantChange{{"anna", "/a", 0}, {"ben", "/b", 0}}}
+	goldenLogFile(t, "batch_in_transaction", []*Command{
+		byCluster(&Transaction{Parts: []*Command{{Body: batch}, {Body: &SetCursor{goldenScope, "batch", "", "1"}}}}),
+	})
+}

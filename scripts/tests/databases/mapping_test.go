@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	sdk "github.com/remit-io/remit/clients/remit"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	"github.com/remit-io/remit/scripts/framework/harness"
 )
@@ -27,7 +28,7 @@ func TestMapping(t *testing.T) {
 		"drift": (*mappingRig).testDrift, "migrations": (*mappingRig).testMigrations, "locks": (*mappingRig).testLocks,
 		"validation": (*mappingRig).testValidation, "guide": (*mappingRig).testGuide, "pooler and outbox": (*mappingRig).testPoolerAndOutbox,
 		"other features": (*mappingRig).testOtherFeatures, "renamed role": (*mappingRig).testRenamedRole, "busy repair": (*mappingRig).testBusyRepair,
-		"dates": (*mappingRig).testDates,
+		"dates": (*mappingRig).testDates, "batch": (*mappingRig).testBatch,
 	} {
 		running <- struct{}{}
 		all.Go(func() {
@@ -300,6 +301,32 @@ func (s *mappingRig) testOtherFeatures() {
 	s.has(want[:3]...)
 }
 
+// testBatch has enough grants for a node to log them as one command.
+func (s *mappingRig) testBatch() {
+	r, ctx := s.twoTenants(), s.t.Context()
+	client, err := sdk.New(sdk.Config{Addresses: []string{s.node.GRPC}, Key: s.node.Key, Project: s.node.Project, LocalReplica: true})
+	must(s.t, err)
+	defer client.Close()
+	_, before := s.stored()
+	must(s.t, client.WaitForReplica(ctx, before))
+	s.exec(`INSERT INTO members SELECT 1, generate_series(11, 50), 'viewer'`)
+	s.awaitValue("false", `SELECT pending FROM remit_sync.freshness()`)
+	must(s.t, r.Stop())
+	_, after := s.stored()
+	must(s.t, client.WaitForReplica(ctx, after))
+	if allowed, err := client.Check(ctx, sdk.Principal("user:50"), "read", "/ws/1/root"); !allowed {
+		s.t.Errorf("the replica lacks the batch: %v", err)
+	}
+	for event, err := range client.Watch(ctx, sdk.WatchFilter{}, before) {
+		if must(s.t, err); len(event.Changes) != 40 {
+			s.t.Errorf("got the event %v", event)
+		}
+		s.prints("", fmt.Sprint("undo --yes ", event.Revision))
+		break
+	}
+	must(s.t, s.compare([]string{annaViews, benViews}))
+}
+
 func (s *mappingRig) testRenamedRole() {
 	const mapping = `{tenant: "/ws/{ws}", tables: {members: [grant: {to: "user:{id}", role: viewer, on: ./root}]}}`
 	s.exec(`CREATE TABLE members (ws int, id int PRIMARY KEY); INSERT INTO members VALUES (1, 1), (2, 2)`)
@@ -312,6 +339,17 @@ func (s *mappingRig) testRenamedRole() {
 	s.isFresh("/ws/2", "revoking")
 	s.install(strings.Replace(mapping, "viewer", "reader", 1))
 	s.has("grant user:1 /ws/1/root reader")
+
+	s.prints("", "role create plan-1 --permission read")
+	s.install(strings.Replace(mapping, "viewer", `"plan-{ws}"`, 1))
+	s.exec(`INSERT INTO members SELECT 2, generate_series(2, 150)`) // whose role has never existed
+	s.has("grant user:1 /ws/1/root plan-1")
+	s.prints("", "role update plan-1 --rename basic")
+	s.exec(`DELETE FROM members`)
+	s.awaitStatus(false, `renamed to "basic"`)
+	s.isFresh("/ws/1", "revoking")
+	s.prints("", "role update basic --rename plan-1")
+	s.has()
 }
 
 // testBusyRepair has drift on an export's last page, while rows keep stopping and starting a principal.

@@ -2,14 +2,9 @@ package relay
 
 import (
 	"context"
-	"regexp"
 	"slices"
-	"strconv"
 	"time"
 
-	"google.golang.org/grpc/status"
-
-	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/proto/reason"
@@ -119,70 +114,4 @@ func (t *term) fence(ctx context.Context) error {
 		return err
 	}
 	return t.acknowledge(ctx, nil)
-}
-
-// blame returns the half that remit has rejected.
-func blame(call []*transaction, rejection error) (_ half, isKnown bool) {
-	metadata := reason.Metadata(rejection)
-	n, _ := strconv.Atoi(metadata["transaction"])
-	change, _ := strconv.Atoi(metadata["change"])
-	if n >= 1 && n <= len(call) && change >= 1 && change <= len(call[n-1].sources) {
-		return call[n-1].sources[change-1], true
-	}
-	return call[0].halves[0], len(call) == 1 && len(call[0].halves) == 1 && change == 0
-}
-
-var numberPrefix = regexp.MustCompile(`^((transaction|change) \d+[:,] )+`)
-
-// reject leaves a record dirty with its error, unless there is nothing to do.
-func (r *round) reject(ctx context.Context, items []*item, culprit half, rejection error) error {
-	metadata := reason.Metadata(rejection)
-	if reason.Of(rejection) == "INVALID_END" && metadata["now"] != "" { // it has expired by the leader's clock
-		culprit.plan(planner.Never)
-		return nil
-	}
-	alike, key := []*item{culprit.item}, culprit.Record
-	if outbox.IsGone(rejection) && !key.isDefinition() && key.Name == metadata["role"]+metadata["permission"]+metadata["group"] {
-		alike = slices.DeleteFunc(slices.Clone(items), func(it *item) bool {
-			return it.Record.Kind != key.Kind || it.Record.IsRole != key.IsRole || it.Record.Name != key.Name || it.Error != "" ||
-				culprit.narrows && !it.Narrow || !culprit.narrows && (!it.Widen || it.Narrow && it != culprit.item)
-		})
-	}
-	action := culprit.difference().Action
-	if outbox.IsGone(rejection) && action == planner.Start && len(culprit.claimed) > 1 { // the stop has gone with its permission
-		culprit.claimed = culprit.claimed[:1]
-		return nil
-	}
-	// A role or permission that the mapping names may have been renamed. Its grants would remain, and no repair would own them.
-	roles, permissions := r.mapping.Names()
-	isNamed := key.Kind == planner.Grant && (roles.Has(metadata["role"]) || permissions.Has(metadata["permission"]))
-	if outbox.IsGone(rejection) && !isNamed && (action == planner.Remove || action == planner.Shorten) {
-		for _, it := range alike {
-			half{it, culprit.narrows}.finish()
-		}
-		return nil
-	}
-	if !culprit.narrows && culprit.Narrow { // its revocation goes alone, and the rest in the next round
-		culprit.isHeld, r.isBulk = true, true
-		return nil
-	}
-	message := storable(numberPrefix.ReplaceAllString(status.Convert(rejection).Message(), ""))
-	for _, it := range alike {
-		it.Error, it.Lane, it.Attempts = message, rejectedLane, min(it.Attempts+1, 100)
-	}
-	// The first rejection may only mean that a role or group comes later in this round.
-	if r.isRejecting = r.isRejecting || culprit.Attempts > 1 && len(alike) == 1; culprit.Attempts == 1 {
-		r.retry = time.Now()
-	} else if culprit.Attempts == 2 {
-		r.Logger.Error("remit rejects a record: remit sync status shows its row", "record", key.String(), "error", message)
-	}
-	if !culprit.narrows {
-		return nil
-	}
-	held, err := r.findHolds(ctx, items)
-	for _, it := range items {
-		// An item whose revocation was found only by reading its role is not among the database's.
-		it.isHeld = it.isHeld || held.covers(it.Tenant) || holds{culprit.Tenant}.covers(it.Tenant)
-	}
-	return err
 }
