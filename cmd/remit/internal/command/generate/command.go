@@ -29,7 +29,8 @@ func NewCommand() *cobra.Command {
 		Short:      "Write typed code for the resource types in a policy file, offline",
 		Long: `Writes a file with the resource types of a policy file, for the SDK of the language that the file's
 extension selects: .ts, .py or .go. Your application passes its rows to these types for checks and
-list filters. A misspelt permission or a missing column is then a compile error.
+list filters. A misspelt permission or a missing column is then a compile error. The file also has the
+names of the roles.
 
 It needs no node or API key, and never replaces a file that it did not generate.
 
@@ -60,7 +61,7 @@ func (o *options) run(cmd *cobra.Command, path string) error {
 	if len(o.policies) == 0 {
 		return cli.Usagef("-f is required: specify a policy file")
 	}
-	schema, _, err := definitions.ReadTypes(cmd, o.policies...)
+	schema, roles, err := definitions.ReadTypes(cmd, o.policies...)
 	if err != nil {
 		return err
 	}
@@ -71,11 +72,13 @@ func (o *options) run(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
+	withoutRoles := text // as earlier releases write it, whose users' CI must keep passing
+	text += renderRoles(filepath.Ext(path), roles, text)
 	file, err := readOutput(path)
 	switch {
 	case err != nil:
 		return err
-	case file.has(text):
+	case file.has(text), o.check && file.has(withoutRoles):
 		return cli.Printf(cmd, "%s is current\n", cli.Name(path))
 	case o.check:
 		cmd.PrintErrf("%s is not current: run this command without --check\n", cli.Name(path))

@@ -9,12 +9,13 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 )
 
-// ReadTypes returns the resource types of policy files, and the sorted names of the permissions that they declare. It needs no node, and
+// ReadTypes returns the resource types of policy files, and the sorted names of their roles without a scope. It needs no node, and
 // prints the errors in the files. The schema is nil if there are no types.
-func ReadTypes(cmd *cobra.Command, paths ...string) (schema *fsm.Schema, permissions []string, err error) {
+func ReadTypes(cmd *cobra.Command, paths ...string) (schema *fsm.Schema, roles []string, err error) {
 	typed, declared := newFile(""), map[string]bool{}
 	for _, path := range paths {
 		f, err := parseFile(cmd, path)
@@ -33,6 +34,11 @@ func ReadTypes(cmd *cobra.Command, paths ...string) (schema *fsm.Schema, permiss
 		for _, p := range f.permissions {
 			declared[p.text] = true
 		}
+		for _, r := range f.roles {
+			if r.scope == "" {
+				roles = append(roles, r.text)
+			}
+		}
 	}
 	where := "the file"
 	if len(paths) > 1 {
@@ -41,7 +47,7 @@ func ReadTypes(cmd *cobra.Command, paths ...string) (schema *fsm.Schema, permiss
 	if err := missingPermissions(where, typed.types.permissions, declared).failure(cmd, typed.path); err != nil {
 		return nil, nil, err
 	}
-	return typed.types.schema, sorted(declared), nil
+	return typed.types.schema, planner.SetOf(roles), nil
 }
 
 // A typesReader collects the declarations of types, and where each part of them is.

@@ -139,7 +139,7 @@ var wrongTypes = []wrongFile{
 }
 
 func TestReadTypes(t *testing.T) {
-	const types, permissions = "types: {a: {path: /a, permissions: read}}", "permissions: {write: , read: }"
+	const types, permissions = "types: {a: {path: /a, permissions: read}}", "permissions: {write: , read: }\nroles: {writer: [write], reader: [read]}"
 	for _, test := range []struct {
 		files []string
 		want  string
@@ -160,7 +160,7 @@ func TestReadTypes(t *testing.T) {
 		cmd := &cobra.Command{}
 		cmd.SetErr(&stderr)
 		schema, declared, err := ReadTypes(cmd, paths...)
-		if test.want == "" && (err != nil || schema.TypeOf("/a") == nil || !slices.Equal(declared, []string{"read", "write"})) ||
+		if test.want == "" && (err != nil || schema.TypeOf("/a") == nil || !slices.Equal(declared, []string{"reader", "writer"})) ||
 			test.want != "" && (err == nil || !strings.Contains(stderr.String()+err.Error(), test.want)) {
 			t.Errorf("%q: %v, %v, %s%v", test.files, schema, declared, &stderr, err)
 		}

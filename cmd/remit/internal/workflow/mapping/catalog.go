@@ -47,16 +47,21 @@ type Catalog map[string]*Relation
 
 // ReadCatalog takes no locks on the tables.
 func (m *Mapping) ReadCatalog(ctx context.Context, tx pgx.Tx) (c Catalog, err error) {
-	var written, schemas, names []string
+	err = tx.QueryRow(ctx, m.CatalogSQL()).Scan(&c)
+	return c, err
+}
+
+// CatalogSQL returns a query for the Catalog as JSON.
+func (m *Mapping) CatalogSQL() string {
+	tables := []string{"('', '', '')"}
 	for _, t := range m.Tables {
-		written = append(written, t.Reads()...)
-	}
-	for _, name := range written {
-		schema, name := m.Qualify(name)
-		schemas, names = append(schemas, schema), append(names, name)
+		for _, written := range t.Reads() {
+			schema, name := m.Qualify(written)
+			tables = append(tables, "("+Literal(written)+", "+Literal(schema)+", "+Literal(name)+")")
+		}
 	}
 	// A trigger cannot read a virtual generated column.
-	err = tx.QueryRow(ctx, `
+	return `
 		SELECT coalesce(json_object_agg(w.written, json_build_object('Schema', w.schema, 'Name', w.name,
 			'Columns', (
 				SELECT json_object_agg(attname, json_build_object('Name', attname, 'Type', format_type(b.oid, -1), 'IsNullable', NOT attnotnull,
@@ -74,10 +79,8 @@ func (m *Mapping) ReadCatalog(ctx context.Context, tx pgx.Tx) (c Catalog, err er
 				WITH RECURSIVE tree (oid) AS (SELECT c.oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = tree.oid)
 				SELECT bool_and(p.relkind IN ('r', 'p') AND p.relpersistence = 'p' AND (p.relispartition OR p.oid = c.oid))
 				FROM tree JOIN pg_class p USING (oid)))), '{}')
-		FROM unnest($1::text[], $2::text[], $3::text[]) w (written, schema, name)
-		JOIN pg_namespace s ON s.nspname = w.schema::name JOIN pg_class c ON c.relnamespace = s.oid AND c.relname = w.name::name`,
-		written, schemas, names).Scan(&c)
-	return c, err
+		FROM (VALUES ` + strings.Join(tables, ", ") + `) w (written, schema, name)
+		JOIN pg_namespace s ON s.nspname = w.schema::name JOIN pg_class c ON c.relnamespace = s.oid AND c.relname = w.name::name`
 }
 
 // Qualify splits the name of a table.

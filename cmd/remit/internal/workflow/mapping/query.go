@@ -169,11 +169,7 @@ func (s *Source) read(ctx context.Context, tx pgx.Tx, keys []string) (map[string
 			if r.values = rows.RawValues(); n == maxResults {
 				invalid = errTooMany
 			}
-			key := string(r.values[0])
-			if all[key] == nil {
-				all[key] = new(Row)
-			}
-			r.addTo(all[key])
+			r.addTo(all)
 		}
 		rows.Close()
 		return rows.Err()

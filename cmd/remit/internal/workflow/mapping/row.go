@@ -27,6 +27,8 @@ type Row struct {
 	// Err makes it a bad row. Holds means that a restriction may be missing because of that.
 	Err   error
 	Holds bool
+	// Stops is the principal of that restriction. It is empty if it could apply to anybody.
+	Stops string
 }
 
 // A Probe is a value that a lookup has searched for.
@@ -72,7 +74,12 @@ type result struct {
 
 func (r *result) value(name string) []byte { return r.values[r.placeholders[name]] }
 
-func (r *result) addTo(row *Row) {
+func (r *result) addTo(byKey map[string]*Row) {
+	row := byKey[string(r.values[0])]
+	if row == nil {
+		row = new(Row)
+		byKey[string(r.values[0])] = row
+	}
 	var tenant string
 	var noTenant error // then there is none to hold
 	if r.tenant != nil {
@@ -95,7 +102,13 @@ func (r *result) addTo(row *Row) {
 		record, v, err := r.yield(rule)
 		switch {
 		case err != nil && !rule.kind.IsName():
-			row.Err, row.Holds = cmp.Or(row.Err, fmt.Errorf("%s: %w", rule.Kind, err)), row.Holds || rule.restricts() && noTenant == nil
+			if row.Err = cmp.Or(row.Err, fmt.Errorf("%s: %w", rule.Kind, err)); rule.restricts() && noTenant == nil {
+				who, unknown := r.first(rule, principalSlot)
+				if unknown != nil || row.Holds && row.Stops != who || len(who) > maxElementBytes {
+					who = ""
+				}
+				row.Holds, row.Stops = true, who
+			}
 		case err == nil && v.Until > 0:
 			row.Add(record, v)
 		}

@@ -64,8 +64,8 @@ func queuedArgs(items []*item, more ...any) []any {
 
 func (r *round) writeDirty(w *statement) {
 	if all := r.dirty; len(all) > 0 {
-		w.add(`INSERT INTO mapping_dirty AS d (id, lane, narrow, widen, tenant, origin, until, rank, graded, deletes, record, content, author, reason, parent)
-			`+queued+`, unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), nullif(unnest(?), '') WHERE`+guarded+`
+		w.add(`INSERT INTO mapping_dirty AS d (id, lane, narrow, widen, tenant, origin, until, rank, graded, deletes, record, content, author, reason, parent, round)
+			`+queued+`, unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), nullif(unnest(?), ''), ? WHERE`+guarded+`
 			ON CONFLICT (id) DO UPDATE SET until = excluded.until, content = excluded.content, rank = excluded.rank, deletes = excluded.deletes,
 				narrow = excluded.narrow OR excluded.graded AND d.narrow, widen = excluded.widen OR excluded.graded AND d.widen, graded = excluded.graded,
 				lane = least(d.lane, excluded.lane), origin = coalesce(excluded.origin, d.origin), tenant = excluded.tenant, parent = excluded.parent,
@@ -81,7 +81,7 @@ func (r *round) writeDirty(w *statement) {
 				texts(all, func(it *item) string { return it.Content }),
 				texts(all, func(it *item) string { return it.Author }),
 				texts(all, func(it *item) string { return it.Reason }),
-				texts(all, func(it *item) string { return it.Parent }))...)
+				texts(all, func(it *item) string { return it.Parent }), r.state.round+1)...)
 	}
 	// One statement must not change a row twice.
 	const notAbove = ` AND id NOT IN (SELECT unnest(?::uuid[])) AND` + guarded

@@ -70,7 +70,7 @@ func (r *round) entriesOf(v *visit) map[uuid.UUID]entry {
 			}
 		}
 		v.row.FailClosed(before)
-		all[v.origin] = entry{Tenant: v.row.Tenant, Error: storable(v.row.Err.Error()), Holds: v.row.Holds}
+		all[v.origin] = entry{Value: mapping.Value{Content: v.row.Stops}, Tenant: v.row.Tenant, Error: storable(v.row.Err.Error()), Holds: v.row.Holds}
 	}
 	for key, value := range v.row.Records {
 		e := entry{Record: record{key}, Value: value}

@@ -48,17 +48,24 @@ func (d *Database) Installed(ctx context.Context) (*mapping.Mapping, error) {
 	return mapping.New(&s.file)
 }
 
-// Preview compares the tables with remit, and writes to neither. The mapping need not be installed.
-func (e *Endpoints) Preview(ctx context.Context, m *mapping.Mapping) (*Preview, error) {
-	if m.Project != "" && m.Project != e.Project {
-		return nil, fmt.Errorf("the mapping is for project %q, not %q: check --project", m.Project, e.Project)
-	}
+// ReadProject returns all records of the kinds that a mapping can yield. It needs no database.
+func (e *Endpoints) ReadProject(ctx context.Context) (*stored.Project, error) {
 	project := stored.NewProject()
 	if _, err := project.Read(ctx, e.changes(), stored.Query{Request: e.exportRequest()}); err != nil {
 		return nil, err
 	}
 	stopped, err := e.stoppedPrincipals(ctx)
-	if project.Take(stopped, nil); err != nil {
+	project.Take(stopped, nil)
+	return project, err
+}
+
+// Preview compares the tables with remit, and writes to neither. The mapping need not be installed.
+func (e *Endpoints) Preview(ctx context.Context, m *mapping.Mapping) (*Preview, error) {
+	if m.Project != "" && m.Project != e.Project {
+		return nil, fmt.Errorf("the mapping is for project %q, not %q: check --project", m.Project, e.Project)
+	}
+	project, err := e.ReadProject(ctx)
+	if err != nil {
 		return nil, err
 	}
 	p := &Preview{BadRows: []BadRow{}, stored: project.State, desired: map[planner.Record]mapping.Value{}}
