@@ -25,4 +25,5 @@ for (const name of readdirSync('dist/cjs', { recursive: true })) {
 }
 
 // For TypeScript, two declarations of a class with private fields are different types, so both formats share one.
-for (const name of ['client', 'list']) writeFileSync(`dist/${name}.d.ts`, `export * from './cjs/${name}.cjs';\n`);
+for (const name of ['authorizer', 'client', 'list'])
+  writeFileSync(`dist/${name}.d.ts`, `export * from './cjs/${name}.cjs';\n`);

@@ -37,7 +37,7 @@ type cache struct {
 
 // get returns an answer, if it has one that is fresh enough. Otherwise it makes the reading so fresh that its answer can be kept.
 func (c *cache) get(r *reading, q *Question) (allowed, known bool) {
-	if c == nil || r.consistent || len(q.Parents) > maxKeyParents || c.client.life.Err() != nil {
+	if c == nil || r.consistent || r.isCompared || len(q.Parents) > maxKeyParents || c.client.life.Err() != nil {
 		return false, false
 	}
 	var space [256]byte

@@ -41,6 +41,7 @@ type reading struct {
 	token      *token.Token // nil if any state will do
 	isGiven    bool         // the token is the caller's
 	consistent bool
+	isCompared bool // so a node must see it
 	options    []grpc.CallOption
 }
 

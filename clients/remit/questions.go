@@ -58,14 +58,16 @@ type Question struct {
 type QuestionOption func(*questionOptions)
 
 type questionOptions struct {
-	token      string
-	consistent bool
-	values     map[string]string
-	parents    []Link
-	below      string
-	actor      string
-	fixed      map[string]any
-	maxValues  int
+	token        string
+	consistent   bool
+	values       map[string]string
+	parents      []Link
+	below        string
+	actor        string
+	fixed        map[string]any
+	maxValues    int
+	expected     []bool
+	extraParents []Link
 
 	expandGroups, conditional, inherited bool
 	acceptStops, acceptIncomplete        bool
@@ -105,6 +107,9 @@ func questionOptionsOf(options []QuestionOption) *questionOptions {
 func (c *Client) Check(ctx context.Context, who Subject, permission, resource string, options ...QuestionOption) (bool, error) {
 	o := questionOptionsOf(options)
 	r, q := c.reading(o), Question{who, permission, resource, o.values, o.parents}
+	if len(o.expected) > 0 {
+		return single(c.CheckMany(ctx, []Question{{Subject: who, Permission: permission, Resource: resource}}, options...))
+	}
 	var local [1]bool
 	if ok, err := replicaOf(c).decide(ctx, &r, oneCheck, local[:], func(int) Question { return q }); ok {
 		return local[0], asError(err)
@@ -132,7 +137,12 @@ const maxQuestions, maxTexts, maxBytes = 1000, 10_000, 1 << 20
 // per check. If a check is invalid, the error's metadata has its index under "question".
 func (c *Client) CheckMany(ctx context.Context, questions []Question, options ...QuestionOption) ([]bool, error) {
 	o := questionOptionsOf(options)
+	return c.compare(ctx, o, len(questions), func(ctx context.Context) ([]bool, error) { return c.checkMany(ctx, questions, o) })
+}
+
+func (c *Client) checkMany(ctx context.Context, questions []Question, o *questionOptions) ([]bool, error) {
 	r := c.reading(o)
+	r.isCompared = len(o.expected) > 0
 	question := func(i int) Question {
 		q := questions[i]
 		if len(q.Values) == 0 {
@@ -150,6 +160,7 @@ func (c *Client) CheckMany(ctx context.Context, questions []Question, options ..
 			q := question(i)
 			m := &accessv1.Question{Groups: q.Subject.Groups, Permission: q.Permission, ResourceUri: q.Resource, Values: q.Values, Parents: linkMessages(q.Parents)}
 			m.PrincipalId, m.Everyone, m.Acting = q.Subject.fields()
+			m.Expected = o.expectedAt(i)
 			texts, bytes = texts+5+len(m.Groups)+3*len(m.Values)+3*len(m.Parents), bytes+proto.Size(m)
 			if len(request.Checks) > 0 && (texts > maxTexts || bytes > maxBytes) {
 				break
@@ -185,6 +196,9 @@ func (e *Error) inCheck(place int) *Error {
 // original order.
 func (c *Client) Filter(ctx context.Context, who Subject, permission string, resources []string, options ...QuestionOption) ([]string, error) {
 	o := questionOptionsOf(options)
+	if len(o.expected) > 0 {
+		return nil, invalidArgument("INCOMPLETE_REQUEST", "Expected is not an option of Filter: use CheckMany")
+	}
 	r := c.reading(o)
 	question := func(i int) Question { return Question{who, permission, resources[i], o.values, o.parents} }
 	allowed, err := c.decide(ctx, &r, filterCall, len(resources), question, func(places []int) ([]bool, string, *Error) {

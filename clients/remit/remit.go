@@ -26,6 +26,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/remit-io/remit/clients/remit/internal/fixture"
 	"github.com/remit-io/remit/clients/remit/internal/token"
 	"github.com/remit-io/remit/clients/remit/remittls"
 )
@@ -59,6 +60,10 @@ type Config struct {
 	// API key needs the admin role viewer. It replaces the decision cache.
 	LocalReplica bool
 
+	// Shadow makes a check with [Expected] return that decision. It then takes at most half a second, and
+	// logs an error instead of returning it.
+	Shadow bool
+
 	// DialOptions are added to the options of each connection, for example for tracing.
 	DialOptions []grpc.DialOption
 	// Conn, if set, is used for all calls instead of connecting to Addresses. No environment variables are
@@ -75,6 +80,8 @@ type Client struct {
 	newest  atomic.Pointer[token.Token] // of own writes, and of fully consistent answers
 	cache   *cache                      // nil if there is none
 	replica any                         // likewise; see replicaOf
+	shadow  *shadow                     // likewise
+	fixture fixture.Follower            // likewise
 
 	life  context.Context
 	close context.CancelFunc
@@ -107,6 +114,9 @@ func New(config Config) (*Client, error) {
 		headers: metadata.Pairs("authorization", "Bearer "+config.Key, "remit-bounded-staleness", "true"),
 	}
 	c.life, c.close = context.WithCancel(context.Background())
+	if c.fixture, _ = config.Conn.(fixture.Follower); config.Shadow {
+		c.shadow = new(shadow)
+	}
 	if config.LocalReplica {
 		c.replica = startReplica(c)
 	} else if config.CacheMaxAge > 0 {

@@ -159,7 +159,7 @@ func (r *replica) decide(ctx context.Context, read *reading, call checkCall, all
 	defer budgets.Put(budget)
 	var links requestLinks
 	types := typeErrors{call: call}
-	ok = !read.consistent && s.serves(read.token)
+	ok = !read.consistent && !read.isCompared && s.serves(read.token)
 	for i := 0; ok && i < len(allowed); i++ {
 		q := question(i)
 		who, isValid := s.subject(&q)

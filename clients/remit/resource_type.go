@@ -28,12 +28,13 @@ type TypedPermission interface {
 // A ResourceType is a type of a policy file, for rows of type R. Get one from the code that remit generate
 // writes. It is safe for concurrent use.
 //
-// Its methods take the options of the client's, but parents come only from the row, and [Values] can have
-// only declared request values.
+// Its methods take the options of the client's, but parents come only from the row and [ExtraParents], and
+// [Values] can have only declared request values.
 type ResourceType[R any, P TypedPermission] struct {
-	declared TypeDeclaration[R, P]
-	parsed   *fsm.ResourceType
-	err      *Error // of parsing
+	declared  TypeDeclaration[R, P]
+	parsed    *fsm.ResourceType
+	err       *Error // of parsing
+	isUnsaved bool
 }
 
 // A TypeDeclaration is a resource type as generated code declares it.
@@ -51,7 +52,7 @@ type TypeDeclaration[R any, P TypedPermission] struct {
 // NewResourceType is for generated code. Do not call it yourself.
 func NewResourceType[R any, P TypedPermission](d TypeDeclaration[R, P]) *ResourceType[R, P] {
 	parsed, err := parseType(d.Name, d.Table)
-	return &ResourceType[R, P]{d, parsed, err}
+	return &ResourceType[R, P]{declared: d, parsed: parsed, err: err}
 }
 
 // RequestValue adds one value to those of earlier options. Generated code has a typed option for each.
@@ -63,9 +64,25 @@ func RequestValue(name, text string) QuestionOption {
 	}
 }
 
+// ExtraParents gives the row of a generated type more parents for one call, such as those of a link that is not
+// committed yet. Take them from your rows, never from the request. Restrictions that are not committed do not apply.
+func ExtraParents(parents ...string) QuestionOption {
+	return func(o *questionOptions) {
+		o.extraParents = append(o.extraParents, mapSlice(parents, func(parent string) Link { return Link{Parent: parent} })...)
+	}
+}
+
+// Unsaved returns the type for checking rows that have no ID yet. The last column of the path gets a random value in
+// each call, so the grants of no existing row apply.
+func (t *ResourceType[R, P]) Unsaved() *ResourceType[R, P] {
+	unsaved := *t
+	unsaved.isUnsaved = true
+	return &unsaved
+}
+
 // Path returns the row's resource, for grants, links, the outbox and [Below].
 func (t *ResourceType[R, P]) Path(row R) (string, error) {
-	q, err := t.bind(row, nil)
+	q, err := t.bind(row, &noOptions)
 	if err != nil {
 		return "", err
 	}
@@ -77,6 +94,9 @@ func (t *ResourceType[R, P]) Path(row R) (string, error) {
 
 // Check reports whether a subject has a permission on a row. It returns false on error.
 func (t *ResourceType[R, P]) Check(ctx context.Context, c *Client, who Subject, permission P, row R, options ...QuestionOption) (bool, error) {
+	if len(questionOptionsOf(options).expected) > 0 {
+		return single(t.CheckMany(ctx, c, who, permission, []R{row}, options...))
+	}
 	resource, options, err := t.about(permission, row, options)
 	if err != nil {
 		return false, err
@@ -86,7 +106,12 @@ func (t *ResourceType[R, P]) Check(ctx context.Context, c *Client, who Subject, 
 
 // Require is like Check, but a denial is an error that wraps [ErrAccessDenied].
 func (t *ResourceType[R, P]) Require(ctx context.Context, c *Client, who Subject, permission P, row R, options ...QuestionOption) error {
-	if allowed, err := t.Check(ctx, c, who, permission, row, options...); allowed || err != nil {
+	allowed, err := t.Check(ctx, c, who, permission, row, options...)
+	return denial(permission, allowed, err)
+}
+
+func denial(permission fmt.Stringer, allowed bool, err error) error {
+	if allowed || err != nil {
 		return err
 	}
 	return fmt.Errorf("%w: %s is required", ErrAccessDenied, permission)
@@ -113,14 +138,18 @@ func (t *ResourceType[R, P]) PermissionsMany(ctx context.Context, c *Client, who
 	if err != nil {
 		return nil, err
 	}
-	all := make([]map[P]bool, len(rows))
+	return byRow(permissions, len(rows), allowed), nil
+}
+
+func byRow[P comparable](permissions []P, rows int, allowed []bool) []map[P]bool {
+	all := make([]map[P]bool, rows)
 	for i := range all {
 		all[i] = make(map[P]bool, len(permissions))
 		for j, permission := range permissions {
 			all[i][permission] = allowed[i*len(permissions)+j]
 		}
 	}
-	return all, nil
+	return all
 }
 
 // Who returns who has a permission on a row. The API key needs the admin role viewer.
@@ -149,13 +178,24 @@ func (t *ResourceType[R, P]) ListPage(ctx context.Context, c *Client, who Subjec
 }
 
 func (t *ResourceType[R, P]) checkAll(ctx context.Context, c *Client, who Subject, permissions []P, rows []R, options []QuestionOption) ([]bool, error) {
-	values, err := t.validate(permissions, options)
+	o := questionOptionsOf(options)
+	return c.compare(ctx, o, len(rows)*len(permissions), func(ctx context.Context) ([]bool, error) {
+		questions, err := t.questions(who, permissions, rows, options)
+		if err != nil {
+			return nil, err
+		}
+		return c.checkMany(ctx, questions, o)
+	})
+}
+
+func (t *ResourceType[R, P]) questions(who Subject, permissions []P, rows []R, options []QuestionOption) ([]Question, error) {
+	o, err := t.validate(permissions, options)
 	if err != nil {
 		return nil, err
 	}
 	questions := make([]Question, 0, len(rows)*len(permissions))
 	for _, row := range rows {
-		q, err := t.bind(row, values)
+		q, err := t.bind(row, o)
 		if err != nil {
 			return nil, err
 		}
@@ -164,21 +204,21 @@ func (t *ResourceType[R, P]) checkAll(ctx context.Context, c *Client, who Subjec
 			questions = append(questions, q)
 		}
 	}
-	return c.CheckMany(ctx, questions, options...)
+	return questions, nil
 }
 
 // about returns the resource of a row, and the options with its parents and values.
 func (t *ResourceType[R, P]) about(permission P, row R, options []QuestionOption) (string, []QuestionOption, *Error) {
-	values, err := t.validate([]P{permission}, options)
+	o, err := t.validate([]P{permission}, options)
 	if err != nil {
 		return "", nil, err
 	}
-	q, err := t.bind(row, values)
+	q, err := t.bind(row, o)
 	return q.Resource, append(slices.Clip(options), Values(q.Values), Links(q.Parents...)), err
 }
 
-// validate rejects what the compiler cannot, and returns the request values.
-func (t *ResourceType[R, P]) validate(permissions []P, options []QuestionOption) (map[string]string, *Error) {
+// validate rejects what the compiler cannot.
+func (t *ResourceType[R, P]) validate(permissions []P, options []QuestionOption) (*questionOptions, *Error) {
 	for _, permission := range permissions {
 		if !slices.Contains(t.declared.Permissions, permission) { // the zero value, which to Who means any
 			return nil, invalidArgument("INVALID_NAME", "the type %s has no permission %q: pass one of its variables", t.declared.Name, permission)
@@ -186,7 +226,7 @@ func (t *ResourceType[R, P]) validate(permissions []P, options []QuestionOption)
 	}
 	o := questionOptionsOf(options)
 	if len(o.parents) > 0 {
-		return nil, invalidArgument("INVALID_LINK", "Parents and Links are not options here: declare them in the type %s", t.declared.Name)
+		return nil, invalidArgument("INVALID_LINK", "Parents and Links are not options here: declare them in the type %s, or use ExtraParents", t.declared.Name)
 	}
 	for name, text := range o.values {
 		switch kind, ok := t.declared.RequestValues[name]; {
@@ -196,20 +236,24 @@ func (t *ResourceType[R, P]) validate(permissions []P, options []QuestionOption)
 			return nil, invalidArgument("INVALID_VALUE", "value %q is %.256q: expected the type %s", name, text, kind)
 		}
 	}
-	return o.values, nil
+	return o, nil
 }
 
 // bind returns the resource, parents and values of a row.
-func (t *ResourceType[R, P]) bind(row R, requestValues map[string]string) (Question, *Error) {
+func (t *ResourceType[R, P]) bind(row R, o *questionOptions) (Question, *Error) {
 	if t.err != nil {
 		return Question{}, t.err
 	}
-	bound, err := t.parsed.Bind(rowTexts(t.declared.Columns(row)))
+	texts := rowTexts(t.declared.Columns(row))
+	if t.isUnsaved && !setRandomID(t.parsed, texts) {
+		return Question{}, invalidArgument(InvalidRow, "the type %s has no ID in its path: check the row itself", t.declared.Name)
+	}
+	bound, err := t.parsed.Bind(texts)
 	if err != nil {
 		return Question{}, invalidArgument(InvalidRow, "%v", err)
 	}
-	maps.Copy(bound.Values, requestValues)
-	q := Question{Resource: bound.URI, Values: bound.Values}
+	maps.Copy(bound.Values, o.values)
+	q := Question{Resource: bound.URI, Values: bound.Values, Parents: slices.Clone(o.extraParents)}
 	for _, link := range bound.Parents {
 		q.Parents = append(q.Parents, Link{link.Child, link.Parent})
 	}

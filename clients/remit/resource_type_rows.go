@@ -2,6 +2,8 @@ package remit
 
 import (
 	"cmp"
+	"crypto/rand"
+	"encoding/binary"
 	"fmt"
 	"reflect"
 	"slices"
@@ -43,4 +45,20 @@ func rowTexts(columns map[string]any) fsm.Row {
 		}
 	}
 	return row
+}
+
+// setRandomID replaces the last column of the path, if there is one. A number is negative, unlike those of sequences.
+func setRandomID(t *fsm.ResourceType, row fsm.Row) bool {
+	for _, part := range slices.Backward(t.Resource) {
+		if part.Column == "" {
+			continue
+		}
+		var id [16]byte
+		_, _ = rand.Read(id[:]) // which never fails
+		if row[part.Column] = fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:]); part.Kind == fsm.ColumnInt {
+			row[part.Column] = fmt.Sprint(int64(binary.BigEndian.Uint64(id[8:]) | 1<<63))
+		}
+		return true
+	}
+	return false
 }

@@ -136,3 +136,10 @@ TEAM = typed.ResourceType[TeamRow, TeamPermission, RequestValues](
     permissions=get_args(TeamPermission),
     request_values=_REQUEST_VALUES,
 )
+
+
+RoleName = Literal[
+    "maintainer",
+    "reader",
+    "reporter",
+]

@@ -1,4 +1,4 @@
-"""Generates `AsyncRemit` from `Remit`, as unasync does in the other direction. With --check, it only compares.
+"""Generates the asyncio classes, as unasync does in the other direction. With --check, it only compares.
 
 Both clients only pass their arguments to the core. They need a definition of each method all the same, because no
 annotation can derive an overloaded coroutine from a function, and editors show only what they can read in the source.
@@ -10,10 +10,9 @@ import sys
 from pathlib import Path
 
 PACKAGE = Path(__file__).resolve().parent.parent / "src" / "remit_client"
-SOURCE, TARGET = PACKAGE / "_client.py", PACKAGE / "_async_client.py"
 
 # Each pattern must match, so that a change to the source cannot silently disable one.
-REPLACEMENTS = {
+CLIENT = {
     r"\b(Remit|Watch|TenantWatch|PageQuery)\b": r"Async\1",
     r"\bSyncRunner\b": "AsyncRunner",
     r"\b_sync_runner\b": "_async_runner",
@@ -21,7 +20,7 @@ REPLACEMENTS = {
     r"\b(def |self\.)close\(": r"\1aclose(",
     r"\b__(enter|exit)__\b": r"__a\1__",
     r"    def (?!__init__\(|token\(|watch\w*\()": "    async def ",
-    r"\bself\.(_run\(|_runner\.get\(|apply\(|aclose\()": r"await \g<0>",
+    r"\bself\.(_run\(|_runner\.get\(|_compare\(|check_many\(|apply\(|aclose\()": r"await \g<0>",
     r"from collections\.abc import ": r"\g<0>Coroutine, ",
     r"P\], T\]:": "P], Coroutine[Any, Any, T]]:",
     # Arguments are documented only in Remit.
@@ -35,25 +34,40 @@ REPLACEMENTS = {
     ),
 }
 
-HEADER = "# Code generated from _client.py by `make generate`. DO NOT EDIT.\n"
+AUTHORIZER = {
+    r"\b(Remit|Authorizer|PageQuery)\b": r"Async\1",
+    r"from \._client": "from ._async_client",
+    r"\bthreading\b": "asyncio",
+    r"time\.sleep": "await asyncio.sleep",
+    r"with self\._lock": r"async \g<0>",
+    r"\bread_(committed|own_rows)\b": r"async_\g<0>",
+    r"    def (?!__init__\(|_values_for\(|_question\()": "    async def ",
+    r"\b(async_read_\w+|self\.(_?check|_send|_decide|_cover|_wait|_begin_list|_client\.[a-z]\w+))\(": r"await \g<0>",
+    r'The synchronous authorizer\.[^"]*': "The asyncio authorizer.",
+    r'Makes the checks of one request[^"]*': "Like `Authorizer`, for `AsyncRemit` and an asyncio connection.",
+}
 
 
-def generate(code: str) -> str:
-    for pattern, replacement in REPLACEMENTS.items():
+def generate(source: Path, target: Path, replacements: dict[str, str]) -> str:
+    code = source.read_text("utf-8")
+    for pattern, replacement in replacements.items():
         code, count = re.subn(pattern, replacement, code)
         if not count:
-            sys.exit(f"nothing in {SOURCE.name} matches {pattern!r}: update {__file__}")
-    return ruff(ruff(HEADER + code, "check", "--select=I", "--fix"), "format")
+            sys.exit(f"nothing in {source.name} matches {pattern!r}: update {__file__}")
+    code = f"# Code generated from {source.name} by `make generate`. DO NOT EDIT.\n{code}"
+    return ruff(target, ruff(target, code, "check", "--select=I", "--fix"), "format")
 
 
-def ruff(code: str, *arguments: str) -> str:
-    command = [sys.executable, "-m", "ruff", *arguments, "--quiet", f"--stdin-filename={TARGET}"]
+def ruff(target: Path, code: str, *arguments: str) -> str:
+    command = [sys.executable, "-m", "ruff", *arguments, "--quiet", f"--stdin-filename={target}"]
     return subprocess.check_output(command, input=code, encoding="utf-8")
 
 
 if __name__ == "__main__":
-    generated = generate(SOURCE.read_text("utf-8"))
-    if "--check" not in sys.argv:
-        TARGET.write_text(generated, "utf-8")
-    elif TARGET.read_text("utf-8") != generated:
-        sys.exit(f"{TARGET.name} is out of date: edit {SOURCE.name} instead of it, and run make generate")
+    for name, replacements in ("_client.py", CLIENT), ("_authorizer.py", AUTHORIZER):
+        source, target = PACKAGE / name, PACKAGE / f"_async{name}"
+        generated = generate(source, target, replacements)
+        if "--check" not in sys.argv:
+            target.write_text(generated, "utf-8")
+        elif target.read_text("utf-8") != generated:
+            sys.exit(f"{target.name} is out of date: edit {source.name} instead of it, and run make generate")

@@ -15,6 +15,7 @@ import type { ListFilter, TableDescription } from './list-filter.js';
 import { type ListPageOptions, Pager } from './list-page.js';
 import { ResourceList } from './list.js';
 import type {
+  ExpectedOption,
   FilterOptions,
   ListFilterOptions,
   QuestionOptions,
@@ -30,8 +31,9 @@ import { rawRequest, type RequestOptions } from './raw.js';
 import { inSteps, requireFinished } from './removals.js';
 import type { RulesUpdate } from './requirements.js';
 import { groupOf, roleOf, type ScopedGroup, type ScopedRole, validScope } from './scopes.js';
-import { Session } from './session.js';
-import type { RemitOptions } from './settings.js';
+import { Session, sessionKey } from './session.js';
+import { isSet, type RemitOptions } from './settings.js';
+import { shadowTimeoutMs } from './shadow.js';
 import {
   misplacedLimit,
   parseStopResult,
@@ -63,7 +65,7 @@ export interface PrincipalDescription {
 }
 
 /** One check in a call to `Remit.checkMany`. */
-export interface Question {
+export interface Question extends ExpectedOption {
   subject: Subject;
   permission: string;
   resource: string;
@@ -82,6 +84,7 @@ export class Remit extends Queries {
     const session = new Session(options);
     super(session);
     this.#session = session;
+    Object.defineProperty(this, sessionKey, { value: session });
   }
 
   /**
@@ -93,7 +96,15 @@ export class Remit extends Queries {
   }
 
   /** Returns whether the subject has the permission on the resource. */
-  async check(subject: Subject, permission: string, resource: string, options: QuestionOptions = {}): Promise<boolean> {
+  async check(
+    subject: Subject,
+    permission: string,
+    resource: string,
+    options: QuestionOptions & ExpectedOption = {},
+  ): Promise<boolean> {
+    const { expected } = options;
+    if (expected !== undefined)
+      return (await this.checkMany([{ subject, permission, resource, expected }], options))[0] === true;
     const question = questionFields(subjectFields(subject, options.values), permission, resource);
     const [allowed] = await this.#session.decide(check, [{ ...question, ...parentsField(options.parents) }], options);
     return allowed === true;
@@ -101,10 +112,29 @@ export class Remit extends Queries {
 
   /** Evaluates a batch of checks. If one is invalid, the call fails with its index as `question` in the metadata. */
   async checkMany(questions: readonly Question[], options: QuestionOptions = {}): Promise<boolean[]> {
-    const all = questions.map(({ subject, permission, resource, values, parents }, place) => {
+    const { shadow } = this.#session;
+    if (!shadow) return this.#checkMany(questions, options);
+    const decisions = questions.map(({ expected }) =>
+      expected === undefined ? undefined : isSet('expected', expected),
+    );
+    const [compared, others] = [
+      questions.filter((q) => q.expected !== undefined),
+      questions.filter((q) => q.expected === undefined),
+    ];
+    await shadow.run(() => this.#checkMany(compared, { ...options, timeoutMs: shadowTimeoutMs }));
+    const enforced = (await this.#checkMany(others, options)).values();
+    return decisions.map((decision) => decision ?? enforced.next().value === true);
+  }
+
+  #checkMany(questions: readonly Question[], options: QuestionOptions): Promise<boolean[]> {
+    const all = questions.map(({ subject, permission, resource, values, parents, expected }, place) => {
       try {
         const subjectAndValues = subjectFields(subject, options.values ? { ...options.values, ...values } : values);
-        return { ...questionFields(subjectAndValues, permission, resource), ...parentsField(options.parents, parents) };
+        return {
+          ...questionFields(subjectAndValues, permission, resource),
+          ...parentsField(options.parents, parents),
+          ...(expected !== undefined && { expected: isSet('expected', expected) }),
+        };
       } catch (error) {
         throw numbered(error, 'question', place);
       }

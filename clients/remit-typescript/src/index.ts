@@ -14,6 +14,7 @@ export type {
   TypeMismatch,
   UnmetCondition,
 } from './access.js';
+export { Authorizer, type AuthorizerOptions } from './authorizer.js';
 export type { Change, Grant, Precondition, Revocation } from './changes.js';
 export { type PrincipalDescription, type Question, Remit } from './client.js';
 export type { Group, Member, Permission, Role } from './definitions.js';
@@ -45,7 +46,14 @@ export type {
 export type { Listing } from './pages.js';
 export type { RequestOptions } from './raw.js';
 export type { Requirement, RulesUpdate } from './requirements.js';
-export { AccessDeniedError, resourceType, type ResourceType } from './resource-type.js';
+export {
+  AccessDeniedError,
+  type GeneratedType,
+  resourceType,
+  type ResourceType,
+  type RowCheckOptions,
+  type Unsaved,
+} from './resource-type.js';
 export { resource } from './resource.js';
 export type { BoolColumn, DecimalColumn, IntColumn } from './row.js';
 export { type ScopedGroup, scopedName, type ScopedRole } from './scopes.js';

@@ -25,6 +25,14 @@ export interface QuestionOptions extends ReadOptions {
   parents?: Parents | undefined;
 }
 
+export interface ExpectedOption {
+  /**
+   * The decision of your previous system. `remit mismatches` shows the differences. The result is remit's, unless the
+   * client has the option `shadow`.
+   */
+  expected?: boolean | undefined;
+}
+
 export interface FilterOptions<T> extends Omit<QuestionOptions, 'parents'> {
   /** The parents of all items, or a function that returns those of one. */
   parents?: Parents | ((item: T) => Parents) | undefined;

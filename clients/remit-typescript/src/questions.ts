@@ -11,6 +11,7 @@ const maxBytes = (1 << 20) - 1024; // the rest is for the project and the token
 export interface QuestionFields extends SubjectFields {
   permission: string;
   resource_uri: string;
+  expected?: boolean;
 }
 
 /** A question with its place in the caller's list. */

@@ -1,13 +1,14 @@
 // The runtime of the code that `remit generate` writes.
 import type { Holders } from './access.js';
-import type { Remit } from './client.js';
+import type { Question, Remit } from './client.js';
 import { invalid, shareAcrossCopies } from './errors.js';
-import type { Link } from './links.js';
-import type { ListFilter } from './list-filter.js';
+import type { Link, Parents } from './links.js';
+import type { ListFilter, TableDescription } from './list-filter.js';
 import type { ListPageOptions } from './list-page.js';
-import type { ListFilterOptions, ReadOptions, WhoOptions } from './options.js';
+import type { ExpectedOption, ListFilterOptions, ReadOptions, WhoOptions } from './options.js';
 import { valid } from './resource.js';
-import { type Kind, parsePart, parsePath, RowReader, textOf } from './row.js';
+import { type Kind, parsePart, parsePath, randomId, RowReader, textOf } from './row.js';
+import { compare } from './session.js';
 import type { Subject } from './subject.js';
 import { quote } from './text.js';
 
@@ -22,9 +23,9 @@ export interface ResourceType<Row, Permission extends string, Values> {
   /** Returns the row's resource, for grants, links, the outbox and `below`. */
   path: (row: PathColumns<Row>) => string;
   /** Returns whether the subject has the permission on the row. */
-  check: Ask<Permission, Row, Values, boolean>;
+  check: Ask<Permission, Row, Values, boolean, RowCheckOptions>;
   /** Like `check`, but throws an `AccessDeniedError` instead of returning false. */
-  require: Ask<Permission, Row, Values, void>;
+  require: Ask<Permission, Row, Values, void, RowCheckOptions>;
   /** Checks a permission on any number of rows, and returns the results in their order. */
   checkMany: Ask<Permission, readonly Row[], Values, boolean[]>;
   /** Checks all permissions of the type on a row, as for the buttons of a page. */
@@ -49,12 +50,44 @@ export interface ResourceType<Row, Permission extends string, Values> {
   ) => Promise<Selected[]>;
 }
 
-type Ask<Permission, Rows, Values, Result> = (
+export interface RowCheckOptions extends ExpectedOption {
+  /**
+   * Adds to the row's parents, as for a link that is not committed yet. Take them from your rows, never from the request.
+   * Restrictions that are not committed do not apply.
+   */
+  extraParents?: Parents | undefined;
+}
+
+/** A row that may lack its ID. The other columns of its path are still required at run time. */
+export type Unsaved<Row> = Omit<Row, keyof PathColumns<Row>> & Partial<PathColumns<Row>>;
+
+/** What `remit generate` writes for each type. */
+export interface GeneratedType<Row, Permission extends string, Values> extends ResourceType<Row, Permission, Values> {
+  /**
+   * Returns the type for checking rows that have no ID yet. The last column of the path gets a random value in each call,
+   * so the grants of no existing row apply.
+   */
+  unsaved: () => GeneratedType<Unsaved<Row>, Permission, Values>;
+  /** For `Authorizer`. Do not use it yourself. */
+  readonly binder: Binder<Row, Permission>;
+}
+
+export interface Binder<Row, Permission extends string> {
+  readonly table: TableDescription;
+  readonly permissions: readonly Permission[];
+  readonly requestKinds: ReadonlyMap<string, Kind>;
+  declared: (permission: Permission) => Permission;
+  requestValues: (options: { values?: object | undefined }) => Record<string, string>;
+  bind: (row: Row, values: Record<string, string>, extraParents?: Parents) => Omit<Question, 'subject' | 'permission'>;
+  denial: (permission: Permission, row: Row) => AccessDeniedError;
+}
+
+type Ask<Permission, Rows, Values, Result, More = unknown> = (
   remit: Remit,
   subject: Subject,
   permission: Permission,
   rows: Rows,
-  options?: TypedOptions<ReadOptions, Values>,
+  options?: TypedOptions<ReadOptions, Values> & More,
 ) => Promise<Result>;
 
 type AskAll<Rows, Values, Result> = (
@@ -97,7 +130,8 @@ export class AccessDeniedError extends Error {
 /** For generated code. Do not call it yourself. */
 export function resourceType<Row, Permission extends string, Values extends object>(
   declaration: Declaration<Permission>,
-): ResourceType<Row, Permission, Values> {
+  isUnsaved = false,
+): GeneratedType<Row, Permission, Values> {
   const { name, path, parents = [], values = {}, permissions } = declaration;
   const table = { resource: path, parents, values };
   const resource = parsePath(path);
@@ -116,9 +150,9 @@ export function resourceType<Row, Permission extends string, Values extends obje
     throw invalid('INVALID_NAME', message, { field: 'permission' });
   }
 
-  function requestValues(options: { values?: Values | undefined }): Record<string, string> {
+  function requestValues(options: { values?: object | undefined }): Record<string, string> {
     if ('parents' in options)
-      throw invalid('INVALID_LINK', `parents is not an option: declare them in the type ${name}`);
+      throw invalid('INVALID_LINK', `parents is not an option: declare them in the type ${name}, or use extraParents`);
     const given = Object.entries(options.values ?? {}).filter(([, value]) => value !== undefined && value !== null);
     const texts = given.map(([key, value]) => {
       const wrong = (problem: string) => invalid('INVALID_VALUE', `value ${quote(key)} ${problem}`, { name: key });
@@ -129,11 +163,24 @@ export function resourceType<Row, Permission extends string, Values extends obje
     return Object.fromEntries(texts);
   }
 
-  function bind(row: Row, shared: Record<string, string>) {
-    const reader = new RowReader(name, row);
+  const readerOf = (row: unknown) => new RowReader(name, row, isUnsaved ? randomId(name, resource) : undefined);
+
+  function denial(permission: Permission, row: Row): AccessDeniedError {
+    try {
+      return new AccessDeniedError(permission, readerOf(row).path(resource));
+    } catch {
+      return new AccessDeniedError(permission, ''); // in shadow mode, the previous system can deny an invalid row
+    }
+  }
+
+  function bind(row: Row, shared: Record<string, string>, extraParents: Parents = []) {
+    const reader = readerOf(row);
     return {
       resource: reader.path(resource),
-      parents: links.map((link) => ({ resource: reader.parent(link.resource), parent: reader.parent(link.parent) })),
+      parents: [
+        links.map((link) => ({ resource: reader.parent(link.resource), parent: reader.parent(link.parent) })),
+        extraParents,
+      ].flat(),
       values: { ...shared, ...Object.fromEntries(rowValues.map(([key, part]) => [key, reader.value(part)])) },
     };
   }
@@ -152,17 +199,20 @@ export function resourceType<Row, Permission extends string, Values extends obje
     return remit.checkMany(questions, { ...options, values: undefined });
   }
 
-  const type: ResourceType<Row, Permission, Values> = {
-    path: (row) => valid(new RowReader(name, row).path(resource), 'resource'),
+  const type: GeneratedType<Row, Permission, Values> = {
+    binder: { table, permissions, requestKinds, declared, requestValues, bind, denial },
+    unsaved: () => resourceType(declaration, true),
+    path: (row) => valid(readerOf(row).path(resource), 'resource'),
 
-    async check(remit, subject, permission, row, options = {}) {
-      const { resource: uri, ...about } = bind(row, requestValues(options));
-      return remit.check(subject, declared(permission), uri, { ...options, ...about });
-    },
+    check: (remit, subject, permission, row, options = {}) =>
+      compare(remit, options.expected, () => {
+        const { resource: uri, ...about } = bind(row, requestValues(options), options.extraParents);
+        return remit.check(subject, declared(permission), uri, { ...options, ...about });
+      }),
 
     async require(remit, subject, permission, row, options) {
       if (await type.check(remit, subject, permission, row, options)) return;
-      throw new AccessDeniedError(permission, new RowReader(name, row).path(resource));
+      throw denial(permission, row);
     },
 
     checkMany: async (remit, subject, permission, rows, options = {}) =>
@@ -192,7 +242,11 @@ export function resourceType<Row, Permission extends string, Values extends obje
   return type;
 }
 
-function byPermission<P extends string>(all: readonly P[], allowed: boolean[], first: number): Record<P, boolean> {
+export function byPermission<P extends string>(
+  all: readonly P[],
+  allowed: boolean[],
+  first: number,
+): Record<P, boolean> {
   const entries = all.map((permission, i) => [permission, allowed[first + i] === true]);
   return Object.fromEntries(entries);
 }

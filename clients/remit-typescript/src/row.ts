@@ -86,22 +86,34 @@ export function parsePath(template: string): Part[] {
   return segments(template).map(parsePart);
 }
 
+type Replacement = readonly [column: string, value: unknown];
+
+/** Returns a random value for the last column of a path. A number is negative, unlike those of sequences. */
+export function randomId(type: string, path: readonly Part[]): Replacement {
+  const last = path.flatMap((part) => part.column ?? []).at(-1);
+  if (!last) throw invalid('INVALID_ROW', `the type ${type} has no ID in its path: check the row itself`);
+  const bits = new DataView(crypto.getRandomValues(new Uint8Array(8)).buffer).getBigUint64(0);
+  return [last.name, last.kind === 'int' ? ~(bits >> 1n) : crypto.randomUUID()];
+}
+
 /** One row of a type. It reads only the columns that are asked for. */
 export class RowReader {
   readonly #type: string;
   readonly #row: Readonly<Record<string, unknown>>;
+  readonly #id: Replacement | undefined;
 
-  constructor(type: string, row: unknown) {
+  constructor(type: string, row: unknown, id?: Replacement) {
     if (!isObject(row)) throw invalid('INVALID_ROW', `the ${type} row is ${quote(row)}: expected an object`);
     this.#type = type;
     this.#row = row;
+    this.#id = id;
   }
 
   /** Returns null if the column is NULL. */
   value(part: Part, encode = (text: string) => text): string | null {
     if (!part.column) return part.prefix;
     const { name, kind } = part.column;
-    const value = this.#row[name];
+    const value = this.#id?.[0] === name ? this.#id[1] : this.#row[name];
     if (value === null) return null;
     if (value === undefined) throw this.#wrong(name, 'is missing: select it, and pass null for NULL');
     return part.prefix + encode(textOf(kind, value, (problem) => this.#wrong(name, problem))) + part.suffix;

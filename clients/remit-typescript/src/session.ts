@@ -9,8 +9,10 @@ import { fetchTransport } from './fetch-transport.js';
 import { type Freshness, freshnessFields, freshnessOf, isOutdated, raised } from './freshness.js';
 import { explainOlderNode } from './older-nodes.js';
 import type { CallOptions, ReadOptions, WriteOptions } from './options.js';
+import type { Queryable } from './outbox.js';
 import { type Asked, inParts, type Method, type QuestionFields } from './questions.js';
-import { atLeast, type RemitOptions, settingsOf } from './settings.js';
+import { atLeast, isSet, type RemitOptions, settingsOf } from './settings.js';
+import { Shadow } from './shadow.js';
 import type { StopFields } from './stops.js';
 import { quote } from './text.js';
 import { isAtLeast, type Token } from './token.js';
@@ -23,17 +25,42 @@ const attemptMsPerChange = 0.2;
 const everywhereAttemptMs = 11_000;
 const everywhereCallMs = 20_000;
 
+/** Where a client has its session. The symbol is shared, because a process can load both module formats. */
+export const sessionKey = Symbol.for('remit.session');
+
+export function sessionOf(client: object): Session {
+  const session: Session | undefined = Reflect.get(Object(client), sessionKey);
+  if (!session) throw invalid('INVALID_SETTING', 'invalid client: expected an instance of Remit');
+  return session;
+}
+
+/** Returns the decision of a call or, in shadow mode, the expected one. */
+export async function compare(
+  client: object,
+  expected: boolean | undefined,
+  call: (isShadow: boolean) => Promise<boolean | undefined>,
+): Promise<boolean> {
+  const [shadow, decision] = [expected !== undefined && sessionOf(client).shadow, isSet('expected', expected)];
+  if (!shadow) return (await call(false)) === true;
+  await shadow.run(() => call(true));
+  return decision;
+}
+
 /** What the calls of one client share: its nodes, its revision token and its cache. */
 export class Session {
-  readonly project: string;
+  readonly shadow: Shadow | undefined;
+  /** Set by the test fixture. It makes the project follow the rows that a connection sees, and returns the token. */
+  follow: ((db: Queryable) => Promise<string>) | undefined;
+  project: string;
   readonly #timeoutMs: number;
-  readonly #attempts: Attempts;
-  readonly #cache: Cache | undefined;
+  #attempts: Attempts;
+  #cache: Cache | undefined;
   #token: Token | undefined;
 
   constructor(options: RemitOptions) {
     const settings = settingsOf(options);
     const { project, timeoutMs, cache } = settings;
+    this.shadow = isSet('shadow', options.shadow) ? new Shadow() : undefined;
     this.project = project;
     this.#timeoutMs = timeoutMs;
     this.#attempts = new Attempts(
@@ -41,6 +68,13 @@ export class Session {
       options.fetch ? fetchTransport(options.fetch) : platformTransport(settings.ca),
     );
     this.#cache = cache && new Cache(this.#attempts, { ...cache, project, timeoutMs });
+  }
+
+  /** Sends all further calls to a test node. */
+  redirect(options: RemitOptions): void {
+    const other = new Session(options);
+    this.close();
+    [this.project, this.#attempts, this.#cache, this.#token] = [other.project, other.#attempts, undefined, undefined];
   }
 
   get token(): Token | undefined {
@@ -63,7 +97,8 @@ export class Session {
     const limits = this.begin(options);
     const freshness = freshnessOf(options, this.#token);
     const isLarge = questions.some(({ parents = [] }) => parents.length > maxCachedParents);
-    const cache = freshness.kind === 'consistent' || isLarge ? undefined : this.#cache;
+    const isCompared = questions.some(({ expected }) => expected !== undefined); // so a node must see it
+    const cache = freshness.kind === 'consistent' || isLarge || isCompared ? undefined : this.#cache;
     const open: Asked[] = [];
     const results = questions.map((fields, place) => {
       const kept = cache?.get(JSON.stringify(fields), freshness);

@@ -29,6 +29,11 @@ export interface RemitOptions {
   maxConcurrency?: number | undefined;
   /** Caches the decisions of `check`, `checkMany` and `filter`. Disabled by default. */
   cache?: CacheOptions | undefined;
+  /**
+   * Makes a check with `expected` return that decision. It then takes at most half a second, and emits a warning instead
+   * of throwing.
+   */
+  shadow?: boolean | undefined;
   /** A custom `fetch` for all requests. It is then responsible for DNS and TLS. */
   fetch?: Fetch | undefined;
 }
@@ -47,9 +52,7 @@ export function settingsOf(options: RemitOptions): Settings {
   // The defaults would apply instead of a URL that is given here, and so another cluster might answer.
   if (typeof options !== 'object' || options instanceof URL)
     throw wrong('expected an options object, as in new Remit({ url })');
-  if (typeof (options.insecure ?? false) !== 'boolean') {
-    throw wrong(`invalid insecure ${quote(options.insecure)}: expected true or false`); // "false" would count as true
-  }
+  isSet('insecure', options.insecure);
   if (options.ca && options.fetch)
     throw wrong('ca does not apply to a custom fetch: configure that fetch to trust the certificate');
   const { cache, maxConcurrency } = options;
@@ -68,6 +71,12 @@ export function settingsOf(options: RemitOptions): Settings {
       maxEntries: atLeast(1, 'cache.maxEntries', cache.maxEntries ?? 10_000),
     },
   };
+}
+
+/** Rejects what is only true by accident, such as "false" or a promise. */
+export function isSet(name: string, value: boolean | undefined): boolean {
+  if (typeof (value ?? false) === 'boolean') return value === true;
+  throw wrong(`invalid ${name} ${quote(value)}: expected true or false`);
 }
 
 export function atLeast(least: number, name: string, value: number): number {

@@ -138,8 +138,7 @@ func (n *Node) Close() error {
 // NewProject creates an empty project, and loads policy files into it with remit apply.
 func (n *Node) NewProject(t testing.TB, policyFiles ...string) *Project {
 	t.Helper()
-	p := &Project{Name: fmt.Sprint("test-", n.projects.Add(1))}
-	p.Env = n.environ("REMIT_ADDR="+n.Address, "REMIT_URL="+n.URL, "REMIT_KEY="+n.Key, "REMIT_PROJECT="+p.Name)
+	p := n.project(fmt.Sprint("test-", n.projects.Add(1)))
 	// With its own connection, the client reads no TLS settings from the environment.
 	conn, err := grpc.NewClient(n.Address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
@@ -155,11 +154,22 @@ func (n *Node) NewProject(t testing.TB, policyFiles ...string) *Project {
 		t.Fatal(err)
 	}
 	for _, file := range policyFiles {
-		command := exec.CommandContext(t.Context(), n.binary, "apply", "--yes", "--file", file)
-		command.Env = p.Env
-		if output, err := command.CombinedOutput(); err != nil {
-			t.Fatalf("remittest: cannot apply %s: %v\n%s", file, err, output)
+		if err := n.apply(p, file); err != nil {
+			t.Fatal("remittest:", err)
 		}
 	}
 	return p
+}
+
+func (n *Node) project(name string) *Project {
+	return &Project{Name: name, Env: n.environ("REMIT_ADDR="+n.Address, "REMIT_URL="+n.URL, "REMIT_KEY="+n.Key, "REMIT_PROJECT="+name)}
+}
+
+func (n *Node) apply(p *Project, policyFile string) error {
+	command := exec.Command(n.binary, "apply", "--yes", "--file", policyFile)
+	command.Env = p.Env
+	if output, err := command.CombinedOutput(); err != nil {
+		return fmt.Errorf("cannot apply %s: %w\n%s", policyFile, err, output)
+	}
+	return nil
 }

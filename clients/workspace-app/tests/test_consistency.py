@@ -1,4 +1,4 @@
-"""Once a restriction is acknowledged, no outsider is allowed: not with a paused relay, and not by a lagging node."""
+"""Once a restriction is committed, no outsider is allowed: not with a paused relay, and not by a lagging node."""
 
 import os
 import signal
@@ -121,14 +121,14 @@ def test_no_outsider_after_the_acknowledgement(system, anna, visit, workspace, p
             with paused(system.relay):
                 assert steps[0]().status_code == 202  # committed, but not acknowledged
                 assert steps[-1]().status_code == 503  # nor is a repeat, or a write that relies on it
-                assert ben_gets() == allowed
+                assert ben_gets() == unavailable
         assert {step().status_code for step in steps} == {303}
 
         assert ben_gets() == denied
         with served_by(system, follower, timeout=0.15):
             assert ben_gets() == unavailable
         # The control: the follower really lags, and without the token it still allows.
-        with served_by(system, follower), patch.object(authz.Access, "token", return_value=None):
+        with served_by(system, follower), patch.object(authz.Access, "_cover", return_value=None):
             assert ben_gets() == allowed
 
     with served_by(system, follower):

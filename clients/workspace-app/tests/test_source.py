@@ -18,7 +18,7 @@ def imports(path):
 
 def test_authorization_is_one_short_module_on_the_public_sdk():
     text = (SOURCE / "authz.py").read_text()
-    assert len(text.splitlines()) <= 55
+    assert len(text.splitlines()) <= 40
     assert not [word for word in (".request(", "remit._", "rc._", "fmt:", "noqa") if word in text]
     imported = {(path.name, name) for path in SOURCE.rglob("*.py") for name in imports(path)}
     assert {file for file, name in imported if name.startswith("remit_client")} == {"authz.py", "resource_types.py"}

@@ -64,7 +64,7 @@ def error_page(request: Request, error: Exception) -> Response:
             status, message = 409, "That already exists."
         case PendingError():
             logger.warning("change not delivered: %s", error.__cause__)
-            status, message = 202, "Your change is saved, but is not in effect yet. Previous access still applies."
+            status, message = 202, "Your change is saved, but is not in effect yet."
         case _:
             logger.error("request failed: %s", error)
             status, message = 503, "The workspace is temporarily unavailable. Try again in a moment."

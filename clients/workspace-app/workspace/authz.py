@@ -1,21 +1,19 @@
 """All calls to remit: what rows are called there, and how requests are checked. mapping.yaml says what they grant."""
 
-from typing import Any, TypeVar
+from typing import Any
 
 import remit_client as rc
 from remit_client import RemitError as RemitError
-from remit_client import typed
 from remit_client.sqlalchemy import ModelTable
-from sqlalchemy import ColumnElement, orm, text
+from remit_client.typed import Permissions, ResourceType
+from sqlalchemy import ColumnElement, orm
 
 from . import models as m
 from .resource_types import COMMENT, DOCUMENT, FOLDER, WORKSPACE
 
 ASSISTANT = "agent:assistant"
-R = TypeVar("R")
-For = typed.ResourceType[R, Any, Any]  # mypy rejects For[model] unless the model has the type's columns
-ALL: tuple[For[m.Workspace], For[m.Folder], For[m.Document], For[m.Comment]] = WORKSPACE, FOLDER, DOCUMENT, COMMENT
-TYPES: dict[type, For[Any]] = dict(zip((m.Workspace, m.Folder, m.Document, m.Comment), ALL, strict=True))
+TYPES: dict[type, ResourceType[Any, Any, Any]]
+TYPES = {m.Workspace: WORKSPACE, m.Folder: FOLDER, m.Document: DOCUMENT, m.Comment: COMMENT}
 # Only IDs, so that no user input reaches a path or a principal.
 NAMES = {m.User: "user:{0}", m.Share: "link:{0}", m.Team: "group:{0}@/ws/{1}", m.Role: "role:{0}@/ws/{1}"}
 remit = rc.Remit()
@@ -26,25 +24,16 @@ def name(row: m.Row) -> str:
     return kind.path(row) if kind else NAMES[type(row)].format(row.id, getattr(row, "workspace_id", None))
 
 
-class Access:
-    def __init__(self, db: orm.Session, workspace: m.Workspace, caller: m.User | m.Share) -> None:
-        self.db, self.principal, self.tenant, self.root = db, name(caller), f"/ws/{workspace.id}", name(workspace)
+class Access(rc.Authorizer):
+    def __init__(self, db: orm.Session, ws: m.Workspace, caller: m.Row, wait: float, actor: str | None = None) -> None:
+        self.principal, self.tenant = name(caller), f"/ws/{ws.id}"
+        super().__init__(remit, db, rc.Subject(self.principal, actor=actor), self.tenant, wait=wait)
 
-    def freshness(self) -> tuple[str | None, bool]:  # on another connection, because a page's snapshot can be old
-        with self.db.get_bind().engine.connect().execution_options(isolation_level="READ COMMITTED") as db:
-            row = db.execute(text("SELECT * FROM remit_sync.freshness(:tenant)"), {"tenant": self.tenant}).one()
-            return row.token, row.pending
-
-    def token(self) -> str | None:  # read for each call, so that it is never older than the rows that it protects
-        return self.freshness()[0]
-
-    def permissions(self, *rows: m.Row, assistant: bool = False) -> list[typed.Permissions[str]]:  # of one model
-        subject = rc.Subject(self.principal, actor=ASSISTANT if assistant else None)
-        return TYPES[type(rows[0])].permissions_many(remit, subject, rows, token=self.token()) if rows else []
+    def permissions(self, *rows: m.Row) -> list[Permissions[str]]:  # of one model
+        return self.permissions_many(TYPES[type(rows[0])], rows) if rows else []
 
     def readable(self, model: type[m.Folder | m.Document]) -> ColumnElement[bool]:
-        allowed = TYPES[model].list_filter(remit, self.principal, "doc.read", below=self.tenant, token=self.token())
-        return ModelTable.of(TYPES[model], model).where(allowed)
+        return ModelTable.of(TYPES[model], model).where(self.list_filter(TYPES[model], "doc.read"))
 
     def who(self, folder: m.Folder) -> list[rc.Holder]:  # only empty teams have exceptions, as the others are expanded
         return FOLDER.who(remit, "doc.read", folder, accept_stops=True, token=self.token())

@@ -99,3 +99,15 @@ WORKSPACE = typed.ResourceType[WorkspaceRow, WorkspacePermission, RequestValues]
     path="/ws/{id:int}/root",
     permissions=get_args(WorkspacePermission),
 )
+
+
+RoleName = Literal[
+    "admin",
+    "assistant",
+    "author",
+    "commenter",
+    "editor",
+    "manager",
+    "pro",
+    "viewer",
+]

@@ -1,6 +1,5 @@
 """One request's view of one workspace: it loads and saves only that workspace's rows."""
 
-import time
 from collections.abc import Sequence
 from functools import cached_property
 from typing import TypeVar, overload
@@ -9,7 +8,7 @@ from fastapi import HTTPException
 from sqlalchemy import func, select
 from sqlalchemy.orm import Session
 
-from .authz import Access
+from .authz import ASSISTANT, Access, RemitError
 from .models import Comment, Document, Folder, Member, Row, Share, TenantRow, User, Workspace
 from .resource_types import CommentPermission, DocumentPermission, FolderPermission, WorkspacePermission
 
@@ -27,7 +26,7 @@ class PendingError(Exception):
 class Tenant:
     def __init__(self, db: Session, workspace: Workspace, caller: User | Share) -> None:
         self.db, self.workspace, self.caller = db, workspace, caller
-        self.access = Access(db, workspace, caller)
+        self.access = Access(db, workspace, caller, DELIVERY_TIMEOUT)
 
     def can_enter(self) -> bool:
         """A guest can read folders, but not the root. Not any permission will do, because everyone has the plan's."""
@@ -54,21 +53,19 @@ class Tenant:
         self.db.commit()
         try:
             self._wait()
-        except TimeoutError as error:
+        except (RemitError, TimeoutError) as error:
             raise PendingError from error
 
     def _wait(self) -> None:
-        deadline = time.monotonic() + DELIVERY_TIMEOUT
-        while self.access.freshness()[1]:
-            if time.monotonic() > deadline:
-                raise TimeoutError(f"remit lacks changes of {self.access.tenant}: see remit sync status")
-            time.sleep(0.01)
+        if not self.access.refresh():
+            raise TimeoutError(f"remit lacks changes of {self.access.tenant}: see remit sync status")
 
     def _name_author(self) -> None:
         self.db.execute(select(func.set_config("remit.on_behalf_of", self.access.principal, True)))
 
     def require(self, permission: Permission, row: Row, *, assistant: bool = False) -> None:
-        [held] = self.access.permissions(row, assistant=assistant)
+        access = Access(self.db, self.workspace, self.caller, DELIVERY_TIMEOUT, ASSISTANT) if assistant else self.access
+        [held] = access.permissions(row)
         if "doc.read" not in held:  # every action also reads the row
             raise HTTPException(404, NOT_FOUND)
         if permission not in held:

@@ -29,6 +29,9 @@ func TestMapping(t *testing.T) {
 		"validation": (*mappingRig).testValidation, "guide": (*mappingRig).testGuide, "pooler and outbox": (*mappingRig).testPoolerAndOutbox,
 		"other features": (*mappingRig).testOtherFeatures, "renamed role": (*mappingRig).testRenamedRole, "busy repair": (*mappingRig).testBusyRepair,
 		"dates": (*mappingRig).testDates, "batch": (*mappingRig).testBatch,
+		"authorizer": (*mappingRig).testAuthorizer, "connections": (*mappingRig).testConnections, "later writes": (*mappingRig).testLaterWrites,
+		"stuck stop": (*mappingRig).testStuckStop, "restored": (*mappingRig).testRestored, "shadow": (*mappingRig).testShadow,
+		"unsaved": (*mappingRig).testUnsaved,
 	} {
 		running <- struct{}{}
 		all.Go(func() {
@@ -533,6 +536,7 @@ func TestMappingFailover(t *testing.T) {
 	}
 	switchOver(old, standby)
 	s.rejects(`SELECT remit_sync.freshness()`, "could miss a change")
+	s.decides(sdk.FreshnessUnknown, s.authorizer(s.client(sdk.Config{}), 1, sdk.AuthorizerConfig{}), issue{1, 1, "a"})
 	s.exec(`SELECT pg_promote()`)
 	s.exec(`DELETE FROM members WHERE ws = 2`)
 	s.has(annaViews)

@@ -1,6 +1,8 @@
 """The Python SDK for the remit authorization service."""
 
+from ._async_authorizer import AsyncAuthorizer
 from ._async_client import AsyncRemit
+from ._authorizer import Authorizer
 from ._cache import Cache
 from ._changes import (
     AddMembers,
@@ -93,9 +95,11 @@ __all__ = [
     "EVERYONE",
     "AddMembers",
     "AlreadyExistsError",
+    "AsyncAuthorizer",
     "AsyncRemit",
     "AsyncTenantWatch",
     "AsyncWatch",
+    "Authorizer",
     "Cache",
     "ChainEnd",
     "Change",

@@ -4,7 +4,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Coroutine, Iterable, Sequence
-from functools import wraps
+from contextlib import nullcontext
+from functools import partial, wraps
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, overload
 
 import httpx
@@ -30,11 +31,12 @@ from ._core import Core
 from ._links import Link, Parents, ResourceDescription
 from ._list_filter import FilterRequest, Fixed, ListFilter, TableDescription
 from ._list_page import AsyncPageQuery, ColumnsOf, Pager
-from ._options import WriteOptions
+from ._options import ReadOptions, WriteOptions
 from ._process import PerProcess
-from ._questions import Everyone, Question, Values, Who
+from ._questions import Everyone, Question, Values, Who, valid_expected
 from ._records import PrincipalDescription
 from ._settings import DEFAULT_TIMEOUT, Authority, read_settings
+from ._shadow import SHADOW_TIMEOUT, Shadow
 from ._steps import Steps
 from ._stops import StopResult
 from ._tenant_history import AsyncTenantWatch, TenantFilters, poll_tenants
@@ -43,6 +45,8 @@ from ._where import Where
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
+
+    from .testing._mapping import Follower
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -72,7 +76,12 @@ class AsyncRemit:
         timeout: float = DEFAULT_TIMEOUT,
         cache: Cache | None = None,
         transport: httpx.AsyncBaseTransport | None = None,
+        shadow: bool = False,
     ) -> None:
+        if not isinstance(shadow, bool):  # the text of an environment variable would be true
+            raise TypeError(f"invalid shadow {shadow!r}: expected True or False")
+        self._shadow = Shadow() if shadow else None
+        self._fixture: Callable[[], Follower] | None = None
         settings = read_settings(url, key, project, ca, insecure, timeout)
         self._core = Core(settings, cache, look_up=transport is None)
         self._runner = PerProcess(lambda: AsyncRunner(transport, settings.tls))
@@ -90,13 +99,16 @@ class AsyncRemit:
         *,
         values: Values | None = None,
         parents: Parents = (),
+        expected: bool | None = None,
         token: str | None = None,
         consistent: bool = False,
         timeout: float | None = None,
     ) -> bool:
         """Return whether a subject has a permission on a resource."""
-        question = Question(subject, permission, resource, values=values, parents=parents)
-        return await self._run(self._core.check(question, token, consistent, timeout))
+        question = partial(Question, subject, permission, resource, values=values, parents=parents, expected=expected)
+        if expected is not None:
+            return await self._compare(expected, question, token=token, consistent=consistent, timeout=timeout)
+        return await self._run(self._core.check(question(), token, consistent, timeout))
 
     async def check_many(
         self,
@@ -107,7 +119,16 @@ class AsyncRemit:
         timeout: float | None = None,
     ) -> list[bool]:
         """Evaluate a batch of checks. If one is invalid, the error's metadata has its 0-based index as `question`."""
-        return await self._run(self._core.check_many(questions, token, consistent, timeout))
+        if not self._shadow:
+            return await self._run(self._core.check_many(questions, token, consistent, timeout))
+        questions = list(questions)
+        compared = [q for q in questions if q.expected is not None]
+        if not self._shadow.is_paused:
+            with self._shadow.logging_errors():
+                await self._run(self._core.check_many(compared, token, consistent, SHADOW_TIMEOUT))
+        others = [q for q in questions if q.expected is None]
+        enforced = iter(await self._run(self._core.check_many(others, token, consistent, timeout)) if others else ())
+        return [next(enforced) if q.expected is None else q.expected for q in questions]
 
     @overload
     async def filter(
@@ -420,6 +441,14 @@ class AsyncRemit:
 
     async def __aexit__(self, *_: object) -> None:
         await self.aclose()
+
+    async def _compare(self, expected: bool, bind: Callable[[], Question], **options: Unpack[ReadOptions]) -> bool:
+        """Make a check with `expected`. Shadow mode also covers the errors of making the question."""
+        valid_expected(expected)
+        allowed = expected
+        with self._shadow.logging_errors() if self._shadow else nullcontext():
+            [allowed] = await self.check_many([bind()], **options)
+        return allowed
 
     async def _run(self, steps: Steps[T]) -> T:
         return await self._runner.get().run(steps)

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from functools import wraps
+from contextlib import nullcontext
+from functools import partial, wraps
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, overload
 
 import httpx
@@ -28,11 +29,12 @@ from ._core import Core
 from ._links import Link, Parents, ResourceDescription
 from ._list_filter import FilterRequest, Fixed, ListFilter, TableDescription
 from ._list_page import ColumnsOf, PageQuery, Pager
-from ._options import WriteOptions
+from ._options import ReadOptions, WriteOptions
 from ._process import PerProcess
-from ._questions import Everyone, Question, Values, Who
+from ._questions import Everyone, Question, Values, Who, valid_expected
 from ._records import PrincipalDescription
 from ._settings import DEFAULT_TIMEOUT, Authority, read_settings
+from ._shadow import SHADOW_TIMEOUT, Shadow
 from ._steps import Steps
 from ._stops import StopResult
 from ._sync_runner import SyncRunner
@@ -42,6 +44,8 @@ from ._where import Where
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
+
+    from .testing._mapping import Follower
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -68,6 +72,8 @@ class Remit:
         timeout: The timeout of a call in seconds, including retries.
         cache: Enable the decision cache with these settings.
         transport: A custom httpx transport, for example for a proxy. It is then responsible for DNS and TLS.
+        shadow: Make a check with `expected` return that decision. It then takes at most half a second, and logs an
+            error instead of raising it.
     """
 
     def __init__(
@@ -81,7 +87,12 @@ class Remit:
         timeout: float = DEFAULT_TIMEOUT,
         cache: Cache | None = None,
         transport: httpx.BaseTransport | None = None,
+        shadow: bool = False,
     ) -> None:
+        if not isinstance(shadow, bool):  # the text of an environment variable would be true
+            raise TypeError(f"invalid shadow {shadow!r}: expected True or False")
+        self._shadow = Shadow() if shadow else None
+        self._fixture: Callable[[], Follower] | None = None
         settings = read_settings(url, key, project, ca, insecure, timeout)
         self._core = Core(settings, cache, look_up=transport is None)
         self._runner = PerProcess(lambda: SyncRunner(transport, settings.tls))
@@ -99,6 +110,7 @@ class Remit:
         *,
         values: Values | None = None,
         parents: Parents = (),
+        expected: bool | None = None,
         token: str | None = None,
         consistent: bool = False,
         timeout: float | None = None,
@@ -111,12 +123,15 @@ class Remit:
             values: The values against which role conditions are evaluated, such as `{"amount": 120}`.
             parents: Parents of the resource for this request, and a `Link` for each further hop. Take them from your
                 database row, never from the URL: a user who can choose the parent can access any resource.
+            expected: Only for checks, the decision of your previous system. `remit mismatches` shows the differences.
             token: A revision token. The data read is at least as fresh.
             consistent: Reflect every previously acknowledged write by any client.
             timeout: The timeout of this call in seconds.
         """
-        question = Question(subject, permission, resource, values=values, parents=parents)
-        return self._run(self._core.check(question, token, consistent, timeout))
+        question = partial(Question, subject, permission, resource, values=values, parents=parents, expected=expected)
+        if expected is not None:
+            return self._compare(expected, question, token=token, consistent=consistent, timeout=timeout)
+        return self._run(self._core.check(question(), token, consistent, timeout))
 
     def check_many(
         self,
@@ -127,7 +142,16 @@ class Remit:
         timeout: float | None = None,
     ) -> list[bool]:
         """Evaluate a batch of checks. If one is invalid, the error's metadata has its 0-based index as `question`."""
-        return self._run(self._core.check_many(questions, token, consistent, timeout))
+        if not self._shadow:
+            return self._run(self._core.check_many(questions, token, consistent, timeout))
+        questions = list(questions)
+        compared = [q for q in questions if q.expected is not None]
+        if not self._shadow.is_paused:
+            with self._shadow.logging_errors():
+                self._run(self._core.check_many(compared, token, consistent, SHADOW_TIMEOUT))
+        others = [q for q in questions if q.expected is None]
+        enforced = iter(self._run(self._core.check_many(others, token, consistent, timeout)) if others else ())
+        return [next(enforced) if q.expected is None else q.expected for q in questions]
 
     @overload
     def filter(
@@ -475,6 +499,14 @@ class Remit:
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+    def _compare(self, expected: bool, bind: Callable[[], Question], **options: Unpack[ReadOptions]) -> bool:
+        """Make a check with `expected`. Shadow mode also covers the errors of making the question."""
+        valid_expected(expected)
+        allowed = expected
+        with self._shadow.logging_errors() if self._shadow else nullcontext():
+            [allowed] = self.check_many([bind()], **options)
+        return allowed
 
     def _run(self, steps: Steps[T]) -> T:
         return self._runner.get().run(steps)

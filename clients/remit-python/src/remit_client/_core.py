@@ -104,10 +104,7 @@ class Core:
         self, questions: Iterable[Question], token: str | None, consistent: bool, timeout: float | None
     ) -> Steps[list[bool]]:
         deadline = self.deadline(timeout)
-        asked = [
-            _question_fields(subject_fields(q.subject, q.values) | parents_field(q.parents), q.permission, q.resource)
-            for q in questions
-        ]
+        asked = list(map(batch_fields, questions))
 
         def ask(places: list[int], freshness: Freshness) -> Steps[tuple[list[bool], Token]]:
             message = yield from self._read(BATCH_CHECK, {"checks": [asked[i] for i in places]}, freshness, deadline)
@@ -333,6 +330,7 @@ class Core:
         # Check denies an empty permission where the other calls refuse it, so such an answer does not serve them.
         is_cached = questions and not freshness.consistent and all(q["permission"] for q in questions)
         is_cached = is_cached and all(len(q.get("parents", ())) <= MAX_CACHED_PARENTS for q in questions)
+        is_cached = is_cached and not any("expected" in q for q in questions)  # a node must see those
         cache = self._cache.get() if self._cache and is_cached else None
         keys = [encode(question) for question in questions] if cache else []
         if cache:
@@ -455,6 +453,11 @@ def _require_finished(results: list[object]) -> None:
 def next_cursor(message: Json) -> str:
     pagination = field(message, "pagination", dict)
     return field(pagination, "next_cursor", str) if pagination.get("next_cursor") else ""
+
+
+def batch_fields(q: Question) -> Json:
+    fields = _question_fields(subject_fields(q.subject, q.values) | parents_field(q.parents), q.permission, q.resource)
+    return fields if q.expected is None else fields | {"expected": q.expected}
 
 
 def _question_fields(about: Json, permission: str, resource: str) -> Json:

@@ -57,9 +57,18 @@ class Question:
     _: KW_ONLY
     values: Mapping[str, str | int | float | Decimal | MaybeNone] | None = None
     parents: Iterable[str | Link | MaybeNone] = ()
+    expected: bool | None = None
+    """The decision of your previous system, as in `Remit.check`."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "parents", as_parents(self.parents))
+        valid_expected(self.expected)
+
+
+def valid_expected(expected: bool | None) -> None:
+    """Reject what is only true by accident, such as a coroutine: shadow mode would allow it."""
+    if expected is not None and not isinstance(expected, bool):
+        raise TypeError(f"invalid expected {expected!r}: pass True or False")
 
 
 def as_names(names: Iterable[str]) -> tuple[str, ...]:

@@ -2,12 +2,13 @@
 
 import re
 import reprlib
+import secrets
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 from enum import Enum
 from ipaddress import IPv4Address, IPv6Address
-from uuid import UUID
+from uuid import UUID, uuid4
 
 from ._errors import InvalidArgumentError
 from ._resources import ESCAPES, parse, segments
@@ -99,6 +100,19 @@ def literal(text: str) -> str:
 
 def parse_path(template: str) -> list[Part]:
     return list(map(parse_part, segments(template)))
+
+
+class UnsavedRow:
+    """A row with a random value in the last column of its path. A number is negative, unlike those of sequences."""
+
+    def __init__(self, name: str, path: Sequence[Part], row: object) -> None:
+        if not (last := next((part for part in reversed(path) if part.column), None)):
+            raise InvalidArgumentError("INVALID_ROW", f"the type {name} has no ID in its path: check the row itself")
+        self.__row = row
+        setattr(self, last.column, ~secrets.randbits(63) if last.kind == "int" else str(uuid4()))
+
+    def __getattr__(self, column: str) -> object:
+        return getattr(self.__row, column)
 
 
 @dataclass(frozen=True)

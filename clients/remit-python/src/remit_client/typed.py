@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from copy import copy
+from dataclasses import replace
 from decimal import Decimal as _Decimal
 from enum import Enum
 from functools import partial
@@ -14,14 +16,14 @@ from uuid import UUID
 from ._async_client import AsyncRemit
 from ._client import Remit
 from ._errors import InvalidArgumentError
-from ._links import Link
+from ._links import Link, Parents, as_parents
 from ._list_filter import Fixed, ListFilter, TableDescription
 from ._list_page import AsyncPageQuery, PageQuery
 from ._options import ReadOptions
 from ._questions import Question, Who
 from ._records import Holders
 from ._resources import parse
-from ._rows import RowReader, parse_part, parse_path, text_of
+from ._rows import RowReader, UnsavedRow, parse_part, parse_path, text_of
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -117,10 +119,20 @@ class ResourceType(Generic[R, P, V]):
         self._values = {key: parse_part(template) for key, template in self.table.values.items()}
         self._permissions = tuple(permissions)
         self._request_kinds = dict(request_values or {})
+        self._is_unsaved = False
+
+    def unsaved(self) -> ResourceType[R, P, V]:
+        """Return the type for checking rows that have no ID yet.
+
+        The last column of the path gets a random value in each call, so the grants of no existing row apply.
+        """
+        unsaved = copy(self)
+        unsaved._is_unsaved = True
+        return unsaved
 
     def path(self, row: R) -> str:
         """Return the row's resource, for grants, links, the outbox and `below`."""
-        return parse(RowReader(self.name, row).path(self._path))
+        return parse(self._reader(row).path(self._path))
 
     def check(
         self,
@@ -130,12 +142,21 @@ class ResourceType(Generic[R, P, V]):
         row: R,
         *,
         values: V | None = None,
+        extra_parents: Parents = (),
+        expected: bool | None = None,
         **options: Unpack[ReadOptions],
     ) -> bool:
-        """Return whether a subject has a permission on a row."""
+        """Return whether a subject has a permission on a row.
+
+        `extra_parents` adds to the row's, as for a link that is not committed yet. Take them from your rows, never from
+        the request. Restrictions that are not committed do not apply. `expected` is that of `Remit.check`.
+        """
+        bind = partial(self._question, subject, permission, row, values, extra_parents, expected)
+        if expected is not None:
+            return _only(Remit, client)._compare(expected, bind, **options)
         uri, parents, texts = self._bind(row, values)
-        client, permission = _only(Remit, client), self._declared(permission)
-        return client.check(subject, permission, uri, parents=parents, values=texts, **options)
+        client, permission, links = _only(Remit, client), self._declared(permission), as_parents(extra_parents)
+        return client.check(subject, permission, uri, parents=[*parents, *links], values=texts, **options)
 
     def require(
         self,
@@ -145,11 +166,15 @@ class ResourceType(Generic[R, P, V]):
         row: R,
         *,
         values: V | None = None,
+        extra_parents: Parents = (),
+        expected: bool | None = None,
         **options: Unpack[ReadOptions],
     ) -> None:
         """Like `check`, but raise `AccessDeniedError` instead of returning False."""
-        if not self.check(client, subject, permission, row, values=values, **options):
-            raise AccessDeniedError(permission, self.path(row))
+        if not self.check(
+            client, subject, permission, row, values=values, extra_parents=extra_parents, expected=expected, **options
+        ):
+            raise self._denial(permission, row)
 
     def check_many(
         self,
@@ -223,11 +248,16 @@ class ResourceType(Generic[R, P, V]):
         row: R,
         *,
         values: V | None = None,
+        extra_parents: Parents = (),
+        expected: bool | None = None,
         **options: Unpack[ReadOptions],
     ) -> bool:
+        bind = partial(self._question, subject, permission, row, values, extra_parents, expected)
+        if expected is not None:
+            return await _only(AsyncRemit, client)._compare(expected, bind, **options)
         uri, parents, texts = self._bind(row, values)
-        client, permission = _only(AsyncRemit, client), self._declared(permission)
-        return await client.check(subject, permission, uri, parents=parents, values=texts, **options)
+        client, permission, links = _only(AsyncRemit, client), self._declared(permission), as_parents(extra_parents)
+        return await client.check(subject, permission, uri, parents=[*parents, *links], values=texts, **options)
 
     async def arequire(
         self,
@@ -237,10 +267,14 @@ class ResourceType(Generic[R, P, V]):
         row: R,
         *,
         values: V | None = None,
+        extra_parents: Parents = (),
+        expected: bool | None = None,
         **options: Unpack[ReadOptions],
     ) -> None:
-        if not await self.acheck(client, subject, permission, row, values=values, **options):
-            raise AccessDeniedError(permission, self.path(row))
+        if not await self.acheck(
+            client, subject, permission, row, values=values, extra_parents=extra_parents, expected=expected, **options
+        ):
+            raise self._denial(permission, row)
 
     async def acheck_many(
         self,
@@ -326,8 +360,23 @@ class ResourceType(Generic[R, P, V]):
             texts[name] = None if value is None else text_of(self._request_kinds[name], value, wrong)
         return texts
 
+    def _reader(self, row: R) -> RowReader:
+        return RowReader(self.name, UnsavedRow(self.name, self._path, row) if self._is_unsaved else row)
+
+    def _denial(self, permission: P, row: R) -> AccessDeniedError:
+        try:
+            return AccessDeniedError(permission, self.path(row))
+        except InvalidArgumentError:  # in shadow mode, the previous system can deny an invalid row
+            return AccessDeniedError(permission, "")
+
+    def _question(
+        self, subject: Who, permission: P, row: R, values: V | None, extra_parents: Parents, expected: bool | None
+    ) -> Question:
+        [q] = self._questions(subject, [self._declared(permission)], [row], values)
+        return replace(q, parents=(*q.parents, *as_parents(extra_parents)), expected=expected)
+
     def _bind(self, row: R, values: V | None) -> tuple[str, list[Link], dict[str, str | None]]:
-        reader = RowReader(self.name, row)
+        reader = self._reader(row)
         uri = reader.path(self._path)
         parents = [Link(reader.parent(child), reader.parent(parent)) for child, parent in self._links]
         return uri, parents, self._request_values(values) | {k: reader.value(part) for k, part in self._values.items()}

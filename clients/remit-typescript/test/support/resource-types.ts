@@ -118,3 +118,10 @@ export const teamType = remit.resourceType<TeamRow, TeamPermission, RequestValue
   permissions: teamPermissions,
   requestValues,
 });
+
+export const roleNames = [
+  'maintainer',
+  'reader',
+  'reporter',
+] as const;
+export type RoleName = (typeof roleNames)[number];

@@ -24,9 +24,10 @@ from .._changes import (
 )
 from .._client import Remit
 from ._fixture import LocalNode, start_node
+from ._mapping import MappingFixture
 from ._node import Node
 
-__all__ = ["LocalNode", "async_fake", "fake", "patch", "start_node"]
+__all__ = ["LocalNode", "MappingFixture", "async_fake", "fake", "patch", "start_node"]
 
 _Client = TypeVar("_Client", Remit, AsyncRemit)
 
@@ -53,7 +54,7 @@ def patch(client: _Client, *changes: Change) -> Iterator[_Client]:
     """
     double = fake(*changes) if isinstance(client, Remit) else async_fake(*changes)
     real = dict(vars(client))
-    vars(client).update(vars(double))
+    vars(client).update(vars(double), _shadow=client._shadow)
     try:
         yield client
     finally:

@@ -65,20 +65,26 @@ def start_node(policy: _Path | None = None, *, binary: _Path | None = None) -> I
 
     `binary` defaults to `REMIT_BINARY`, or else `remit` on the PATH. Other `REMIT_*` variables are ignored.
     """
+    with running_node(policy, binary) as node:
+        yield node
+
+
+@contextmanager
+def running_node(policy: _Path | None, binary: _Path | None, *flags: str) -> Iterator[LocalNode]:
     name = os.fspath(binary or os.environ.get("REMIT_BINARY") or "remit")
     if not (found := shutil.which(name)):
         raise FileNotFoundError(f"cannot find the remit binary {name!r}: put it on the PATH, or set REMIT_BINARY")
     with ExitStack() as cleanup:
-        yield LocalNode(os.path.abspath(found), _serve(found, cleanup), policy, cleanup)
+        yield LocalNode(os.path.abspath(found), _serve(found, cleanup, *flags), policy, cleanup)
 
 
-def _serve(binary: str, cleanup: ExitStack) -> dict[str, str]:
+def _serve(binary: str, cleanup: ExitStack, *flags: str) -> dict[str, str]:
     env = {name: value for name, value in os.environ.items() if not name.startswith("REMIT_")}
     key = secrets.token_hex(24)
     for _ in range(_ATTEMPTS):  # another process can take a port before the node does
         directory = env["XDG_CONFIG_HOME"] = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="remit-"))
         addresses = _free_addresses("http", "grpc", "raft", "gossip")
-        command = [binary, "serve", "--dev", f"--data-dir={directory}/data", "--metrics-addr="]
+        command = [binary, "serve", "--dev", f"--data-dir={directory}/data", "--metrics-addr=", *flags]
         command += [f"--{name}-addr={address}" for name, address in addresses.items()]
         log, url = Path(directory, "log"), f"http://{addresses['http']}"
         with log.open("w") as output:

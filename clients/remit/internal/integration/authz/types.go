@@ -223,3 +223,14 @@ func TeamType[R TeamRow]() *remit.ResourceType[R, TeamPermission] {
 		},
 	})
 }
+
+// RoleNames has the roles of the policy whose names form a unique identifier.
+var RoleNames = struct {
+	Maintainer string
+	Reader     string
+	Reporter   string
+}{
+	"maintainer",
+	"reader",
+	"reporter",
+}

@@ -1,0 +1,231 @@
+# Code generated from _authorizer.py by `make generate`. DO NOT EDIT.
+"""The asyncio authorizer."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
+from typing import Any, TypeVar
+
+from ._async_client import AsyncRemit
+from ._attempts import encode
+from ._connections import async_read_committed, async_read_own_rows
+from ._core import batch_fields
+from ._freshness import RelayState, freshness_unknown, parent_paths, scope_of, with_plain_addresses
+from ._links import Parents
+from ._list_filter import Fixed, ListFilter, TableDescription
+from ._list_page import AsyncPageQuery
+from ._questions import Question, Values, Who, as_names, valid_expected
+from ._shadow import SHADOW_TIMEOUT
+from .typed import Permissions, ResourceType
+
+R = TypeVar("R")
+S = TypeVar("S")
+P = TypeVar("P", bound=str)
+
+MAX_DECISIONS = 100_000  # for a batch job
+
+
+class AsyncAuthorizer:
+    """Like `Authorizer`, for `AsyncRemit` and an asyncio connection."""
+
+    def __init__(
+        self,
+        client: AsyncRemit,
+        db: object,
+        subject: Who,
+        tenant: str = "/",
+        *,
+        values: Mapping[str, object] | None = None,
+        wait: float = 2.0,
+        allow_stale: bool = False,
+        schema: str = "remit_sync",
+    ) -> None:
+        if not isinstance(client, AsyncRemit):
+            raise TypeError(f"invalid client {client!r}: AsyncAuthorizer needs a client of type AsyncRemit")
+        self._client, self._db, self._subject, self._tenant, self._values = client, db, subject, tenant, values or {}
+        self._state = RelayState(subject, schema, wait, allow_stale)
+        self._lock = asyncio.Lock()
+
+    async def check(
+        self,
+        kind: ResourceType[R, P, Any],
+        permission: P,
+        row: R,
+        *,
+        extra_parents: Parents = (),
+        expected: bool | None = None,
+    ) -> bool:
+        """Return whether the user has a permission on a row, like `ResourceType.check`."""
+        return await self._check(
+            lambda: [kind._question(self._subject, permission, row, self._values_for(kind), extra_parents, None)],
+            expected,
+        )
+
+    async def require(
+        self,
+        kind: ResourceType[R, P, Any],
+        permission: P,
+        row: R,
+        *,
+        extra_parents: Parents = (),
+        expected: bool | None = None,
+    ) -> None:
+        """Like `check`, but raise `AccessDeniedError` instead of returning False."""
+        if not await self.check(kind, permission, row, extra_parents=extra_parents, expected=expected):
+            raise kind._denial(permission, row)
+
+    async def prefetch(self, kind: ResourceType[R, P, Any], rows: Iterable[R]) -> None:
+        """Check all permissions of the type on the rows of a page in one call, so that those checks need none."""
+        page = list(rows)  # shadow mode must not hide an error of the application's query
+        await self._send(lambda: kind._questions(self._subject, kind._permissions, page, self._values_for(kind)))
+
+    async def permissions_many(self, kind: ResourceType[R, P, Any], rows: Iterable[R]) -> list[Permissions[P]]:
+        """Like `prefetch`, and return the decisions, which are remit's even in shadow mode."""
+        page = list(rows)
+        questions = kind._questions(self._subject, kind._permissions, page, self._values_for(kind))
+        return kind._by_row(len(page), await self._decide(questions))
+
+    async def check_path(
+        self,
+        permission: str,
+        resource: str,
+        *,
+        parents: Parents = (),
+        values: Values | None = None,
+        expected: bool | None = None,
+    ) -> bool:
+        """Like `check`, without a generated type."""
+        return await self._check(lambda: [self._question(permission, resource, parents, values)], expected)
+
+    async def prefetch_paths(self, permissions: Iterable[str], resources: Iterable[str]) -> None:
+        """Like `prefetch`, for `check_path`."""
+        asked, page = as_names(permissions), as_names(resources)
+        await self._send(lambda: [self._question(permission, uri, (), None) for uri in page for permission in asked])
+
+    async def list_filter(
+        self, kind: ResourceType[Any, P, Any] | TableDescription, permission: P, *, fixed: Fixed | None = None
+    ) -> ListFilter:
+        """Return a filter for the tenant's rows that checks allow. The API key must be allowed to read grants."""
+        table, options = await self._begin_list(kind, permission)
+        found = await self._client.list_filter(self._subject, permission, table, fixed=fixed, **options)
+        self._state.reject_restore(options["token"], self._client.token)
+        return found
+
+    async def list_page(
+        self,
+        kind: ResourceType[Any, P, Any] | TableDescription,
+        permission: P,
+        query: AsyncPageQuery[S],
+        *,
+        size: int,
+        after: S | None = None,
+        fixed: Fixed | None = None,
+    ) -> list[S]:
+        """Return the tenant's next rows that checks allow, like `AsyncRemit.list_page`."""
+        table, options = await self._begin_list(kind, permission)
+        rows = await self._client.list_page(
+            self._subject, permission, table, query, size=size, after=after, fixed=fixed, **options
+        )
+        self._state.reject_restore(options["token"], self._client.token)
+        return rows
+
+    async def token(self) -> str | None:
+        """Return a revision token for other reads about the tenant, such as `who`."""
+        return await self._cover([self._tenant])
+
+    async def refresh(self) -> bool:
+        """Forget all decisions, read the database now, and return whether remit has all of the tenant's changes.
+
+        Call it after a commit, or after waiting for a lock. In shadow mode, it only forgets.
+        """
+        self._state = replace(self._state)
+        if not self._client._shadow:
+            await self._cover([self._tenant])
+        return not self._state.is_pending
+
+    def _values_for(self, kind: ResourceType[Any, Any, Any] | None, more: Values | None = None) -> Any:
+        return with_plain_addresses({**self._values, **(more or {})}, kind._request_kinds if kind else {"ip": "ip"})
+
+    def _question(self, permission: str, resource: str, parents: Parents, values: Values | None) -> Question:
+        return Question(self._subject, permission, resource, parents=parents, values=self._values_for(None, values))
+
+    async def _begin_list(
+        self, kind: ResourceType[Any, P, Any] | TableDescription, permission: P
+    ) -> tuple[TableDescription, dict[str, Any]]:
+        if isinstance(kind, TableDescription):
+            table, values = kind, self._values_for(None)
+        else:
+            kind._declared(permission)
+            table, values = kind.table, kind._request_values(self._values_for(kind))
+        return table, {
+            "below": self._tenant,
+            "values": values,
+            "token": await self._cover([scope_of(table, self._tenant)]),
+        }
+
+    async def _check(self, bind: Callable[[], list[Question]], expected: bool | None) -> bool:
+        valid_expected(expected)
+        if expected is not None and self._client._shadow:
+            await self._send(bind, expected)
+            return expected
+        [allowed] = await self._decide(bind(), expected)
+        return allowed
+
+    async def _send(self, bind: Callable[[], list[Question]], expected: bool | None = None) -> None:
+        """Make checks whose results are not needed now, so that shadow mode can ignore their errors."""
+        if not (shadow := self._client._shadow):
+            await self._decide(bind(), expected)
+        elif not shadow.is_paused:
+            with shadow.logging_errors():
+                await self._decide(bind(), expected, is_shadow=True)
+
+    async def _decide(
+        self, questions: list[Question], expected: bool | None = None, is_shadow: bool = False
+    ) -> list[bool]:
+        """Send the checks that it does not remember, and one whose mismatch a node must record."""
+        state = self._state  # which refresh replaces, so that a call in flight adds nothing to the new one
+        if len(state.decisions) > MAX_DECISIONS:
+            state.decisions = {}
+        known, keys = state.decisions, [(encode(batch_fields(q)), is_shadow) for q in questions]
+        unknown = {
+            key: replace(q, expected=expected)
+            for key, q in zip(keys, questions, strict=True)
+            if key not in known or expected not in (None, known[key])
+        }
+        if unknown:
+            paths = [path for q in unknown.values() for path in (q.resource, *parent_paths(q.parents))]
+            token = None if is_shadow and not self._client._fixture else await self._cover(paths)
+            results = await self._client.check_many(
+                unknown.values(), token=token, timeout=SHADOW_TIMEOUT if is_shadow else None
+            )
+            state.reject_restore(token, self._client.token)
+            known.update(zip(unknown, results, strict=True))
+        return [known[key] for key in keys]
+
+    async def _cover(self, paths: Iterable[str]) -> str | None:
+        """Wait for the tenants that it has not yet waited for, and return the token."""
+        async with self._lock:
+            state = self._state
+            while self._client._fixture and not state.token:
+                follower = self._client._fixture()
+                state.token, state.scopes = follower.send(await async_read_own_rows(self._db, follower.sql)), ["/"]
+            for path in paths:
+                if not state.covers(path):
+                    await self._wait(state, path)
+            return state.token
+
+    async def _wait(self, state: RelayState, path: str) -> None:
+        query = state.query(path)
+        while True:
+            began = time.monotonic()
+            try:
+                result = await async_read_committed(self._db, query)
+            except Exception as error:
+                raise freshness_unknown(error) from error
+            if not (pause := state.pause_after(query, result)):
+                return
+            await asyncio.sleep(pause)
+            state.waited += max(pause, time.monotonic() - began)

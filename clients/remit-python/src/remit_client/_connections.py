@@ -1,0 +1,132 @@
+"""Runs an authorizer's queries with any driver, and leaves the application's transaction as it was."""
+
+from collections.abc import Callable
+from contextlib import closing
+from typing import Any, TypeVar
+
+from ._database import Query, _as_tuple, _first_row, _is_engine, _unscoped, in_transaction
+
+T = TypeVar("T")
+
+_READ_COMMITTED = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"
+_NEEDS_ANOTHER = (
+    "this transaction is not READ COMMITTED, or has altered a table: call refresh() before it, or pass a pool"
+)
+
+
+def read_committed(db: Any, query: Query) -> str:
+    """Return the only value of a query. In the caller's transaction, NULL asks for another connection."""
+    db = _synchronous(db)
+    if _is_engine(db):
+        with db.connect() as connection:
+            return _value(connection.execution_options(isolation_level="READ COMMITTED"), query)
+    if hasattr(db, "getconn"):  # a pool of psycopg
+        with db.connection() as connection:
+            return read_committed(connection, query)
+    is_open, is_session = in_transaction(db), hasattr(db, "get_bind")
+    is_django, is_sqlalchemy = hasattr(db, "get_autocommit"), hasattr(db, "in_transaction")
+    if (is_open or is_django or getattr(db, "autocommit", False)) and (
+        result := _value(db.connection() if is_session else db, query)  # a session would flush an unsaved row
+    ):
+        return result
+    if is_sqlalchemy:
+        return read_committed((db.get_bind() if is_session else db).engine, query)
+    if is_open and is_django:
+        with closing(db.copy()) as other:
+            other.set_autocommit(True)
+            return read_committed(other, query)
+    if is_open:
+        raise RuntimeError(_NEEDS_ANOTHER)
+    with closing(db.cursor()) as cursor:
+        try:
+            cursor.execute("BEGIN; " + _READ_COMMITTED if db.autocommit else _READ_COMMITTED)
+            return _value(db, query)
+        finally:
+            cursor.execute("ROLLBACK") if db.autocommit else db.rollback()
+
+
+async def async_read_committed(db: Any, query: Query) -> str:
+    if hasattr(db, "getconn"):
+        async with db.connection() as connection:
+            return await async_read_committed(connection, query)
+    if hasattr(db, "sync_engine") and _is_engine(db):
+        async with db.connect() as connection:
+            await connection.execution_options(isolation_level="READ COMMITTED")
+            return await _adapted(_value, connection, query)
+    if not _is_async_psycopg(db):
+        return await _adapted(read_committed, db, query)
+    if in_transaction(db):
+        if result := await _async_value(db, *query.positional()):
+            return result
+        raise RuntimeError(_NEEDS_ANOTHER)
+    async with db.transaction():
+        await db.execute(_READ_COMMITTED)
+        return await _async_value(db, *query.positional())
+
+
+def read_own_rows(db: Any, sql: str) -> str:
+    """Return the only value of a query without parameters, as the caller's next query would see it."""
+    db = _synchronous(db)
+    if _is_engine(db) or hasattr(db, "getconn"):
+        with db.connect() if _is_engine(db) else db.connection() as connection:
+            return read_own_rows(connection, sql)
+    if hasattr(db, "get_bind"):
+        if not in_transaction(db):  # the application may yet call begin
+            return read_own_rows(db.get_bind(), sql)
+        if db.autoflush:
+            db.flush()
+        db = db.connection()
+    was_open = in_transaction(db)
+    try:
+        if hasattr(db, "exec_driver_sql"):
+            return _text(db.exec_driver_sql(sql, execution_options={"no_parameters": True}).first())
+        with closing(db.cursor()) as cursor:
+            cursor.execute(sql)
+            return _text(cursor.fetchone())
+    finally:
+        if not was_open and in_transaction(db):
+            db.rollback()
+
+
+async def async_read_own_rows(db: Any, sql: str) -> str:
+    if _is_engine(db) or hasattr(db, "getconn"):
+        async with db.connect() if _is_engine(db) else db.connection() as connection:
+            return await async_read_own_rows(connection, sql)
+    if not _is_async_psycopg(db):
+        return await _adapted(read_own_rows, db, sql)
+    async with db.transaction():
+        return await _async_value(db, sql, None)
+
+
+async def _adapted(read: Callable[[Any, T], str], db: Any, query: T) -> str:
+    """Run synchronous code in the way that SQLAlchemy or Django provides."""
+    if hasattr(db := _unscoped(db), "run_sync"):
+        return str(await db.run_sync(read, query))
+    if not hasattr(db, "get_autocommit"):
+        raise TypeError(f"cannot use a {type(db).__name__}: pass an asyncio connection of SQLAlchemy or psycopg")
+    from asgiref.sync import sync_to_async
+
+    return await sync_to_async(read)(db, query)
+
+
+def _synchronous(db: Any) -> Any:
+    if hasattr(db := _unscoped(db), "__aenter__") or hasattr(db, "sync_engine"):
+        raise TypeError(f"{type(db).__name__} is asynchronous: use AsyncAuthorizer")
+    return db
+
+
+def _is_async_psycopg(db: Any) -> bool:
+    return hasattr(db, "pgconn") and hasattr(db, "__aenter__")
+
+
+def _text(row: object) -> str:
+    return str(_as_tuple(row)[0] or "")
+
+
+def _value(db: Any, query: Query) -> str:
+    return _text(_first_row(db, query))
+
+
+async def _async_value(db: Any, sql: str, parameters: list[object] | None) -> str:
+    async with await db.execute(sql, parameters) as cursor:
+        return _text(await cursor.fetchone())

@@ -1,0 +1,277 @@
+import asyncio
+import os
+import signal
+import socket
+import statistics
+import subprocess
+import time
+from contextlib import closing, contextmanager
+from pathlib import Path
+from types import SimpleNamespace
+from unittest.mock import patch
+
+import psycopg
+import pytest
+import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.orm import Session
+from test_outbox import DRIVERS, engine
+
+from remit_client import (
+    AsyncAuthorizer,
+    AsyncRemit,
+    Authorizer,
+    Cache,
+    Question,
+    Remit,
+    RemitError,
+    SetRoleConditions,
+    TableDescription,
+    testing,
+)
+from remit_client.typed import AccessDeniedError
+from resource_types import ISSUE
+
+FILES = Path(__file__).parents[3] / "testdata/generated"
+
+
+def issue(ws=1, id=1, team="a"):
+    return SimpleNamespace(workspace_id=ws, id=id, team_id=team, confidential=False, reporter_id=None)
+
+
+def reads(remit, db, row=None, user="user:1", wait=60, **options):
+    try:
+        return Authorizer(remit, db, user, wait=wait, **options).check(ISSUE, "issue.read", row or issue())
+    except RemitError as error:
+        return error.reason
+
+
+def execute(db, sql):
+    if not hasattr(db, "cursor"):
+        return db.execute(sa.text(sql))
+    with db.cursor() as cursor:
+        return cursor.execute(sql)
+
+
+def create_database(folder, name):
+    with psycopg.connect(host=folder, user="postgres", autocommit=True) as db:
+        db.execute(f"CREATE DATABASE {name}")
+    with psycopg.connect(url := f"postgresql://postgres@/{name}?host={folder}") as db:
+        db.execute((FILES / "tables.sql").read_text())
+    return url
+
+
+def connect(name, url):
+    db = DRIVERS[name](url)
+    if name == "django":
+        db.settings_dict["NAME"] = sa.make_url(url).database
+        db.set_autocommit(False)
+    return closing(db)
+
+
+@pytest.fixture(scope="module")
+def system(node, postgres_folder):
+    url = create_database(postgres_folder, "tracker")
+    with (
+        testing.start_node(FILES / "policy.yaml", binary=node.binary) as own,
+        psycopg.connect(url, autocommit=True) as db,
+    ):
+        own.cli("sync", "init", "--database", url, "--mapping", str(FILES / "mapping.yaml"))
+        with subprocess.Popen([own.binary, "sync", "--database", url], env=own.env) as relay:
+            yield SimpleNamespace(node=own, remit=own.client, url=url, db=db, relay=relay)
+            relay.kill()
+
+
+@pytest.fixture
+def s(system):
+    system.db.execute("DELETE FROM members; INSERT INTO members VALUES (1, 1), (2, 1)")
+    assert Authorizer(system.remit, system.db, "user:1", wait=60).refresh()
+    return system
+
+
+@contextmanager
+def undelivered(s, sql):
+    s.relay.send_signal(signal.SIGSTOP)
+    os.waitpid(s.relay.pid, os.WUNTRACED)
+    try:
+        s.db.execute(sql)
+        yield
+    finally:
+        s.relay.send_signal(signal.SIGCONT)
+
+
+def test_a_page_takes_one_query_and_one_call(s):
+    db, queries, page = engine(s.url), [], [issue(1 + i % 2, i, "abc"[i % 3]) for i in range(20)]
+    sa.event.listen(db, "before_cursor_execute", lambda *_: queries.append(1))
+    authz = Authorizer(s.remit, db, "user:1", "/ws/1", wait=60)
+    with patch.object(s.remit, "check_many", wraps=s.remit.check_many) as calls:
+        authz.prefetch(ISSUE, page)
+        assert [authz.check(ISSUE, "issue.read", row) for row in page] == [row.team_id == "a" for row in page]
+        assert authz.permissions_many(ISSUE, page[:2]) == [{"issue.read"}, set()]
+    assert authz.list_page(ISSUE, "issue.read", lambda *_: page[:1], size=1) == page[:1]
+    assert (len(queries), calls.call_count) == (1, 1)
+    s.db.execute("DELETE FROM members")
+    assert authz.refresh()
+    assert not authz.check(ISSUE, "issue.read", page[0])
+
+
+def test_only_a_revocation_that_applies_fails(s):
+    with undelivered(s, "DELETE FROM members WHERE ws = 2; INSERT INTO members VALUES (1, 2)"):
+        assert reads(s.remit, s.db, user="user:2", wait=0.02) is False
+        assert reads(s.remit, s.db, issue(2), wait=0, allow_stale=True) is True
+        authz = Authorizer(s.remit, s.db, "user:1", "/ws/1", wait=0.02)
+        assert not authz.refresh()
+        assert authz.list_filter(ISSUE, "issue.read").tree.operator != "NEVER"
+        with pytest.raises(RemitError, match=r"the relay .* /ws/2"):
+            authz.check_path("issue.read", "/ws/1/issue/1", parents=["/ws/2/team/a"])
+        with pytest.raises(RemitError, match="RELAY_BEHIND"):
+            authz.list_filter(TableDescription("/ws/{ws:int}/issue/{id}", parents=["/ws/{other}/team/a"]), "issue.read")
+    assert reads(s.remit, s.db, user="user:2") is True
+
+
+@pytest.mark.parametrize("level", ["READ COMMITTED", "SERIALIZABLE"])
+@pytest.mark.parametrize("name", DRIVERS)
+def test_a_transaction_sees_later_revocations_but_not_its_own(s, name, level):
+    with connect(name, s.url) as db:
+        assert reads(s.remit, db) is True
+        if name == "django":  # without autocommit, it is always in a transaction
+            db.rollback()
+        execute(db, f"SET TRANSACTION ISOLATION LEVEL {level}")
+        execute(db, "DELETE FROM members WHERE ws = 1")
+        with undelivered(s, "DELETE FROM members WHERE ws = 2"):
+            results = [reads(s.remit, db, issue(ws), wait=0.01) for ws in (1, 2)]
+        has_no_other = level == "SERIALIZABLE" and name.startswith("psycopg")
+        assert results == (["FRESHNESS_UNKNOWN"] * 2 if has_no_other else [True, "RELAY_BEHIND"])
+        db.commit()
+        assert reads(s.remit, db) is False
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "asyncpg"])
+def test_asyncio(s, driver):
+    async def main():
+        pool = engine(s.url, create_async_engine, driver).execution_options(isolation_level="SERIALIZABLE")
+        async with (
+            s.node.async_client() as remit,
+            AsyncSession(pool) as session,
+            await psycopg.AsyncConnection.connect(s.url) as raw,
+        ):
+            await session.execute(sa.text("SELECT 1"))
+            for db in pool, session, raw:
+                authz = AsyncAuthorizer(remit, db, "user:1", wait=0.01)
+                checks = [authz.check(ISSUE, "issue.read", row) for row in (issue(), issue(team="b"), issue(2))]
+                allowed, denied, failed = await asyncio.gather(*checks, return_exceptions=True)
+                assert (allowed, denied, failed.reason) == (True, False, "RELAY_BEHIND")
+            with pytest.raises(TypeError, match="of type Remit"):
+                Authorizer(remit, raw, "user:1")
+
+    with undelivered(s, "DELETE FROM members WHERE ws = 2"):
+        asyncio.run(main())
+
+
+def test_shadow_mode(s):
+    with Remit(s.node.url, key=s.node.key, project=s.node.project, cache=Cache(60)) as remit:
+        authz = Authorizer(remit, s.db, "user:1")
+        assert [authz.check(ISSUE, "issue.read", issue(id=7), expected=old) for old in (None, False)] == [True, True]
+    with Remit(s.node.url, key=s.node.key, project=s.node.project, shadow=True) as remit:
+        authz = Authorizer(remit, "no database", "user:1")
+        with patch("remit_client._client.SHADOW_TIMEOUT", 60):
+            authz.require(ISSUE, "issue.read", issue(id=8, team="b"), expected=True)
+        with pytest.raises(RemitError, match="FRESHNESS_UNKNOWN"):
+            authz.check(ISSUE, "issue.read", issue(id=8, team="b"))
+        with pytest.raises(AccessDeniedError):
+            ISSUE.require(remit, "user:1", "issue.read", issue(id="invalid"), expected=False)
+        with pytest.raises(TypeError, match="invalid expected"):
+            remit.check("user:1", "issue.read", "/ws", expected="no")
+        assert remit.check_many([Question("a", "b", "/ws"), Question("a", "b", "", expected=True)]) == [False, True]
+        with testing.patch(remit):
+            assert remit.check("a", "b", "/c", expected=True)
+    with pytest.raises(RuntimeError) as report:
+        s.node.cli("mismatches", "--output=json")
+    assert [id for id in range(10) if f"/ws/1/issue/{id}" in str(report.value)] == [7, 8]
+
+
+def test_shadow_mode_pauses_while_remit_hangs(caplog):
+    with socket.create_server(("127.0.0.1", 0)) as hung, patch("remit_client._shadow.PAUSE", 600):
+        with Remit(f"http://127.0.0.1:{hung.getsockname()[1]}", key="a", shadow=True) as remit:
+            authz = Authorizer(remit, None, "user:1")
+            authz.prefetch(ISSUE, [issue()])
+            assert all(authz.check(ISSUE, "issue.read", issue(id=i), expected=True) for i in range(20))
+        assert caplog.text.count("shadow mode failed") == 1
+
+
+def test_a_restore_fails_until_it_is_repaired(s, tmp_path):
+    s.node.cli("snapshot", "save", backup := str(tmp_path / "backup"))
+    s.db.execute("DELETE FROM members")
+    assert reads(s.remit, s.db) is False
+    with undelivered(s, "SELECT"):
+        s.node.cli("snapshot", "restore", "--yes", backup)
+        assert [reads(s.remit, s.db, wait=0) for _ in range(2)] == ["RELAY_BEHIND"] * 2
+    deadline = time.monotonic() + 60
+    while (result := reads(s.remit, s.db)) == "RELAY_BEHIND" and time.monotonic() < deadline:
+        time.sleep(0.05)
+    assert result is False
+
+
+@pytest.fixture(scope="module")
+def f(node, postgres_folder):
+    remit = Remit("https://unused.invalid")
+    with testing.MappingFixture(remit, FILES / "policy.yaml", FILES / "mapping.yaml", binary=node.binary) as fixture:
+        fixture.node.cli("type", "enforce")
+        yield SimpleNamespace(remit=remit, url=create_database(postgres_folder, "tests"))
+
+
+@pytest.mark.parametrize("name", DRIVERS)
+def test_the_fixture_follows_uncommitted_rows(f, name):
+    with connect(name, f.url) as db:
+        for sql, allowed in (
+            ("SET TimeZone = 'Asia/Kathmandu'", False),
+            ("INSERT INTO members VALUES (1, 1); SAVEPOINT a", True),
+            ("INSERT INTO bans VALUES (1, 1)", False),
+            ("ROLLBACK TO a", True),
+        ):
+            execute(db, sql)
+            assert reads(f.remit, db) is allowed, sql
+        execute(db, "INSERT INTO bans VALUES (1, 1, 'unknown')")
+        with pytest.raises(RuntimeError, match=r"cannot apply a restriction: .*unknown"):
+            reads(f.remit, db)
+
+
+def test_the_fixture_with_asyncio(f, node):
+    async def main():
+        async with AsyncSession(engine(f.url, create_async_engine, "asyncpg")) as db:
+            await db.execute(sa.text("INSERT INTO members VALUES (1, 1)"))
+            assert await AsyncAuthorizer(remit, db, "user:1").check(ISSUE, "issue.read", issue())
+
+    remit = AsyncRemit("https://unused.invalid")
+    with testing.MappingFixture(remit, FILES / "policy.yaml", FILES / "mapping.yaml", binary=node.binary):
+        asyncio.run(main())
+
+
+def test_the_fixture_replaces_the_rows_of_each_test(f):
+    """With -s, it prints what that adds to a test."""
+    times = []
+    with engine(f.url).connect() as connection:
+        for ws in range(20):
+            with connection.begin() as outer, Session(connection, join_transaction_mode="create_savepoint") as db:
+                execute(db, f"INSERT INTO members SELECT {ws}, generate_series(1, 100)")
+                db.commit()
+                began = time.perf_counter()
+                assert reads(f.remit, db, issue(ws), "user:100") is True
+                times.append(1000 * (time.perf_counter() - began))
+                assert reads(f.remit, db, issue(ws - 1)) is False
+                outer.rollback()
+    print(f"100 rows and a check: median {statistics.median(times):.0f} ms, max {max(times):.0f} ms")
+
+
+def test_unsaved_rows_and_addresses(f):
+    with connect("psycopg", f.url) as db:
+        db.execute("INSERT INTO members (ws, id, issue) VALUES (1, 1, NULL), (1, 2, 0)")
+        db.execute("INSERT INTO members VALUES (1, 3, 'a', 'reporter')")
+        member, guest = Authorizer(f.remit, db, "user:1"), Authorizer(f.remit, db, "user:2")
+        assert member.check(ISSUE.unsaved(), "issue.read", issue(id=None))
+        assert [guest.check(kind, "issue.read", issue(id=0)) for kind in (ISSUE, ISSUE.unsaved())] == [True, False]
+        assert member.check(ISSUE, "issue.read", issue(team=None), extra_parents=["/ws/1/team/a"])
+        assert ISSUE.check(f.remit, "user:1", "issue.read", issue(team=None), extra_parents=["/ws/1/team/a"])
+        f.remit.apply([SetRoleConditions("reporter", ["ip within 10.0.0.0/8,fe80::/10"])])
+        addresses = "10.0.0.1:443", "[fe80::1%eth0]:443", "fe80::1", "11.0.0.1", "testclient", None
+        assert [reads(f.remit, db, user="user:3", values={"ip": ip}) for ip in addresses] == [True] * 3 + [False] * 3

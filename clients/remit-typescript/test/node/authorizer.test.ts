@@ -1,0 +1,174 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { after, test } from 'node:test';
+
+import { Authorizer, type AuthorizerOptions, Remit, RemitError } from '@remit-io/client';
+import { startMappingFixture, startNode } from '@remit-io/client/fixture';
+import type { Queryable } from '@remit-io/client/outbox';
+import { Pool } from 'pg';
+
+import { untyped } from '../support/nodes.js';
+import { startPostgres } from '../support/postgres.js';
+import { issueType, type RoleName } from '../support/resource-types.js';
+
+const [policy, mapping] = ['../testdata/generated/policy.yaml', '../testdata/generated/mapping.yaml'];
+const [node, postgres] = [await startNode({ policy }), await startPostgres()];
+const pool = new Pool(postgres.connection);
+const serializable = new Pool({ ...postgres.connection, options: '-c default_transaction_isolation=serializable' });
+const tx = await pool.connect();
+after(async () => {
+  tx.release();
+  await Promise.all([pool, serializable].map((each) => each.on('error', () => {}).end()));
+  await Promise.all([node.stop(), postgres.stop()]);
+});
+const database = `postgres:///postgres?${new URLSearchParams(postgres.connection).toString()}`;
+await pool.query(readFileSync('../testdata/generated/tables.sql', 'utf8'));
+await node.cli('sync', 'init', '--database', database, '--mapping', mapping);
+
+const settings = { url: node.url, key: node.key, project: node.project };
+const issue = (workspaceId = 1, id = 1, teamId = 'a') => ({
+  workspaceId,
+  id,
+  teamId,
+  confidential: false,
+  reporterId: null,
+});
+const reads = (remit: Remit, db: Queryable, row = issue(), options: AuthorizerOptions = {}) =>
+  new Authorizer(remit, db, 'user:1', { waitMs: 20, ...options })
+    .check(issueType, 'issue.read', row)
+    .catch((error: unknown) => (error instanceof RemitError ? error.reason : error));
+
+/** Runs a relay until an authorizer has waited for a change. */
+async function deliver(sql = 'DELETE FROM members; INSERT INTO members VALUES (1, 1), (2, 1)') {
+  await pool.query(sql);
+  const relay = spawn(process.env.REMIT_BINARY ?? 'remit', ['sync', '--database', database], { env: node.env });
+  try {
+    assert.equal(await new Authorizer(node.client, pool, 'user:1', { waitMs: 60_000 }).refresh(), true);
+  } finally {
+    relay.kill();
+    await once(relay, 'exit');
+  }
+}
+
+test('a page takes one query and one call', async (t) => {
+  await deliver();
+  const [queries, calls] = [t.mock.method(pool, 'query'), t.mock.method(node.client, 'checkMany')];
+  const [authz, page] = [
+    new Authorizer(node.client, pool, 'user:1', { tenant: '/ws/1' }),
+    [issue(), issue(1, 2, 'b'), issue(2)],
+  ];
+  await Promise.all([authz.prefetch(issueType, page), authz.listFilter(issueType, 'issue.read')]);
+  assert.deepEqual(await Promise.all(page.map((row) => authz.check(issueType, 'issue.read', row))), [
+    true,
+    false,
+    true,
+  ]);
+  assert.deepEqual(await authz.permissionsMany(issueType, [issue()]), [{ 'issue.read': true, 'issue.edit': false }]);
+  assert.deepEqual([queries.mock.callCount(), calls.mock.callCount()], [1, 1]);
+  assert.deepEqual(await authz.listPage(issueType, 'issue.read', { size: 1, query: () => [issue()] }), [issue()]);
+  // @ts-expect-error: the permission of another type
+  await assert.rejects(authz.check(issueType, 'team.manage', issue()), { reason: 'INVALID_NAME' });
+  // @ts-expect-error: a missing column
+  await assert.rejects(authz.check(issueType, 'issue.read', { workspaceId: 1, id: 1 }), { reason: 'INVALID_ROW' });
+  await deliver('DELETE FROM members');
+  await authz.refresh();
+  await assert.rejects(authz.require(issueType, 'issue.read', issue()), { name: 'AccessDeniedError' });
+});
+
+test('only a committed revocation that applies fails, at any isolation level', async () => {
+  await deliver();
+  await pool.query('DELETE FROM members WHERE ws = 2; INSERT INTO members VALUES (1, 2)');
+  await tx.query('BEGIN; DELETE FROM members');
+  for (const db of [pool, serializable, tx]) {
+    assert.deepEqual([await reads(node.client, db), await reads(node.client, db, issue(2))], [true, 'RELAY_BEHIND']);
+  }
+  await tx.query('ROLLBACK; BEGIN ISOLATION LEVEL REPEATABLE READ');
+  assert.equal(await reads(node.client, tx), 'FRESHNESS_UNKNOWN');
+  assert.equal((await tx.query('COMMIT')).command, 'COMMIT');
+  assert.equal(await reads(node.client, pool, issue(2), { allowStale: true }), true);
+
+  const authz = new Authorizer(node.client, pool, 'user:1', { tenant: '/ws/1', waitMs: 0 });
+  assert.equal(await authz.refresh(), false);
+  await authz.listFilter(issueType, 'issue.read');
+  await assert.rejects(authz.checkPath('issue.read', '/ws/1/issue/1', { parents: ['/ws/2/team/a'] }), /the relay/);
+  await assert.rejects(
+    authz.listFilter({ resource: '/ws/{ws}/issue/{id}', parents: ['/ws/{other}/team/a'] }, 'issue.read'),
+    /the relay/,
+  );
+});
+
+test('mismatches are reported, and only shadow mode returns the old decision', async (t) => {
+  await deliver();
+  const enforcing = new Authorizer(node.client, pool, 'user:1');
+  await enforcing.prefetch(issueType, [issue(1, 7)]);
+  assert.equal(await enforcing.check(issueType, 'issue.read', issue(1, 7), { expected: false }), true);
+  await assert.rejects(node.cli('mismatches'), /issue\/7/);
+
+  const warnings = t.mock.method(process, 'emitWarning', () => {});
+  const hangs = t.mock.fn(() => new Promise<Response>(() => {}));
+  const remit = new Remit({ ...settings, shadow: true, fetch: hangs });
+  const authz = new Authorizer(remit, untyped({}), 'user:1');
+  await issueType.require(remit, 'user:1', 'issue.read', untyped({}), { expected: true });
+  for (const expected of [true, false, true]) {
+    assert.equal(await authz.check(issueType, 'issue.read', issue(), { expected }), expected);
+    assert.equal(await remit.check('user:1', 'issue.read', '/ws', { expected }), expected);
+  }
+  assert.deepEqual([warnings.mock.callCount(), hangs.mock.callCount()], [2, 1]);
+  await assert.rejects(authz.check(issueType, 'issue.read', issue()), { reason: 'FRESHNESS_UNKNOWN' });
+  await assert.rejects(
+    authz.check(issueType, 'issue.read', issue(), { expected: untyped(Promise.resolve(false)) }),
+    /invalid expected/,
+  );
+});
+
+test('after a restore, checks fail until the relay has repaired it', async () => {
+  await deliver();
+  const backup = `${postgres.connection.host}/backup`;
+  await node.cli('snapshot', 'save', backup);
+  await deliver('DELETE FROM members');
+  await node.cli('snapshot', 'restore', '--yes', backup);
+  assert.deepEqual([await reads(node.client, pool), await reads(node.client, pool)], ['RELAY_BEHIND', 'RELAY_BEHIND']);
+  await deliver('INSERT INTO bans VALUES (9, 9)');
+  assert.equal(await reads(node.client, pool), false);
+});
+
+test('the fixture follows uncommitted rows', async (t) => {
+  const remit = new Remit({ url: 'https://unused.invalid', key: 'unused' });
+  const fixture = await startMappingFixture(remit, { policy, mapping });
+  t.after(fixture.stop);
+  await fixture.cli('type', 'enforce');
+  for (const [sql, allowed] of [
+    ['BEGIN; DELETE FROM members', false],
+    ['INSERT INTO members (ws, id, issue) VALUES (1, 1, NULL), (2, 1, 0); SAVEPOINT a', true],
+    ['INSERT INTO bans VALUES (1, 1)', false],
+    ['ROLLBACK TO a', true],
+  ] as const) {
+    await tx.query(sql);
+    assert.deepEqual(await Promise.all([reads(remit, tx), reads(remit, tx)]), [allowed, allowed], sql);
+  }
+  const [authz, { id: _, ...unsaved }] = [new Authorizer(remit, tx, 'user:1'), issue()];
+  await authz.require(issueType.unsaved(), 'issue.read', unsaved);
+  await authz.require(issueType, 'issue.read', issue(2, 0));
+  assert.equal(await authz.check(issueType.unsaved(), 'issue.read', issue(2, 0)), false);
+  await authz.require(issueType, 'issue.read', issue(1, 1, 'b'), { extraParents: ['/ws/1/team/a'] });
+  await issueType.require(remit, 'user:1', 'issue.read', issue(1, 1, 'b'), { extraParents: ['/ws/1/team/a'] });
+
+  await remit.apply([
+    { kind: 'set_role_conditions', name: 'reader' satisfies RoleName, conditions: ['ip within 10.0.0.0/8,fe80::/10'] },
+  ]);
+  for (const [i, ip] of [
+    '10.0.0.1:443',
+    '[fe80::1%eth0]:443',
+    '::ffff:10.0.0.1',
+    '11.0.0.1',
+    '10.1',
+    '010.0.0.1',
+    'abc',
+    undefined,
+  ].entries()) {
+    assert.equal(await reads(remit, tx, issue(), { values: { ip } }), i < 3, ip);
+  }
+  await tx.query('ROLLBACK');
+});

@@ -1,0 +1,226 @@
+package remit
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// An Authorizer makes the checks of one request as fresh as a database with a mapping. It never allows what was
+// revoked and committed before its first use, and it remembers its decisions until [Authorizer.Refresh]. It is safe
+// for concurrent use. For generated types, see [ResourceType.For].
+//
+// Its methods take the options of the client's, except for [AtLeast] and [Consistent].
+type Authorizer struct {
+	client *Client
+	db     Database
+	who    Subject
+	config AuthorizerConfig
+
+	mu sync.Mutex
+	authorizerState
+}
+
+// authorizerState is what Refresh forgets.
+type authorizerState struct {
+	token     string
+	scopes    []string // for which the token is fresh
+	rows      string   // with a fixture, instead of the two above
+	waited    time.Duration
+	isPending bool
+	decisions map[decisionKey]bool
+}
+
+type decisionKey struct {
+	question string
+	isShadow bool // so it may be stale
+}
+
+// maxDecisions bounds the memory of an authorizer in a batch job.
+const maxDecisions = 100_000
+
+// AuthorizerConfig configures an [Authorizer]. All fields are optional.
+type AuthorizerConfig struct {
+	// Tenant is a path such as /ws/1, to which lists are limited.
+	Tenant string
+	// Values are the request values. An address, such as "ip", loses its port, and is omitted if it is invalid.
+	Values map[string]string
+	// Wait is how long the request waits for the relay in total. The default is 2 seconds.
+	Wait time.Duration
+	// AllowStale accepts decisions that may lack a revocation, instead of failing with [RelayBehind].
+	AllowStale bool
+	// Schema is the relay's --mapping-schema. The default is remit_sync.
+	Schema string
+}
+
+// NewAuthorizer makes no call yet.
+func NewAuthorizer(client *Client, db Database, who Subject, config AuthorizerConfig) *Authorizer {
+	config.Tenant = cmp.Or(config.Tenant, "/")
+	return &Authorizer{client: client, db: db, who: who, config: config}
+}
+
+// Check reports whether the user has a permission on a resource. It returns false on error.
+func (a *Authorizer) Check(ctx context.Context, permission, resource string, options ...QuestionOption) (bool, error) {
+	return single(a.check(ctx, 1, options, a.questions([]string{permission}, []string{resource}, options)))
+}
+
+// Prefetch checks each permission on each resource in one call, so that those checks need none.
+func (a *Authorizer) Prefetch(ctx context.Context, permissions, resources []string, options ...QuestionOption) error {
+	return a.prefetch(ctx, a.questions(permissions, resources, options))
+}
+
+// ListFilter returns a filter that selects the tenant's rows on which the user has a permission.
+func (a *Authorizer) ListFilter(ctx context.Context, permission string, table Table, options ...QuestionOption) (filter ListFilter, err error) {
+	return listWith(ctx, a, table, a.withValues(untypedKinds, options), func(options []QuestionOption) (ListFilter, error) {
+		return a.client.ListFilter(ctx, a.who, permission, table, options...)
+	})
+}
+
+// Token returns a revision token for other reads about the tenant, such as [Client.Who].
+func (a *Authorizer) Token(ctx context.Context) (token string, err error) {
+	_, err = a.withToken(ctx, []string{a.config.Tenant}, func(fresh string) error {
+		token = fresh
+		return nil
+	})
+	return token, err
+}
+
+// Refresh forgets all decisions, and reads the database now. It reports whether remit has all of the tenant's
+// committed changes. Call it after a commit, or after waiting for a lock. In shadow mode, it only forgets.
+func (a *Authorizer) Refresh(ctx context.Context) (isCurrent bool, err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.authorizerState = (authorizerState{}); a.client.shadow != nil {
+		return true, nil
+	}
+	err = a.cover(ctx, []string{a.config.Tenant})
+	return err == nil && !a.isPending, err
+}
+
+// A binder returns checks. It is called late, so that shadow mode also covers its errors.
+type binder func() ([]Question, error)
+
+func (a *Authorizer) questions(permissions, resources []string, options []QuestionOption) binder {
+	return func() (all []Question, _ error) {
+		o := questionOptionsOf(a.withValues(untypedKinds, options))
+		for _, resource := range resources {
+			for _, permission := range permissions {
+				all = append(all, Question{a.who, permission, resource, o.values, slices.Concat(o.parents, o.extraParents)})
+			}
+		}
+		return all, nil
+	}
+}
+
+var untypedKinds = map[string]string{"ip": "ip"}
+
+// withValues adds the request values to those of a call.
+func (a *Authorizer) withValues(kinds map[string]string, options []QuestionOption) []QuestionOption {
+	values := map[string]string{}
+	maps.Copy(values, a.config.Values)
+	maps.Copy(values, questionOptionsOf(options).values)
+	for name, text := range values {
+		if kinds[name] != "ip" {
+			continue
+		}
+		address, err := netip.ParseAddr(strings.Trim(text, " []"))
+		if err != nil {
+			withPort, _ := netip.ParseAddrPort(strings.TrimSpace(text))
+			address = withPort.Addr()
+		}
+		if values[name] = address.WithZone("").String(); !address.IsValid() {
+			delete(values, name)
+		}
+	}
+	return append(slices.Clip(options), Values(values))
+}
+
+func (a *Authorizer) check(ctx context.Context, count int, options []QuestionOption, bind binder) ([]bool, error) {
+	o := questionOptionsOf(options)
+	return a.client.compare(ctx, o, count, func(limited context.Context) ([]bool, error) {
+		return a.decide(limited, bind, o.expected, a.client.isShadow(o))
+	})
+}
+
+func (a *Authorizer) prefetch(ctx context.Context, bind binder) error {
+	fetch := func(ctx context.Context) error {
+		_, err := a.decide(ctx, bind, nil, a.client.shadow != nil)
+		return err
+	}
+	if a.client.shadow == nil {
+		return fetch(ctx)
+	}
+	a.client.shadow.run(ctx, fetch)
+	return nil
+}
+
+// decide sends the checks that it does not remember, and those whose mismatch a node must record.
+func (a *Authorizer) decide(ctx context.Context, bind binder, expected []bool, isShadow bool) ([]bool, error) {
+	questions, err := bind()
+	if err != nil {
+		return nil, err
+	}
+	var (
+		open   []Question
+		places []int
+		paths  []string
+		o      questionOptions
+	)
+	all, keys := make([]bool, len(questions)), make([]decisionKey, len(questions))
+	a.mu.Lock()
+	if a.decisions == nil || len(a.decisions) > maxDecisions {
+		a.decisions = map[decisionKey]bool{}
+	}
+	decisions := a.decisions // which Refresh replaces, so that a call in flight adds nothing to the new ones
+	for i, q := range questions {
+		keys[i] = decisionKey{string(q.appendKey(nil)), isShadow}
+		allowed, isKnown := decisions[keys[i]]
+		if all[i] = allowed; isKnown && (len(expected) == 0 || expected[i] == allowed) {
+			continue
+		}
+		if open, places, paths = append(open, q), append(places, i), append(paths, q.Resource); len(expected) > 0 {
+			o.expected = append(o.expected, expected[i])
+		}
+		for _, link := range q.Parents {
+			paths = append(paths, link.Parent)
+		}
+	}
+	if a.mu.Unlock(); len(open) == 0 {
+		return all, nil
+	}
+	var results []bool
+	err = a.read(ctx, paths, isShadow, func(token string) (err error) {
+		o.token = token
+		results, err = a.client.checkMany(ctx, open, &o)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if isShadow && len(expected) > 0 { // so that a mismatch is reported once
+		results = o.expected
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for i, place := range places {
+		all[place], decisions[keys[place]] = results[i], results[i]
+	}
+	return all, nil
+}
+
+func listWith[T any](ctx context.Context, a *Authorizer, table Table, options []QuestionOption, list func([]QuestionOption) (T, error)) (result T, _ error) {
+	below := cmp.Or(questionOptionsOf(options).below, a.config.Tenant)
+	err := a.read(ctx, []string{table.scopeOf(below)}, false, func(token string) (err error) {
+		result, err = list(append(options, Below(below), AtLeast(token)))
+		return err
+	})
+	if err != nil {
+		return *new(T), err
+	}
+	return result, nil
+}
