@@ -13,7 +13,7 @@ export GO FUZZTIME
 export GOFLAGS := -gcflags=all=-dwarf=false -ldflags=-w $(shell $(GO) env GOFLAGS)
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions bench-sync test-mapping-broken test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio chart release test-release test-packages nightly clean
+.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example test-adoption packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions bench-sync test-mapping-broken test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio chart release test-release test-packages nightly clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -55,9 +55,9 @@ lint: ## check format, vet, generated code, go.mod, and unless LINT=-quick, stat
 
 lint-clients: $(COMPARERS)/build/compare.js ## check Python with ruff and mypy, and TypeScript with oxlint and tsc (needs Python and Node.js)
 	$(MAKE) -C clients/remit-python lint
-	clients/remit-python/.venv/bin/ruff check scripts/release/site $(COMPARERS) scripts/tests/scim clients/permio
+	clients/remit-python/.venv/bin/ruff check scripts/tests/adoption scripts/release/site $(COMPARERS) scripts/tests/scim clients/permio
 	clients/remit-python/.venv/bin/mypy --strict scripts/release/site $(COMPARERS)/compare.py
-	clients/remit-python/.venv/bin/mypy --strict --ignore-missing-imports --allow-subclassing-any scripts/tests/scim clients/permio
+	clients/remit-python/.venv/bin/mypy --strict --ignore-missing-imports --allow-subclassing-any scripts/tests/adoption/integration scripts/tests/scim clients/permio
 	$(MAKE) -C clients/remit-typescript lint
 	clients/remit-typescript/node_modules/.bin/oxlint --deny-warnings $(CONSOLE) $(COMPARERS) clients/backstage clients/typescript
 
@@ -128,6 +128,14 @@ example: build ## run the example application with a temporary database, a node 
 
 test-example: build ## lint the example application, and test it in a browser (also needs Chromium)
 	$(MAKE) -C clients/workspace-app lint test
+
+test-adoption: build bin/adoption/installed ## adopt remit in django-filer, and compare their decisions (needs Python and PostgreSQL)
+	REMIT_BINARY="$(CURDIR)/bin/remit" bin/adoption/bin/pytest -q -s -p no:cacheprovider scripts/tests/adoption
+
+bin/adoption/installed: scripts/tests/adoption/requirements.txt
+	python3 -m venv bin/adoption
+	bin/adoption/bin/pip install -q --no-compile -r $< -e clients/remit-python
+	touch $@
 
 PACKAGES ?= $(CURDIR)/dist/packages
 REPOSITORY ?= .

@@ -32,6 +32,7 @@ nav:
   - Getting started:
       - getting-started/install.md
       - getting-started/quickstart.md
+      - getting-started/adopt.md
       - getting-started/tour.md
   - Guides:
       - guides/modelling.md
@@ -95,6 +96,9 @@ nav:
       - reference/bulk-api.md
       - reference/list-filter.md
       - reference/mapping.md
+      - reference/authorizer.md
+      - reference/outbox.md
+      - reference/undo.md
       - reference/admin-permissions.md
       - reference/cli.md
       - reference/configuration.md
