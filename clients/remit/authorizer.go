@@ -31,6 +31,7 @@ type authorizerState struct {
 	token     string
 	scopes    []string // for which the token is fresh
 	rows      string   // with a fixture, instead of the two above
+	horizon   string
 	waited    time.Duration
 	isPending bool
 	decisions map[decisionKey]bool
@@ -76,18 +77,17 @@ func (a *Authorizer) Prefetch(ctx context.Context, permissions, resources []stri
 
 // ListFilter returns a filter that selects the tenant's rows on which the user has a permission.
 func (a *Authorizer) ListFilter(ctx context.Context, permission string, table Table, options ...QuestionOption) (filter ListFilter, err error) {
-	return listWith(ctx, a, table, a.withValues(untypedKinds, options), func(options []QuestionOption) (ListFilter, error) {
+	return listWith(ctx, a, table, a.withValues(untypedKinds, options), func(ctx context.Context, options []QuestionOption) (ListFilter, error) {
 		return a.client.ListFilter(ctx, a.who, permission, table, options...)
 	})
 }
 
 // Token returns a revision token for other reads about the tenant, such as [Client.Who].
 func (a *Authorizer) Token(ctx context.Context) (token string, err error) {
-	_, err = a.withToken(ctx, []string{a.config.Tenant}, func(fresh string) error {
-		token = fresh
-		return nil
-	})
-	return token, err
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	err = a.cover(ctx, []string{a.config.Tenant})
+	return a.token, err
 }
 
 // Refresh forgets all decisions, and reads the database now. It reports whether remit has all of the tenant's
@@ -194,7 +194,7 @@ func (a *Authorizer) decide(ctx context.Context, bind binder, expected []bool, i
 		return all, nil
 	}
 	var results []bool
-	err = a.read(ctx, paths, isShadow, func(token string) (err error) {
+	err = a.read(ctx, paths, isShadow, func(ctx context.Context, token string) (err error) {
 		o.token = token
 		results, err = a.client.checkMany(ctx, open, &o)
 		return err
@@ -213,10 +213,10 @@ func (a *Authorizer) decide(ctx context.Context, bind binder, expected []bool, i
 	return all, nil
 }
 
-func listWith[T any](ctx context.Context, a *Authorizer, table Table, options []QuestionOption, list func([]QuestionOption) (T, error)) (result T, _ error) {
+func listWith[T any](ctx context.Context, a *Authorizer, table Table, options []QuestionOption, list func(context.Context, []QuestionOption) (T, error)) (result T, _ error) {
 	below := cmp.Or(questionOptionsOf(options).below, a.config.Tenant)
-	err := a.read(ctx, []string{table.scopeOf(below)}, false, func(token string) (err error) {
-		result, err = list(append(options, Below(below), AtLeast(token)))
+	err := a.read(ctx, []string{table.scopeOf(below)}, false, func(ctx context.Context, token string) (err error) {
+		result, err = list(ctx, append(options, Below(below), AtLeast(token)))
 		return err
 	})
 	if err != nil {

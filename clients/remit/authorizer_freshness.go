@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"github.com/remit-io/remit/clients/remit/internal/fixture"
 	"github.com/remit-io/remit/clients/remit/internal/token"
 	"github.com/remit-io/remit/index"
 )
@@ -31,11 +32,16 @@ const freshnessSQL = `SELECT CASE WHEN current_setting('transaction_isolation') 
 const defaultWait, firstPoll, maxPoll = 2 * time.Second, 5 * time.Millisecond, 50 * time.Millisecond
 
 // read calls remit with a token that is fresh for some paths. In shadow mode, it leaves the database alone.
-func (a *Authorizer) read(ctx context.Context, paths []string, isShadow bool, call func(token string) error) error {
+func (a *Authorizer) read(ctx context.Context, paths []string, isShadow bool, call func(ctx context.Context, token string) error) error {
 	if isShadow && a.client.fixture == nil {
-		return call("")
+		return call(ctx, "")
 	}
-	fresh, err := a.withToken(ctx, paths, call)
+	a.mu.Lock()
+	err := a.cover(ctx, paths)
+	fresh, rows := a.token, a.rows
+	if a.mu.Unlock(); err == nil {
+		err = call(context.WithValue(ctx, fixture.RowsKey{}, rows), fresh)
+	}
 	if err != nil || a.config.AllowStale {
 		return err
 	}
@@ -44,19 +50,6 @@ func (a *Authorizer) read(ctx context.Context, paths []string, isShadow bool, ca
 		return relayBehind("has not repaired remit since a restore")
 	}
 	return nil
-}
-
-func (a *Authorizer) withToken(ctx context.Context, paths []string, call func(token string) error) (string, error) {
-	a.mu.Lock()
-	err := a.cover(ctx, paths)
-	fresh, rows := a.token, a.rows
-	switch a.mu.Unlock(); {
-	case err != nil:
-		return "", err
-	case rows != "":
-		return "", a.client.fixture.With(rows, call)
-	}
-	return fresh, call(fresh)
 }
 
 // cover waits for the tenants that it has not yet waited for.
@@ -91,13 +84,14 @@ func (a *Authorizer) await(ctx context.Context, path string) error {
 	defer cancel()
 	for pause := firstPoll; ; pause = min(2*pause, maxPoll) {
 		began := time.Now()
-		result, err := a.db.readCommitted(ctx, query, path, cmp.Or(a.who.Principal, "*"), a.who.Actor, f.Horizon)
+		result, err := a.db.readCommitted(ctx, query, path, cmp.Or(a.who.Principal, "*"), a.who.Actor, a.horizon)
 		if err = cmp.Or(err, json.Unmarshal([]byte(result), &f)); err != nil {
 			return &Error{Code: codes.Unavailable, Reason: FreshnessUnknown, cause: err, Message: "cannot read from the database whether the relay " +
 				"has caught up, which needs remit sync init --mapping, or the fixture in a test: " + err.Error()}
 		}
+		a.horizon = f.Horizon
 		switch mustWait := f.Revoking && !a.config.AllowStale; {
-		case a.waited < wait && (mustWait || f.Recent):
+		case mustWait && a.waited < wait, f.Recent && a.waited < wait/2: // the rest is for revocations in other tenants
 			a.client.sleep(ctx, min(pause, wait-a.waited), nil)
 			a.waited += time.Since(began)
 		case mustWait:

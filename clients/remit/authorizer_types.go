@@ -40,14 +40,14 @@ func (b TypedAuthorizer[R, P]) PermissionsMany(ctx context.Context, rows []R, op
 
 // ListFilter returns a filter that selects the tenant's rows that checks allow.
 func (b TypedAuthorizer[R, P]) ListFilter(ctx context.Context, permission P, options ...QuestionOption) (ListFilter, error) {
-	return listWith(ctx, b.a, b.t.declared.Table, b.withValues(options), func(options []QuestionOption) (ListFilter, error) {
+	return listWith(ctx, b.a, b.t.declared.Table, b.withValues(options), func(ctx context.Context, options []QuestionOption) (ListFilter, error) {
 		return b.t.ListFilter(ctx, b.a.client, b.a.who, permission, options...)
 	})
 }
 
 // ListPage returns the tenant's next rows that checks allow.
 func (b TypedAuthorizer[R, P]) ListPage(ctx context.Context, permission P, page Page[R], options ...QuestionOption) ([]R, error) {
-	return listWith(ctx, b.a, b.t.declared.Table, b.withValues(options), func(options []QuestionOption) ([]R, error) {
+	return listWith(ctx, b.a, b.t.declared.Table, b.withValues(options), func(ctx context.Context, options []QuestionOption) ([]R, error) {
 		return b.t.ListPage(ctx, b.a.client, b.a.who, permission, page, options...)
 	})
 }

@@ -14,6 +14,8 @@ const firstPollMs = 5;
 const maxPollMs = 50;
 const queryTimeoutMs = 10_000;
 
+const ignore = () => {};
+
 export interface RelaySettings {
   readonly session: Session;
   readonly db: Queryable;
@@ -38,6 +40,7 @@ export class RelayState {
   /** The paths for which the token is fresh. */
   readonly #scopes: string[] = [];
   #token: string | undefined;
+  #horizon = '';
   #waitedMs = 0;
   #previous: Promise<unknown> = Promise.resolve();
 
@@ -67,24 +70,25 @@ export class RelayState {
       }
       return this.#token;
     });
-    this.#previous = covered.catch(() => {});
+    this.#previous = covered.catch(ignore);
     return covered;
   }
 
   async #wait(path: string): Promise<void> {
     const { waitMs, allowStale } = this.#settings;
-    for (let [pauseMs, horizon] = [firstPollMs, '']; ; pauseMs = Math.min(2 * pauseMs, maxPollMs)) {
+    for (let pauseMs = firstPollMs; ; pauseMs = Math.min(2 * pauseMs, maxPollMs)) {
       const began = performance.now();
-      const found = await this.#query(path, horizon);
+      const found = await this.#query(path, this.#horizon);
+      this.#horizon = found.horizon;
       const mustWait = found.revoking && !allowStale;
-      if (this.#waitedMs >= waitMs || !(mustWait || found.recent)) {
+      // New access leaves half of the time for revocations in other tenants.
+      if (this.#waitedMs >= (mustWait ? waitMs : waitMs / 2) || !(mustWait || found.recent)) {
         if (mustWait) throw behind(`has not delivered a change that may revoke access in ${found.scope}`);
         this.#token = found.token ?? undefined;
         this.#scopes.push(found.scope);
         this.isPending ||= found.pending;
         return;
       }
-      horizon = found.horizon;
       await sleep(Math.min(pauseMs, waitMs - this.#waitedMs), {});
       this.#waitedMs += performance.now() - began;
     }
@@ -111,7 +115,12 @@ function behind(problem: string): RemitError {
 }
 
 interface Pool extends Queryable {
-  connect(): Promise<Queryable & { release(isBroken: boolean): void }>;
+  connect(): Promise<
+    Queryable & { release(isBroken: boolean): void } & Record<
+        'on' | 'off',
+        (event: 'error', listener: () => void) => void
+      >
+  >;
 }
 
 /** A single connection may be in the application's transaction. */
@@ -134,6 +143,7 @@ async function readCommitted(db: Queryable, sql: string, values: string[]): Prom
     );
   }
   const connection = await db.connect();
+  connection.on('error', ignore); // the query fails too, and without a listener the process would end
   let isOpen = true;
   try {
     await connection.query('BEGIN ISOLATION LEVEL READ COMMITTED', []);
@@ -143,6 +153,7 @@ async function readCommitted(db: Queryable, sql: string, values: string[]): Prom
     return again;
   } finally {
     connection.release(isOpen);
+    connection.off('error', ignore);
   }
 }
 

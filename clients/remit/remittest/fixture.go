@@ -1,6 +1,7 @@
 package remittest
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/remit-io/remit/clients/remit"
+	"github.com/remit-io/remit/clients/remit/internal/fixture"
 )
 
 // A Fixture is a real node that follows a mapping without a relay. Each [remit.Authorizer] of its client sees the
@@ -106,10 +108,9 @@ func (f *follower) Read(query func(sql string) (string, error)) (string, error) 
 		f.mu.Unlock()
 		rows, err := query(sql) // which can wait for another test's lock
 		if err == nil {
-			err = f.With(rows, func(delivered string) error {
-				token = delivered
-				return nil
-			})
+			f.mu.Lock()
+			token, err = f.exchange(rows + "\n")
+			f.mu.Unlock()
 		}
 		if err != nil {
 			return "", err
@@ -119,12 +120,13 @@ func (f *follower) Read(query func(sql string) (string, error)) (string, error) 
 	}
 }
 
-func (f *follower) With(rows string, call func(token string) error) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	token, err := f.exchange(rows + "\n")
-	if err != nil {
-		return err
+func (f *follower) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
+	if rows, _ := ctx.Value(fixture.RowsKey{}).(string); rows != "" {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if _, err := f.exchange(rows + "\n"); err != nil {
+			return err
+		}
 	}
-	return call(token)
+	return f.ClientConn.Invoke(ctx, method, request, response, options...)
 }

@@ -186,6 +186,10 @@ func (s *mappingRig) testLaterWrites() {
 	if got := s.value(revoking, before) + " " + s.value(revoking, after); got != "false true" {
 		s.t.Errorf("before and after a stop, revoking is %s", got)
 	}
+	// A new term can find older revocations, so the round of a horizon no longer bounds the wait.
+	must(s.t, r.Stop())
+	s.relay()
+	s.awaitValue("true", revoking, before)
 }
 
 func (s *mappingRig) testStuckStop() {

@@ -218,14 +218,13 @@ class AsyncAuthorizer:
             return state.token
 
     async def _wait(self, state: RelayState, path: str) -> None:
-        query = state.query(path)
         while True:
-            began = time.monotonic()
+            query, began = state.query(path), time.monotonic()
             try:
                 result = await async_read_committed(self._db, query)
             except Exception as error:
                 raise freshness_unknown(error) from error
-            if not (pause := state.pause_after(query, result)):
+            if not (pause := state.pause_after(result)):
                 return
             await asyncio.sleep(pause)
             state.waited += max(pause, time.monotonic() - began)

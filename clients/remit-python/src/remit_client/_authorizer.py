@@ -222,14 +222,13 @@ class Authorizer:
             return state.token
 
     def _wait(self, state: RelayState, path: str) -> None:
-        query = state.query(path)
         while True:
-            began = time.monotonic()
+            query, began = state.query(path), time.monotonic()
             try:
                 result = read_committed(self._db, query)
             except Exception as error:
                 raise freshness_unknown(error) from error
-            if not (pause := state.pause_after(query, result)):
+            if not (pause := state.pause_after(result)):
                 return
             time.sleep(pause)
             state.waited += max(pause, time.monotonic() - began)

@@ -23,14 +23,15 @@ def read_committed(db: Any, query: Query) -> str:
     if hasattr(db, "getconn"):  # a pool of psycopg
         with db.connection() as connection:
             return read_committed(connection, query)
-    is_open, is_session = in_transaction(db), hasattr(db, "get_bind")
-    is_django, is_sqlalchemy = hasattr(db, "get_autocommit"), hasattr(db, "in_transaction")
-    if (is_open or is_django or getattr(db, "autocommit", False)) and (
-        result := _value(db.connection() if is_session else db, query)  # a session would flush an unsaved row
-    ):
+    is_open, is_django = in_transaction(db), hasattr(db, "get_autocommit")
+    if hasattr(db, "get_bind"):  # a session would flush an unsaved row
+        return read_committed(db.connection() if is_open else db.get_bind(), query)
+    if (is_open or is_django or getattr(db, "autocommit", False)) and (result := _value(db, query)):
         return result
-    if is_sqlalchemy:
-        return read_committed((db.get_bind() if is_session else db).engine, query)
+    if hasattr(db, "exec_driver_sql"):
+        if not is_open and (result := _in_own_transaction(db, query)):
+            return result
+        return read_committed(db.engine, query)
     if is_open and is_django:
         with closing(db.copy()) as other:
             other.set_autocommit(True)
@@ -43,6 +44,12 @@ def read_committed(db: Any, query: Query) -> str:
             return _value(db, query)
         finally:
             cursor.execute("ROLLBACK") if db.autocommit else db.rollback()
+
+
+def _in_own_transaction(connection: Any, query: Query) -> str:
+    with connection.begin():
+        connection.exec_driver_sql(_READ_COMMITTED)
+        return _value(connection, query)
 
 
 async def async_read_committed(db: Any, query: Query) -> str:
@@ -65,7 +72,7 @@ async def async_read_committed(db: Any, query: Query) -> str:
 
 
 def read_own_rows(db: Any, sql: str) -> str:
-    """Return the only value of a query without parameters, as the caller's next query would see it."""
+    """Return the only value of a query without parameters, in the caller's transaction if it has one."""
     db = _synchronous(db)
     if _is_engine(db) or hasattr(db, "getconn"):
         with db.connect() if _is_engine(db) else db.connection() as connection:
@@ -73,8 +80,6 @@ def read_own_rows(db: Any, sql: str) -> str:
     if hasattr(db, "get_bind"):
         if not in_transaction(db):  # the application may yet call begin
             return read_own_rows(db.get_bind(), sql)
-        if db.autoflush:
-            db.flush()
         db = db.connection()
     was_open = in_transaction(db)
     try:

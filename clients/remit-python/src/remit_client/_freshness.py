@@ -33,6 +33,7 @@ class RelayState:
     token: str | None = field(init=False, default=None)
     scopes: list[str] = field(init=False, default_factory=list)
     """The paths for which the token is fresh."""
+    horizon: str = field(init=False, default="")
     waited: float = field(init=False, default=0)
     is_pending: bool = field(init=False, default=False)
     decisions: dict[tuple[str, bool], bool] = field(init=False, default_factory=dict)
@@ -54,15 +55,17 @@ class RelayState:
         principal = who.principal if isinstance(who.principal, str) else "*"
         path = parse(path, wildcards=True)  # the function's error would abort the application's transaction
         return Query(
-            _SQL.format(self.schema), {"path": path, "principal": principal, "actor": who.actor or "", "horizon": ""}
+            _SQL.format(self.schema),
+            {"path": path, "principal": principal, "actor": who.actor or "", "horizon": self.horizon},
         )
 
-    def pause_after(self, query: Query, result: str) -> float:
+    def pause_after(self, result: str) -> float:
         """Return how long to wait before running the query again, or 0 once its path is covered."""
         found = json.loads(result)
         must_wait = found["revoking"] and not self.allow_stale
-        if self.waited < self.wait and (must_wait or found["recent"]):
-            query.parameters["horizon"] = found["horizon"]
+        self.horizon = found["horizon"]
+        # New access leaves half of the time for revocations in other tenants.
+        if (must_wait and self.waited < self.wait) or (found["recent"] and self.waited < self.wait / 2):
             return min(FIRST_POLL + self.waited / 2, MAX_POLL, self.wait - self.waited)
         if must_wait:
             raise _behind(f"has not delivered a change that may revoke access in {found['scope']}")

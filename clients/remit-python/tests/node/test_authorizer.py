@@ -146,6 +146,15 @@ def test_a_transaction_sees_later_revocations_but_not_its_own(s, name, level):
         assert reads(s.remit, db) is False
 
 
+def test_an_idle_connection_needs_no_second_one(s):
+    url = s.url.replace("postgresql:", "postgresql+psycopg:")
+    pool = sa.create_engine(url, isolation_level="SERIALIZABLE", pool_size=1, max_overflow=0, pool_timeout=0)
+    with pool.connect() as db:
+        assert [reads(s.remit, each) for each in (db, Session(db))] == [True, True]
+        assert execute(db, "SHOW transaction_isolation").scalar() == "serializable"
+    pool.dispose()
+
+
 @pytest.mark.parametrize("driver", ["psycopg", "asyncpg"])
 def test_asyncio(s, driver):
     async def main():
