@@ -86,8 +86,8 @@ func (a *Authorizer) await(ctx context.Context, path string) error {
 		began := time.Now()
 		result, err := a.db.readCommitted(ctx, query, path, cmp.Or(a.who.Principal, "*"), a.who.Actor, a.horizon)
 		if err = cmp.Or(err, json.Unmarshal([]byte(result), &f)); err != nil {
-			return &Error{Code: codes.Unavailable, Reason: FreshnessUnknown, cause: err, Message: "cannot read from the database whether the relay " +
-				"has caught up, which needs remit sync init --mapping, or the fixture in a test: " + err.Error()}
+			return &Error{Code: codes.Unavailable, Reason: FreshnessUnknown, cause: err, Message: "cannot ask the database whether the relay " +
+				"has caught up: " + err.Error() + " (a test without a relay needs the mapping fixture)"}
 		}
 		a.horizon = f.Horizon
 		switch mustWait := f.Revoking && !a.config.AllowStale; {

@@ -3,14 +3,14 @@ import { invalid } from './errors.js';
 import { parentsField } from './links.js';
 import type { ListFilter, TableDescription } from './list-filter.js';
 import type { ListPageOptions } from './list-page.js';
-import type { ListFilterOptions, ReadOptions } from './options.js';
-import type { Queryable } from './outbox.js';
-import { type RelaySettings, RelayState, scopeOf } from './relay-state.js';
+import type { ExpectedOption, ListFilterOptions, ReadOptions } from './options.js';
+import { type Database, queryableOf, type RelaySettings, RelayState, scopeOf } from './relay-state.js';
 import { type Binder, byPermission, type RowCheckOptions } from './resource-type.js';
 import { compare, sessionOf } from './session.js';
 import { atLeast, isSet } from './settings.js';
-import { shadowTimeoutMs } from './shadow.js';
+import { decisionOf, shadowTimeoutMs } from './shadow.js';
 import { type Subject, subjectFields, uri, type Values } from './subject.js';
+import { quote } from './text.js';
 
 /** Bounds the memory of an authorizer in a batch job. */
 const maxDecisions = 100_000;
@@ -50,16 +50,18 @@ export class Authorizer {
   #relay: RelayState;
   #decisions = new Map<string, boolean>();
 
-  /** @param db A pool or client of `pg` on the primary, or anything else with its `query` method. */
-  constructor(remit: Remit, db: Queryable, subject: Subject, options: AuthorizerOptions = {}) {
+  /** @param db It must be on the primary. */
+  constructor(remit: Remit, db: Database, subject: Subject, options: AuthorizerOptions = {}) {
     if (typeof options !== 'object') throw invalid('INVALID_SETTING', 'expected an options object, such as { tenant }');
     const { tenant = '/', values = {}, schema = 'remit_sync' } = options;
     const [waitMs, allowStale] = [
       atLeast(0, 'waitMs', options.waitMs ?? 2000),
       isSet('allowStale', options.allowStale),
     ];
-    [this.#remit, this.#tenant, this.#values] = [remit, uri(tenant), values];
-    this.#settings = { session: sessionOf(remit), db, subject, schema, waitMs, allowStale };
+    if (!uri(tenant).startsWith('/'))
+      throw invalid('INVALID_SETTING', `invalid tenant ${quote(tenant)}: expected a path such as /ws/1`);
+    [this.#remit, this.#tenant, this.#values] = [remit, tenant, values];
+    this.#settings = { session: sessionOf(remit), db: queryableOf(db), subject, schema, waitMs, allowStale };
     this.#relay = new RelayState(this.#settings);
   }
 
@@ -70,7 +72,7 @@ export class Authorizer {
     row: Given<Row>,
     options: RowCheckOptions = {},
   ): Promise<boolean> {
-    return this.#check(options.expected, () => this.#bind(type, [permission], [row], options));
+    return this.#check(options, () => this.#bind(type, [permission], [row], options));
   }
 
   /** Like `check`, but throws an `AccessDeniedError` instead of returning false. */
@@ -104,8 +106,8 @@ export class Authorizer {
     resource: string,
     options: Omit<Check, 'permission' | 'resource'> = {},
   ): Promise<boolean> {
-    const { expected, parents, values } = options;
-    return this.#check(expected, () => [
+    const { parents, values } = options;
+    return this.#check(options, () => [
       { permission, resource, parents, values: this.#valuesFor(untypedKinds, values) },
     ]);
   }
@@ -187,7 +189,8 @@ export class Authorizer {
     );
   }
 
-  #check(expected: boolean | undefined, bind: () => Check[]): Promise<boolean> {
+  async #check(options: ExpectedOption, bind: () => Check[]): Promise<boolean> {
+    const expected = decisionOf(options);
     return compare(this.#remit, expected, async (isShadow) => (await this.#decide(bind(), isShadow, expected))[0]);
   }
 
@@ -213,7 +216,7 @@ export class Authorizer {
         subjectFields(subject, check.values),
       ]);
       if (!known.has(key) || (expected !== undefined && expected !== known.get(key))) {
-        open.set(key, { ...check, subject, expected });
+        open.set(key, { ...check, subject, ...(expected !== undefined && { expected }) });
         for (const path of [check.resource, ...parents.map((link) => link.parent_uri)]) paths.add(path);
       }
       return key;

@@ -32,8 +32,8 @@ import { inSteps, requireFinished } from './removals.js';
 import type { RulesUpdate } from './requirements.js';
 import { groupOf, roleOf, type ScopedGroup, type ScopedRole, validScope } from './scopes.js';
 import { Session, sessionKey } from './session.js';
-import { isSet, type RemitOptions } from './settings.js';
-import { shadowTimeoutMs } from './shadow.js';
+import type { RemitOptions } from './settings.js';
+import { decisionOf, shadowTimeoutMs } from './shadow.js';
 import {
   misplacedLimit,
   parseStopResult,
@@ -102,7 +102,7 @@ export class Remit extends Queries {
     resource: string,
     options: QuestionOptions & ExpectedOption = {},
   ): Promise<boolean> {
-    const { expected } = options;
+    const expected = decisionOf(options);
     if (expected !== undefined)
       return (await this.checkMany([{ subject, permission, resource, expected }], options))[0] === true;
     const question = questionFields(subjectFields(subject, options.values), permission, resource);
@@ -114,26 +114,24 @@ export class Remit extends Queries {
   async checkMany(questions: readonly Question[], options: QuestionOptions = {}): Promise<boolean[]> {
     const { shadow } = this.#session;
     if (!shadow) return this.#checkMany(questions, options);
-    const decisions = questions.map(({ expected }) =>
-      expected === undefined ? undefined : isSet('expected', expected),
-    );
-    const [compared, others] = [
-      questions.filter((q) => q.expected !== undefined),
-      questions.filter((q) => q.expected === undefined),
-    ];
+    const decisions = questions.map(decisionOf);
+    const compared = questions.filter((question) => 'expected' in question);
+    const others = questions.filter((question) => !('expected' in question));
     await shadow.run(() => this.#checkMany(compared, { ...options, timeoutMs: shadowTimeoutMs }));
     const enforced = (await this.#checkMany(others, options)).values();
     return decisions.map((decision) => decision ?? enforced.next().value === true);
   }
 
   #checkMany(questions: readonly Question[], options: QuestionOptions): Promise<boolean[]> {
-    const all = questions.map(({ subject, permission, resource, values, parents, expected }, place) => {
+    const all = questions.map((question, place) => {
+      const { subject, permission, resource, values, parents } = question;
       try {
+        const expected = decisionOf(question);
         const subjectAndValues = subjectFields(subject, options.values ? { ...options.values, ...values } : values);
         return {
           ...questionFields(subjectAndValues, permission, resource),
           ...parentsField(options.parents, parents),
-          ...(expected !== undefined && { expected: isSet('expected', expected) }),
+          ...(expected !== undefined && { expected }),
         };
       } catch (error) {
         throw numbered(error, 'question', place);

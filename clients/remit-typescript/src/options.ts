@@ -28,7 +28,7 @@ export interface QuestionOptions extends ReadOptions {
 export interface ExpectedOption {
   /**
    * The decision of your previous system. `remit mismatches` shows the differences. The result is remit's, unless the
-   * client has the option `shadow`.
+   * client has the option `shadow`. An explicit undefined is a denial.
    */
   expected?: boolean | undefined;
 }

@@ -1,6 +1,6 @@
 // What one request knows about the relay, and when it must wait.
 import { isObject, isString } from './answer.js';
-import { RemitError } from './errors.js';
+import { invalid, RemitError } from './errors.js';
 import { parentsField } from './links.js';
 import type { TableDescription } from './list-filter.js';
 import type { Queryable } from './outbox.js';
@@ -104,7 +104,7 @@ export class RelayState {
     try {
       return JSON.parse(await within(queryTimeoutMs, {}, () => readCommitted(db, sql, values)));
     } catch (cause) {
-      const message = `cannot read from the database whether the relay has caught up, which needs remit sync init --mapping, or the fixture in a test: ${String(cause)}`;
+      const message = `cannot ask the database whether the relay has caught up: ${String(cause)} (a test without a relay needs the mapping fixture)`;
       throw new RemitError('UNAVAILABLE', 'FRESHNESS_UNKNOWN', message, {}, { cause });
     }
   }
@@ -113,6 +113,21 @@ export class RelayState {
 function behind(problem: string): RemitError {
   return new RemitError('UNAVAILABLE', 'RELAY_BEHIND', `the relay ${problem}: run remit sync status`);
 }
+
+/** A pool or client of `pg`, a Drizzle database or transaction on one, or anything else with the `query` method of `pg`. */
+export type Database = Queryable | { readonly _: { readonly session: object } };
+
+export function queryableOf(db: Database): Queryable {
+  // Drizzle has `$client` on a database, but not on a transaction.
+  const found: Partial<Queryable> | undefined = isObject(db) && '_' in db ? Object(db)['_']?.session?.client : db;
+  if (isQueryable(found)) return found;
+  throw invalid(
+    'UNSUPPORTED_DATABASE',
+    'invalid db: pass a pool or client of pg, Drizzle on one, or an object with their query method',
+  );
+}
+
+const isQueryable = (db: Partial<Queryable> | undefined): db is Queryable => typeof db?.query === 'function';
 
 interface Pool extends Queryable {
   connect(): Promise<

@@ -9,6 +9,7 @@ import type { ExpectedOption, ListFilterOptions, ReadOptions, WhoOptions } from 
 import { valid } from './resource.js';
 import { type Kind, parsePart, parsePath, randomId, RowReader, textOf } from './row.js';
 import { compare } from './session.js';
+import { decisionOf } from './shadow.js';
 import type { Subject } from './subject.js';
 import { quote } from './text.js';
 
@@ -204,8 +205,8 @@ export function resourceType<Row, Permission extends string, Values extends obje
     unsaved: () => resourceType(declaration, true),
     path: (row) => valid(readerOf(row).path(resource), 'resource'),
 
-    check: (remit, subject, permission, row, options = {}) =>
-      compare(remit, options.expected, () => {
+    check: async (remit, subject, permission, row, options = {}) =>
+      compare(remit, decisionOf(options), () => {
         const { resource: uri, ...about } = bind(row, requestValues(options), options.extraParents);
         return remit.check(subject, declared(permission), uri, { ...options, ...about });
       }),

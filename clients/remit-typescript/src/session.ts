@@ -40,10 +40,10 @@ export async function compare(
   expected: boolean | undefined,
   call: (isShadow: boolean) => Promise<boolean | undefined>,
 ): Promise<boolean> {
-  const [shadow, decision] = [expected !== undefined && sessionOf(client).shadow, isSet('expected', expected)];
+  const shadow = expected !== undefined && sessionOf(client).shadow;
   if (!shadow) return (await call(false)) === true;
   await shadow.run(() => call(true));
-  return decision;
+  return expected;
 }
 
 /** What the calls of one client share: its nodes, its revision token and its cache. */

@@ -1,11 +1,20 @@
 // Shadow mode, in which no failure of remit may affect the application.
 import { warn } from '#platform';
 
-import { RemitError } from './errors.js';
+import { invalid, RemitError } from './errors.js';
 
 export const shadowTimeoutMs = 500;
 // After a failure of the cluster, so that an outage does not slow down every request.
 const pauseMs = 5000;
+
+/** Reads a decision as an `if` would, so an explicit undefined denies. Rejects what is only true by accident. */
+export function decisionOf(options: { expected?: unknown }): boolean | undefined {
+  const { expected } = options;
+  if (typeof expected === 'function' || 'then' in Object(expected)) {
+    throw invalid('INVALID_SETTING', 'invalid expected: pass the result of that function or promise');
+  }
+  return 'expected' in options ? Boolean(expected) : undefined;
+}
 
 export class Shadow {
   #resumes = 0;

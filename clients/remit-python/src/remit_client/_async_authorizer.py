@@ -17,7 +17,7 @@ from ._freshness import RelayState, freshness_unknown, parent_paths, scope_of, w
 from ._links import Parents
 from ._list_filter import Fixed, ListFilter, TableDescription
 from ._list_page import AsyncPageQuery
-from ._questions import Question, Values, Who, as_names, valid_expected
+from ._questions import NOT_GIVEN, Question, Values, Who, as_names, decision_of
 from ._shadow import SHADOW_TIMEOUT
 from .typed import Permissions, ResourceType
 
@@ -45,6 +45,8 @@ class AsyncAuthorizer:
     ) -> None:
         if not isinstance(client, AsyncRemit):
             raise TypeError(f"invalid client {client!r}: AsyncAuthorizer needs a client of type AsyncRemit")
+        if not isinstance(tenant, str) or not tenant.startswith("/"):
+            raise ValueError(f"invalid tenant {tenant!r}: expected a path such as '/ws/1'")
         self._client, self._db, self._subject, self._tenant, self._values = client, db, subject, tenant, values or {}
         self._state = RelayState(subject, schema, wait, allow_stale)
         self._lock = asyncio.Lock()
@@ -56,7 +58,7 @@ class AsyncAuthorizer:
         row: R,
         *,
         extra_parents: Parents = (),
-        expected: bool | None = None,
+        expected: object = NOT_GIVEN,
     ) -> bool:
         """Return whether the user has a permission on a row, like `ResourceType.check`."""
         return await self._check(
@@ -71,7 +73,7 @@ class AsyncAuthorizer:
         row: R,
         *,
         extra_parents: Parents = (),
-        expected: bool | None = None,
+        expected: object = NOT_GIVEN,
     ) -> None:
         """Like `check`, but raise `AccessDeniedError` instead of returning False."""
         if not await self.check(kind, permission, row, extra_parents=extra_parents, expected=expected):
@@ -95,7 +97,7 @@ class AsyncAuthorizer:
         *,
         parents: Parents = (),
         values: Values | None = None,
-        expected: bool | None = None,
+        expected: object = NOT_GIVEN,
     ) -> bool:
         """Like `check`, without a generated type."""
         return await self._check(lambda: [self._question(permission, resource, parents, values)], expected)
@@ -166,8 +168,8 @@ class AsyncAuthorizer:
             "token": await self._cover([scope_of(table, self._tenant)]),
         }
 
-    async def _check(self, bind: Callable[[], list[Question]], expected: bool | None) -> bool:
-        valid_expected(expected)
+    async def _check(self, bind: Callable[[], list[Question]], given: object) -> bool:
+        expected = decision_of(given)
         if expected is not None and self._client._shadow:
             await self._send(bind, expected)
             return expected

@@ -33,7 +33,7 @@ from ._list_filter import FilterRequest, Fixed, ListFilter, TableDescription
 from ._list_page import AsyncPageQuery, ColumnsOf, Pager
 from ._options import ReadOptions, WriteOptions
 from ._process import PerProcess
-from ._questions import Everyone, Question, Values, Who, valid_expected
+from ._questions import NOT_GIVEN, Everyone, Question, Values, Who, decision_of
 from ._records import PrincipalDescription
 from ._settings import DEFAULT_TIMEOUT, Authority, read_settings
 from ._shadow import SHADOW_TIMEOUT, Shadow
@@ -99,15 +99,16 @@ class AsyncRemit:
         *,
         values: Values | None = None,
         parents: Parents = (),
-        expected: bool | None = None,
+        expected: object = NOT_GIVEN,
         token: str | None = None,
         consistent: bool = False,
         timeout: float | None = None,
     ) -> bool:
         """Return whether a subject has a permission on a resource."""
-        question = partial(Question, subject, permission, resource, values=values, parents=parents, expected=expected)
-        if expected is not None:
-            return await self._compare(expected, question, token=token, consistent=consistent, timeout=timeout)
+        old = decision_of(expected)
+        question = partial(Question, subject, permission, resource, values=values, parents=parents, expected=old)
+        if old is not None:
+            return await self._compare(old, question, token=token, consistent=consistent, timeout=timeout)
         return await self._run(self._core.check(question(), token, consistent, timeout))
 
     async def check_many(
@@ -444,7 +445,6 @@ class AsyncRemit:
 
     async def _compare(self, expected: bool, bind: Callable[[], Question], **options: Unpack[ReadOptions]) -> bool:
         """Make a check with `expected`. Shadow mode also covers the errors of making the question."""
-        valid_expected(expected)
         allowed = expected
         with self._shadow.logging_errors() if self._shadow else nullcontext():
             [allowed] = await self.check_many([bind()], **options)

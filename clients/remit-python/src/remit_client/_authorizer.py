@@ -16,7 +16,7 @@ from ._freshness import RelayState, freshness_unknown, parent_paths, scope_of, w
 from ._links import Parents
 from ._list_filter import Fixed, ListFilter, TableDescription
 from ._list_page import PageQuery
-from ._questions import Question, Values, Who, as_names, valid_expected
+from ._questions import NOT_GIVEN, Question, Values, Who, as_names, decision_of
 from ._shadow import SHADOW_TIMEOUT
 from .typed import Permissions, ResourceType
 
@@ -55,6 +55,8 @@ class Authorizer:
     ) -> None:
         if not isinstance(client, Remit):
             raise TypeError(f"invalid client {client!r}: Authorizer needs a client of type Remit")
+        if not isinstance(tenant, str) or not tenant.startswith("/"):
+            raise ValueError(f"invalid tenant {tenant!r}: expected a path such as '/ws/1'")
         self._client, self._db, self._subject, self._tenant, self._values = client, db, subject, tenant, values or {}
         self._state = RelayState(subject, schema, wait, allow_stale)
         self._lock = threading.Lock()
@@ -66,7 +68,7 @@ class Authorizer:
         row: R,
         *,
         extra_parents: Parents = (),
-        expected: bool | None = None,
+        expected: object = NOT_GIVEN,
     ) -> bool:
         """Return whether the user has a permission on a row, like `ResourceType.check`."""
         return self._check(
@@ -81,7 +83,7 @@ class Authorizer:
         row: R,
         *,
         extra_parents: Parents = (),
-        expected: bool | None = None,
+        expected: object = NOT_GIVEN,
     ) -> None:
         """Like `check`, but raise `AccessDeniedError` instead of returning False."""
         if not self.check(kind, permission, row, extra_parents=extra_parents, expected=expected):
@@ -105,7 +107,7 @@ class Authorizer:
         *,
         parents: Parents = (),
         values: Values | None = None,
-        expected: bool | None = None,
+        expected: object = NOT_GIVEN,
     ) -> bool:
         """Like `check`, without a generated type."""
         return self._check(lambda: [self._question(permission, resource, parents, values)], expected)
@@ -172,8 +174,8 @@ class Authorizer:
             table, values = kind.table, kind._request_values(self._values_for(kind))
         return table, {"below": self._tenant, "values": values, "token": self._cover([scope_of(table, self._tenant)])}
 
-    def _check(self, bind: Callable[[], list[Question]], expected: bool | None) -> bool:
-        valid_expected(expected)
+    def _check(self, bind: Callable[[], list[Question]], given: object) -> bool:
+        expected = decision_of(given)
         if expected is not None and self._client._shadow:
             self._send(bind, expected)
             return expected

@@ -31,7 +31,7 @@ from ._list_filter import FilterRequest, Fixed, ListFilter, TableDescription
 from ._list_page import ColumnsOf, PageQuery, Pager
 from ._options import ReadOptions, WriteOptions
 from ._process import PerProcess
-from ._questions import Everyone, Question, Values, Who, valid_expected
+from ._questions import NOT_GIVEN, Everyone, Question, Values, Who, decision_of
 from ._records import PrincipalDescription
 from ._settings import DEFAULT_TIMEOUT, Authority, read_settings
 from ._shadow import SHADOW_TIMEOUT, Shadow
@@ -110,7 +110,7 @@ class Remit:
         *,
         values: Values | None = None,
         parents: Parents = (),
-        expected: bool | None = None,
+        expected: object = NOT_GIVEN,
         token: str | None = None,
         consistent: bool = False,
         timeout: float | None = None,
@@ -128,9 +128,10 @@ class Remit:
             consistent: Reflect every previously acknowledged write by any client.
             timeout: The timeout of this call in seconds.
         """
-        question = partial(Question, subject, permission, resource, values=values, parents=parents, expected=expected)
-        if expected is not None:
-            return self._compare(expected, question, token=token, consistent=consistent, timeout=timeout)
+        old = decision_of(expected)
+        question = partial(Question, subject, permission, resource, values=values, parents=parents, expected=old)
+        if old is not None:
+            return self._compare(old, question, token=token, consistent=consistent, timeout=timeout)
         return self._run(self._core.check(question(), token, consistent, timeout))
 
     def check_many(
@@ -502,7 +503,6 @@ class Remit:
 
     def _compare(self, expected: bool, bind: Callable[[], Question], **options: Unpack[ReadOptions]) -> bool:
         """Make a check with `expected`. Shadow mode also covers the errors of making the question."""
-        valid_expected(expected)
         allowed = expected
         with self._shadow.logging_errors() if self._shadow else nullcontext():
             [allowed] = self.check_many([bind()], **options)

@@ -85,8 +85,8 @@ def _behind(problem: str) -> UnavailableError:
 
 
 def freshness_unknown(cause: Exception) -> UnavailableError:
-    message = "cannot read from the database whether the relay has caught up, which needs remit sync init --mapping"
-    return UnavailableError("FRESHNESS_UNKNOWN", f"{message}, or the fixture in a test: {cause}")
+    message = f"cannot ask the database whether the relay has caught up: {cause}"
+    return UnavailableError("FRESHNESS_UNKNOWN", f"{message} (a test without a relay needs the mapping fixture)")
 
 
 def parent_paths(parents: Iterable[Any]) -> list[str]:

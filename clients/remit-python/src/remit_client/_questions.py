@@ -1,6 +1,7 @@
 """Checks, their subjects, and their request fields."""
 
 import enum
+import inspect
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from decimal import Decimal
@@ -58,17 +59,22 @@ class Question:
     values: Mapping[str, str | int | float | Decimal | MaybeNone] | None = None
     parents: Iterable[str | Link | MaybeNone] = ()
     expected: bool | None = None
-    """The decision of your previous system, as in `Remit.check`."""
+    """The decision of your previous system, as in `Remit.check`. Here, None means that there is none."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "parents", as_parents(self.parents))
-        valid_expected(self.expected)
+        if self.expected is not None:
+            object.__setattr__(self, "expected", decision_of(self.expected))
 
 
-def valid_expected(expected: bool | None) -> None:
-    """Reject what is only true by accident, such as a coroutine: shadow mode would allow it."""
-    if expected is not None and not isinstance(expected, bool):
-        raise TypeError(f"invalid expected {expected!r}: pass True or False")
+NOT_GIVEN: Final = object()
+
+
+def decision_of(expected: object) -> bool | None:
+    """Read a decision as an `if` would, so None denies. Reject what is only true by accident."""
+    if inspect.isawaitable(expected) or inspect.isroutine(expected):
+        raise TypeError(f"invalid expected {expected!r}: pass its result")
+    return None if expected is NOT_GIVEN else bool(expected)
 
 
 def as_names(names: Iterable[str]) -> tuple[str, ...]:

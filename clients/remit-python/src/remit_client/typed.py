@@ -20,7 +20,7 @@ from ._links import Link, Parents, as_parents
 from ._list_filter import Fixed, ListFilter, TableDescription
 from ._list_page import AsyncPageQuery, PageQuery
 from ._options import ReadOptions
-from ._questions import Question, Who
+from ._questions import NOT_GIVEN, Question, Who, decision_of
 from ._records import Holders
 from ._resources import parse
 from ._rows import RowReader, UnsavedRow, parse_part, parse_path, text_of
@@ -143,7 +143,7 @@ class ResourceType(Generic[R, P, V]):
         *,
         values: V | None = None,
         extra_parents: Parents = (),
-        expected: bool | None = None,
+        expected: object = NOT_GIVEN,
         **options: Unpack[ReadOptions],
     ) -> bool:
         """Return whether a subject has a permission on a row.
@@ -151,9 +151,9 @@ class ResourceType(Generic[R, P, V]):
         `extra_parents` adds to the row's, as for a link that is not committed yet. Take them from your rows, never from
         the request. Restrictions that are not committed do not apply. `expected` is that of `Remit.check`.
         """
-        bind = partial(self._question, subject, permission, row, values, extra_parents, expected)
-        if expected is not None:
-            return _only(Remit, client)._compare(expected, bind, **options)
+        if (old := decision_of(expected)) is not None:
+            bind = partial(self._question, subject, permission, row, values, extra_parents, old)
+            return _only(Remit, client)._compare(old, bind, **options)
         uri, parents, texts = self._bind(row, values)
         client, permission, links = _only(Remit, client), self._declared(permission), as_parents(extra_parents)
         return client.check(subject, permission, uri, parents=[*parents, *links], values=texts, **options)
@@ -167,7 +167,7 @@ class ResourceType(Generic[R, P, V]):
         *,
         values: V | None = None,
         extra_parents: Parents = (),
-        expected: bool | None = None,
+        expected: object = NOT_GIVEN,
         **options: Unpack[ReadOptions],
     ) -> None:
         """Like `check`, but raise `AccessDeniedError` instead of returning False."""
@@ -249,12 +249,12 @@ class ResourceType(Generic[R, P, V]):
         *,
         values: V | None = None,
         extra_parents: Parents = (),
-        expected: bool | None = None,
+        expected: object = NOT_GIVEN,
         **options: Unpack[ReadOptions],
     ) -> bool:
-        bind = partial(self._question, subject, permission, row, values, extra_parents, expected)
-        if expected is not None:
-            return await _only(AsyncRemit, client)._compare(expected, bind, **options)
+        if (old := decision_of(expected)) is not None:
+            bind = partial(self._question, subject, permission, row, values, extra_parents, old)
+            return await _only(AsyncRemit, client)._compare(old, bind, **options)
         uri, parents, texts = self._bind(row, values)
         client, permission, links = _only(AsyncRemit, client), self._declared(permission), as_parents(extra_parents)
         return await client.check(subject, permission, uri, parents=[*parents, *links], values=texts, **options)
@@ -268,7 +268,7 @@ class ResourceType(Generic[R, P, V]):
         *,
         values: V | None = None,
         extra_parents: Parents = (),
-        expected: bool | None = None,
+        expected: object = NOT_GIVEN,
         **options: Unpack[ReadOptions],
     ) -> None:
         if not await self.acheck(

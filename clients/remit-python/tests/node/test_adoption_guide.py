@@ -66,7 +66,7 @@ def test_steps(project, postgres_folder, tmp_path):
         {mapping}
         {tests.strip()} --parallel 2
         key=$(remit key create wiki --admin-role viewer)
-        REMIT_KEY=$key python traffic.py
+        python traffic.py
         REMIT_KEY=$key AUTHZ=enforce python traffic.py
         {mismatches}"""
     path = os.pathsep.join([os.path.dirname(sys.executable), os.path.dirname(project.binary), os.environ["PATH"]])

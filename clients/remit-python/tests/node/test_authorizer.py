@@ -180,7 +180,7 @@ def test_asyncio(s, driver):
 def test_shadow_mode(s):
     with Remit(s.node.url, key=s.node.key, project=s.node.project, cache=Cache(60)) as remit:
         authz = Authorizer(remit, s.db, "user:1")
-        assert [authz.check(ISSUE, "issue.read", issue(id=7), expected=old) for old in (None, False)] == [True, True]
+        assert [authz.check(ISSUE, "issue.read", issue(id=7), **old) for old in ({}, {"expected": 0})] == [True, True]
     with Remit(s.node.url, key=s.node.key, project=s.node.project, shadow=True) as remit:
         authz = Authorizer(remit, "no database", "user:1")
         with patch("remit_client._client.SHADOW_TIMEOUT", 60):
@@ -190,7 +190,8 @@ def test_shadow_mode(s):
         with pytest.raises(AccessDeniedError):
             ISSUE.require(remit, "user:1", "issue.read", issue(id="invalid"), expected=False)
         with pytest.raises(TypeError, match="invalid expected"):
-            remit.check("user:1", "issue.read", "/ws", expected="no")
+            remit.check("user:1", "issue.read", "/ws", expected=reads)
+        assert authz.check(ISSUE, "issue.read", issue(id=7), expected=None) is False
         assert remit.check_many([Question("a", "b", "/ws"), Question("a", "b", "", expected=True)]) == [False, True]
         with testing.patch(remit):
             assert remit.check("a", "b", "/c", expected=True)

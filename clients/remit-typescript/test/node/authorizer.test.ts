@@ -6,7 +6,7 @@ import { after, test } from 'node:test';
 
 import { Authorizer, type AuthorizerOptions, Remit, RemitError } from '@remit-io/client';
 import { startMappingFixture, startNode } from '@remit-io/client/fixture';
-import type { Queryable } from '@remit-io/client/outbox';
+import { drizzle } from 'drizzle-orm/node-postgres';
 import { Pool } from 'pg';
 
 import { untyped } from '../support/nodes.js';
@@ -35,7 +35,12 @@ const issue = (workspaceId = 1, id = 1, teamId = 'a') => ({
   confidential: false,
   reporterId: null,
 });
-const reads = (remit: Remit, db: Queryable, row = issue(), options: AuthorizerOptions = {}) =>
+const reads = (
+  remit: Remit,
+  db: ConstructorParameters<typeof Authorizer>[1],
+  row = issue(),
+  options: AuthorizerOptions = {},
+) =>
   new Authorizer(remit, db, 'user:1', { waitMs: 20, ...options })
     .check(issueType, 'issue.read', row)
     .catch((error: unknown) => (error instanceof RemitError ? error.reason : error));
@@ -81,7 +86,7 @@ test('only a committed revocation that applies fails, at any isolation level', a
   await deliver();
   await pool.query('DELETE FROM members WHERE ws = 2; INSERT INTO members VALUES (1, 2)');
   await tx.query('BEGIN; DELETE FROM members');
-  for (const db of [pool, serializable, tx]) {
+  for (const db of [pool, serializable, tx, drizzle(serializable)]) {
     assert.deepEqual([await reads(node.client, db), await reads(node.client, db, issue(2))], [true, 'RELAY_BEHIND']);
   }
   await tx.query('ROLLBACK; BEGIN ISOLATION LEVEL REPEATABLE READ');
@@ -109,12 +114,13 @@ test('mismatches are reported, and only shadow mode returns the old decision', a
   const warnings = t.mock.method(process, 'emitWarning', () => {});
   const hangs = t.mock.fn(() => new Promise<Response>(() => {}));
   const remit = new Remit({ ...settings, shadow: true, fetch: hangs });
-  const authz = new Authorizer(remit, untyped({}), 'user:1');
+  const authz = new Authorizer(remit, { query: () => assert.fail('shadow mode has run a query') }, 'user:1');
   await issueType.require(remit, 'user:1', 'issue.read', untyped({}), { expected: true });
   for (const expected of [true, false, true]) {
     assert.equal(await authz.check(issueType, 'issue.read', issue(), { expected }), expected);
     assert.equal(await remit.check('user:1', 'issue.read', '/ws', { expected }), expected);
   }
+  assert.equal(await authz.check(issueType, 'issue.read', issue(), { expected: undefined }), false);
   assert.deepEqual([warnings.mock.callCount(), hangs.mock.callCount()], [2, 1]);
   await assert.rejects(authz.check(issueType, 'issue.read', issue()), { reason: 'FRESHNESS_UNKNOWN' });
   await assert.rejects(
@@ -139,6 +145,10 @@ test('the fixture follows uncommitted rows', async (t) => {
   const fixture = await startMappingFixture(remit, { policy, mapping });
   t.after(fixture.stop);
   await fixture.cli('type', 'enforce');
+  await drizzle(pool).transaction(async (own) => {
+    await own.execute('INSERT INTO members VALUES (7, 1)');
+    assert.deepEqual([await reads(remit, own, issue(7)), await reads(remit, pool, issue(7))], [true, false]);
+  });
   for (const [sql, allowed] of [
     ['BEGIN; DELETE FROM members', false],
     ['INSERT INTO members (ws, id, issue) VALUES (1, 1, NULL), (2, 1, 0); SAVEPOINT a', true],

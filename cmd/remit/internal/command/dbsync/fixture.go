@@ -17,8 +17,9 @@ a line of JSON with a query in "sql", and reads that query's result as one line 
 
 It replies to each line with another query to use from then on, an "error", or the revision "token" at
 which the project has what the rows yield. It deletes only records that it has added.`,
-		Example: `  remit sync fixture --mapping mapping.yaml --project test`,
-		Args:    cli.ExactArgs(),
+		Example: `  remit sync fixture --mapping mapping.yaml --project test
+  remit sync fixture --mapping mapping.yaml --project test --addr 127.0.0.1:7701`,
+		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			m, err := readMapping(cmd)
 			if err != nil {

@@ -225,7 +225,8 @@ func (s *Source) classify() {
 			w.InsertRevokes, w.DeleteRevokes = true, true
 		}
 		if w.tenant = s.tenantIn(w); w.tenant == nil && s.mapping.tenant != nil {
-			s.warn("a row of %s does not tell which tenants the rules of %s affect, so a bulk change of %s there delays new access in all of them",
+			s.warn("a row of %s does not tell which tenants the rules of %s affect, so all of them wait for a change of %s there: "+
+				"give it a column for the tenant, and keep the paths and groups of the rules within that",
 				w.Relation.Name, s.Name, strings.Join(w.AccessColumns, ", "))
 		}
 	}
