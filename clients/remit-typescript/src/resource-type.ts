@@ -24,9 +24,9 @@ export interface ResourceType<Row, Permission extends string, Values> {
   /** Returns the row's resource, for grants, links, the outbox and `below`. */
   path: (row: PathColumns<Row>) => string;
   /** Returns whether the subject has the permission on the row. */
-  check: Ask<Permission, Row, Values, boolean, RowCheckOptions>;
+  check: Ask<Permission, Row, Values, boolean, CheckOptions>;
   /** Like `check`, but throws an `AccessDeniedError` instead of returning false. */
-  require: Ask<Permission, Row, Values, void, RowCheckOptions>;
+  require: Ask<Permission, Row, Values, void, CheckOptions>;
   /** Checks a permission on any number of rows, and returns the results in their order. */
   checkMany: Ask<Permission, readonly Row[], Values, boolean[]>;
   /** Checks all permissions of the type on a row, as for the buttons of a page. */
@@ -59,6 +59,8 @@ export interface RowCheckOptions extends ExpectedOption {
   extraParents?: Parents | undefined;
 }
 
+interface CheckOptions extends ReadOptions, RowCheckOptions {}
+
 /** A row that may lack its ID. The other columns of its path are still required at run time. */
 export type Unsaved<Row> = Omit<Row, keyof PathColumns<Row>> & Partial<PathColumns<Row>>;
 
@@ -68,7 +70,7 @@ export interface GeneratedType<Row, Permission extends string, Values> extends R
    * Returns the type for checking rows that have no ID yet. The last column of the path gets a random value in each call,
    * so the grants of no existing row apply.
    */
-  unsaved: () => GeneratedType<Unsaved<Row>, Permission, Values>;
+  unsaved: () => ResourceType<Unsaved<Row>, Permission, Values> & { readonly binder: Binder<Unsaved<Row>, Permission> };
   /** For `Authorizer`. Do not use it yourself. */
   readonly binder: Binder<Row, Permission>;
 }
@@ -83,12 +85,12 @@ export interface Binder<Row, Permission extends string> {
   denial: (permission: Permission, row: Row) => AccessDeniedError;
 }
 
-type Ask<Permission, Rows, Values, Result, More = unknown> = (
+type Ask<Permission, Rows, Values, Result, Options = ReadOptions> = (
   remit: Remit,
   subject: Subject,
   permission: Permission,
   rows: Rows,
-  options?: TypedOptions<ReadOptions, Values> & More,
+  options?: TypedOptions<Options, Values>,
 ) => Promise<Result>;
 
 type AskAll<Rows, Values, Result> = (

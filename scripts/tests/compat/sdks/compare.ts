@@ -52,7 +52,7 @@ const properties = (type: ts.Type) =>
 /** Tells the members of a union apart, by their names or by a discriminant. */
 function tag(type: ts.Type): string {
   const kind = type.getProperty('kind');
-  return kind ? text(checker.getTypeOfSymbol(kind)) : (type.symbol?.name ?? text(type));
+  return kind ? text(checker.getTypeOfSymbol(kind)) : ((type.symbol ?? type.aliasSymbol)?.name ?? text(type));
 }
 
 function compare(old: ts.Type, now: ts.Type, use: Use, at: string): void {
