@@ -62,6 +62,7 @@ func TestMappingSpeed(t *testing.T) {
 		(nodes[0].CPU() + nodes[1].CPU() + nodes[2].CPU()).Seconds(), (relays[0].CPU() + relays[1].CPU()).Seconds())
 	b.revocations("commit to denial", func(n int) bool { return n < 200 })
 	b.folders()
+	b.freshness()
 	b.throughput(relays)
 
 	b.exec(`UPDATE shares SET role = 'editor' WHERE ws = id(100)`)
@@ -116,6 +117,17 @@ func (b *mappingBenchmark) folders() {
 	slices.Sort(small)
 	slices.Sort(large)
 	fmt.Printf("one change among %d folders: median %s, and among 300: %s\n", 3*b.tenth, large[25], small[25])
+}
+
+func (b *mappingBenchmark) freshness() {
+	times := make([]time.Duration, 500)
+	for i := range times {
+		began := time.Now()
+		b.isPending()
+		times[i] = time.Since(began).Round(time.Microsecond)
+	}
+	slices.Sort(times)
+	fmt.Printf("the freshness query: median %s\n", times[len(times)/2])
 }
 
 func (b *mappingBenchmark) pgbench(args ...string) string {

@@ -31,7 +31,7 @@ func TestMapping(t *testing.T) {
 		"dates": (*mappingRig).testDates, "batch": (*mappingRig).testBatch,
 		"authorizer": (*mappingRig).testAuthorizer, "connections": (*mappingRig).testConnections, "later writes": (*mappingRig).testLaterWrites,
 		"stuck stop": (*mappingRig).testStuckStop, "restored": (*mappingRig).testRestored, "shadow": (*mappingRig).testShadow,
-		"unsaved": (*mappingRig).testUnsaved,
+		"unsaved": (*mappingRig).testUnsaved, "stale statistics": (*mappingRig).testStaleStatistics,
 	} {
 		running <- struct{}{}
 		all.Go(func() {
@@ -412,6 +412,22 @@ func (s *mappingRig) testDates() {
 	s.has(annaViews, benViews)
 	s.exec(`SET LOCAL TimeZone = 'Asia/Tokyo'; SET LOCAL DateStyle = German; DELETE FROM shifts WHERE who = 2`)
 	s.has(annaViews)
+}
+
+// testStaleStatistics has a bulk change after a vacuum has found no markers. To the planner, every index then seems as good as any other.
+func (s *mappingRig) testStaleStatistics() {
+	const rows = 600
+	must(s.t, s.twoTenants().Stop())
+	s.exec(fmt.Sprintf(`ALTER TABLE remit_sync.mapping_markers SET (autovacuum_enabled = off);
+		UPDATE pg_class SET reltuples = 0, relpages = 100 WHERE relname = 'mapping_markers';
+		INSERT INTO members SELECT 3, generate_series(1, %d), 'viewer'`, rows))
+	r := s.relay()
+	s.awaitValue("false", `SELECT pending FROM remit_sync.freshness()`)
+	must(s.t, r.Stop())
+	s.awaitValue("true", `SELECT n_tup_del >= $1 FROM pg_stat_user_tables WHERE relname = 'mapping_markers'`, rows)
+	if read := s.value(`SELECT idx_tup_fetch / $1 FROM pg_stat_user_tables WHERE relname = 'mapping_markers'`, rows); len(read) > len("99") {
+		s.t.Errorf("each marker was read %s times", read)
+	}
 }
 
 func (s *mappingRig) testLocks() {
