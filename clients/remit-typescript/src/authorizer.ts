@@ -191,7 +191,11 @@ export class Authorizer {
 
   async #check(options: ExpectedOption, bind: () => Check[]): Promise<boolean> {
     const expected = decisionOf(options);
-    return compare(this.#remit, expected, async (isShadow) => (await this.#decide(bind(), isShadow, expected))[0]);
+    return compare(
+      this.#remit,
+      expected,
+      async (isShadow) => (await this.#decide(bind(), isShadow, expected))[0] === true,
+    );
   }
 
   async #prefetch(bind: () => Check[]): Promise<void> {

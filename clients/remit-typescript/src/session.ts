@@ -38,10 +38,10 @@ export function sessionOf(client: object): Session {
 export async function compare(
   client: object,
   expected: boolean | undefined,
-  call: (isShadow: boolean) => Promise<boolean | undefined>,
+  call: (isShadow: boolean) => Promise<boolean>,
 ): Promise<boolean> {
   const shadow = expected !== undefined && sessionOf(client).shadow;
-  if (!shadow) return (await call(false)) === true;
+  if (!shadow) return call(false);
   await shadow.run(() => call(true));
   return expected;
 }
