@@ -93,7 +93,7 @@ func (r *round) renamedTo(ctx context.Context, gone record) (string, error) {
 			names = cli.Names(a.Roles)
 		}
 		for _, other.Name = range names {
-			if a.ResourceUri == gone.Resource && !r.mapping.Owns(other) {
+			if a.ResourceUri == gone.Resource && (other == gone.Record || !r.mapping.Owns(other)) { // it may have its name back by now
 				return other.Name, nil
 			}
 		}
