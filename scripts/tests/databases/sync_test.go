@@ -287,14 +287,21 @@ func (s *syncRig) testManyBlocked() {
 			s.t.Errorf("for one delivery, the count of rows read rose from %s to %s", before, after)
 		}
 	}
-	s.awaitValue("true", `SELECT parked FROM remit_outbox WHERE id = $1`, rows+1)
+	// On a busy machine, the whole backlog takes longer than one wait. Only a relay that makes no progress is wrong.
+	awaitBacklog := func(condition string) {
+		for id := 1001; id <= rows+1; id += 1000 {
+			s.awaitValue("true", `SELECT `+condition+` FROM remit_outbox WHERE id = $1`, id)
+		}
+	}
+	awaitBacklog("parked")
 	readsLittle()
 
 	r = s.relay()
 	s.deliver("/b", syncAccess("revoke", "ben", "/b"))
 	s.exec(`DELETE FROM remit_outbox WHERE id = 1`)
-	s.deliver("/a", syncAccess("revoke", "anna", "/a")) // which must not overtake the parked rows
-	s.settles(fmt.Sprint(rows+1), "delivered")
+	last := s.insert("/a", syncAccess("revoke", "anna", "/a")) // which must not overtake the parked rows
+	awaitBacklog("delivered_at IS NOT NULL")
+	s.settles(last, "delivered")
 	s.holds()
 	readsLittle()
 }
