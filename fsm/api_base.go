@@ -59,6 +59,7 @@ const (
 	MaxAncestorLinks = base.MaxAncestorLinks
 	MaxRateLimit     = base.MaxRateLimit
 	MaxCallRights    = base.MaxCallRights
+	MaxRequirements  = base.MaxRequirements
 	MaxCheckPairs    = base.MaxCheckPairs
 	MaxRequestLinks  = base.MaxRequestLinks
 	MaxCommandBytes  = base.MaxCommandBytes

@@ -122,6 +122,10 @@ type (
 	RequiredPermission = project.RequiredPermission
 	// A Term is one of the things that a permission takes besides a grant of it.
 	Term = project.Term
+	// A Clause is met if one of its terms is.
+	Clause = project.Clause
+	// An Alternative is one way to meet a requirement.
+	Alternative = project.Alternative
 	// A ResourceStop denies a principal, or everyone, access on and below one resource.
 	ResourceStop = project.ResourceStop
 	// An Intersection lists where a subject has a permission within a subtree, if that takes more than one grant.
@@ -235,6 +239,12 @@ func IsAddress(text string) bool { return project.IsAddress(text) }
 
 // SplitFrom returns the ID and the name of the permission that the one in a change was split from.
 func SplitFrom(c *Content) (id ID, name string, ok bool) { return project.SplitFrom(c) }
+
+// AnyOf returns the requirement that one of some alternatives is met.
+func AnyOf(all ...Alternative) RequiredPermission { return project.AnyOf(all...) }
+
+// PermissionsIn returns each permission that some requirements name, as a requirement of its own.
+func PermissionsIn(all []RequiredPermission) []RequiredPermission { return project.PermissionsIn(all) }
 
 // RequirementsIn parses Content.Requirements.
 func RequirementsIn(c *Content) []RequiredPermission { return project.RequirementsIn(c) }

@@ -31,7 +31,7 @@ func (c *UpdateRules) apply(b *batch) Result {
 		return failed(err)
 	}
 	var named []ID
-	for _, r := range slices.Concat(c.Add, c.Remove) {
+	for _, r := range PermissionsIn(slices.Concat(c.Add, c.Remove)) {
 		named = append(named, r.ID)
 	}
 	if err := b.requireNamed("permission.get", c.Scope, p, named); err != nil {
@@ -72,6 +72,11 @@ func (c *UpdateRules) apply(b *batch) Result {
 func (b *batch) changeRequirements(
 	o *project.OrganisationDraft, p *project.Draft, permission *Permission, remove, add []RequiredPermission,
 ) (project.RequirementsChange, *Error) {
+	if slices.ContainsFunc(slices.Concat(remove, add), func(r RequiredPermission) bool { return r.Any != "" }) {
+		if err := b.requireLevel(base.LevelOfAlternatives); err != nil {
+			return project.RequirementsChange{}, err
+		}
+	}
 	if b.visitedRequirements > base.MaxVisitedRequirements {
 		return project.RequirementsChange{}, base.TooManyRulesChanged.With(base.MaxVisitedRequirements)
 	}

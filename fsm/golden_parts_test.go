@@ -265,7 +265,10 @@ func goldenLogOfParts(t testing.TB, level uint32) (log []*Command) {
 	if log = append(log, goldenLogOfSplits()...); level == 29 {
 		return log
 	}
-	return append(log, goldenLogOfClaims()...)
+	if log = append(log, goldenLogOfClaims()...); level == 30 {
+		return log
+	}
+	return append(log, goldenLogOfAlternatives()...)
 }
 
 // goldenLogFile compares a log with the dump in a file and returns the commands of the dump. See goldenCommand.

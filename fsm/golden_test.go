@@ -140,6 +140,9 @@ var goldenCommands = map[string]Body{
 	"57_update_rules": &UpdateRules{
 		goldenScope, goldenID(1), []RequiredPermission{{ID: goldenID(3), On: "/büro/*"}}, []RequiredPermission{{ID: goldenID(2)}}, new(false),
 	},
+	"57_update_rules_with_alternatives": &UpdateRules{
+		goldenScope, goldenID(1), []RequiredPermission{AnyOf(when("ort = büro", "n < 5"), Alternative{ID: goldenID(3), On: "/*"})}, nil, nil,
+	},
 	"58_stop_on_resource":            &StopOnResource{goldenScope, "zoë", "/büro", []ID{goldenID(3)}, false, false},
 	"58_stop_on_resource_lifted":     &StopOnResource{goldenScope, Everyone, "/büro", nil, true, true},
 	"59_set_resource_types":          &SetResourceTypes{goldenScope, new(goldenTypes), nil},
@@ -503,7 +506,7 @@ func TestGoldenSnapshots(t *testing.T) {
 		"_of_level_21": goldenStateOfLevel21(t), "_of_level_22": goldenStateOfLevel22(t), "_of_level_23": goldenStateOfLevel23(t),
 		"_of_level_24": goldenStateOfLevel24(t), "_of_level_25": goldenStateOfLevel25(t), "_of_level_26": goldenStateOfLevel26(t),
 		"_of_level_27": goldenStateOfLevel27(t), "_of_level_28": goldenStateOfLevel28(t), "_of_level_29": goldenStateOfSplits(t),
-		"_of_level_30": machineWithClaims(t).store.State(),
+		"_of_level_30": machineWithClaims(t).store.State(), "_of_level_31": goldenStateOfAlternatives(t),
 	} {
 		newest = max(newest, want.Level)
 		written := snapshotOf(t, want)

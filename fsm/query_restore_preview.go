@@ -176,10 +176,16 @@ func (l *Lifted) addRules(o *Organisation, old, p *Project) {
 			l.add(Restriction{RestrictionReserved, o.ID, p.Name, permission.Name, ""})
 		}
 		for _, r := range project.ViewOf(p).LostRequirements(permission, old, was) {
-			if r.On != "" {
-				r.Name += " on " + r.On
+			var texts []string
+			for _, a := range r.Alternatives() {
+				if a.Conditions != nil {
+					a.Name = "(" + strings.Join(a.Conditions, " and ") + ")"
+				} else if a.On != "" {
+					a.Name += " on " + a.On
+				}
+				texts = append(texts, a.Name)
 			}
-			l.add(Restriction{RestrictionRequirement, o.ID, p.Name, permission.Name, r.Name})
+			l.add(Restriction{RestrictionRequirement, o.ID, p.Name, permission.Name, strings.Join(texts, " or ")})
 		}
 	}
 }

@@ -84,6 +84,9 @@ func (h *linkHistory) drawFilterRules() *filterRules {
 		for _, required := range names[i+1:] {
 			if h.r.IntN(2) == 0 {
 				r := &permissionsv1.Requirement{Permission: required, On: h.pick("", "", "", "/*", "/*", "/*", "/*/*", "/*/*", "/a", "/a/*", "/*/a", "/*/*/*", "/")}
+				if h.r.IntN(2) == 0 {
+					r = h.withAlternatives(r, names[i+1:])
+				}
 				rules.requires[name] = append(rules.requires[name], r)
 				changes = append(changes, changeWith(&accessv1.UpdatePermissionRulesRequest{Permission: name, AddRequirements: []*permissionsv1.Requirement{r}}))
 			}
@@ -96,6 +99,18 @@ func (h *linkHistory) drawFilterRules() *filterRules {
 	}
 	h.apply(changes...)
 	return rules
+}
+
+// withAlternatives draws up to two more alternatives, and sometimes drops the first.
+func (h *linkHistory) withAlternatives(first *permissionsv1.Requirement, permissions []string) *permissionsv1.Requirement {
+	all := []*permissionsv1.Alternative{{Permission: first.Permission, On: first.On}}
+	if h.r.IntN(2) == 0 {
+		all = append(all, &permissionsv1.Alternative{Permission: h.pick(permissions...), On: h.pick("", "", "/*", "/a/*")})
+	}
+	if len(all) == 1 || h.r.IntN(2) == 0 {
+		all = append(all, &permissionsv1.Alternative{Conditions: conditionSets[1+h.r.IntN(len(conditionSets)-1)].texts})
+	}
+	return &permissionsv1.Requirement{Any: all[h.r.IntN(4)/3:]}
 }
 
 func (r *filterRules) may(q randomQuestion, uri string) bool {
@@ -117,11 +132,19 @@ func (r *filterRules) has(q randomQuestion, permission, uri string) bool {
 		m.groups = maps.Clone(m.groups)
 		m.groups[[2]string{q.who, "everyone"}] = true
 	}
-	return !isStopped(uri) && m.has(own, uri, false) && !slices.ContainsFunc(r.requires[permission], func(required *permissionsv1.Requirement) bool {
-		if required.On == "" {
-			return !r.has(q, required.Permission, uri)
+	isMet := func(a *permissionsv1.Alternative) bool {
+		for _, set := range conditionSets[1:] {
+			if slices.Equal(set.texts, a.Conditions) {
+				return set.met(q.values["amount"], q.values["region"], cmp.Or(q.actsFor, q.who))
+			}
 		}
-		segments := 1 + strings.Count(strings.TrimSuffix(required.On, "/"), "/")
-		return !reaches(required.On, uri) || !r.has(q, required.Permission, cmp.Or(strings.Join(strings.Split(uri, "/")[:segments], "/"), "/"))
+		if a.On == "" {
+			return a.Permission != "" && r.has(q, a.Permission, uri)
+		}
+		segments := 1 + strings.Count(strings.TrimSuffix(a.On, "/"), "/")
+		return reaches(a.On, uri) && r.has(q, a.Permission, cmp.Or(strings.Join(strings.Split(uri, "/")[:segments], "/"), "/"))
+	}
+	return !isStopped(uri) && m.has(own, uri, false) && !slices.ContainsFunc(r.requires[permission], func(required *permissionsv1.Requirement) bool {
+		return !isMet(&permissionsv1.Alternative{Permission: required.Permission, On: required.On}) && !slices.ContainsFunc(required.Any, isMet)
 	})
 }

@@ -98,6 +98,7 @@ var routes = map[string]struct{ verb, path string }{
 	"LinkResource":         {"POST", "/resources/link"},
 	"UnlinkResource":       {"POST", "/resources/unlink"},
 	"DescribePrincipals":   {"POST", "/principal-descriptions"},
+	"ParseConditions":      {"POST", "/parsed-conditions"},
 	"GetResourceTypes":     {"GET", "/resource-types"},
 	"SetResourceTypes":     {"POST", "/resource-types"},
 	"ListStoredTypeErrors": {"POST", "/stored-type-errors"},

@@ -224,6 +224,7 @@ var tenantCalls = map[string][]tenantCall{
 	},
 	"AccessService/ListLinks":            {own(`"resourceUri": "{ws}/f/2"`, "/ws/1/f/1"), own(`"resourceUri": "{ws}", "children": true, "includeBelow": true`, "/ws/1/f/2")},
 	"AccessService/DescribePrincipals":   denied(`"principalIds": ["anna"]`),
+	"AccessService/ParseConditions":      {own(`"conditions": ["mfa = true"]`, "conditions")},
 	"AccessService/GetResourceTypes":     {own(``, "resourceTypes")},
 	"AccessService/SetResourceTypes":     denied(`"enforced": false`),
 	"AccessService/ListStoredTypeErrors": denied(``),

@@ -52,6 +52,7 @@ func TestUndoRulesAgreeWithModel(t *testing.T) {
 	for _, name := range []string{
 		"exact", "selective", "parts", "undo of an undo", "undo of a move", "stop restored", "stop lifted", "requirement restored", "requirement lifted",
 		"undeleted with rules", "lost resource stop", "lost requirement", "denied by a stop", "denied by a requirement", "CHANGED_SINCE", "IN_USE",
+		"alternatives restored",
 	} {
 		if seen[name] == 0 && count >= 300 {
 			t.Errorf("no history had the case %q", name)
@@ -77,6 +78,8 @@ type undoRecord struct {
 type undoValue struct {
 	name                   string
 	has, requires, onFirst uint64 // onFirst are the requirements on "/*"
+	either                 uint64 // as those of undoAlternatives
+	needsMFA               bool   // which no request has
 	reserved               bool
 }
 
@@ -134,8 +137,10 @@ func (m undoModel) decisions(seen map[string]int) (d undoDecisions) {
 
 func (m undoModel) meets(granted map[string]uint64, on string, number, depth int) bool {
 	v, ok := m[undoRecord{kind: fsm.TypePermission, number: number}], granted[on]&(1<<number) != 0
-	for other := 1; ok && depth < 6 && (v.requires|v.onFirst)>>other != 0; other++ { // restored requirements can form a cycle
-		ok = (v.requires&(1<<other) == 0 || m.meets(granted, on, other, depth+1)) && (v.onFirst&(1<<other) == 0 || m.meets(granted, on[:2], other, depth+1))
+	ok = ok && !v.needsMFA
+	for other := 1; ok && depth < 6 && (v.requires|v.onFirst|v.either)>>other != 0; other++ { // restored requirements can form a cycle
+		ok = (v.requires&(1<<other) == 0 || m.meets(granted, on, other, depth+1)) && (v.onFirst&(1<<other) == 0 || m.meets(granted, on[:2], other, depth+1)) &&
+			(v.either&(1<<other) == 0 || m.meets(granted, on, other, depth+1) || m.meets(granted, on[:2], other, depth+1))
 	}
 	return ok
 }
@@ -251,10 +256,22 @@ func (h *undoHistory) somePermissions() (ids []fsm.ID) {
 	return ids
 }
 
+var undoMFA = fsm.Alternative{Conditions: []string{"mfa = true"}}
+
+func undoAlternatives(id fsm.ID) fsm.RequiredPermission {
+	return fsm.AnyOf(undoMFA, fsm.Alternative{ID: id}, fsm.Alternative{ID: id, On: "/*"})
+}
+
 // unrequire returns the command that removes a permission's requirements of some others.
 func (h *undoHistory) unrequire(r undoRecord, others uint64) *fsm.UpdateRules {
 	c := &fsm.UpdateRules{Scope: h.scope, Permission: h.ids[r.number]}
+	if h.now[r].needsMFA && others&1 != 0 {
+		c.Remove = append(c.Remove, fsm.AnyOf(undoMFA))
+	}
 	for number, id := range h.ids {
+		if h.now[r].either&others&(1<<number) != 0 {
+			c.Remove = append(c.Remove, undoAlternatives(id))
+		}
 		for i, set := range []uint64{h.now[r].requires, h.now[r].onFirst} {
 			if set&others&(1<<number) != 0 {
 				c.Remove = append(c.Remove, fsm.RequiredPermission{ID: id, On: "/*"[:2*i]})
@@ -267,6 +284,7 @@ func (h *undoHistory) unrequire(r undoRecord, others uint64) *fsm.UpdateRules {
 func (h *undoHistory) step() {
 	scope, on, who, name := h.scope, undoPick(h, undoPaths), undoPick(h, undoHolders), undoPick(h, []string{"p", "q", "s", "t"})
 	required := []fsm.RequiredPermission{{ID: h.somePermission(), On: undoPick(h, []string{"", "", "/*"})}}
+	required[0] = undoPick(h, []fsm.RequiredPermission{required[0], required[0], required[0], undoAlternatives(required[0].ID), fsm.AnyOf(undoMFA)})
 	switch n := h.IntN(38); {
 	case n < 3:
 		h.apply(&fsm.PutGrant{Scope: scope, Principal: who, URI: on, Permissions: append(h.somePermissions(), h.somePermission())})
@@ -409,7 +427,14 @@ func (h *undoHistory) read(state *fsm.State) undoModel {
 			continue
 		}
 		for _, required := range p.Requirements(permission) {
-			*map[bool]*uint64{true: &v.requires, false: &v.onFirst}[required.On == ""] |= 1 << number(required.ID)
+			switch all := required.Alternatives(); {
+			case len(all) > 1:
+				v.either |= 1 << number(all[1].ID)
+			case all[0].Conditions != nil:
+				v.needsMFA = true
+			default:
+				*map[bool]*uint64{true: &v.requires, false: &v.onFirst}[required.On == ""] |= 1 << number(required.ID)
+			}
 		}
 		m[undoRecord{kind: fsm.TypePermission, number: number(permission.ID)}] = v
 	}
@@ -537,8 +562,12 @@ func (h *undoHistory) compareSelective(steps []undoStep, selected []bool, hasCon
 			case r.kind == fsm.TypeResourceStop, r.kind == fsm.TypeResource:
 				limited[r] = want
 				h.seen["lost "+string(r.kind)]++
-			case r.kind == fsm.TypePermission && got != undoValue{} && want.requires&^got.requires|want.onFirst&^got.onFirst != 0:
-				limited[r] = undoValue{name: got.name, requires: got.requires | want.requires, onFirst: got.onFirst | want.onFirst}
+			case r.kind == fsm.TypePermission && got != undoValue{} &&
+				(want.requires&^got.requires|want.onFirst&^got.onFirst|want.either&^got.either != 0 || want.needsMFA && !got.needsMFA):
+				limited[r] = undoValue{
+					name: got.name, requires: got.requires | want.requires, onFirst: got.onFirst | want.onFirst, either: got.either | want.either,
+					needsMFA: got.needsMFA || want.needsMFA,
+				}
 				h.seen["lost requirement"]++
 			}
 		}
@@ -564,6 +593,7 @@ func (h *undoHistory) count(steps []undoStep, have undoModel, o lawOutcome) {
 	for r, v := range h.now {
 		note("stop restored", r.kind == fsm.TypeResourceStop && have[r] != v)
 		note("requirement restored", v.requires&^have[r].requires != 0)
+		note("alternatives restored", v.either&^have[r].either != 0)
 		note("undeleted with rules", v.requires != 0 && have[r] == undoValue{})
 	}
 	for r, v := range have {

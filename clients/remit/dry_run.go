@@ -3,6 +3,7 @@ package remit
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"time"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -111,6 +112,9 @@ func (c *Client) DryRun(ctx context.Context, changes []Change) (Effect, error) {
 			continue
 		}
 		if pages++; pages == 1 {
+			for i := 0; i < len(response.Warnings) && restarts == 0; i++ {
+				slog.WarnContext(ctx, "remit: a condition would be stored with a warning", "warning", response.Warnings[i])
+			}
 			effect = Effect{
 				Gaining: m.Gaining, Losing: m.Losing, ExpiringEarlier: m.ExpiringEarlier, ExpiringLater: m.ExpiringLater,
 				EveryoneGains: m.EveryoneGains, EveryoneLoses: m.EveryoneLoses, Token: response.Token,

@@ -13,6 +13,7 @@ import (
 // A Requirement is a permission that a subject needs in addition to the one that requires it. No role or grant
 // bypasses it.
 type Requirement struct {
+	// Permission can also be conditions or alternatives, such as "mfa = true" or "(public = true) or doc.read_all".
 	Permission string
 	// On is a pattern such as /ws/*. The permission is checked on the path on or above the resource that matches
 	// it, and is not met if none does. If On is empty, it is checked on the same resource.
@@ -80,11 +81,16 @@ type RequirementResult struct {
 	// Sources and Denial are omitted if the API key cannot read the grants there.
 	Sources []Source
 	Denial  *Denial
+	// Alternatives has a result for each, if the requirement has several.
+	Alternatives []RequirementResult
 }
 
 func requirementResultOf(m *accessv1.RequirementResult) RequirementResult {
 	r := RequirementResult{
 		Requirement: Requirement{m.Permission, m.On}, RequiredBy: m.RequiredBy, Resource: m.ResourceUri, Met: m.Met, Sources: mapSlice(m.Sources, sourceOf),
+	}
+	for _, one := range m.Alternatives {
+		r.Alternatives = append(r.Alternatives, requirementResultOf(one))
 	}
 	if m.Denial != nil {
 		r.Denial = denialOf(m.Denial, "")

@@ -9,7 +9,7 @@ tables:
     tenant: /ws/{id}
     rules: [grant: {to: "agent:assistant", role: assistant, on: .}]
   subscriptions:
-    - grant: {everyone: true, role: pro, on: .}
+    - grant: {everyone: true, permission: plan.export, on: .}
   members: # a grant on the tenant reaches private folders, and one on its root does not
     - grant: {to: "user:{user_id}", role: admin, on: ., if: admin}
     - grant: {to: "user:{user_id}", role: editor, on: ./root, if: not admin}

@@ -28,7 +28,7 @@ permissions:
   folder.create: Add folders
   folder.manage: Share and move a folder and its contents
   workspace.manage: Manage members, teams and roles
-  plan.export: {description: The workspace pays for exports, reserved: true}
+  plan.export: {description: The workspace pays for exports, reserved: true} # in no role, which a tenant's key could grant
 
 roles:
   viewer: [doc.read]
@@ -39,7 +39,6 @@ roles:
   manager: {includes: editor, permissions: [comment.edit, folder.manage]}
   admin: {includes: manager, permissions: [workspace.manage]}
   assistant: [doc.read, comment.create]
-  pro: [plan.export] # a plan, which is granted to everyone on a workspace
 
 tests:
   - given:
@@ -53,8 +52,8 @@ tests:
       - {who: anna, may not: doc.write, on: /ws/1/root, as: 'agent:assistant'}
       - {who: anna, may not: doc.read, on: /ws/1/folder/4, as: 'agent:assistant'}
   - given:
-      /ws/1: {anna: [admin, pro], ben: [admin, pro]}
-      /ws/2/root: {anna: [editor, pro], ben: viewer} # a plan counts only on the workspace itself
+      /ws/1: {anna: [admin, {permission: plan.export}], ben: [admin, {permission: plan.export}]}
+      /ws/2/root: {anna: [editor, {permission: plan.export}], ben: viewer} # a plan counts only on the workspace itself
     stops: [{principal: ben, on: /ws/1}]
     then:
       - anna may doc.export on /ws/1/root

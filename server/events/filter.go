@@ -197,7 +197,9 @@ func (f *Filter) FindRequired(budget *fsm.Budget) {
 		}
 		wanted, _ := p.Permission(f.Permission)
 		for _, term := range p.Terms(wanted) {
-			f.Required[term.Permission.ID] = true
+			if term.Conditions() == nil {
+				f.Required[term.Permission.ID] = true
+			}
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
+	"github.com/remit-io/remit/server/conditions"
 	"github.com/remit-io/remit/server/internal/convert"
 )
 
@@ -162,7 +163,11 @@ func recordMessage(c fsm.Content) *historyv1.Record {
 	m := &historyv1.Record{Name: c.Name, Description: c.Description, Sensitive: c.Sensitive, ActorId: c.Actor, Until: convert.Until(c.Until)}
 	m.Reserved, m.Backup = convert.OnlyTrue(c.Reserved), convert.OnlyTrue(c.Backup)
 	for _, r := range fsm.RequirementsIn(&c) {
-		m.Requirements = append(m.Requirements, &historyv1.RequiredPermission{Id: text(r.ID), Name: r.Name, On: r.On})
+		one := &historyv1.RequiredPermission{Id: text(r.ID), Name: r.Name, On: r.On}
+		if r.Any != "" {
+			one.Id, one.Name = conditions.Stored(r).ByID().String(), conditions.Stored(r).String()
+		}
+		m.Requirements = append(m.Requirements, one)
 	}
 	if id, name, ok := fsm.SplitFrom(&c); ok {
 		m.Like = &historyv1.NamedRecord{Id: text(id), Name: name}

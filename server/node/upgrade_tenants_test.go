@@ -12,11 +12,12 @@ import (
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
 )
 
-// The raised limits of level 28, the splits of level 29 and the claims of level 30 wait for the last node, and then apply to the data from
-// before the upgrade.
+// The raised limits of level 28, the splits of level 29, the claims of level 30 and the alternatives of level 31 wait for the last node, and
+// then apply to the data from before the upgrade.
 func TestUpgradeFromLevel27_Long(t *testing.T) {
 	t.Parallel()
 	leader := newMember(t, "leader", 1, nil)
@@ -94,7 +95,26 @@ func TestUpgradeFromLevel27_Long(t *testing.T) {
 	if err := claim("mapping"); reason.Of(err) != "CURSOR_MOVED" {
 		t.Fatalf("a claim after the stop was repeated: %v", err)
 	}
-	replica.reopen(30, 0)
+	leader.apply(&changesv1.Change{Change: &changesv1.Change_CreatePermission{CreatePermission: &permissionsv1.CreatePermissionRequest{Name: "trusted"}}})
+	require := func() error {
+		return replica.call(func(ctx context.Context, conn *grpc.ClientConn) error {
+			_, err := accessv1.NewAccessServiceClient(conn).UpdatePermissionRules(ctx, &accessv1.UpdatePermissionRulesRequest{
+				ProjectName: project, Permission: "document.read", AddRequirements: []*permissionsv1.Requirement{{Permission: "(mfa = true) or trusted"}},
+			})
+			return err
+		})
+	}
+	if err := require(); reason.Of(err) != "LEVEL_TOO_LOW" {
+		t.Fatalf("alternatives at level 30: %v", err)
+	}
+	upgradeReplica(31)
+	if err := require(); err != nil || leader.mayRead("anna", "/doc") {
+		t.Fatalf("alternatives at level 31 do not deny: %v", err)
+	}
+	leader.apply(&changesv1.Change{Change: &changesv1.Change_Grant{Grant: &permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{
+		UserId: "anna", ResourceUri: "/doc", Permissions: []string{"trusted"},
+	}}})
+	replica.reopen(31, 0)
 	for _, m := range []*member{leader, replica} {
 		m.until(m.cfg.NodeName+" allows the new permission through the 17th parent", func() bool { return m.mayRead("anna", "/doc") })
 	}

@@ -118,6 +118,7 @@ func accessRoutes(conn grpc.ClientConnInterface) []route {
 	s.handle("GET /links", unary(client.ListLinks))
 	s.handle("GET /endings", unary(client.ListEndings))
 	s.handle("POST /reviews", unary(client.SignReview))
+	s.handle("POST /parsed-conditions", unary(client.ParseConditions))
 	s.handle("PUT /roles/{role}/conditions", unary(client.SetRoleConditions))
 	s.handle("POST /principals/stop", unary(client.StopPrincipal))
 	s.handle("POST /principals/start", unary(client.StartPrincipal))

@@ -4,6 +4,7 @@ import { name } from './subject.js';
 
 /** A permission that a subject needs in addition to the one that requires it. No role or grant bypasses it. */
 export interface Requirement {
+  /** It can also be conditions or alternatives, such as `mfa = true` or `(public = true) or doc.read_all`. */
   permission: string;
   /**
    * A pattern such as `/ws/*`. The permission is checked on the path on or above the resource that matches it, and is

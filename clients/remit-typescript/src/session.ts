@@ -177,7 +177,7 @@ export class Session {
   /** Makes a call as it is, with failover. */
   async send(call: Call, limits: Limits): Promise<Answer> {
     const { answer } = await this.#attempts.call(call, limits).catch(explainOlderNode);
-    if (call.requestId !== undefined) warningsOf(call, answer).forEach((warning) => warn(warning));
+    if (call.requestId !== undefined || call.path === changesPath) warningsOf(call, answer).forEach((warning) => warn(warning));
     return answer;
   }
 
@@ -205,12 +205,13 @@ export class Session {
   }
 }
 
-/** Returns a node's warnings about the conditions or rules that a write has stored. An older node sends none. */
+/** Returns a node's warnings about the conditions or rules of a write or a dry run. An older node sends none. */
 function warningsOf({ path }: Call, answer: Answer): string[] {
   const results = path === changesPath && isObjects(answer.results) ? answer.results : [];
   const responses = /\/(conditions|rules)$/.test(path)
     ? [answer]
     : results.map((result) => result.set_role_conditions ?? result.update_permission_rules);
+  if (path === changesPath) responses.push(answer);
   return responses.flatMap((response) => (isObject(response) && isStrings(response.warnings) ? response.warnings : []));
 }
 

@@ -37,7 +37,7 @@ PLAN, BONUSES = "/w/1/documents/1", "/w/1/documents/2"
         ("ben", f"{REBRAND}/shares", {"to": "gus@example.com", "role": "viewer"}, 400),
         ("ben", f"{REBRAND}/shares", {"to": "gus@example.com", "role": "manager", "seconds": 60}, 400),
         ("ben", f"{REBRAND}/move", {"parent_id": 4}, 404),
-        ("ben", f"{REBRAND}/shares", {"to": "ben@example.com", "role": "pro"}, 400),
+        ("ben", f"{REBRAND}/shares", {"to": "ben@example.com", "role": "plan.export"}, 400),
         ("ben", "/w/1/settings/members/reinstate", {"id": 4}, 403),
         ("ben", "/w/1/settings/plan/cancel", {}, 403),
         ("dan", "/w/1/folders", {"name": "a"}, 404),

@@ -108,6 +108,5 @@ RoleName = Literal[
     "commenter",
     "editor",
     "manager",
-    "pro",
     "viewer",
 ]

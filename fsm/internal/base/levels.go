@@ -1,7 +1,7 @@
 package base
 
 // MaxLevel is the highest level that this version supports. The level is the cluster's feature version: it selects formats and semantics.
-const MaxLevel = 30
+const MaxLevel = 31
 
 // These are the levels that introduce each feature. Level 1 is a single node.
 const (
@@ -55,6 +55,8 @@ const (
 	LevelOfSplits = 29 // SplitPermission, UnsplitPermission
 
 	LevelOfClaims = 30 // cursors that say who has placed a stop or closed a resource; ChangeGrants in a transaction
+
+	LevelOfAlternatives = 31 // requirements with conditions or alternatives
 )
 
 // RequireLevel fails if the current level is below the required one.

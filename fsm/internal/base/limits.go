@@ -32,6 +32,8 @@ const (
 
 	// MaxRequirements limits the requirements of a permission, including those of the permissions that it requires.
 	MaxRequirements = 16
+	// MaxClauses limits the conjunctive normal form of a permission's requirements, and MaxRequiredConditionBytes its own conditions.
+	MaxClauses, MaxRequiredConditionBytes = 32, 32 << 10
 	// MaxVisitedRequirements limits for how many permissions one transaction validates requirements before its last such change.
 	MaxVisitedRequirements = 100_000
 	// MaxStoppedPermissions limits the permissions that one principal's stop on one resource names.

@@ -393,6 +393,10 @@ var (
 		"permission %q would require itself, as a requirement of %q: remove one of the requirements in the cycle", "permission_name", "required_by")
 	TooManyRequirements = newProblem("LIMIT_REACHED.REQUIREMENTS", CodeResourceExhausted,
 		"permission %q would have more than %s requirements, including those of the permissions that it requires: remove some", "permission_name", "limit")
+	TooManyClauses = newProblem("LIMIT_REACHED.CLAUSES", CodeResourceExhausted,
+		"the alternatives of permission %q and their own requirements would make more than %s combinations: remove some", "permission_name", "limit")
+	RequiredConditionsTooLong = newProblem("LIMIT_REACHED.REQUIRED_CONDITIONS", CodeResourceExhausted,
+		"the conditions that permission %q requires would take more than %s bytes: shorten their lists", "permission_name", "limit")
 	TooManyRulesChanged = newProblem("LIMIT_REACHED.RULES_CHANGED", CodeResourceExhausted,
 		"the transaction affects the requirements of more than %s permissions: split it into several", "limit")
 	PermissionRequired = newProblem("PERMISSION_IN_USE.REQUIRED", CodeFailedPrecondition,

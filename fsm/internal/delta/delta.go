@@ -34,12 +34,13 @@ const (
 	ResourceStop                    // principal, resource, whether it stops all, numbers; neither if it is gone
 	ResourceTypes                   // JSON form, whether they are enforced; neither if there are none. From level 26 on
 	Scopes                          // no fields: the project uses scopes. From level 28 on
+	Alternative                     // the fields of Requirement, conditions, whether it continues the previous one. From level 31 on
 )
 
 var fieldCounts = [...]int{
 	Project: 3, Provider: 3, DropItem: 1, Created: 1, Permission: 3, Role: 5, DropGroup: 1, DropProvisioned: 1,
 	Grant: 3, Membership: 3, Provisioned: 3, Link: 3, Closed: 2, Stopped: 2, Deactivated: 2, Undeleted: 2, Requirement: 3, ResourceStop: 4,
-	ResourceTypes: 2, Scopes: 0,
+	ResourceTypes: 2, Scopes: 0, Alternative: 5,
 }
 
 // Fields are those of one record.

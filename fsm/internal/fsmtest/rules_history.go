@@ -277,12 +277,28 @@ func (h *RulesHistory) leadsTo(uri, above string) bool {
 
 func (h *RulesHistory) toggleRequirement() (_ fsm.Body, isRejected bool) {
 	m := h.Model
-	r := ModelRequirement{Pick(h.Rand, RulesPermissions[:3]), Pick(h.Rand, RulesPermissions[1:]), Pick(h.Rand, []string{"", "", "", "", "/*", "/*", "/a/*", "/*/*", "/a", "/"})}
-	if len(m.Requires) >= 4 { // more could exceed the limit, and would leave little access
+	r := h.requirement()
+	if len(m.Requires) >= 4 { // more would leave little access
 		r = Pick(h.Rand, keys(m.Requires))
 	}
-	c, named := &fsm.UpdateRules{Scope: h.Scope, Permission: h.ids[r.Permission]}, []fsm.RequiredPermission{{ID: h.ids[r.Required], On: r.On}}
-	if isRejected = h.needs(r.Required, r.Permission); isRejected || toggle(m.Requires, r) {
+	isRejected = slices.ContainsFunc(r.Any[:], func(a ModelAlternative) bool { return h.needs(a.Required, r.Permission) })
+	if !isRejected && !m.Requires[r] {
+		m.Requires[r] = true
+		isLarge := slices.ContainsFunc(RulesPermissions, func(name string) bool { terms, clauses := h.size(name); return terms > 16 || clauses > 32 })
+		if delete(m.Requires, r); isLarge {
+			r = Pick(h.Rand, keys(m.Requires))
+		}
+	}
+	var alternatives []fsm.Alternative
+	for _, a := range r.Any {
+		if a.If != "" {
+			alternatives = append(alternatives, fsm.Alternative{Conditions: strings.Split(a.If, " and ")})
+		} else if a.Required != "" {
+			alternatives = append(alternatives, fsm.Alternative{ID: h.ids[a.Required], On: a.On})
+		}
+	}
+	c, named := &fsm.UpdateRules{Scope: h.Scope, Permission: h.ids[r.Permission]}, []fsm.RequiredPermission{fsm.AnyOf(alternatives...)}
+	if isRejected || toggle(m.Requires, r) {
 		c.Add = named
 	} else {
 		c.Remove = named
@@ -290,10 +306,46 @@ func (h *RulesHistory) toggleRequirement() (_ fsm.Body, isRejected bool) {
 	return c, isRejected
 }
 
+// requirement draws a single permission in a third of the histories, and in the others also conditions and alternatives.
+func (h *RulesHistory) requirement() ModelRequirement {
+	own, isPlain, count := h.Rand.IntN(3), h.seed%3 == 0, 1
+	r, others := ModelRequirement{Permission: RulesPermissions[own]}, RulesPermissions[1:]
+	if !isPlain {
+		if count = Pick(h.Rand, []int{1, 2, 2, 3}); h.Rand.IntN(4) > 0 { // or most would form a cycle
+			others = RulesPermissions[own+1:]
+		}
+	}
+	for i := range count {
+		if !isPlain && h.Rand.IntN(3) == 0 {
+			r.Any[i].If = Pick(h.Rand, []string{"flag = on", "flag = on", "flag != on", "owner is principal", "flag = on and owner is principal"})
+		} else {
+			r.Any[i] = ModelAlternative{Required: Pick(h.Rand, others), On: Pick(h.Rand, []string{"", "", "", "", "/*", "/*", "/a/*", "/*/*", "/a", "/"})}
+		}
+	}
+	return r
+}
+
+// size returns upper bounds of what counts towards the limits of a permission.
+func (h *RulesHistory) size(permission string) (terms, clauses int) {
+	for r := range h.Model.Requires {
+		if r.Permission != permission {
+			continue
+		}
+		product := 1
+		for _, a := range r.Any {
+			if more, below := h.size(a.Required); a != (ModelAlternative{}) {
+				terms, product = terms+1+more, product*(1+below)
+			}
+		}
+		clauses += product
+	}
+	return terms, clauses
+}
+
 // needs reports whether a permission is another one, or requires it.
 func (h *RulesHistory) needs(permission, other string) bool {
 	for r := range h.Model.Requires {
-		if r.Permission == permission && h.needs(r.Required, other) {
+		if r.Permission == permission && slices.ContainsFunc(r.Any[:], func(a ModelAlternative) bool { return h.needs(a.Required, other) }) {
 			return true
 		}
 	}
@@ -321,7 +373,7 @@ func (h *RulesHistory) toggleStop() fsm.Body {
 // replacePermission deletes a permission, and creates another with its name.
 func (h *RulesHistory) replacePermission(name string) (_ []fsm.Body, isRejected bool) {
 	m, deletion := h.Model, &fsm.DeletePermission{Scope: h.Scope, ID: h.ids[name]}
-	if slices.ContainsFunc(keys(m.Requires), func(r ModelRequirement) bool { return r.Required == name }) ||
+	if slices.ContainsFunc(RulesPermissions, func(other string) bool { return other != name && h.needs(other, name) }) ||
 		slices.ContainsFunc(keys(m.Stops), func(stop ModelStop) bool { return stop.Permission == name }) {
 		return []fsm.Body{deletion}, true
 	}

@@ -19,8 +19,23 @@ type RulesModel struct {
 	Stops    map[ModelStop]bool
 }
 
-// A ModelRequirement says that a permission requires another, on the same resource if On is empty.
-type ModelRequirement struct{ Permission, Required, On string }
+// A ModelRequirement says that a permission requires one of some alternatives. Empty ones do not count.
+type ModelRequirement struct {
+	Permission string
+	Any        [3]ModelAlternative
+}
+
+// A ModelAlternative is a permission, on the same resource if On is empty, or conditions that are joined by " and ".
+type ModelAlternative struct{ Required, On, If string }
+
+// meets reports whether the request meets the conditions of a ModelAlternative.
+func (q Request) meets(conditions string) bool {
+	isMet := map[string]bool{
+		"flag = on": q.Values["flag"] == "on", "flag != on": q.Values["flag"] != "on" && q.Values["flag"] != "",
+		"owner is principal": q.Values["owner"] == q.Principal && q.Principal != fsm.Everyone,
+	}
+	return q.OnConditions || !slices.ContainsFunc(strings.Split(conditions, " and "), func(c string) bool { return !isMet[c] })
+}
 
 // A ModelGrant grants one permission or role.
 type ModelGrant struct{ Principal, Pattern, Item string }
@@ -63,6 +78,7 @@ func (m *RulesModel) Allows(q Request, permission, uri string) bool {
 // A ModelSubject answers many checks for one request. The model must not change meanwhile.
 type ModelSubject struct {
 	principal string
+	request   Request
 	links     []fsm.Link
 	closed    []string
 	requires  []ModelRequirement
@@ -97,7 +113,7 @@ func (m *RulesModel) GroupsOf(principals ...string) []string {
 
 func (m *RulesModel) subject(principal string, q Request) *ModelSubject {
 	s := &ModelSubject{
-		principal: principal, links: slices.AppendSeq(slices.Clone(q.Parents), maps.Keys(m.Links)),
+		principal: principal, request: q, links: slices.AppendSeq(slices.Clone(q.Parents), maps.Keys(m.Links)),
 		closed: slices.Collect(maps.Keys(m.Closed)), requires: slices.Collect(maps.Keys(m.Requires)),
 	}
 	for stop := range m.Stops {
@@ -150,19 +166,19 @@ func (s *ModelSubject) has(grants []ModelGrant, permission, uri string) bool {
 	if !s.inherits(grants, permission, uri, &[]string{}) {
 		return false
 	}
-	for _, r := range s.requires {
-		if r.Permission != permission {
-			continue
+	isMet := func(a ModelAlternative) bool {
+		if a.Required == "" {
+			return a.If != "" && s.request.meets(a.If)
 		}
 		at := uri
-		for r.On != "" && Depth(at) > Depth(r.On) {
+		for a.On != "" && Depth(at) > Depth(a.On) {
 			at = parentOf(at)
 		}
-		if r.On != "" && !Matches(r.On, at) || !s.has(s.required, r.Required, at) {
-			return false
-		}
+		return (a.On == "" || Matches(a.On, at)) && s.has(s.required, a.Required, at)
 	}
-	return true
+	return !slices.ContainsFunc(s.requires, func(r ModelRequirement) bool {
+		return r.Permission == permission && !slices.ContainsFunc(r.Any[:], isMet)
+	})
 }
 
 // inherits goes up the path as far as the nearest closed resource, and follows the links that it passes.

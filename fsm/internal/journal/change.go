@@ -42,7 +42,7 @@ func MarkUndeleted(c *Change) { c.undeleted = true }
 // IsUndeleted reports whether MarkUndeleted was called for a change.
 func IsUndeleted(c *Change) bool { return c.undeleted }
 
-// ChangedRequirements returns the requirements that a permission gained or lost.
+// ChangedRequirements returns the required permissions in the requirements that a permission gained or lost.
 func (c *Change) ChangedRequirements() (all []project.RequiredPermission) {
 	if c.Requirements == c.Before.Requirements {
 		return nil
@@ -55,7 +55,7 @@ func (c *Change) ChangedRequirements() (all []project.RequiredPermission) {
 			}
 		}
 	}
-	return all
+	return project.PermissionsIn(all)
 }
 
 // An Action says what happened to a record.

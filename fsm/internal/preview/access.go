@@ -120,6 +120,10 @@ func (a *access) granted(permission number, place string, isTerm bool) (ways []w
 
 // met returns the ways in which a term is met for a place.
 func (a *access) met(t term, place string) []way {
+	if conditions, _ := project.ConditionsOfTerm(t.Term); conditions != nil {
+		l := &a.effect.limits
+		return []way{{cached(l.byText, t.conditions, func() limit { return l.of(conditions) }), noExpiry, true}}
+	}
 	if at, ok := t.At(place); ok {
 		return a.granted(t.permission, at, true)
 	}
@@ -128,8 +132,11 @@ func (a *access) met(t term, place string) []way {
 
 // meeting narrows the ways in which a permission is granted on a place to those that also meet its terms.
 func (a *access) meeting(ways []way, terms []term, place string) []way {
+	var clause []way
 	for i := 0; i < len(terms) && len(ways) > 0; i++ {
-		ways = a.effect.together(ways, a.met(terms[i], place))
+		if clause = append(clause, a.met(terms[i], place)...); !terms[i].or {
+			ways, clause = a.effect.together(ways, clause), clause[:0]
+		}
 	}
 	return ways
 }

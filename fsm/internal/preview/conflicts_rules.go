@@ -84,7 +84,8 @@ func (d *Dependencies) changesRules(c *Change) bool {
 }
 
 func (r *ruleDependencies) changesRequirements(c *Change) bool {
-	return r.isAffected(c.ID) || slices.ContainsFunc(project.RequirementsIn(&c.Before), func(old project.RequiredPermission) bool { return r.isAffected(old.ID) })
+	had := project.PermissionsIn(project.RequirementsIn(&c.Before))
+	return r.isAffected(c.ID) || slices.ContainsFunc(had, func(old project.RequiredPermission) bool { return r.isAffected(old.ID) })
 }
 
 // changesStop counts a lifted stop whatever it was limited to, like the start of a principal in the project.

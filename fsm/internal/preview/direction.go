@@ -125,11 +125,7 @@ func (e *Effect) directionOfPermission(id ID) Direction {
 	case was.Name != now.Name: // requests use the name
 		return eitherWay
 	}
-	had, has := e.before.project.Requirements(was), e.after.project.Requirements(now)
-	hasOthers := func(these, others []project.RequiredPermission) bool {
-		return slices.ContainsFunc(these, func(r project.RequiredPermission) bool { return !slices.Contains(others, r) })
-	}
-	return Direction{MayAdd: hasOthers(had, has), MayRemove: hasOthers(has, had)}
+	return Direction{MayAdd: e.after.project.Loosens(now, e.before.project.Project), MayRemove: e.before.project.Loosens(was, e.after.project.Project)}
 }
 
 // directionOfRole compares the two versions of a role. The roles that include it can only follow, on whatever conditions.

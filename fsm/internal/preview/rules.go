@@ -26,15 +26,19 @@ type rules struct {
 	stops      map[string]limit // interns the values of stops
 }
 
-// A term is a project.Term with the number of its permission.
+// A term is a project.Term with the number of its permission. A list has the terms of one clause after the other.
 type term struct {
 	project.Term
 	permission number
+	conditions string // identifies them
+	or         bool   // the next term is an alternative
 }
 
 func (t term) isSame(other term) bool {
-	return t.permission == other.permission && t.On == other.On && t.Never == other.Never
+	return t.permission == other.permission && t.On == other.On && t.Never == other.Never && t.conditions == other.conditions && t.or == other.or
 }
+
+func (t term) takesGrant() bool { return t.conditions == "" }
 
 // stopped takes the place of the permission in the entry of a grantList that stands for a stop. It is the number of a role.
 const stopped number = 1
@@ -66,8 +70,11 @@ func (s *side) termsOf(n number) []term {
 	}
 	return cached(s.terms, n, func() (all []term) {
 		permission, _ := s.project.PermissionTable().ByNumber(n)
-		for _, t := range s.project.Terms(permission) {
-			all = append(all, term{t, project.NumberOf(t.Permission)})
+		for _, clause := range s.project.Clauses(permission) {
+			for i, t := range clause {
+				_, conditions := project.ConditionsOfTerm(t)
+				all = append(all, term{t, project.NumberOf(t.Permission), conditions, i < len(clause)-1})
+			}
 		}
 		s.project.Budget().Spend(project.ResolveSteps * (1 + len(all)))
 		return all
@@ -223,7 +230,7 @@ func (e *Effect) hasPart(s *side, group string, permissions []number) bool {
 	a := e.accessOf(s, group, e.have(s, group))
 	for _, n := range permissions {
 		terms := s.termsOf(n)
-		if !s.project.Budget().Spend(project.ResolveSteps) || len(terms) == 0 {
+		if !s.project.Budget().Spend(project.ResolveSteps) || !slices.ContainsFunc(terms, term.takesGrant) {
 			continue
 		}
 		for _, t := range slices.Concat([]term{{permission: n}}, terms) {
@@ -252,8 +259,11 @@ func (e *Effect) hasPart(s *side, group string, permissions []number) bool {
 
 // placeOfPart returns where a grant on a pattern meets a term, as near to the changes as a pattern can say. ok is false if it never does.
 func (e *Effect) placeOfPart(pattern string, t term) (place string, ok bool) {
+	if t.Never {
+		return "", false
+	}
 	if t.On != "" {
-		if pattern, ok = index.Meet(pattern, t.On); !ok || t.Never {
+		if pattern, ok = index.Meet(pattern, t.On); !ok {
 			return "", false
 		}
 		if at, _ := t.At(pattern); at != pattern {

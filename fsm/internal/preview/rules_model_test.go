@@ -61,7 +61,7 @@ func TestEffectAgreesWithRulesModel(t *testing.T) {
 func (r *rulesTest) addParents() (parents []string) {
 	p0, p1 := base.Must(r.Project().Permission("p0")), base.Must(r.Project().Permission("p1"))
 	if r.Apply(&fsm.UpdateRules{Scope: r.Scope, Permission: p0.ID, Add: []fsm.RequiredPermission{{ID: p1.ID}}})[0].Err == nil {
-		r.Model.Requires[ModelRequirement{Permission: "p0", Required: "p1"}] = true
+		r.Model.Requires[ModelRequirement{Permission: "p0", Any: [3]ModelAlternative{{Required: "p1"}}}] = true
 	}
 	for _, child := range []string{r.URI(), r.URI()} {
 		for range 3 {
@@ -142,6 +142,9 @@ func witnessOf(d fsm.Difference) (q Request, uri string) {
 	q = Request{Principal: strings.Replace(d.Principal, fsm.Everyone, "nobody", 1), Values: map[string]string{}}
 	for _, c := range d.Conditions {
 		q.Values[c.Name] = map[string]string{"flag": "on", "owner": q.Principal}[c.Name]
+		if c.Operator == fsm.NotEqual {
+			q.Values[c.Name] = "off"
+		}
 	}
 	return q, strings.ReplaceAll(d.URI, "*", "z")
 }
@@ -149,7 +152,7 @@ func witnessOf(d fsm.Difference) (q Request, uri string) {
 // isFor reports whether a difference applies to a request.
 func isFor(d fsm.Difference, q Request) bool {
 	return (d.Principal == q.Principal || d.Principal == fsm.Everyone && !fsm.IsGroup(q.Principal)) &&
-		!slices.ContainsFunc(d.Conditions, func(c fsm.Condition) bool { return q.Values[c.Name] == "" })
+		!slices.ContainsFunc(d.Conditions, func(c fsm.Condition) bool { return q.Values[c.Name] == "" || c.Operator == fsm.NotEqual })
 }
 
 func describe(all ...fsm.Difference) (texts []string) {
@@ -293,8 +296,10 @@ func (r *rulesTest) requireSentGroupsCovered(all []fsm.Difference, permission st
 func (r *rulesTest) requireUnmetCovered(all []fsm.Difference, principal, permission string, gained bool) {
 	this, other := r.sides(gained)
 	wanted, _ := this.project.Permission(permission)
-	terms := slices.DeleteFunc(this.project.Terms(wanted), func(t fsm.Term) bool { return t.On != "" })
-	if len(terms) == 0 {
+	clauses := slices.DeleteFunc(this.project.Clauses(wanted), func(c fsm.Clause) bool {
+		return slices.ContainsFunc(c, func(t fsm.Term) bool { return t.On != "" || t.Conditions() != nil })
+	})
+	if len(clauses) == 0 {
 		return
 	}
 	unstopped := *this.model
@@ -303,7 +308,9 @@ func (r *rulesTest) requireUnmetCovered(all []fsm.Difference, principal, permiss
 	has, lacks, lenient := this.model.For(q), other.model.For(q), unstopped.For(Request{Principal: principal, OnConditions: true})
 	r.requireCovered(all, q, permission, where(func(uri string) bool {
 		return has.IsGranted(permission, uri) && !lacks.IsGranted(permission, uri) &&
-			slices.ContainsFunc(terms, func(t fsm.Term) bool { return !lenient.Meets(t.Permission.Name, uri) })
+			slices.ContainsFunc(clauses, func(c fsm.Clause) bool {
+				return !slices.ContainsFunc(c, func(t fsm.Term) bool { return lenient.Meets(t.Permission.Name, uri) })
+			})
 	}), gained, true)
 }
 

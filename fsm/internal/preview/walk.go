@@ -1,6 +1,7 @@
 package preview
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/remit-io/remit/fsm/internal/eval"
@@ -106,8 +107,9 @@ func (w *walk) run() []finding {
 	if !isRerouted && w.isSame(w.permission) && !slices.ContainsFunc(w.terms, differs) {
 		return nil
 	}
+	hasChoices := slices.ContainsFunc(w.terms, func(t term) bool { return t.or })
 	// A stop can block the route of one term alone, and a term with a pattern is checked elsewhere for a linked resource.
-	w.isUneven = isRerouted || slices.ContainsFunc(w.terms, func(t term) bool { return w.this.hasStops || t.On != "" && differs(t) })
+	w.isUneven = isRerouted || slices.ContainsFunc(w.terms, func(t term) bool { return w.this.hasStops || t.On != "" && (hasChoices || differs(t)) })
 	if w.links = w.this.project.LinkIndex(); w.links != nil && w.rules.zone != nil {
 		w.links = w.rules.zone.links
 	}
@@ -142,6 +144,10 @@ func (w *walk) begin() {
 		w.addLinkedBelow(moved)
 	}
 	for _, t := range w.terms {
+		if !t.takesGrant() {
+			w.best = append(w.best, nil)
+			continue
+		}
 		best := slices.Clone(w.waysOf(public, t.permission))
 		for _, g := range own.of(t.permission) {
 			switch {
@@ -236,12 +242,22 @@ func (w *walk) visit(place string) {
 	if len(granted) == 0 {
 		return
 	}
-	var unmet *Permission
+	var unmet, onSame *Permission // the second is an alternative of the current clause that is checked on the same resource
+	var clause []way
 	ways, isBest := granted, true // whether no grant further down can meet a term in another way
 	for i, t := range w.terms {
 		met := w.this.met(t, place)
-		if ways = w.together(ways, met); len(met) == 0 && t.On == "" && unmet == nil {
-			unmet = t.Permission
+		if clause = append(clause, met...); t.On == "" && t.takesGrant() {
+			onSame = cmp.Or(onSame, t.Permission)
+		}
+		if !t.or {
+			if len(clause) == 0 {
+				unmet = cmp.Or(unmet, onSame)
+			}
+			ways, clause, onSame = w.together(ways, clause), clause[:0], nil
+		}
+		if !t.takesGrant() {
+			continue
 		}
 		if t.On != "" {
 			w.narrow(place, t.On)

@@ -1,6 +1,8 @@
 package project
 
 import (
+	"cmp"
+
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/packed"
@@ -37,8 +39,13 @@ type termProgress struct {
 	missing [base.MaxRequirements]int8
 }
 
-// meets reports whether a subject meets all terms of a rule on the URI. Its holders must be those that count for requirements.
+// meets reports whether a subject meets all clauses of a rule on the URI. Its holders must be those that count for requirements.
 func (c *Checker) meets(who *Subject, uri string, rule *rule, nearStop bool, used func(holder, uri string)) (isMet, ok bool) {
+	if rule.choices != nil {
+		if isMet, ok = c.meetsChoices(who, uri, rule, used); !isMet || rule.walks == nil {
+			return isMet, ok
+		}
+	}
 	var t termProgress
 	for i := range rule.walks {
 		w := &rule.walks[i]
@@ -61,10 +68,38 @@ func (c *Checker) meets(who *Subject, uri string, rule *rule, nearStop bool, use
 	return true, true
 }
 
+// meetsChoices tests the clauses with conditions or alternatives. It tests each term at most once, and conditions before grants.
+func (c *Checker) meetsChoices(who *Subject, uri string, rule *rule, used func(holder, uri string)) (isMet, ok bool) {
+	var met, tested termSet
+	for _, clause := range rule.choices {
+		for clause&met == 0 {
+			left := clause &^ tested
+			if left == 0 {
+				return false, true
+			}
+			i := cmp.Or(left&rule.conditional, left).first()
+			tested |= 1 << i
+			if t := &rule.terms[i]; t.conditions != nil {
+				if c.project.budget.Spend(1+len(t.conditions.text)/64) && t.conditions.isMetBy(who) {
+					met |= 1 << i
+				}
+			} else if at, matches := pathMatching(t.on, uri); matches && !t.never {
+				var held [1]bool
+				if _, _, ok := c.markUnstopped(who, at, []eval.Wanted{{Number: t.permission}}, held[:], 1, used); !ok {
+					return false, false
+				} else if held[0] {
+					met |= 1 << i
+				}
+			}
+		}
+	}
+	return true, true
+}
+
 // markByPath is a fast path that tests all terms in one walk for each holder, and reports whether that meets them all. It looks only at
 // grants that apply to the URI by its path, and at a few holders. Such a grant also applies to every path above the URI that it covers.
 func (c *Checker) markByPath(who *Subject, uri string, rule *rule, t *termProgress, used func(holder, uri string)) (isMet bool) {
-	p, left := c.project, len(rule.terms)
+	p, left := c.project, len(rule.clauses)-len(rule.choices)
 	rules := p.evaluator(who)
 	mark := func(holder string) {
 		p.closed.Walk(p.grantsOf(holder), holder, uri, p.budget, func(pattern, value string) bool {

@@ -16,7 +16,9 @@ import (
 type tracker struct {
 	// Each has a version without stops, and one with a suspended member in each tenant.
 	plain, restricted [2]*fsm.Project
-	requests          map[string][]trackerRequest // by how the principal has issue.read
+	// These have only the rule for confidential issues: by roles that everyone has, and as alternatives.
+	byRoles, direct *fsm.Project
+	requests        map[string][]trackerRequest // by how the principal has issue.read
 }
 
 type trackerRequest struct {
@@ -52,6 +54,12 @@ func newTracker(t testing.TB, tenants int) *tracker {
 			&fsm.PutGrant{Scope: m.Scope, Principal: group, URI: tenant, Roles: []ID{member}},
 		)
 		stops = append(stops, &fsm.StopOnResource{Scope: m.Scope, Principal: uuid(), URI: tenant})
+		admin := uuid()
+		all = append(all, &fsm.PutGrant{Scope: m.Scope, Principal: admin, URI: tenant, Permissions: []ID{read, visible}})
+		for name, who := range map[string]string{"reporter": direct, "admin": admin} {
+			values := map[string]string{"confidential": "true", "reporter": direct}
+			k.requests[name] = append(k.requests[name], trackerRequest{fsm.Subject{Principal: who, Values: values}, issue})
+		}
 		parents, _ := fsm.ParseRequestLinks([]fsm.Link{{Child: issue, Parent: team}})
 		for name, who := range map[string]fsm.Subject{"direct": {Principal: direct}, "group": {Principal: inGroup}, "parent": {Principal: linked, Parents: parents}} {
 			who.Values = values
@@ -60,13 +68,22 @@ func newTracker(t testing.TB, tenants int) *tracker {
 	}
 	required := []fsm.RequiredPermission{{ID: visible}, {ID: plan, On: "/ws/*"}}
 	stops = append(stops, &fsm.StopOnResource{Scope: m.Scope, Principal: fsm.Everyone, URI: k.requests["direct"][0].uri, Permissions: []ID{plan}})
-	for i, commands := range [][]fsm.Body{all, stops} {
-		m.Must(commands...)
-		k.plain[i] = m.Project()
-		m.Must(&fsm.UpdateRules{Scope: m.Scope, Permission: read, Add: required})
-		k.restricted[i] = m.Project()
-		m.Must(&fsm.UpdateRules{Scope: m.Scope, Permission: read, Remove: required})
+	m.Must(all...)
+	reporter := &fsm.PutRole{Scope: m.Scope, ID: ID{0xa6}, Name: "reporter", Permissions: []ID{visible}}
+	m.Must(reporter, &fsm.SetConditions{Scope: m.Scope, Role: reporter.ID, Conditions: []string{"reporter is principal"}},
+		&fsm.PutGrant{Scope: m.Scope, Principal: fsm.Everyone, URI: "/ws/*", Roles: []ID{reporter.ID}})
+	with := func(r ...fsm.RequiredPermission) *fsm.Project {
+		m.Must(&fsm.UpdateRules{Scope: m.Scope, Permission: read, Add: r})
+		defer m.Must(&fsm.UpdateRules{Scope: m.Scope, Permission: read, Remove: r})
+		return m.Project()
 	}
+	k.byRoles = with(required[0])
+	m.Must(&fsm.Revoke{Scope: m.Scope, Principal: fsm.Everyone, URI: "/ws/*", Roles: []ID{reporter.ID}})
+	k.direct = with(fsm.AnyOf(
+		fsm.Alternative{Conditions: []string{"confidential = false"}}, fsm.Alternative{Conditions: []string{"reporter is principal"}}, fsm.Alternative{ID: visible}))
+	k.plain[0], k.restricted[0] = m.Project(), with(required...)
+	m.Must(stops...)
+	k.plain[1], k.restricted[1] = m.Project(), with(required...)
 	return k
 }
 
@@ -80,7 +97,11 @@ func (q *trackerRequest) check(t testing.TB, p *fsm.Project) {
 func TestRestrictedCheckDoesNotAllocate(t *testing.T) {
 	k := newTracker(t, 200)
 	for name, requests := range k.requests {
-		for _, p := range append(k.plain[:], k.restricted[:]...) {
+		all := append(k.plain[:], k.direct)
+		if name != "reporter" {
+			all = append(all, k.restricted[:]...)
+		}
+		for _, p := range all {
 			if n := testing.AllocsPerRun(100, func() { requests[0].check(t, p) }); n != 0 {
 				t.Errorf("%s, with requirements %t and %d stops: %v allocations", name, p.HasRequirements(), p.ResourceStopCount(), n)
 			}
@@ -90,31 +111,43 @@ func TestRestrictedCheckDoesNotAllocate(t *testing.T) {
 
 // BenchmarkCheckRequirements reports the median ratio of a check with two requirements to the same check without, in alternating turns.
 func BenchmarkCheckRequirements(b *testing.B) {
-	const turn = 250
 	k := newTracker(b, 10_000)
 	for _, name := range []string{"direct", "group", "parent"} {
 		for i, suffix := range []string{"", "-stops"} {
 			b.Run(name+suffix, func(b *testing.B) {
-				requests, at := k.requests[name], 0
-				run := func(p *fsm.Project) time.Duration {
-					start := time.Now()
-					for range turn {
-						requests[at%len(requests)].check(b, p)
-						at++
-					}
-					return time.Since(start)
-				}
-				var ratios []float64
-				b.ReportAllocs()
-				for at < b.N {
-					without, with := run(k.plain[i]), run(k.restricted[i])
-					with += run(k.restricted[i])
-					without += run(k.plain[i])
-					ratios = append(ratios, float64(with)/float64(without))
-				}
-				slices.Sort(ratios)
-				b.ReportMetric(ratios[len(ratios)/2], "x-without")
+				compareChecks(b, k.requests[name], k.plain[i], k.restricted[i], "x-without")
 			})
 		}
 	}
+}
+
+// BenchmarkCheckAlternatives does the same for alternatives, and the same rule as conditional roles that are granted to everyone.
+func BenchmarkCheckAlternatives(b *testing.B) {
+	k := newTracker(b, 10_000)
+	for _, name := range []string{"direct", "group", "parent", "reporter", "admin"} {
+		b.Run(name, func(b *testing.B) { compareChecks(b, k.requests[name], k.byRoles, k.direct, "x-roles") })
+	}
+}
+
+func compareChecks(b *testing.B, requests []trackerRequest, baseline, compared *fsm.Project, unit string) {
+	const turn = 250
+	at := 0
+	run := func(p *fsm.Project) time.Duration {
+		start := time.Now()
+		for range turn {
+			requests[at%len(requests)].check(b, p)
+			at++
+		}
+		return time.Since(start)
+	}
+	var ratios []float64
+	b.ReportAllocs()
+	for at < b.N {
+		without, with := run(baseline), run(compared)
+		with += run(compared)
+		without += run(baseline)
+		ratios = append(ratios, float64(with)/float64(without))
+	}
+	slices.Sort(ratios)
+	b.ReportMetric(ratios[len(ratios)/2], unit)
 }

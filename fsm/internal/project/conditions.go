@@ -144,34 +144,47 @@ func (p *Project) waysOf(who *Subject, roles []*Role, wanted *Permission) (all m
 	return all
 }
 
-// NamedUsers are the sorted values of a request that some role compares with the principal.
+// NamedUsers are the sorted values of a request that some role or requirement compares with the principal.
 type NamedUsers []string
 
 // NamedUsers selects the NamedUsers from the values of a request.
 func (p *Project) NamedUsers(values map[string]string) (all NamedUsers) {
+	isIn := func(set base.OrderedSet, prefix string) bool {
+		for key := range set.From(prefix) {
+			return strings.HasPrefix(key, prefix)
+		}
+		return false
+	}
 	for name, value := range values {
-		for key := range p.userValues.From(name + " ") {
-			if strings.HasPrefix(key, name+" ") {
-				all = append(all, value)
-			}
-			break
+		if isIn(p.userValues, name+" ") || p.requirements != nil && isIn(p.requirements.userValues, name+" ") {
+			all = append(all, value)
 		}
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
 }
 
-// TestedValues returns a function that reports whether a role may have a condition on a value. In a project with many conditional roles,
-// that is so for every value.
+// TestedValues returns a function that reports whether a role or requirement may have a condition on a value. In a project with many of
+// them, that is so for every value.
 func (p *Project) TestedValues() func(name string) bool {
 	const maxRoles = 1000
-	if p.conditional.Len() > maxRoles {
+	if p.conditional.Len() > maxRoles || p.requirements != nil && p.requirements.rules.Len() > maxRoles {
 		return func(string) bool { return true }
 	}
 	tested := map[string]bool{}
-	for n := range p.conditional.All() {
-		for _, c := range base.Must(p.roles.ByNumber(n)).conditions {
+	add := func(all []eval.Condition) {
+		for _, c := range all {
 			tested[c.Name], tested[c.Other] = true, true
+		}
+	}
+	for n := range p.conditional.All() {
+		add(base.Must(p.roles.ByNumber(n)).conditions)
+	}
+	if p.requirements != nil {
+		for _, r := range p.requirements.rules.All {
+			for set := r.conditional; set != 0; set &= set - 1 {
+				add(r.terms[set.first()].conditions.all)
+			}
 		}
 	}
 	return func(name string) bool { return tested[name] }

@@ -39,6 +39,7 @@ type Denial struct {
 	// Stop is the stop for DeniedStoppedOnResource, unless it is redacted. Requirement is the first unmet one for DeniedRequirementNotMet.
 	Stop        *ResourceStop
 	Requirement *Term
+	Clause      Clause  // Requirement and its alternatives
 	Blocked     *Source // a grant that would give the permission without either; may be nil
 	// SearchedBelow is set if Reason and HeldOn describe only this subtree, because the subject has too many groups in other scopes.
 	SearchedBelow string
@@ -87,7 +88,7 @@ func (p *Project) WhyDeniedWithin(subtree string, who Subject, uri string, wante
 	d.ClosedOff, d.ClosedParent = granting.closedOff(who, uri, wanted)
 	if maxHeldOn > 0 {
 		d.HeldOn = p.heldOn(who, subtree, uri, wanted, maxHeldOn)
-		if len(d.HeldOn) == 0 && len(d.Unmet) == 0 && p.conditional.Len() > 0 {
+		if len(d.HeldOn) == 0 && len(d.Unmet) == 0 && (p.conditional.Len() > 0 || p.requirements != nil) {
 			who.OnConditions = true
 			d.HeldOn = p.heldOn(who, subtree, uri, wanted, maxHeldOn)
 			d.HeldConditionally = len(d.HeldOn) > 0

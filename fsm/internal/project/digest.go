@@ -72,7 +72,7 @@ func digestProject(d base.Digest, p *Project, level uint32) {
 			d.Add("reserved")
 		}
 		for _, required := range p.Requirements(x) {
-			d.Add("requirement", required.ID[:], []byte(required.On))
+			d.Add("requirement", required.ID[:], []byte(required.On+required.Any))
 		}
 	}
 	for r := range p.Roles("") {

@@ -68,9 +68,9 @@ func (p *Project) restriction(who Subject, uri string, wanted *Permission) (d De
 	granting, stopped := p.WithoutRequirements(), p.WithStopsOf(who.Principal, wanted)
 	if granting.whole().Allows(who, uri, wanted) {
 		d.Reason, d.Blocked = DeniedRequirementNotMet, first(granting)
-		for _, t := range p.Terms(wanted) {
-			if at, ok := t.At(uri); !ok || !granting.whole().Allows(who.Required(), at, t.Permission) {
-				d.Requirement = &t
+		for _, c := range p.Clauses(wanted) {
+			if !c.isMet(granting.whole(), who.Required(), uri) {
+				d.Requirement, d.Clause = &c[0], c
 				return d, true
 			}
 		}

@@ -50,16 +50,16 @@ func (l *holderPage) candidatesAfter(after string) iter.Seq[string] {
 	return mergedOnce(all)
 }
 
-// findCandidates takes the grantees of the permission. Where everyone is among them, the grantees of the next term are candidates too, and
-// so on. Of the remaining terms it takes only groups, which may be partial.
+// findCandidates takes the grantees of the permission. Where everyone is among them, the grantees of the next clause are candidates too, and
+// so on. Of the remaining clauses it takes only groups, which may be partial.
 func (l *holderPage) findCandidates() *candidates {
 	p, all, start := l.project, map[string]bool{}, l.project.budget.Used()
 	named := slices.DeleteFunc(slices.Clone(l.users), func(user string) bool { return IsGroup(user) || (&Subject{Principal: user}).validate() != nil })
 	hasRoom := func() bool { return p.budget.Used()-start+SortSteps*len(all) < maxCandidateSteps && p.budget.Spend(1) }
 	expanded, needsUsers := map[string]bool{}, true
-	for t, at := range l.termPlaces() {
-		toEveryone := false
-		for g := range l.granteesOf(t, at, needsUsers) {
+	for _, clause := range l.placedClauses() {
+		toEveryone := slices.ContainsFunc(clause, placedTerm.hasConditions)
+		for t, g := range l.granteesOfAny(clause, needsUsers) {
 			if !hasRoom() {
 				return &candidates{sorted: named, isLarge: true}
 			}
@@ -104,10 +104,21 @@ func (l *holderPage) stoppedWithEntries(toEveryone bool) iter.Seq[string] {
 		return none
 	case toEveryone && l.Below && p.followsLinks(l.Subject.Parents):
 		return p.resourceStops.index.Principals("")
-	case l.Subject.OnConditions:
+	case l.Subject.OnConditions || slices.ContainsFunc(l.clauses, func(c Clause) bool { return len(c) > 1 }):
 		return base.Mapped(p.stopsAround(l.URI, l.checkedPlaces(l.URI)), func(stop ResourceStop) string { return stop.Principal })
 	}
 	return none
+}
+
+// granteesOfAny is granteesOf for each term of a clause.
+func (l *holderPage) granteesOfAny(clause []placedTerm, withUsers bool) iter.Seq2[Term, index.Grant] {
+	return func(yield func(Term, index.Grant) bool) {
+		for _, t := range clause {
+			if !t.hasConditions() && base.Any(l.granteesOf(t.Term, t.at, withUsers), func(g index.Grant) bool { return !yield(t.Term, g) }) {
+				return
+			}
+		}
+	}
 }
 
 // granteesOf yields the grants that may meet a term on a resource or pattern, and some empty ones for work that found nothing. Without

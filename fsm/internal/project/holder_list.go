@@ -61,7 +61,10 @@ const (
 // After yields the steps after a place, which is empty at the beginning.
 func (l *HolderList) After(p *Project, place string) iter.Seq[HolderStep] {
 	return func(yield func(HolderStep) bool) {
-		page := &holderPage{HolderList: l, project: p, terms: p.Terms(l.Wanted), users: p.NamedUsers(l.Subject.Values), covers: map[[2]string]*Holding{}}
+		page := &holderPage{
+			HolderList: l, project: p, terms: p.Terms(l.Wanted), clauses: p.Clauses(l.Wanted), users: p.NamedUsers(l.Subject.Values),
+			covers: map[[2]string]*Holding{},
+		}
 		last, rest, _ := strings.Cut(place, "\n")
 		if part, within, _ := strings.Cut(rest, "\n"); last != "" && part != lastPart && !page.stepsOf(last, part, within, yield) {
 			return
@@ -79,6 +82,7 @@ type holderPage struct {
 	*HolderList
 	project *Project
 	terms   []Term
+	clauses []Clause
 	users   NamedUsers
 	covers  map[[2]string]*Holding // by group and place, up to maxKept; nil if the group lacks the permission
 }
@@ -152,7 +156,7 @@ func (l *holderPage) mayHaveMore(principal string) bool {
 func (l *holderPage) isCovered(access *Intersection, h *Holding) bool {
 	left := slices.Clone(h.By)
 	isCoveredBy := func(who Subject, cover *Holding) bool {
-		if cover == nil || l.Wanted == nil && keepsMore(access, l.accessOf(who), h.URI) {
+		if cover == nil || (l.Wanted == nil || access.hasChoices()) && keepsMore(access, l.accessOf(who), h.URI) {
 			return false
 		}
 		if len(cover.RequiredBy) == len(h.RequiredBy) { // so it needs no more conditions than the holding does
@@ -183,7 +187,7 @@ func (l *holderPage) isCovered(access *Intersection, h *Holding) bool {
 	return false
 }
 
-// keepsMore reports whether a principal keeps some permission under a stop that takes all of those of another entry.
+// keepsMore reports whether a principal keeps some permission or alternative under a stop that takes all of those of another entry.
 func keepsMore(access, other *Intersection, place string) bool {
 	return slices.ContainsFunc(other.StoppedIn(place), func(uri string) bool { return hasAnyAt(access, place, uri) })
 }
@@ -313,19 +317,22 @@ func (p *Project) isHolder(who Subject, group string) bool {
 
 // isPartial reports whether a group meets one of the terms, or was granted the permission, somewhere where other grants can add to that.
 func (l *holderPage) isPartial(group string) bool {
-	if !l.hasRequirements() {
+	if !l.hasRequirements() || l.Wanted != nil && !slices.ContainsFunc(l.terms, l.dependsOnMember) {
 		return false
 	}
 	p, who := l.project.WithoutRequirements(), l.subject(group, otherPart)
 	who.Actor, who.WithoutEveryone = "", true
-	for t, at := range l.termPlaces() {
+	for _, t := range slices.Concat(l.placedClauses()...) {
+		if t.hasConditions() {
+			continue
+		}
 		if !l.Below {
-			if p.Allows(who, at, t.Permission) && !l.isComplete(l.coverOf(group, l.URI)) {
+			if p.Allows(who, t.at, t.Permission) && !l.isComplete(l.coverOf(group, l.URI)) {
 				return true
 			}
 			continue
 		}
-		for _, h := range p.Intersection(who, eval.Plain(at), t.Permission).After("") {
+		for _, h := range p.Intersection(who, eval.Plain(t.at), t.Permission).After("") {
 			if h == nil || t.On != "" && depthOf(h.URI) > depthOf(t.On) {
 				continue
 			}
@@ -342,21 +349,38 @@ func (l *holderPage) isPartial(group string) bool {
 	return false
 }
 
-// termPlaces yields the permission itself and then its terms, each with the resource or pattern on which it is checked for the list. It ends
-// at a term that nothing in the list can meet.
-func (l *holderPage) termPlaces() iter.Seq2[Term, string] {
-	return func(yield func(Term, string) bool) {
-		for _, t := range slices.Concat([]Term{{Permission: l.Wanted}}, l.terms) {
+// dependsOnMember reports whether a member of a group can meet a term in a way that the group's entry does not show.
+func (l *holderPage) dependsOnMember(t Term) bool {
+	return !t.hasConditions() || len(l.users) > 0 && !l.Subject.OnConditions &&
+		slices.ContainsFunc(t.conditions.all, func(c eval.Condition) bool { return c.IsPrincipal })
+}
+
+// A placedTerm has the resource or pattern on which a term is checked for a list, unless it has conditions.
+type placedTerm struct {
+	Term
+	at string
+}
+
+// placedClauses returns the permission itself and then its clauses. It ends at one that nothing in the list can meet.
+func (l *holderPage) placedClauses() (all [][]placedTerm) {
+	for _, c := range slices.Concat([]Clause{{{Permission: l.Wanted}}}, l.clauses) {
+		var placed []placedTerm
+		for _, t := range c {
 			place, ok := l.URI, true
-			if l.Below && t.On != "" {
-				place, ok = index.Meet(place, t.On)
+			if l.Below {
+				place, ok = t.narrow(place)
 			}
 			if ok {
 				place, ok = t.At(place)
 			}
-			if !ok || !yield(t, place) {
-				return
+			if ok || t.hasConditions() {
+				placed = append(placed, placedTerm{t, place})
 			}
 		}
+		if placed == nil {
+			break
+		}
+		all = append(all, placed)
 	}
+	return all
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// An Intersection lists where a subject has a permission within a subtree, if that takes more than one grant: one for each of its terms, and
+// An Intersection lists where a subject has a permission within a subtree, if that takes more than one grant: one for each of its clauses, and
 // the same again for an actor.
 //
 // Each factor holds on a set of patterns, its Holdings. The result consists of the patterns in which one holding of each factor meets, and
@@ -27,7 +27,7 @@ type Intersection struct {
 // A factor is one thing that a subject needs.
 type factor struct {
 	who Subject
-	Term
+	Clause
 	isActor, isRequired bool
 }
 
@@ -40,14 +40,14 @@ func (p *Project) Intersection(who Subject, uri string, wanted *Permission) *Int
 	principal, actor := who.Apart()
 	// Lists of holders leave out grants to everyone, and show conditional grants with their conditions. Neither applies to the actor.
 	actor.WithoutEveryone, actor.OnConditions = false, false
-	terms := p.Terms(wanted)
+	clauses := p.Clauses(wanted)
 	for i, who := range []Subject{principal, actor} {
 		if i == 1 && who.Principal == "" {
 			break
 		}
-		x.factors = append(x.factors, factor{who, Term{Permission: wanted}, i == 1, false})
-		for _, t := range terms {
-			x.factors = append(x.factors, factor{who.Required(), t, i == 1, true})
+		x.factors = append(x.factors, factor{who, Clause{{Permission: wanted}}, i == 1, false})
+		for _, c := range clauses {
+			x.factors = append(x.factors, factor{who.Required(), c, i == 1, true})
 		}
 	}
 	p.budget.Spend(PrincipalSteps + ResolveSteps*len(x.factors))
@@ -66,31 +66,44 @@ func (x *Intersection) At(place string) (h Holding, ok bool) {
 
 // sources returns the grants that meet a factor for a place.
 func (f *factor) sources(p *Project, place string) (all []Source, more bool) {
-	at, ok := f.At(place)
-	if !ok {
-		return nil, false
-	}
-	for by, err := range p.Giving(f.who, at, f.Permission) {
-		if err != nil {
-			return all, true
+	for _, t := range f.Clause {
+		at, ok := t.At(place)
+		if !ok {
+			continue
 		}
-		all = append(all, by)
+		for by, err := range p.Giving(f.who, at, t.Permission) {
+			if more = more || err != nil; err == nil {
+				all = append(all, by)
+			}
+		}
 	}
-	return all, false
+	return all, more
 }
 
-// complete adds the sources of the other factors to a holding of the first, and reports whether each has some.
+// complete adds the sources of the other factors to a holding of the first, and reports whether each is met.
 func (x *Intersection) complete(h *Holding) bool {
 	for _, f := range x.factors[1:] {
+		var met [][]Condition
+		for _, t := range f.Clause {
+			if t.conditions != nil && t.conditions.isMetBy(&f.who) {
+				met = append(met, t.Conditions())
+			}
+		}
+		if met != nil && !f.who.OnConditions {
+			continue
+		}
 		sources, _ := f.sources(x.rest, h.URI)
 		switch {
-		case len(sources) == 0:
+		case len(sources)+len(met) == 0:
 			return false
 		case f.isActor:
 			h.ActorBy = append(h.ActorBy, sources...)
 		default:
 			if h.RequiredBy = append(h.RequiredBy, sources...); f.who.OnConditions {
-				h.Conditions = combined(h.Conditions, alternatives(sources))
+				if granted := alternatives(sources); granted != nil || len(sources) == 0 {
+					x.rest.budget.Spend(conditionSteps * len(h.Conditions) * (len(met) + len(granted)))
+					h.Conditions = combined(h.Conditions, append(met, granted...))
+				}
 			}
 		}
 	}
@@ -123,20 +136,24 @@ func alternatives(sources []Source) (all [][]Condition) {
 
 func isSameCondition(a, b Condition) bool { return a.rule().Equal(*b.rule()) }
 
-// combined returns up to maxWays alternatives that each meet one of a and one of b. nil needs no conditions.
+// combined returns up to maxWays alternatives that each meet one of a and one of b. None has all conditions of another. nil needs
+// no conditions.
 func combined(a, b [][]Condition) (all [][]Condition) {
 	if a == nil || b == nil {
 		return slices.Concat(a, b)
 	}
+	beyond := func(these, others []Condition) []Condition {
+		return slices.DeleteFunc(slices.Clone(these), func(c Condition) bool {
+			return slices.ContainsFunc(others, func(other Condition) bool { return isSameCondition(c, other) })
+		})
+	}
 	for _, first := range a {
-		for _, second := range b[:min(len(b), maxWays-len(all))] {
-			both := slices.Clone(first)
-			for _, c := range second {
-				if !slices.ContainsFunc(first, func(other Condition) bool { return isSameCondition(c, other) }) {
-					both = append(both, c)
-				}
+		for _, second := range b {
+			both := slices.Concat(first, beyond(second, first))
+			if !slices.ContainsFunc(all, func(other []Condition) bool { return len(beyond(other, both)) == 0 }) {
+				all = append(slices.DeleteFunc(all, func(other []Condition) bool { return len(beyond(both, other)) == 0 }), both)
+				all = all[:min(len(all), maxWays)]
 			}
-			all = append(all, both)
 		}
 	}
 	return all
@@ -173,16 +190,32 @@ func (x *Intersection) After(place string) iter.Seq2[string, *Holding] {
 	}
 }
 
-// guard returns the pattern that the patterns of all terms have in common.
+// guard returns the pattern that the patterns of all terms without an alternative have in common.
 func (x *Intersection) guard() (pattern string, ok bool) {
 	pattern, ok = "/", true
 	for _, f := range x.factors {
-		if f.On != "" && ok {
-			pattern, ok = index.Meet(pattern, f.On)
+		if t := f.Clause[0]; ok && len(f.Clause) == 1 && t.conditions == nil {
+			pattern, ok = t.narrow(pattern)
 		}
-		ok = ok && !f.Never
 	}
 	return pattern, ok
+}
+
+// narrow returns the part of a pattern for which a grant can meet the term.
+func (t Term) narrow(pattern string) (_ string, ok bool) {
+	if t.On == "" || t.Never {
+		return pattern, !t.Never
+	}
+	return index.Meet(pattern, t.On)
+}
+
+// branch returns the position of a named branch of the search, and where to resume within it. ok is false if an earlier page had all of it.
+// Branches must come in order of name.
+func branch(name string, path, after position) (here, within position, ok bool) {
+	if len(after) > 0 && name == after[0].InheritedOn {
+		within = after[1:]
+	}
+	return append(slices.Clip(path), Grantee{InheritedOn: name}), within, len(after) == 0 || name > after[0].InheritedOn || len(within) > 0
 }
 
 type search struct {
@@ -193,24 +226,44 @@ type search struct {
 // through narrows a place to each holding of one factor in turn, resumes after a position, and reports whether to continue. For the first
 // factor, outer has only the pattern that all terms match.
 func (s search) through(i int, outer Holding, path, after position) bool {
+	f := s.factors[i]
+	if len(f.Clause) == 1 && f.Clause[0].conditions == nil {
+		return s.throughTerm(i, f.Clause[0], outer, path, after)
+	}
+	// Only a list with conditional access gets here although conditions are met. They do not narrow the place.
+	if here, within, ok := branch("", path, after); ok && f.who.OnConditions && slices.ContainsFunc(f.Clause, Term.hasConditions) &&
+		!s.from(i+1, outer, here, within) {
+		return false
+	}
+	for n, t := range f.Clause {
+		narrowed, matches := outer, false
+		narrowed.URI, matches = t.narrow(outer.URI)
+		if here, within, ok := branch(string(rune('a'+n)), path, after); ok && matches && !s.throughTerm(i, t, narrowed, here, within) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s search) throughTerm(i int, t Term, outer Holding, path, after position) bool {
 	f, p, descendants := s.factors[i], s.first, s.Survey
 	if i > 0 {
-		at, _ := f.At(outer.URI)
-		if f.On != "" && eval.Plain(at) == at && !f.who.OnConditions { // one resource, which was tested
+		at, _ := t.At(outer.URI)
+		if t.On != "" && eval.Plain(at) == at && !f.who.OnConditions && len(f.Clause) == 1 { // one resource, which was tested
 			return true
 		}
-		p, descendants = s.rest, &Descendants{Subject: f.who, URI: eval.Plain(at), Wanted: f.Permission}
+		p, descendants = s.rest, &Descendants{Subject: f.who, URI: eval.Plain(at), Wanted: t.Permission}
 	}
-	isAny := i == 0 && f.Permission == nil && s.first.IsRestricted(nil)
+	isAny := i == 0 && t.Permission == nil && s.first.IsRestricted(nil)
 	if isAny { // what is restricted depends on the permission
 		p = p.WithoutRequirements().WithoutResourceStops()
 	}
-	holdings := p.Holdings(f.who, descendants.URI, f.Permission)
+	holdings := p.Holdings(f.who, descendants.URI, t.Permission)
 	visit := func(g Grantee, after position) bool {
 		g.Principal = f.who.Principal
 		here := append(slices.Clip(path), g)
 		h, ok := holdings.OfGrantee(g)
-		if ok = ok && (f.On == "" || depthOf(h.URI) <= depthOf(f.On)); ok {
+		if ok = ok && (t.On == "" || depthOf(h.URI) <= depthOf(t.On)); ok {
 			h, ok = s.meet(i, outer, h)
 		}
 		if !ok {
@@ -252,27 +305,66 @@ func (s search) from(i int, h Holding, here, after position) bool {
 			return s.through(i, h, here, after) && s.yield(here, nil)
 		}
 	}
+	found := h
 	if h.URI != h.GrantedOn { // a narrower place can have more sources, or be under a stop
 		h.By, h.More = s.factors[0].sources(s.first, h.URI)
 	}
 	if len(h.By) == 0 || !s.complete(&h) {
 		return s.yield(here, nil)
 	}
-	return s.yield(here, &h)
+	return s.belowStops(found, here, after) && s.yield(here, &h)
+}
+
+// belowStops searches again where a stop ends one alternative of a holding, since another can begin further down.
+func (s search) belowStops(h Holding, path, after position) bool {
+	if s.rest.resourceStops == nil || !s.hasChoices() {
+		return true
+	}
+	ends := s.stoppedIn(h.URI, func(f *factor, _ Term, uri string) bool { return len(f.Clause) > 1 && s.ends(f, h.URI, uri) })
+	for _, uri := range ends {
+		isNested := false // the search from the outer one gets there
+		for above := eval.Parent(uri); above != "/" && !isNested; above = eval.Parent(above) {
+			_, isNested = slices.BinarySearch(ends, above)
+		}
+		narrowed, applies := s.meet(1, h, Holding{URI: uri})
+		if here, within, ok := branch(uri, path, after); ok && applies && !isNested && !s.from(1, narrowed, here, within) {
+			return false
+		}
+	}
+	return true
+}
+
+func (x *Intersection) hasChoices() bool {
+	return slices.ContainsFunc(x.factors, func(f factor) bool { return len(f.Clause) > 1 })
+}
+
+// ends reports whether a factor with alternatives may not hold on a stopped resource within a pattern.
+func (x *Intersection) ends(f *factor, pattern, stopped string) bool {
+	return !index.Covers(stopped, pattern) && !f.covers(x.rest, stopped)
 }
 
 // covers reports whether a factor holds for a place so that no grant further down adds to it. A conditional one leaves room for others.
 func (f factor) covers(p *Project, place string) bool {
-	at, ok := f.At(place)
 	if f.who.OnConditions {
 		f.who.OnConditions, f.who.Values = false, nil
 	}
-	return ok && p.Allows(f.who, at, f.Permission)
+	return f.isMet(p, f.who, place)
 }
 
-// StoppedIn returns the resources on and below which a holding on a pattern does not apply because of a stop, in order. No holding starts with
-// one of them, except in a list for any permission, so clients can treat them as closed resources.
-func (x *Intersection) StoppedIn(pattern string) (all []string) {
+// StoppedIn returns the resources on and below which a holding on a pattern does not apply because of a stop, in order. What remains there,
+// through other alternatives or other permissions, has holdings of its own. So clients can treat them as closed resources.
+func (x *Intersection) StoppedIn(pattern string) []string {
+	return x.stoppedIn(pattern, func(f *factor, t Term, uri string) bool {
+		if len(f.Clause) == 1 {
+			return true
+		}
+		place, _ := index.Meet(pattern, uri)
+		return x.ends(f, pattern, uri) && x.rest.WithoutResourceStops().Meets(f.who, place, t)
+	})
+}
+
+// stoppedIn returns the resources within a pattern that have a stop of a term that matters there.
+func (x *Intersection) stoppedIn(pattern string, matters func(f *factor, t Term, uri string) bool) (all []string) {
 	p := x.rest
 	for _, own := range x.factors {
 		if p.resourceStops == nil || own.isRequired {
@@ -280,9 +372,11 @@ func (x *Intersection) StoppedIn(pattern string) (all []string) {
 		}
 		for uri, stop := range p.barrierOf(own.who.Principal, eval.Any).Within(eval.Plain(pattern), p.budget) {
 			denies := func(f factor) bool {
-				return f.isActor == own.isActor && stop.Denies(f.Permission.target()) && (f.On == "" || depthOf(uri) <= depthOf(f.On))
+				return f.isActor == own.isActor && slices.ContainsFunc(f.Clause, func(t Term) bool {
+					return !t.Never && stop.Denies(t.Permission.target()) && (t.On == "" || depthOf(uri) <= depthOf(t.On)) && matters(&f, t, uri)
+				})
 			}
-			if eval.Overlaps(pattern, uri) && (slices.ContainsFunc(x.factors, denies) || own.Permission == nil && !p.Allows(own.who, uri, nil)) {
+			if eval.Overlaps(pattern, uri) && (slices.ContainsFunc(x.factors, denies) || own.Clause[0].Permission == nil && !p.Allows(own.who, uri, nil)) {
 				all = append(all, uri)
 			}
 		}

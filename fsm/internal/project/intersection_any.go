@@ -21,13 +21,7 @@ func (s search) fromAny(h Holding, here, after position) bool {
 	}
 	for _, root := range roots {
 		for _, wanted := range permissions {
-			step, within := Grantee{InheritedOn: root + "\t" + wanted.Name}, position(nil)
-			if len(after) > 0 && step.InheritedOn < after[0].InheritedOn {
-				continue
-			} else if len(after) > 0 && step.InheritedOn == after[0].InheritedOn {
-				within = after[1:]
-			}
-			if !s.searchFor(wanted, root, h.URI, append(slices.Clip(here), step), within) {
+			if path, within, ok := branch(root+"\t"+wanted.Name, here, after); ok && !s.searchFor(wanted, root, h.URI, path, within) {
 				return false
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/index"
 )
 
@@ -128,12 +129,7 @@ func (p *Permission) bytes() int64 {
 
 func (r *Role) bytes() int64 {
 	bytes := roleBytes + TextBytes(r.Name) + TextBytes(r.Description) + 5*int64(len(r.own)+len(r.includes))
-	for _, c := range r.conditions {
-		bytes += conditionBytes + TextBytes(c.Name+c.Other) + TextBytes(strings.Join(c.Operands, "")) + operandBytes*int64(len(c.Operands))
-		if c.ComparesAddresses() {
-			bytes += rangeBytes * int64(len(c.Operands))
-		}
-	}
+	bytes += bytesOfConditions(r.conditions)
 	return bytes
 }
 
@@ -207,4 +203,14 @@ func ReplaceDefaults(o *Organisation, quotas Quotas, parts int64, by Quotas) Quo
 	replace(&quotas.Keys, o.usage.Keys, defaultQuotas.Keys, by.Keys)
 	replace(&quotas.Projects, o.usage.Projects, defaultQuotas.Projects, by.Projects)
 	return quotas
+}
+
+func bytesOfConditions(all []eval.Condition) (bytes int64) {
+	for _, c := range all {
+		bytes += conditionBytes + TextBytes(c.Name+c.Other) + TextBytes(strings.Join(c.Operands, "")) + operandBytes*int64(len(c.Operands))
+		if c.ComparesAddresses() {
+			bytes += rangeBytes * int64(len(c.Operands))
+		}
+	}
+	return bytes
 }

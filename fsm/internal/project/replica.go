@@ -103,6 +103,8 @@ func (u *ReplicaUpdate) add(kind delta.Kind, f *delta.Fields) error {
 	case delta.Closed:
 		return u.addClosed(f)
 	case delta.Requirement:
+		return u.addRequirement(&delta.Fields{f[0], f[1], f[2]})
+	case delta.Alternative:
 		return u.addRequirement(f)
 	case delta.ResourceStop:
 		return u.addResourceStop(f)
@@ -234,7 +236,7 @@ func (u *ReplicaUpdate) editRules() *requirements {
 func (u *ReplicaUpdate) addRequirement(f *delta.Fields) error {
 	n, badNumber := parseNumber(f[0])
 	required, badRequired := parseNumber(f[1])
-	if badNumber != nil || badRequired != nil || !u.editRules().load(n, requirement{required, strings.Clone(f[2])}) {
+	if badNumber != nil || badRequired != nil || !u.editRules().load(&RequirementRecord{n, required, strings.Clone(f[2]), strings.Clone(f[3]), f[4] != ""}) {
 		return errMalformed
 	}
 	return nil
@@ -266,7 +268,7 @@ func (u *ReplicaUpdate) finishRules() error {
 	if u.rules == nil {
 		return nil
 	}
-	return base.OrNil(p.deriveRequirements(u.rules))
+	return p.deriveRequirements(u.rules)
 }
 
 func (u *ReplicaUpdate) addLink(f *delta.Fields) error {

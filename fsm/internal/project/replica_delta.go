@@ -162,7 +162,13 @@ func (w *deltaWriter) header(level uint32) {
 func (w *deltaWriter) permission(x *Permission) bool {
 	ok := w.Add(delta.Permission, base.MapKey(x.ID), x.Name, decimal(x.number))
 	for _, r := range w.p.requirements.directOf(x.number) {
-		ok = w.Add(delta.Requirement, decimal(x.number), decimal(r.permission), r.on)
+		for i, a := range r {
+			if r.isPlain() {
+				ok = w.Add(delta.Requirement, decimal(x.number), decimal(a.permission), a.on)
+			} else {
+				ok = w.Add(delta.Alternative, decimal(x.number), decimal(a.permission), a.on, a.conditions.String(), delta.Flag(i > 0))
+			}
+		}
 	}
 	return ok
 }

@@ -114,7 +114,15 @@ func (p View) SameStops(other *Project) iter.Seq2[StoredStop, []*Permission] {
 // LostRequirements returns the requirements that a permission of another state has, and its counterpart here does not.
 func (p View) LostRequirements(permission *Permission, old *Project, was *Permission) []RequiredPermission {
 	return slices.DeleteFunc(old.Requirements(was), func(r RequiredPermission) bool {
-		same, ok := SameRecord(p.permissions, base.Must(old.permissions.ByID(r.ID)))
-		return ok && slices.Contains(p.requirements.directOf(permission.number), requirement{same.number, r.On})
+		var here []Alternative // without those whose permission does not exist here
+		for _, a := range r.Alternatives() {
+			if a.Conditions != nil {
+				here = append(here, a)
+			} else if same, ok := SameRecord(p.permissions, base.Must(old.permissions.ByID(a.ID))); ok {
+				here = append(here, Alternative{ID: same.ID, On: a.On})
+			}
+		}
+		resolved, _, _ := p.resolveRequirement(here)
+		return resolved.followsFrom(p.requirements.directOf(permission.number))
 	})
 }

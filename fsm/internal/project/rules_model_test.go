@@ -36,7 +36,7 @@ func TestRulesAgreeWithModel(t *testing.T) {
 	t.Logf("%d histories: %v", histories, seen)
 	for _, name := range []string{
 		"allowed with requirements", "requirement not met", "stopped", "stopped on a link", "dropped from an allowed request", "narrowed entry",
-		"stop in an entry", "member of a failing group", "exception for a member", "partial group", "conditional requirement",
+		"stop in an entry", "member of a failing group", "exception for a member", "partial group", "conditional requirement", "no alternative met",
 	} {
 		if seen[name] == 0 && histories >= 400 {
 			t.Errorf("no history had the case %q", name)
@@ -136,9 +136,13 @@ func (r *rulesTest) compareExplanation(q Request, permission, uri string) {
 		if d.Reason != fsm.DeniedRequirementNotMet || d.Blocked == nil {
 			r.Fatalf("%+v, %s on %s: got %+v, want an unmet requirement", q, permission, uri, d)
 		}
-		if at, ok := d.Requirement.At(uri); ok && model.Meets(d.Requirement.Permission.Name, at) {
-			r.Fatalf("%+v, %s on %s: %+v is met", q, permission, uri, d.Requirement)
+		for _, t := range d.Clause {
+			isUnmet := func(c fsm.Condition) bool { return !who.Meets([]string{c.String()}) }
+			if at, ok := t.At(uri); ok && model.Meets(t.Permission.Name, at) || t.Conditions() != nil && !slices.ContainsFunc(t.Conditions(), isUnmet) {
+				r.Fatalf("%+v, %s on %s: %+v is met", q, permission, uri, t)
+			}
 		}
+		r.count("no alternative met", len(d.Clause) > 1)
 		r.seen["requirement not met"]++
 	case d.Reason == fsm.DeniedStoppedOnResource:
 		stop := ModelStop{Principal: d.Stop.Principal, URI: d.Stop.URI}

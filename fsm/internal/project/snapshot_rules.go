@@ -12,11 +12,14 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// A RequirementRecord is one requirement of a permission in a snapshot.
+// A RequirementRecord is one requirement of a permission, or one alternative of that, in a snapshot.
 type RequirementRecord struct {
 	Permission number `msgpack:"permission"`
 	Required   number `msgpack:"required"`
 	On         string `msgpack:"on,omitempty"`
+	// From level 31 on, Conditions, one per line, can replace Required and On. Or continues the requirement of the previous record.
+	Conditions string `msgpack:"conditions,omitempty"`
+	Or         bool   `msgpack:"or,omitempty"`
 }
 
 // A ResourceStopRecord is a principal's stop on one resource in a snapshot.
@@ -32,7 +35,9 @@ func writeRules(w *codec.RecordWriter, p *Project) {
 	if p.requirements != nil {
 		p.requirements.rules.All(func(n number, r *rule) bool {
 			for _, required := range r.direct {
-				w.Record(codec.RecordRequirement, &RequirementRecord{n, required.permission, required.on})
+				for i, a := range required {
+					w.Record(codec.RecordRequirement, &RequirementRecord{n, a.permission, a.on, a.conditions.String(), i > 0})
+				}
 			}
 			return true
 		})
@@ -54,26 +59,37 @@ type ruleLoader struct {
 }
 
 func (b *Loader) addRequirement(r *RequirementRecord) error {
-	if b.level < base.LevelOfRules || b.project.IsBuiltIn() {
+	if b.level < base.LevelOfRules || b.project.IsBuiltIn() || b.level < base.LevelOfAlternatives && (r.Or || r.Conditions != "") {
 		return fmt.Errorf("permission %d has a requirement in a project or level that does not support them", r.Permission)
 	}
 	if b.rules.requirements == nil {
 		b.rules.requirements = b.rules.requirements.copy()
 	}
-	if !b.rules.requirements.load(r.Permission, requirement{r.Required, r.On}) {
+	if !b.rules.requirements.load(r) {
 		return fmt.Errorf("invalid or misplaced requirement of permission %d", r.Permission)
 	}
 	return nil
 }
 
-// load adds a requirement of a snapshot or a delta, unless it is invalid or out of order.
-func (r *requirements) load(permission number, added requirement) (ok bool) {
-	direct := r.directOf(permission)
-	if on, err := index.ParsePattern(added.on); added.on != "" && (err != nil || on != added.on) || len(direct) == base.MaxRequirements ||
-		len(direct) > 0 && direct[len(direct)-1].compare(added) >= 0 {
+// load adds a requirement of a snapshot or a delta, unless it is invalid.
+func (r *requirements) load(record *RequirementRecord) (ok bool) {
+	direct, a := slices.Clone(r.directOf(record.Permission)), alternative{permission: record.Required, on: record.On}
+	if on, err := index.ParsePattern(a.on); a.on != "" && (err != nil || on != a.on) || len(slices.Concat(direct...)) == base.MaxRequirements ||
+		record.Or && len(direct) == 0 {
 		return false
 	}
-	r.set(permission, append(slices.Clip(direct), added))
+	if record.Conditions != "" {
+		conditions, err := newConditionList(strings.Split(record.Conditions, "\n"))
+		if err != nil || a != (alternative{}) {
+			return false
+		}
+		a.conditions = conditions
+	}
+	if !record.Or {
+		direct = append(direct, nil)
+	}
+	direct[len(direct)-1] = append(slices.Clip(direct[len(direct)-1]), a)
+	r.set(record.Permission, direct)
 	return true
 }
 
@@ -120,5 +136,5 @@ func (b *Loader) finishRules() error {
 	}
 	err := p.deriveRequirements(loaded.requirements)
 	b.rules = ruleLoader{}
-	return base.OrNil(err)
+	return err
 }

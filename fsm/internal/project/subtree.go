@@ -218,9 +218,7 @@ func (s *surveyor) addItems(items []number) {
 			s.budget.Spend(len(own) / 2)
 			items = append(append(items, own...), role.includes...)
 		}
-		for _, required := range s.requirements.directOf(n) {
-			items = append(items, required.permission)
-		}
+		items = append(items, s.requirements.namedBy(n)...)
 	}
 }
 

@@ -1568,7 +1568,8 @@ func (x *ClosedParent) GetSource() *Source {
 // UnmetCondition is a condition that prevents a grant from applying.
 type UnmetCondition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The role that has the condition: the granted role, or one that it includes.
+	// The role that has the condition: the granted role, or one that it includes. Its name is empty
+	// for the condition of a requirement.
 	Role *v11.NamedRecord `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
 	// The resource on which the role is granted, which may contain wildcards.
 	ResourceUri string `protobuf:"bytes,2,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
@@ -4963,7 +4964,8 @@ type SetRoleConditionsResponse struct {
 	// The revision token of this write.
 	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
 	// One warning for each condition with a value that looks like a pattern, such as 10.0.0.0/8 or
-	// *@example.com. The condition was stored, and compares that value as literal text.
+	// *@example.com, or like several values or comparisons. The condition was stored, and compares
+	// that value as literal text.
 	Warnings      []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6904,8 +6906,8 @@ type UpdatePermissionRulesRequest struct {
 	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
 	// The permission name or ID.
 	Permission string `protobuf:"bytes,2,opt,name=permission,proto3" json:"permission,omitempty"`
-	// The requirements to add. A permission can have 16, including those of the permissions that it
-	// requires, and they cannot form a cycle.
+	// The requirements to add. A permission can have 16, counting each alternative and those of the
+	// permissions that it requires, and they cannot form a cycle.
 	AddRequirements []*v1.Requirement `protobuf:"bytes,3,rep,name=add_requirements,json=addRequirements,proto3" json:"add_requirements,omitempty"`
 	// The requirements to remove, which lifts a restriction. Those that the permission does not have
 	// are ignored. One that is also added stays.
@@ -7362,7 +7364,7 @@ func (x *UpdatePermissionRulesResponse) GetWarnings() []string {
 // RequirementResult says whether one requirement of an explained permission is met.
 type RequirementResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The required permission.
+	// The required permission. For conditions or alternatives, the whole requirement as text.
 	Permission string `protobuf:"bytes,1,opt,name=permission,proto3" json:"permission,omitempty"`
 	// The permission that requires it: the explained one, or another required one.
 	RequiredBy string `protobuf:"bytes,2,opt,name=required_by,json=requiredBy,proto3" json:"required_by,omitempty"`
@@ -7377,7 +7379,12 @@ type RequirementResult struct {
 	// The grants that provide it. Omitted, like the denial, if the caller cannot read the grants there.
 	Sources []*Source `protobuf:"bytes,6,rep,name=sources,proto3" json:"sources,omitempty"`
 	// Why it is not met.
-	Denial        *Denial `protobuf:"bytes,7,opt,name=denial,proto3,oneof" json:"denial,omitempty"`
+	Denial *Denial `protobuf:"bytes,7,opt,name=denial,proto3,oneof" json:"denial,omitempty"`
+	// The conditions, if it has those in place of a permission. The denial names the unmet ones.
+	Conditions []string `protobuf:"bytes,8,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	// The result of each alternative, if it has several. They have no alternatives of their own. If
+	// one has requirements, the list of results repeats this one with each of those in its place.
+	Alternatives  []*RequirementResult `protobuf:"bytes,9,rep,name=alternatives,proto3" json:"alternatives,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7457,6 +7464,20 @@ func (x *RequirementResult) GetSources() []*Source {
 func (x *RequirementResult) GetDenial() *Denial {
 	if x != nil {
 		return x.Denial
+	}
+	return nil
+}
+
+func (x *RequirementResult) GetConditions() []string {
+	if x != nil {
+		return x.Conditions
+	}
+	return nil
+}
+
+func (x *RequirementResult) GetAlternatives() []*RequirementResult {
+	if x != nil {
+		return x.Alternatives
 	}
 	return nil
 }
@@ -9196,6 +9217,116 @@ func (x *NamedPrincipal) GetDisplayName() string {
 	return ""
 }
 
+// ParseConditionsRequest contains conditions as people write them.
+type ParseConditionsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// Up to 10 comparisons in total. Quote a value that could be taken for more than text.
+	Conditions    []string `protobuf:"bytes,2,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ParseConditionsRequest) Reset() {
+	*x = ParseConditionsRequest{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[104]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ParseConditionsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ParseConditionsRequest) ProtoMessage() {}
+
+func (x *ParseConditionsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[104]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ParseConditionsRequest.ProtoReflect.Descriptor instead.
+func (*ParseConditionsRequest) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{104}
+}
+
+func (x *ParseConditionsRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *ParseConditionsRequest) GetConditions() []string {
+	if x != nil {
+		return x.Conditions
+	}
+	return nil
+}
+
+// ParseConditionsResponse contains the comparisons.
+type ParseConditionsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One comparison each, with quotes where they are needed, as SetRoleConditions takes them.
+	Conditions []string `protobuf:"bytes,1,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	// One warning for each value that looks like a pattern, but is compared as literal text.
+	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ParseConditionsResponse) Reset() {
+	*x = ParseConditionsResponse{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[105]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ParseConditionsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ParseConditionsResponse) ProtoMessage() {}
+
+func (x *ParseConditionsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[105]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ParseConditionsResponse.ProtoReflect.Descriptor instead.
+func (*ParseConditionsResponse) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{105}
+}
+
+func (x *ParseConditionsResponse) GetConditions() []string {
+	if x != nil {
+		return x.Conditions
+	}
+	return nil
+}
+
+func (x *ParseConditionsResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
 var File_proto_access_v1_access_service_proto protoreflect.FileDescriptor
 
 const file_proto_access_v1_access_service_proto_rawDesc = "" +
@@ -9937,7 +10068,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\achanged\x18\x03 \x01(\bH\x00R\achanged\x88\x01\x01\x12\x1a\n" +
 	"\bwarnings\x18\x04 \x03(\tR\bwarningsB\n" +
 	"\n" +
-	"\b_changed\"\x81\x02\n" +
+	"\b_changed\"\xe3\x02\n" +
 	"\x11RequirementResult\x12\x1e\n" +
 	"\n" +
 	"permission\x18\x01 \x01(\tR\n" +
@@ -9948,7 +10079,11 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\fresource_uri\x18\x04 \x01(\tR\vresourceUri\x12\x10\n" +
 	"\x03met\x18\x05 \x01(\bR\x03met\x12+\n" +
 	"\asources\x18\x06 \x03(\v2\x11.access.v1.SourceR\asources\x12.\n" +
-	"\x06denial\x18\a \x01(\v2\x11.access.v1.DenialH\x00R\x06denial\x88\x01\x01B\t\n" +
+	"\x06denial\x18\a \x01(\v2\x11.access.v1.DenialH\x00R\x06denial\x88\x01\x01\x12\x1e\n" +
+	"\n" +
+	"conditions\x18\b \x03(\tR\n" +
+	"conditions\x12@\n" +
+	"\falternatives\x18\t \x03(\v2\x1c.access.v1.RequirementResultR\falternativesB\t\n" +
 	"\a_denial\"\x92\x01\n" +
 	"\fResourceStop\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12\x1a\n" +
@@ -10106,7 +10241,17 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x05token\x18\x02 \x01(\tR\x05token\"V\n" +
 	"\x0eNamedPrincipal\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12!\n" +
-	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName*\xd0\x01\n" +
+	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\"[\n" +
+	"\x16ParseConditionsRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x1e\n" +
+	"\n" +
+	"conditions\x18\x02 \x03(\tR\n" +
+	"conditions\"U\n" +
+	"\x17ParseConditionsResponse\x12\x1e\n" +
+	"\n" +
+	"conditions\x18\x01 \x03(\tR\n" +
+	"conditions\x12\x1a\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings*\xd0\x01\n" +
 	"\fDenialReason\x12\x1d\n" +
 	"\x19DENIAL_REASON_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12NO_SUCH_PERMISSION\x10\x01\x12\x11\n" +
@@ -10153,7 +10298,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\n" +
 	"WRONG_LINK\x10\x02\x12\x13\n" +
 	"\x0fWRONG_CONDITION\x10\x03\x12\x0f\n" +
-	"\vWRONG_VALUE\x10\x042\xff\x19\n" +
+	"\vWRONG_VALUE\x10\x042\xd9\x1a\n" +
 	"\rAccessService\x12I\n" +
 	"\n" +
 	"BatchCheck\x12\x1c.access.v1.BatchCheckRequest\x1a\x1d.access.v1.BatchCheckResponse\x12=\n" +
@@ -10188,6 +10333,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\tListLinks\x12\x1b.access.v1.ListLinksRequest\x1a\x1c.access.v1.ListLinksResponse\x12R\n" +
 	"\rGetListFilter\x12\x1f.access.v1.GetListFilterRequest\x1a .access.v1.GetListFilterResponse\x12j\n" +
 	"\x15UpdatePermissionRules\x12'.access.v1.UpdatePermissionRulesRequest\x1a(.access.v1.UpdatePermissionRulesResponse\x12X\n" +
+	"\x0fParseConditions\x12!.access.v1.ParseConditionsRequest\x1a\".access.v1.ParseConditionsResponse\x12X\n" +
 	"\x0fSplitPermission\x12!.access.v1.SplitPermissionRequest\x1a\".access.v1.SplitPermissionResponse\x12U\n" +
 	"\x0eStopOnResource\x12 .access.v1.StopOnResourceRequest\x1a!.access.v1.StopOnResourceResponse\x12X\n" +
 	"\x0fStartOnResource\x12!.access.v1.StartOnResourceRequest\x1a\".access.v1.StartOnResourceResponse\x12^\n" +
@@ -10210,7 +10356,7 @@ func file_proto_access_v1_access_service_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_access_v1_access_service_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 116)
+var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 118)
 var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(DenialReason)(0),                     // 0: access.v1.DenialReason
 	(Operator)(0),                         // 1: access.v1.Operator
@@ -10320,65 +10466,67 @@ var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(*DescribePrincipalsRequest)(nil),     // 105: access.v1.DescribePrincipalsRequest
 	(*DescribePrincipalsResponse)(nil),    // 106: access.v1.DescribePrincipalsResponse
 	(*NamedPrincipal)(nil),                // 107: access.v1.NamedPrincipal
-	nil,                                   // 108: access.v1.Question.ValuesEntry
-	nil,                                   // 109: access.v1.Problem.MetadataEntry
-	nil,                                   // 110: access.v1.FilterRequest.ValuesEntry
-	nil,                                   // 111: access.v1.ExplainRequest.ValuesEntry
-	nil,                                   // 112: access.v1.ListHoldersRequest.ValuesEntry
-	nil,                                   // 113: access.v1.ListResourcesRequest.ValuesEntry
-	nil,                                   // 114: access.v1.ListHeldPermissionsRequest.ValuesEntry
-	nil,                                   // 115: access.v1.GetListFilterRequest.ValueTemplatesEntry
-	nil,                                   // 116: access.v1.GetListFilterRequest.ValuesEntry
-	nil,                                   // 117: access.v1.GetListFilterRequest.FixedColumnsEntry
-	nil,                                   // 118: access.v1.ResourceTypes.RequestValuesEntry
-	nil,                                   // 119: access.v1.ResourceType.ValuesEntry
-	(v1.Consistency)(0),                   // 120: permissions.v1.Consistency
-	(*v1.Acting)(nil),                     // 121: permissions.v1.Acting
-	(*v1.Link)(nil),                       // 122: permissions.v1.Link
-	(*v1.Omitted)(nil),                    // 123: permissions.v1.Omitted
-	(*v11.NamedRecord)(nil),               // 124: history.v1.NamedRecord
-	(*v11.Event)(nil),                     // 125: history.v1.Event
-	(*timestamppb.Timestamp)(nil),         // 126: google.protobuf.Timestamp
-	(*v12.PaginationRequest)(nil),         // 127: pagination.v1.PaginationRequest
-	(*v12.PaginationResponse)(nil),        // 128: pagination.v1.PaginationResponse
-	(*v1.Role)(nil),                       // 129: permissions.v1.Role
-	(*v1.IncludedRoles)(nil),              // 130: permissions.v1.IncludedRoles
-	(*v1.Requirement)(nil),                // 131: permissions.v1.Requirement
-	(*v1.Permission)(nil),                 // 132: permissions.v1.Permission
-	(v11.RecordType)(0),                   // 133: history.v1.RecordType
+	(*ParseConditionsRequest)(nil),        // 108: access.v1.ParseConditionsRequest
+	(*ParseConditionsResponse)(nil),       // 109: access.v1.ParseConditionsResponse
+	nil,                                   // 110: access.v1.Question.ValuesEntry
+	nil,                                   // 111: access.v1.Problem.MetadataEntry
+	nil,                                   // 112: access.v1.FilterRequest.ValuesEntry
+	nil,                                   // 113: access.v1.ExplainRequest.ValuesEntry
+	nil,                                   // 114: access.v1.ListHoldersRequest.ValuesEntry
+	nil,                                   // 115: access.v1.ListResourcesRequest.ValuesEntry
+	nil,                                   // 116: access.v1.ListHeldPermissionsRequest.ValuesEntry
+	nil,                                   // 117: access.v1.GetListFilterRequest.ValueTemplatesEntry
+	nil,                                   // 118: access.v1.GetListFilterRequest.ValuesEntry
+	nil,                                   // 119: access.v1.GetListFilterRequest.FixedColumnsEntry
+	nil,                                   // 120: access.v1.ResourceTypes.RequestValuesEntry
+	nil,                                   // 121: access.v1.ResourceType.ValuesEntry
+	(v1.Consistency)(0),                   // 122: permissions.v1.Consistency
+	(*v1.Acting)(nil),                     // 123: permissions.v1.Acting
+	(*v1.Link)(nil),                       // 124: permissions.v1.Link
+	(*v1.Omitted)(nil),                    // 125: permissions.v1.Omitted
+	(*v11.NamedRecord)(nil),               // 126: history.v1.NamedRecord
+	(*v11.Event)(nil),                     // 127: history.v1.Event
+	(*timestamppb.Timestamp)(nil),         // 128: google.protobuf.Timestamp
+	(*v12.PaginationRequest)(nil),         // 129: pagination.v1.PaginationRequest
+	(*v12.PaginationResponse)(nil),        // 130: pagination.v1.PaginationResponse
+	(*v1.Role)(nil),                       // 131: permissions.v1.Role
+	(*v1.IncludedRoles)(nil),              // 132: permissions.v1.IncludedRoles
+	(*v1.Requirement)(nil),                // 133: permissions.v1.Requirement
+	(*v1.Permission)(nil),                 // 134: permissions.v1.Permission
+	(v11.RecordType)(0),                   // 135: history.v1.RecordType
 }
 var file_proto_access_v1_access_service_proto_depIdxs = []int32{
 	5,   // 0: access.v1.BatchCheckRequest.checks:type_name -> access.v1.Question
-	120, // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
-	121, // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
-	108, // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
-	122, // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
+	122, // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
+	123, // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
+	110, // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
+	124, // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
 	7,   // 5: access.v1.BatchCheckResponse.results:type_name -> access.v1.Answer
 	8,   // 6: access.v1.Answer.error:type_name -> access.v1.Problem
-	109, // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
-	120, // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
-	121, // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
-	110, // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
-	122, // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
-	120, // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
-	121, // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
-	111, // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
-	122, // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
+	111, // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
+	122, // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
+	123, // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
+	112, // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
+	124, // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
+	122, // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
+	123, // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
+	113, // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
+	124, // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
 	13,  // 16: access.v1.ExplainResponse.sources:type_name -> access.v1.Source
 	14,  // 17: access.v1.ExplainResponse.denial:type_name -> access.v1.Denial
 	12,  // 18: access.v1.ExplainResponse.actor:type_name -> access.v1.ExplainResponse
 	84,  // 19: access.v1.ExplainResponse.requirements:type_name -> access.v1.RequirementResult
-	123, // 20: access.v1.ExplainResponse.omitted:type_name -> permissions.v1.Omitted
+	125, // 20: access.v1.ExplainResponse.omitted:type_name -> permissions.v1.Omitted
 	96,  // 21: access.v1.ExplainResponse.type_error:type_name -> access.v1.TypeError
-	124, // 22: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
-	124, // 23: access.v1.Source.roles:type_name -> history.v1.NamedRecord
-	125, // 24: access.v1.Source.granted:type_name -> history.v1.Event
-	124, // 25: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
-	126, // 26: access.v1.Source.until:type_name -> google.protobuf.Timestamp
-	122, // 27: access.v1.Source.links:type_name -> permissions.v1.Link
+	126, // 22: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
+	126, // 23: access.v1.Source.roles:type_name -> history.v1.NamedRecord
+	127, // 24: access.v1.Source.granted:type_name -> history.v1.Event
+	126, // 25: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
+	128, // 26: access.v1.Source.until:type_name -> google.protobuf.Timestamp
+	124, // 27: access.v1.Source.links:type_name -> permissions.v1.Link
 	0,   // 28: access.v1.Denial.reason:type_name -> access.v1.DenialReason
-	124, // 29: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
-	125, // 30: access.v1.Denial.revoked:type_name -> history.v1.Event
+	126, // 29: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
+	127, // 30: access.v1.Denial.revoked:type_name -> history.v1.Event
 	13,  // 31: access.v1.Denial.closed_off:type_name -> access.v1.Source
 	16,  // 32: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
 	15,  // 33: access.v1.Denial.closed_parent:type_name -> access.v1.ClosedParent
@@ -10386,211 +10534,214 @@ var file_proto_access_v1_access_service_proto_depIdxs = []int32{
 	13,  // 35: access.v1.Denial.blocked:type_name -> access.v1.Source
 	97,  // 36: access.v1.Denial.chain_ends:type_name -> access.v1.ChainEnd
 	13,  // 37: access.v1.ClosedParent.source:type_name -> access.v1.Source
-	124, // 38: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
-	127, // 39: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	120, // 40: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
-	112, // 41: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
-	122, // 42: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
+	126, // 38: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
+	129, // 39: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	122, // 40: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
+	114, // 41: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
+	124, // 42: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
 	19,  // 43: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
-	128, // 44: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	123, // 45: access.v1.ListHoldersResponse.omitted:type_name -> permissions.v1.Omitted
+	130, // 44: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	125, // 45: access.v1.ListHoldersResponse.omitted:type_name -> permissions.v1.Omitted
 	96,  // 46: access.v1.ListHoldersResponse.type_error:type_name -> access.v1.TypeError
 	13,  // 47: access.v1.Holder.sources:type_name -> access.v1.Source
 	86,  // 48: access.v1.Holder.exceptions:type_name -> access.v1.HolderException
-	127, // 49: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	120, // 50: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	121, // 51: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
-	113, // 52: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
-	122, // 53: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
-	128, // 54: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	129, // 49: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	122, // 50: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	123, // 51: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
+	115, // 52: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
+	124, // 53: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
+	130, // 54: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	19,  // 55: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
-	127, // 56: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	120, // 57: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
-	121, // 58: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
-	114, // 59: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
-	122, // 60: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
-	128, // 61: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	129, // 56: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	122, // 57: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
+	123, // 58: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
+	116, // 59: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
+	124, // 60: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
+	130, // 61: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	25,  // 62: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
-	120, // 63: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
+	122, // 63: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
 	27,  // 64: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
-	126, // 65: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
-	125, // 66: access.v1.GrantDescription.granted:type_name -> history.v1.Event
-	126, // 67: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
-	120, // 68: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
+	128, // 65: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
+	127, // 66: access.v1.GrantDescription.granted:type_name -> history.v1.Event
+	128, // 67: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
+	122, // 68: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
 	72,  // 69: access.v1.SearchResponse.named_resources:type_name -> access.v1.Resource
 	107, // 70: access.v1.SearchResponse.named_principals:type_name -> access.v1.NamedPrincipal
-	127, // 71: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	120, // 72: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	128, // 73: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	127, // 74: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	120, // 75: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
+	129, // 71: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	122, // 72: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	130, // 73: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	129, // 74: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	122, // 75: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
 	34,  // 76: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
-	128, // 77: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	126, // 78: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
-	124, // 79: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
-	124, // 80: access.v1.Ending.role:type_name -> history.v1.NamedRecord
-	126, // 81: access.v1.Group.until:type_name -> google.protobuf.Timestamp
+	130, // 77: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	128, // 78: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
+	126, // 79: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
+	126, // 80: access.v1.Ending.role:type_name -> history.v1.NamedRecord
+	128, // 81: access.v1.Group.until:type_name -> google.protobuf.Timestamp
 	37,  // 82: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
-	120, // 83: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
+	122, // 83: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
 	37,  // 84: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
-	127, // 85: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	120, // 86: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	129, // 85: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	122, // 86: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
 	37,  // 87: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
-	128, // 88: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	126, // 89: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	126, // 90: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	127, // 91: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	120, // 92: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
+	130, // 88: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	128, // 89: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	128, // 90: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	129, // 91: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	122, // 92: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
 	52,  // 93: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
-	128, // 94: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	126, // 95: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
-	129, // 96: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
+	130, // 94: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	128, // 95: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
+	131, // 96: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
 	57,  // 97: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
-	126, // 98: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
-	127, // 99: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	120, // 100: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	128, // 101: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	130, // 102: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
-	129, // 103: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
-	127, // 104: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	120, // 105: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
-	129, // 106: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
-	128, // 107: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	128, // 98: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
+	129, // 99: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	122, // 100: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	130, // 101: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	132, // 102: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
+	131, // 103: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
+	129, // 104: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	122, // 105: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
+	131, // 106: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
+	130, // 107: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	37,  // 108: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
-	127, // 109: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	120, // 110: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	129, // 109: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	122, // 110: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
 	37,  // 111: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
-	128, // 112: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	120, // 113: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	130, // 112: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	122, // 113: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
 	72,  // 114: access.v1.DescribeResourcesResponse.resources:type_name -> access.v1.Resource
-	127, // 115: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	120, // 116: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
-	122, // 117: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
-	128, // 118: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	122, // 119: access.v1.GetListFilterRequest.parent_templates:type_name -> permissions.v1.Link
-	115, // 120: access.v1.GetListFilterRequest.value_templates:type_name -> access.v1.GetListFilterRequest.ValueTemplatesEntry
-	116, // 121: access.v1.GetListFilterRequest.values:type_name -> access.v1.GetListFilterRequest.ValuesEntry
-	121, // 122: access.v1.GetListFilterRequest.acting:type_name -> permissions.v1.Acting
-	120, // 123: access.v1.GetListFilterRequest.consistency:type_name -> permissions.v1.Consistency
-	117, // 124: access.v1.GetListFilterRequest.fixed_columns:type_name -> access.v1.GetListFilterRequest.FixedColumnsEntry
+	129, // 115: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	122, // 116: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
+	124, // 117: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
+	130, // 118: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	124, // 119: access.v1.GetListFilterRequest.parent_templates:type_name -> permissions.v1.Link
+	117, // 120: access.v1.GetListFilterRequest.value_templates:type_name -> access.v1.GetListFilterRequest.ValueTemplatesEntry
+	118, // 121: access.v1.GetListFilterRequest.values:type_name -> access.v1.GetListFilterRequest.ValuesEntry
+	123, // 122: access.v1.GetListFilterRequest.acting:type_name -> permissions.v1.Acting
+	122, // 123: access.v1.GetListFilterRequest.consistency:type_name -> permissions.v1.Consistency
+	119, // 124: access.v1.GetListFilterRequest.fixed_columns:type_name -> access.v1.GetListFilterRequest.FixedColumnsEntry
 	77,  // 125: access.v1.GetListFilterResponse.filter:type_name -> access.v1.Expression
 	77,  // 126: access.v1.GetListFilterResponse.candidates:type_name -> access.v1.Expression
 	1,   // 127: access.v1.Expression.operator:type_name -> access.v1.Operator
 	77,  // 128: access.v1.Expression.operands:type_name -> access.v1.Expression
 	78,  // 129: access.v1.Expression.columns:type_name -> access.v1.Column
 	2,   // 130: access.v1.Column.type:type_name -> access.v1.ColumnType
-	131, // 131: access.v1.UpdatePermissionRulesRequest.add_requirements:type_name -> permissions.v1.Requirement
-	131, // 132: access.v1.UpdatePermissionRulesRequest.remove_requirements:type_name -> permissions.v1.Requirement
+	133, // 131: access.v1.UpdatePermissionRulesRequest.add_requirements:type_name -> permissions.v1.Requirement
+	133, // 132: access.v1.UpdatePermissionRulesRequest.remove_requirements:type_name -> permissions.v1.Requirement
 	82,  // 133: access.v1.SplitPermissionResponse.counts:type_name -> access.v1.SplitCounts
-	132, // 134: access.v1.SplitPermissionResponse.permission:type_name -> permissions.v1.Permission
-	132, // 135: access.v1.UpdatePermissionRulesResponse.permission:type_name -> permissions.v1.Permission
+	134, // 134: access.v1.SplitPermissionResponse.permission:type_name -> permissions.v1.Permission
+	134, // 135: access.v1.UpdatePermissionRulesResponse.permission:type_name -> permissions.v1.Permission
 	13,  // 136: access.v1.RequirementResult.sources:type_name -> access.v1.Source
 	14,  // 137: access.v1.RequirementResult.denial:type_name -> access.v1.Denial
-	57,  // 138: access.v1.StopOnResourceResponse.nodes:type_name -> access.v1.StopReceipt
-	89,  // 139: access.v1.StopOnResourceResponse.remaining:type_name -> access.v1.RemainingAccess
-	127, // 140: access.v1.ListResourceStopsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	120, // 141: access.v1.ListResourceStopsRequest.consistency:type_name -> permissions.v1.Consistency
-	85,  // 142: access.v1.ListResourceStopsResponse.stops:type_name -> access.v1.ResourceStop
-	128, // 143: access.v1.ListResourceStopsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	95,  // 144: access.v1.ResourceTypes.types:type_name -> access.v1.ResourceType
-	118, // 145: access.v1.ResourceTypes.request_values:type_name -> access.v1.ResourceTypes.RequestValuesEntry
-	122, // 146: access.v1.ResourceType.parents:type_name -> permissions.v1.Link
-	119, // 147: access.v1.ResourceType.values:type_name -> access.v1.ResourceType.ValuesEntry
-	3,   // 148: access.v1.TypeError.kind:type_name -> access.v1.TypeErrorKind
-	122, // 149: access.v1.ChainEnd.links:type_name -> permissions.v1.Link
-	120, // 150: access.v1.GetResourceTypesRequest.consistency:type_name -> permissions.v1.Consistency
-	94,  // 151: access.v1.GetResourceTypesResponse.resource_types:type_name -> access.v1.ResourceTypes
-	94,  // 152: access.v1.SetResourceTypesRequest.resource_types:type_name -> access.v1.ResourceTypes
-	94,  // 153: access.v1.ListStoredTypeErrorsRequest.resource_types:type_name -> access.v1.ResourceTypes
-	127, // 154: access.v1.ListStoredTypeErrorsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	120, // 155: access.v1.ListStoredTypeErrorsRequest.consistency:type_name -> permissions.v1.Consistency
-	104, // 156: access.v1.ListStoredTypeErrorsResponse.errors:type_name -> access.v1.StoredTypeError
-	128, // 157: access.v1.ListStoredTypeErrorsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	96,  // 158: access.v1.StoredTypeError.error:type_name -> access.v1.TypeError
-	133, // 159: access.v1.StoredTypeError.record_type:type_name -> history.v1.RecordType
-	120, // 160: access.v1.DescribePrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	107, // 161: access.v1.DescribePrincipalsResponse.principals:type_name -> access.v1.NamedPrincipal
-	4,   // 162: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
-	9,   // 163: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
-	11,  // 164: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
-	17,  // 165: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
-	20,  // 166: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
-	22,  // 167: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
-	24,  // 168: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
-	28,  // 169: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
-	30,  // 170: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
-	32,  // 171: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
-	35,  // 172: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
-	38,  // 173: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
-	40,  // 174: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
-	42,  // 175: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
-	44,  // 176: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
-	46,  // 177: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
-	48,  // 178: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
-	50,  // 179: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
-	53,  // 180: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
-	55,  // 181: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
-	58,  // 182: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
-	60,  // 183: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
-	62,  // 184: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
-	64,  // 185: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
-	66,  // 186: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
-	68,  // 187: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
-	70,  // 188: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
-	73,  // 189: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
-	75,  // 190: access.v1.AccessService.GetListFilter:input_type -> access.v1.GetListFilterRequest
-	79,  // 191: access.v1.AccessService.UpdatePermissionRules:input_type -> access.v1.UpdatePermissionRulesRequest
-	80,  // 192: access.v1.AccessService.SplitPermission:input_type -> access.v1.SplitPermissionRequest
-	87,  // 193: access.v1.AccessService.StopOnResource:input_type -> access.v1.StopOnResourceRequest
-	90,  // 194: access.v1.AccessService.StartOnResource:input_type -> access.v1.StartOnResourceRequest
-	92,  // 195: access.v1.AccessService.ListResourceStops:input_type -> access.v1.ListResourceStopsRequest
-	98,  // 196: access.v1.AccessService.GetResourceTypes:input_type -> access.v1.GetResourceTypesRequest
-	100, // 197: access.v1.AccessService.SetResourceTypes:input_type -> access.v1.SetResourceTypesRequest
-	102, // 198: access.v1.AccessService.ListStoredTypeErrors:input_type -> access.v1.ListStoredTypeErrorsRequest
-	105, // 199: access.v1.AccessService.DescribePrincipals:input_type -> access.v1.DescribePrincipalsRequest
-	6,   // 200: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
-	10,  // 201: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
-	12,  // 202: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
-	18,  // 203: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
-	21,  // 204: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
-	23,  // 205: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
-	26,  // 206: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
-	29,  // 207: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
-	31,  // 208: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
-	33,  // 209: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
-	36,  // 210: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
-	39,  // 211: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
-	41,  // 212: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
-	43,  // 213: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
-	45,  // 214: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
-	47,  // 215: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
-	49,  // 216: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
-	51,  // 217: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
-	54,  // 218: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
-	56,  // 219: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
-	59,  // 220: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
-	61,  // 221: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
-	63,  // 222: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
-	65,  // 223: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
-	67,  // 224: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
-	69,  // 225: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
-	71,  // 226: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
-	74,  // 227: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
-	76,  // 228: access.v1.AccessService.GetListFilter:output_type -> access.v1.GetListFilterResponse
-	83,  // 229: access.v1.AccessService.UpdatePermissionRules:output_type -> access.v1.UpdatePermissionRulesResponse
-	81,  // 230: access.v1.AccessService.SplitPermission:output_type -> access.v1.SplitPermissionResponse
-	88,  // 231: access.v1.AccessService.StopOnResource:output_type -> access.v1.StopOnResourceResponse
-	91,  // 232: access.v1.AccessService.StartOnResource:output_type -> access.v1.StartOnResourceResponse
-	93,  // 233: access.v1.AccessService.ListResourceStops:output_type -> access.v1.ListResourceStopsResponse
-	99,  // 234: access.v1.AccessService.GetResourceTypes:output_type -> access.v1.GetResourceTypesResponse
-	101, // 235: access.v1.AccessService.SetResourceTypes:output_type -> access.v1.SetResourceTypesResponse
-	103, // 236: access.v1.AccessService.ListStoredTypeErrors:output_type -> access.v1.ListStoredTypeErrorsResponse
-	106, // 237: access.v1.AccessService.DescribePrincipals:output_type -> access.v1.DescribePrincipalsResponse
-	200, // [200:238] is the sub-list for method output_type
-	162, // [162:200] is the sub-list for method input_type
-	162, // [162:162] is the sub-list for extension type_name
-	162, // [162:162] is the sub-list for extension extendee
-	0,   // [0:162] is the sub-list for field type_name
+	84,  // 138: access.v1.RequirementResult.alternatives:type_name -> access.v1.RequirementResult
+	57,  // 139: access.v1.StopOnResourceResponse.nodes:type_name -> access.v1.StopReceipt
+	89,  // 140: access.v1.StopOnResourceResponse.remaining:type_name -> access.v1.RemainingAccess
+	129, // 141: access.v1.ListResourceStopsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	122, // 142: access.v1.ListResourceStopsRequest.consistency:type_name -> permissions.v1.Consistency
+	85,  // 143: access.v1.ListResourceStopsResponse.stops:type_name -> access.v1.ResourceStop
+	130, // 144: access.v1.ListResourceStopsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	95,  // 145: access.v1.ResourceTypes.types:type_name -> access.v1.ResourceType
+	120, // 146: access.v1.ResourceTypes.request_values:type_name -> access.v1.ResourceTypes.RequestValuesEntry
+	124, // 147: access.v1.ResourceType.parents:type_name -> permissions.v1.Link
+	121, // 148: access.v1.ResourceType.values:type_name -> access.v1.ResourceType.ValuesEntry
+	3,   // 149: access.v1.TypeError.kind:type_name -> access.v1.TypeErrorKind
+	124, // 150: access.v1.ChainEnd.links:type_name -> permissions.v1.Link
+	122, // 151: access.v1.GetResourceTypesRequest.consistency:type_name -> permissions.v1.Consistency
+	94,  // 152: access.v1.GetResourceTypesResponse.resource_types:type_name -> access.v1.ResourceTypes
+	94,  // 153: access.v1.SetResourceTypesRequest.resource_types:type_name -> access.v1.ResourceTypes
+	94,  // 154: access.v1.ListStoredTypeErrorsRequest.resource_types:type_name -> access.v1.ResourceTypes
+	129, // 155: access.v1.ListStoredTypeErrorsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	122, // 156: access.v1.ListStoredTypeErrorsRequest.consistency:type_name -> permissions.v1.Consistency
+	104, // 157: access.v1.ListStoredTypeErrorsResponse.errors:type_name -> access.v1.StoredTypeError
+	130, // 158: access.v1.ListStoredTypeErrorsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	96,  // 159: access.v1.StoredTypeError.error:type_name -> access.v1.TypeError
+	135, // 160: access.v1.StoredTypeError.record_type:type_name -> history.v1.RecordType
+	122, // 161: access.v1.DescribePrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	107, // 162: access.v1.DescribePrincipalsResponse.principals:type_name -> access.v1.NamedPrincipal
+	4,   // 163: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
+	9,   // 164: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
+	11,  // 165: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
+	17,  // 166: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
+	20,  // 167: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
+	22,  // 168: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
+	24,  // 169: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
+	28,  // 170: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
+	30,  // 171: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
+	32,  // 172: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
+	35,  // 173: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
+	38,  // 174: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
+	40,  // 175: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
+	42,  // 176: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
+	44,  // 177: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
+	46,  // 178: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
+	48,  // 179: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
+	50,  // 180: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
+	53,  // 181: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
+	55,  // 182: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
+	58,  // 183: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
+	60,  // 184: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
+	62,  // 185: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
+	64,  // 186: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
+	66,  // 187: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
+	68,  // 188: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
+	70,  // 189: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
+	73,  // 190: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
+	75,  // 191: access.v1.AccessService.GetListFilter:input_type -> access.v1.GetListFilterRequest
+	79,  // 192: access.v1.AccessService.UpdatePermissionRules:input_type -> access.v1.UpdatePermissionRulesRequest
+	108, // 193: access.v1.AccessService.ParseConditions:input_type -> access.v1.ParseConditionsRequest
+	80,  // 194: access.v1.AccessService.SplitPermission:input_type -> access.v1.SplitPermissionRequest
+	87,  // 195: access.v1.AccessService.StopOnResource:input_type -> access.v1.StopOnResourceRequest
+	90,  // 196: access.v1.AccessService.StartOnResource:input_type -> access.v1.StartOnResourceRequest
+	92,  // 197: access.v1.AccessService.ListResourceStops:input_type -> access.v1.ListResourceStopsRequest
+	98,  // 198: access.v1.AccessService.GetResourceTypes:input_type -> access.v1.GetResourceTypesRequest
+	100, // 199: access.v1.AccessService.SetResourceTypes:input_type -> access.v1.SetResourceTypesRequest
+	102, // 200: access.v1.AccessService.ListStoredTypeErrors:input_type -> access.v1.ListStoredTypeErrorsRequest
+	105, // 201: access.v1.AccessService.DescribePrincipals:input_type -> access.v1.DescribePrincipalsRequest
+	6,   // 202: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
+	10,  // 203: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
+	12,  // 204: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
+	18,  // 205: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
+	21,  // 206: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
+	23,  // 207: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
+	26,  // 208: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
+	29,  // 209: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
+	31,  // 210: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
+	33,  // 211: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
+	36,  // 212: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
+	39,  // 213: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
+	41,  // 214: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
+	43,  // 215: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
+	45,  // 216: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
+	47,  // 217: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
+	49,  // 218: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
+	51,  // 219: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
+	54,  // 220: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
+	56,  // 221: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
+	59,  // 222: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
+	61,  // 223: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
+	63,  // 224: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
+	65,  // 225: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
+	67,  // 226: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
+	69,  // 227: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
+	71,  // 228: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
+	74,  // 229: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
+	76,  // 230: access.v1.AccessService.GetListFilter:output_type -> access.v1.GetListFilterResponse
+	83,  // 231: access.v1.AccessService.UpdatePermissionRules:output_type -> access.v1.UpdatePermissionRulesResponse
+	109, // 232: access.v1.AccessService.ParseConditions:output_type -> access.v1.ParseConditionsResponse
+	81,  // 233: access.v1.AccessService.SplitPermission:output_type -> access.v1.SplitPermissionResponse
+	88,  // 234: access.v1.AccessService.StopOnResource:output_type -> access.v1.StopOnResourceResponse
+	91,  // 235: access.v1.AccessService.StartOnResource:output_type -> access.v1.StartOnResourceResponse
+	93,  // 236: access.v1.AccessService.ListResourceStops:output_type -> access.v1.ListResourceStopsResponse
+	99,  // 237: access.v1.AccessService.GetResourceTypes:output_type -> access.v1.GetResourceTypesResponse
+	101, // 238: access.v1.AccessService.SetResourceTypes:output_type -> access.v1.SetResourceTypesResponse
+	103, // 239: access.v1.AccessService.ListStoredTypeErrors:output_type -> access.v1.ListStoredTypeErrorsResponse
+	106, // 240: access.v1.AccessService.DescribePrincipals:output_type -> access.v1.DescribePrincipalsResponse
+	202, // [202:241] is the sub-list for method output_type
+	163, // [163:202] is the sub-list for method input_type
+	163, // [163:163] is the sub-list for extension type_name
+	163, // [163:163] is the sub-list for extension extendee
+	0,   // [0:163] is the sub-list for field type_name
 }
 
 func init() { file_proto_access_v1_access_service_proto_init() }
@@ -10657,7 +10808,7 @@ func file_proto_access_v1_access_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_access_v1_access_service_proto_rawDesc), len(file_proto_access_v1_access_service_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   116,
+			NumMessages:   118,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

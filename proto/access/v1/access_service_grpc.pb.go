@@ -51,6 +51,7 @@ const (
 	AccessService_ListLinks_FullMethodName             = "/access.v1.AccessService/ListLinks"
 	AccessService_GetListFilter_FullMethodName         = "/access.v1.AccessService/GetListFilter"
 	AccessService_UpdatePermissionRules_FullMethodName = "/access.v1.AccessService/UpdatePermissionRules"
+	AccessService_ParseConditions_FullMethodName       = "/access.v1.AccessService/ParseConditions"
 	AccessService_SplitPermission_FullMethodName       = "/access.v1.AccessService/SplitPermission"
 	AccessService_StopOnResource_FullMethodName        = "/access.v1.AccessService/StopOnResource"
 	AccessService_StartOnResource_FullMethodName       = "/access.v1.AccessService/StartOnResource"
@@ -156,8 +157,11 @@ type AccessServiceClient interface {
 	// response can take about 20 MiB, so raise a gRPC client's limit on received messages.
 	GetListFilter(ctx context.Context, in *GetListFilterRequest, opts ...grpc.CallOption) (*GetListFilterResponse, error)
 	// UpdatePermissionRules atomically adds and removes requirements of a permission, and marks it as
-	// reserved or not. A principal has a permission only if it also has each one that it requires.
+	// reserved or not. A principal has a permission only if it also meets each requirement.
 	UpdatePermissionRules(ctx context.Context, in *UpdatePermissionRulesRequest, opts ...grpc.CallOption) (*UpdatePermissionRulesResponse, error)
+	// ParseConditions reads conditions as people write them, and stores nothing. It splits them at
+	// "and", and rejects what is ambiguous, such as "status != archived, deleted".
+	ParseConditions(ctx context.Context, in *ParseConditionsRequest, opts ...grpc.CallOption) (*ParseConditionsResponse, error)
 	// SplitPermission creates a permission that is allowed exactly where an existing one is. It copies
 	// that one's place in all roles, grants and stops, with the expiries, and its requirements and
 	// flags. Each call takes one short step, so repeat it while `more` is set. The new permission does
@@ -493,6 +497,16 @@ func (c *accessServiceClient) UpdatePermissionRules(ctx context.Context, in *Upd
 	return out, nil
 }
 
+func (c *accessServiceClient) ParseConditions(ctx context.Context, in *ParseConditionsRequest, opts ...grpc.CallOption) (*ParseConditionsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ParseConditionsResponse)
+	err := c.cc.Invoke(ctx, AccessService_ParseConditions_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *accessServiceClient) SplitPermission(ctx context.Context, in *SplitPermissionRequest, opts ...grpc.CallOption) (*SplitPermissionResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SplitPermissionResponse)
@@ -668,8 +682,11 @@ type AccessServiceServer interface {
 	// response can take about 20 MiB, so raise a gRPC client's limit on received messages.
 	GetListFilter(context.Context, *GetListFilterRequest) (*GetListFilterResponse, error)
 	// UpdatePermissionRules atomically adds and removes requirements of a permission, and marks it as
-	// reserved or not. A principal has a permission only if it also has each one that it requires.
+	// reserved or not. A principal has a permission only if it also meets each requirement.
 	UpdatePermissionRules(context.Context, *UpdatePermissionRulesRequest) (*UpdatePermissionRulesResponse, error)
+	// ParseConditions reads conditions as people write them, and stores nothing. It splits them at
+	// "and", and rejects what is ambiguous, such as "status != archived, deleted".
+	ParseConditions(context.Context, *ParseConditionsRequest) (*ParseConditionsResponse, error)
 	// SplitPermission creates a permission that is allowed exactly where an existing one is. It copies
 	// that one's place in all roles, grants and stops, with the expiries, and its requirements and
 	// flags. Each call takes one short step, so repeat it while `more` is set. The new permission does
@@ -793,6 +810,9 @@ func (UnimplementedAccessServiceServer) GetListFilter(context.Context, *GetListF
 }
 func (UnimplementedAccessServiceServer) UpdatePermissionRules(context.Context, *UpdatePermissionRulesRequest) (*UpdatePermissionRulesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method UpdatePermissionRules not implemented")
+}
+func (UnimplementedAccessServiceServer) ParseConditions(context.Context, *ParseConditionsRequest) (*ParseConditionsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ParseConditions not implemented")
 }
 func (UnimplementedAccessServiceServer) SplitPermission(context.Context, *SplitPermissionRequest) (*SplitPermissionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SplitPermission not implemented")
@@ -1378,6 +1398,24 @@ func _AccessService_UpdatePermissionRules_Handler(srv interface{}, ctx context.C
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AccessService_ParseConditions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ParseConditionsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServiceServer).ParseConditions(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccessService_ParseConditions_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServiceServer).ParseConditions(ctx, req.(*ParseConditionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AccessService_SplitPermission_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SplitPermissionRequest)
 	if err := dec(in); err != nil {
@@ -1648,6 +1686,10 @@ var AccessService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "UpdatePermissionRules",
 			Handler:    _AccessService_UpdatePermissionRules_Handler,
+		},
+		{
+			MethodName: "ParseConditions",
+			Handler:    _AccessService_ParseConditions_Handler,
 		},
 		{
 			MethodName: "SplitPermission",

@@ -1087,7 +1087,9 @@ type ApplyResponse struct {
 	// was previewed.
 	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
 	// With dry_run, the effect that the changes would have.
-	Effect        *Effect `protobuf:"bytes,3,opt,name=effect,proto3,oneof" json:"effect,omitempty"`
+	Effect *Effect `protobuf:"bytes,3,opt,name=effect,proto3,oneof" json:"effect,omitempty"`
+	// On the first page of a dry run, the warnings about conditions that the results would have.
+	Warnings      []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1139,6 +1141,13 @@ func (x *ApplyResponse) GetToken() string {
 func (x *ApplyResponse) GetEffect() *Effect {
 	if x != nil {
 		return x.Effect
+	}
+	return nil
+}
+
+func (x *ApplyResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -6009,11 +6018,12 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x11create_backup_key\x18' \x01(\v2'.organisation.v1.CreateBackupKeyRequestH\x00R\x0fcreateBackupKey\x12\x19\n" +
 	"\x05until\x18\x14 \x01(\tH\x01R\x05until\x88\x01\x01B\b\n" +
 	"\x06changeB\b\n" +
-	"\x06_until\"\x8f\x01\n" +
+	"\x06_until\"\xab\x01\n" +
 	"\rApplyResponse\x12,\n" +
 	"\aresults\x18\x01 \x03(\v2\x12.changes.v1.ResultR\aresults\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12/\n" +
-	"\x06effect\x18\x03 \x01(\v2\x12.changes.v1.EffectH\x00R\x06effect\x88\x01\x01B\t\n" +
+	"\x06effect\x18\x03 \x01(\v2\x12.changes.v1.EffectH\x00R\x06effect\x88\x01\x01\x12\x1a\n" +
+	"\bwarnings\x18\x04 \x03(\tR\bwarningsB\t\n" +
 	"\a_effect\"\xa7\b\n" +
 	"\x06Effect\x12\x18\n" +
 	"\againing\x18\x01 \x01(\x03R\againing\x12\x16\n" +

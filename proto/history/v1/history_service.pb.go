@@ -950,9 +950,9 @@ func (x *Record) GetLike() *NamedRecord {
 // RequiredPermission is a requirement of a permission.
 type RequiredPermission struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The required permission's ID.
+	// The required permission's ID. For conditions or alternatives, the requirement as text with IDs.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Its name at the time.
+	// Its name at the time, or that text with names.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// The pattern on which it is required. Empty for the same resource.
 	On            string `protobuf:"bytes,3,opt,name=on,proto3" json:"on,omitempty"`

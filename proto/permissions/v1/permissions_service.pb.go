@@ -206,16 +206,23 @@ func (x *Permission) GetReserved() bool {
 	return false
 }
 
-// Requirement is a permission that a principal needs in addition to the one that requires it. No
-// role or grant bypasses it.
+// Requirement is what a principal needs in addition to a grant of a permission: another permission,
+// conditions, or any of several alternatives. No role or grant bypasses it.
 type Requirement struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The required permission's name. Requests also accept its ID.
+	// The required permission's name. Requests also accept its ID. For conditions or alternatives, it
+	// is the whole requirement as text, such as "(confidential = false) or issue.read_confidential".
+	// A request can have that text, the fields below, or both if they agree.
 	Permission string `protobuf:"bytes,1,opt,name=permission,proto3" json:"permission,omitempty"`
 	// A pattern, such as /ws/*. The required permission is checked on the path on or above the
 	// resource that matches it, and is not met if none does. If empty, it is checked on the same
 	// resource.
-	On            string `protobuf:"bytes,2,opt,name=on,proto3" json:"on,omitempty"`
+	On string `protobuf:"bytes,2,opt,name=on,proto3" json:"on,omitempty"`
+	// Up to 10 conditions that the request must all meet, such as "mfa = true". They are read as by
+	// ParseConditions.
+	Conditions []string `protobuf:"bytes,100,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	// Alternatives, of which one must be met.
+	Any           []*Alternative `protobuf:"bytes,101,rep,name=any,proto3" json:"any,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -264,6 +271,84 @@ func (x *Requirement) GetOn() string {
 	return ""
 }
 
+func (x *Requirement) GetConditions() []string {
+	if x != nil {
+		return x.Conditions
+	}
+	return nil
+}
+
+func (x *Requirement) GetAny() []*Alternative {
+	if x != nil {
+		return x.Any
+	}
+	return nil
+}
+
+// Alternative is one way to meet a requirement. It has either a permission or conditions.
+type Alternative struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The permission's name. Requests also accept its ID.
+	Permission string `protobuf:"bytes,1,opt,name=permission,proto3" json:"permission,omitempty"`
+	// The pattern on which the permission is checked. Empty for the same resource.
+	On string `protobuf:"bytes,2,opt,name=on,proto3" json:"on,omitempty"`
+	// The conditions that the request must all meet.
+	Conditions    []string `protobuf:"bytes,3,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Alternative) Reset() {
+	*x = Alternative{}
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Alternative) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Alternative) ProtoMessage() {}
+
+func (x *Alternative) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Alternative.ProtoReflect.Descriptor instead.
+func (*Alternative) Descriptor() ([]byte, []int) {
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Alternative) GetPermission() string {
+	if x != nil {
+		return x.Permission
+	}
+	return ""
+}
+
+func (x *Alternative) GetOn() string {
+	if x != nil {
+		return x.On
+	}
+	return ""
+}
+
+func (x *Alternative) GetConditions() []string {
+	if x != nil {
+		return x.Conditions
+	}
+	return nil
+}
+
 // Role is a named set of permissions that are granted together.
 type Role struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -295,7 +380,7 @@ type Role struct {
 
 func (x *Role) Reset() {
 	*x = Role{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[2]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -307,7 +392,7 @@ func (x *Role) String() string {
 func (*Role) ProtoMessage() {}
 
 func (x *Role) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[2]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -320,7 +405,7 @@ func (x *Role) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Role.ProtoReflect.Descriptor instead.
 func (*Role) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{2}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Role) GetId() string {
@@ -412,7 +497,7 @@ type IncludedRoles struct {
 
 func (x *IncludedRoles) Reset() {
 	*x = IncludedRoles{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[3]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -424,7 +509,7 @@ func (x *IncludedRoles) String() string {
 func (*IncludedRoles) ProtoMessage() {}
 
 func (x *IncludedRoles) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[3]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -437,7 +522,7 @@ func (x *IncludedRoles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncludedRoles.ProtoReflect.Descriptor instead.
 func (*IncludedRoles) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{3}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *IncludedRoles) GetRoles() []string {
@@ -478,7 +563,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[4]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -490,7 +575,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[4]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -503,7 +588,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{4}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Assignment) GetResourceUri() string {
@@ -547,7 +632,7 @@ type InheritedPermission struct {
 
 func (x *InheritedPermission) Reset() {
 	*x = InheritedPermission{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[5]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -559,7 +644,7 @@ func (x *InheritedPermission) String() string {
 func (*InheritedPermission) ProtoMessage() {}
 
 func (x *InheritedPermission) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[5]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -572,7 +657,7 @@ func (x *InheritedPermission) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InheritedPermission.ProtoReflect.Descriptor instead.
 func (*InheritedPermission) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{5}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *InheritedPermission) GetPermission() *Permission {
@@ -602,7 +687,7 @@ type InheritedRole struct {
 
 func (x *InheritedRole) Reset() {
 	*x = InheritedRole{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[6]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -614,7 +699,7 @@ func (x *InheritedRole) String() string {
 func (*InheritedRole) ProtoMessage() {}
 
 func (x *InheritedRole) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[6]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -627,7 +712,7 @@ func (x *InheritedRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InheritedRole.ProtoReflect.Descriptor instead.
 func (*InheritedRole) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{6}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *InheritedRole) GetRole() *Role {
@@ -660,7 +745,7 @@ type MissingPermission struct {
 
 func (x *MissingPermission) Reset() {
 	*x = MissingPermission{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[7]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -672,7 +757,7 @@ func (x *MissingPermission) String() string {
 func (*MissingPermission) ProtoMessage() {}
 
 func (x *MissingPermission) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[7]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -685,7 +770,7 @@ func (x *MissingPermission) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MissingPermission.ProtoReflect.Descriptor instead.
 func (*MissingPermission) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{7}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *MissingPermission) GetResourceUri() string {
@@ -732,7 +817,7 @@ type CreatePermissionRequest struct {
 
 func (x *CreatePermissionRequest) Reset() {
 	*x = CreatePermissionRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[8]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -744,7 +829,7 @@ func (x *CreatePermissionRequest) String() string {
 func (*CreatePermissionRequest) ProtoMessage() {}
 
 func (x *CreatePermissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[8]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -757,7 +842,7 @@ func (x *CreatePermissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreatePermissionRequest.ProtoReflect.Descriptor instead.
 func (*CreatePermissionRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{8}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CreatePermissionRequest) GetProjectName() string {
@@ -831,7 +916,7 @@ type CreatePermissionResponse struct {
 
 func (x *CreatePermissionResponse) Reset() {
 	*x = CreatePermissionResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[9]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -843,7 +928,7 @@ func (x *CreatePermissionResponse) String() string {
 func (*CreatePermissionResponse) ProtoMessage() {}
 
 func (x *CreatePermissionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[9]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -856,7 +941,7 @@ func (x *CreatePermissionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreatePermissionResponse.ProtoReflect.Descriptor instead.
 func (*CreatePermissionResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{9}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CreatePermissionResponse) GetId() string {
@@ -941,7 +1026,7 @@ type GetPermissionRequest struct {
 
 func (x *GetPermissionRequest) Reset() {
 	*x = GetPermissionRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[10]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -953,7 +1038,7 @@ func (x *GetPermissionRequest) String() string {
 func (*GetPermissionRequest) ProtoMessage() {}
 
 func (x *GetPermissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[10]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -966,7 +1051,7 @@ func (x *GetPermissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPermissionRequest.ProtoReflect.Descriptor instead.
 func (*GetPermissionRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{10}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetPermissionRequest) GetProjectName() string {
@@ -1039,7 +1124,7 @@ type GetPermissionResponse struct {
 
 func (x *GetPermissionResponse) Reset() {
 	*x = GetPermissionResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[11]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1051,7 +1136,7 @@ func (x *GetPermissionResponse) String() string {
 func (*GetPermissionResponse) ProtoMessage() {}
 
 func (x *GetPermissionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[11]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1064,7 +1149,7 @@ func (x *GetPermissionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPermissionResponse.ProtoReflect.Descriptor instead.
 func (*GetPermissionResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{11}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetPermissionResponse) GetId() string {
@@ -1168,7 +1253,7 @@ type UpdatePermissionRequest struct {
 
 func (x *UpdatePermissionRequest) Reset() {
 	*x = UpdatePermissionRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[12]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1180,7 +1265,7 @@ func (x *UpdatePermissionRequest) String() string {
 func (*UpdatePermissionRequest) ProtoMessage() {}
 
 func (x *UpdatePermissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[12]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1193,7 +1278,7 @@ func (x *UpdatePermissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePermissionRequest.ProtoReflect.Descriptor instead.
 func (*UpdatePermissionRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{12}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *UpdatePermissionRequest) GetProjectName() string {
@@ -1274,7 +1359,7 @@ type UpdatePermissionResponse struct {
 
 func (x *UpdatePermissionResponse) Reset() {
 	*x = UpdatePermissionResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[13]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1286,7 +1371,7 @@ func (x *UpdatePermissionResponse) String() string {
 func (*UpdatePermissionResponse) ProtoMessage() {}
 
 func (x *UpdatePermissionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[13]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1299,7 +1384,7 @@ func (x *UpdatePermissionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePermissionResponse.ProtoReflect.Descriptor instead.
 func (*UpdatePermissionResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{13}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *UpdatePermissionResponse) GetId() string {
@@ -1382,7 +1467,7 @@ type DeletePermissionRequest struct {
 
 func (x *DeletePermissionRequest) Reset() {
 	*x = DeletePermissionRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[14]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1394,7 +1479,7 @@ func (x *DeletePermissionRequest) String() string {
 func (*DeletePermissionRequest) ProtoMessage() {}
 
 func (x *DeletePermissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[14]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1407,7 +1492,7 @@ func (x *DeletePermissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeletePermissionRequest.ProtoReflect.Descriptor instead.
 func (*DeletePermissionRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{14}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DeletePermissionRequest) GetProjectName() string {
@@ -1449,7 +1534,7 @@ type DeletePermissionResponse struct {
 
 func (x *DeletePermissionResponse) Reset() {
 	*x = DeletePermissionResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[15]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1461,7 +1546,7 @@ func (x *DeletePermissionResponse) String() string {
 func (*DeletePermissionResponse) ProtoMessage() {}
 
 func (x *DeletePermissionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[15]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1474,7 +1559,7 @@ func (x *DeletePermissionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeletePermissionResponse.ProtoReflect.Descriptor instead.
 func (*DeletePermissionResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{15}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DeletePermissionResponse) GetToken() string {
@@ -1504,7 +1589,7 @@ type ListPermissionsRequest struct {
 
 func (x *ListPermissionsRequest) Reset() {
 	*x = ListPermissionsRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[16]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1516,7 +1601,7 @@ func (x *ListPermissionsRequest) String() string {
 func (*ListPermissionsRequest) ProtoMessage() {}
 
 func (x *ListPermissionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[16]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1529,7 +1614,7 @@ func (x *ListPermissionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPermissionsRequest.ProtoReflect.Descriptor instead.
 func (*ListPermissionsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{16}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListPermissionsRequest) GetProjectName() string {
@@ -1584,7 +1669,7 @@ type ListPermissionsResponse struct {
 
 func (x *ListPermissionsResponse) Reset() {
 	*x = ListPermissionsResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[17]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1596,7 +1681,7 @@ func (x *ListPermissionsResponse) String() string {
 func (*ListPermissionsResponse) ProtoMessage() {}
 
 func (x *ListPermissionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[17]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1609,7 +1694,7 @@ func (x *ListPermissionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPermissionsResponse.ProtoReflect.Descriptor instead.
 func (*ListPermissionsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{17}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListPermissionsResponse) GetPermissions() []*Permission {
@@ -1653,7 +1738,7 @@ type UnfinishedSplit struct {
 
 func (x *UnfinishedSplit) Reset() {
 	*x = UnfinishedSplit{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[18]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1665,7 +1750,7 @@ func (x *UnfinishedSplit) String() string {
 func (*UnfinishedSplit) ProtoMessage() {}
 
 func (x *UnfinishedSplit) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[18]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1678,7 +1763,7 @@ func (x *UnfinishedSplit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnfinishedSplit.ProtoReflect.Descriptor instead.
 func (*UnfinishedSplit) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{18}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UnfinishedSplit) GetName() string {
@@ -1721,7 +1806,7 @@ type CreateRoleRequest struct {
 
 func (x *CreateRoleRequest) Reset() {
 	*x = CreateRoleRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[19]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1733,7 +1818,7 @@ func (x *CreateRoleRequest) String() string {
 func (*CreateRoleRequest) ProtoMessage() {}
 
 func (x *CreateRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[19]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1746,7 +1831,7 @@ func (x *CreateRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRoleRequest.ProtoReflect.Descriptor instead.
 func (*CreateRoleRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{19}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CreateRoleRequest) GetProjectName() string {
@@ -1829,7 +1914,7 @@ type CreateRoleResponse struct {
 
 func (x *CreateRoleResponse) Reset() {
 	*x = CreateRoleResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[20]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1841,7 +1926,7 @@ func (x *CreateRoleResponse) String() string {
 func (*CreateRoleResponse) ProtoMessage() {}
 
 func (x *CreateRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[20]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1854,7 +1939,7 @@ func (x *CreateRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRoleResponse.ProtoReflect.Descriptor instead.
 func (*CreateRoleResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{20}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CreateRoleResponse) GetId() string {
@@ -1946,7 +2031,7 @@ type GetRoleRequest struct {
 
 func (x *GetRoleRequest) Reset() {
 	*x = GetRoleRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[21]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1958,7 +2043,7 @@ func (x *GetRoleRequest) String() string {
 func (*GetRoleRequest) ProtoMessage() {}
 
 func (x *GetRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[21]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1971,7 +2056,7 @@ func (x *GetRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRoleRequest.ProtoReflect.Descriptor instead.
 func (*GetRoleRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{21}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GetRoleRequest) GetProjectName() string {
@@ -2045,7 +2130,7 @@ type GetRoleResponse struct {
 
 func (x *GetRoleResponse) Reset() {
 	*x = GetRoleResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[22]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2057,7 +2142,7 @@ func (x *GetRoleResponse) String() string {
 func (*GetRoleResponse) ProtoMessage() {}
 
 func (x *GetRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[22]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2070,7 +2155,7 @@ func (x *GetRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRoleResponse.ProtoReflect.Descriptor instead.
 func (*GetRoleResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{22}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GetRoleResponse) GetId() string {
@@ -2182,7 +2267,7 @@ type UpdateRoleRequest struct {
 
 func (x *UpdateRoleRequest) Reset() {
 	*x = UpdateRoleRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[23]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2194,7 +2279,7 @@ func (x *UpdateRoleRequest) String() string {
 func (*UpdateRoleRequest) ProtoMessage() {}
 
 func (x *UpdateRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[23]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2207,7 +2292,7 @@ func (x *UpdateRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRoleRequest.ProtoReflect.Descriptor instead.
 func (*UpdateRoleRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{23}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *UpdateRoleRequest) GetProjectName() string {
@@ -2297,7 +2382,7 @@ type UpdateRoleResponse struct {
 
 func (x *UpdateRoleResponse) Reset() {
 	*x = UpdateRoleResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[24]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2309,7 +2394,7 @@ func (x *UpdateRoleResponse) String() string {
 func (*UpdateRoleResponse) ProtoMessage() {}
 
 func (x *UpdateRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[24]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2322,7 +2407,7 @@ func (x *UpdateRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRoleResponse.ProtoReflect.Descriptor instead.
 func (*UpdateRoleResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{24}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *UpdateRoleResponse) GetId() string {
@@ -2412,7 +2497,7 @@ type DeleteRoleRequest struct {
 
 func (x *DeleteRoleRequest) Reset() {
 	*x = DeleteRoleRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[25]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2424,7 +2509,7 @@ func (x *DeleteRoleRequest) String() string {
 func (*DeleteRoleRequest) ProtoMessage() {}
 
 func (x *DeleteRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[25]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2437,7 +2522,7 @@ func (x *DeleteRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRoleRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{25}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DeleteRoleRequest) GetProjectName() string {
@@ -2479,7 +2564,7 @@ type DeleteRoleResponse struct {
 
 func (x *DeleteRoleResponse) Reset() {
 	*x = DeleteRoleResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[26]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2491,7 +2576,7 @@ func (x *DeleteRoleResponse) String() string {
 func (*DeleteRoleResponse) ProtoMessage() {}
 
 func (x *DeleteRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[26]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2504,7 +2589,7 @@ func (x *DeleteRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoleResponse.ProtoReflect.Descriptor instead.
 func (*DeleteRoleResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{26}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *DeleteRoleResponse) GetToken() string {
@@ -2534,7 +2619,7 @@ type ListRolesRequest struct {
 
 func (x *ListRolesRequest) Reset() {
 	*x = ListRolesRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[27]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2546,7 +2631,7 @@ func (x *ListRolesRequest) String() string {
 func (*ListRolesRequest) ProtoMessage() {}
 
 func (x *ListRolesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[27]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2559,7 +2644,7 @@ func (x *ListRolesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRolesRequest.ProtoReflect.Descriptor instead.
 func (*ListRolesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListRolesRequest) GetProjectName() string {
@@ -2612,7 +2697,7 @@ type ListRolesResponse struct {
 
 func (x *ListRolesResponse) Reset() {
 	*x = ListRolesResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[28]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2624,7 +2709,7 @@ func (x *ListRolesResponse) String() string {
 func (*ListRolesResponse) ProtoMessage() {}
 
 func (x *ListRolesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[28]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2637,7 +2722,7 @@ func (x *ListRolesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRolesResponse.ProtoReflect.Descriptor instead.
 func (*ListRolesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListRolesResponse) GetRoles() []*Role {
@@ -2688,7 +2773,7 @@ type GrantUserPermissionsAndRolesOnResourceRequest struct {
 
 func (x *GrantUserPermissionsAndRolesOnResourceRequest) Reset() {
 	*x = GrantUserPermissionsAndRolesOnResourceRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[29]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2700,7 +2785,7 @@ func (x *GrantUserPermissionsAndRolesOnResourceRequest) String() string {
 func (*GrantUserPermissionsAndRolesOnResourceRequest) ProtoMessage() {}
 
 func (x *GrantUserPermissionsAndRolesOnResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[29]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2713,7 +2798,7 @@ func (x *GrantUserPermissionsAndRolesOnResourceRequest) ProtoReflect() protorefl
 
 // Deprecated: Use GrantUserPermissionsAndRolesOnResourceRequest.ProtoReflect.Descriptor instead.
 func (*GrantUserPermissionsAndRolesOnResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GrantUserPermissionsAndRolesOnResourceRequest) GetProjectName() string {
@@ -2789,7 +2874,7 @@ type GrantUserPermissionsAndRolesOnResourceResponse struct {
 
 func (x *GrantUserPermissionsAndRolesOnResourceResponse) Reset() {
 	*x = GrantUserPermissionsAndRolesOnResourceResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[30]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2801,7 +2886,7 @@ func (x *GrantUserPermissionsAndRolesOnResourceResponse) String() string {
 func (*GrantUserPermissionsAndRolesOnResourceResponse) ProtoMessage() {}
 
 func (x *GrantUserPermissionsAndRolesOnResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[30]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2814,7 +2899,7 @@ func (x *GrantUserPermissionsAndRolesOnResourceResponse) ProtoReflect() protoref
 
 // Deprecated: Use GrantUserPermissionsAndRolesOnResourceResponse.ProtoReflect.Descriptor instead.
 func (*GrantUserPermissionsAndRolesOnResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GrantUserPermissionsAndRolesOnResourceResponse) GetToken() string {
@@ -2863,7 +2948,7 @@ type RevokeUserPermissionsAndRolesOnResourceRequest struct {
 
 func (x *RevokeUserPermissionsAndRolesOnResourceRequest) Reset() {
 	*x = RevokeUserPermissionsAndRolesOnResourceRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[31]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2875,7 +2960,7 @@ func (x *RevokeUserPermissionsAndRolesOnResourceRequest) String() string {
 func (*RevokeUserPermissionsAndRolesOnResourceRequest) ProtoMessage() {}
 
 func (x *RevokeUserPermissionsAndRolesOnResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[31]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2888,7 +2973,7 @@ func (x *RevokeUserPermissionsAndRolesOnResourceRequest) ProtoReflect() protoref
 
 // Deprecated: Use RevokeUserPermissionsAndRolesOnResourceRequest.ProtoReflect.Descriptor instead.
 func (*RevokeUserPermissionsAndRolesOnResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{31}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RevokeUserPermissionsAndRolesOnResourceRequest) GetProjectName() string {
@@ -2964,7 +3049,7 @@ type RevokeUserPermissionsAndRolesOnResourceResponse struct {
 
 func (x *RevokeUserPermissionsAndRolesOnResourceResponse) Reset() {
 	*x = RevokeUserPermissionsAndRolesOnResourceResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[32]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2976,7 +3061,7 @@ func (x *RevokeUserPermissionsAndRolesOnResourceResponse) String() string {
 func (*RevokeUserPermissionsAndRolesOnResourceResponse) ProtoMessage() {}
 
 func (x *RevokeUserPermissionsAndRolesOnResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[32]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2989,7 +3074,7 @@ func (x *RevokeUserPermissionsAndRolesOnResourceResponse) ProtoReflect() protore
 
 // Deprecated: Use RevokeUserPermissionsAndRolesOnResourceResponse.ProtoReflect.Descriptor instead.
 func (*RevokeUserPermissionsAndRolesOnResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RevokeUserPermissionsAndRolesOnResourceResponse) GetToken() string {
@@ -3038,7 +3123,7 @@ type GetUserPermissionsAndRolesOnResourceRequest struct {
 
 func (x *GetUserPermissionsAndRolesOnResourceRequest) Reset() {
 	*x = GetUserPermissionsAndRolesOnResourceRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[33]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3050,7 +3135,7 @@ func (x *GetUserPermissionsAndRolesOnResourceRequest) String() string {
 func (*GetUserPermissionsAndRolesOnResourceRequest) ProtoMessage() {}
 
 func (x *GetUserPermissionsAndRolesOnResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[33]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3063,7 +3148,7 @@ func (x *GetUserPermissionsAndRolesOnResourceRequest) ProtoReflect() protoreflec
 
 // Deprecated: Use GetUserPermissionsAndRolesOnResourceRequest.ProtoReflect.Descriptor instead.
 func (*GetUserPermissionsAndRolesOnResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{33}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *GetUserPermissionsAndRolesOnResourceRequest) GetProjectName() string {
@@ -3154,7 +3239,7 @@ type GetUserPermissionsAndRolesOnResourceResponse struct {
 
 func (x *GetUserPermissionsAndRolesOnResourceResponse) Reset() {
 	*x = GetUserPermissionsAndRolesOnResourceResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[34]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3166,7 +3251,7 @@ func (x *GetUserPermissionsAndRolesOnResourceResponse) String() string {
 func (*GetUserPermissionsAndRolesOnResourceResponse) ProtoMessage() {}
 
 func (x *GetUserPermissionsAndRolesOnResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[34]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3179,7 +3264,7 @@ func (x *GetUserPermissionsAndRolesOnResourceResponse) ProtoReflect() protorefle
 
 // Deprecated: Use GetUserPermissionsAndRolesOnResourceResponse.ProtoReflect.Descriptor instead.
 func (*GetUserPermissionsAndRolesOnResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{34}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *GetUserPermissionsAndRolesOnResourceResponse) GetProjectName() string {
@@ -3272,7 +3357,7 @@ type ListPrincipalsRequest struct {
 
 func (x *ListPrincipalsRequest) Reset() {
 	*x = ListPrincipalsRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[35]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3284,7 +3369,7 @@ func (x *ListPrincipalsRequest) String() string {
 func (*ListPrincipalsRequest) ProtoMessage() {}
 
 func (x *ListPrincipalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[35]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3297,7 +3382,7 @@ func (x *ListPrincipalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPrincipalsRequest.ProtoReflect.Descriptor instead.
 func (*ListPrincipalsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{35}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListPrincipalsRequest) GetProjectName() string {
@@ -3350,7 +3435,7 @@ type ListPrincipalsResponse struct {
 
 func (x *ListPrincipalsResponse) Reset() {
 	*x = ListPrincipalsResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[36]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3362,7 +3447,7 @@ func (x *ListPrincipalsResponse) String() string {
 func (*ListPrincipalsResponse) ProtoMessage() {}
 
 func (x *ListPrincipalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[36]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3375,7 +3460,7 @@ func (x *ListPrincipalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPrincipalsResponse.ProtoReflect.Descriptor instead.
 func (*ListPrincipalsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{36}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListPrincipalsResponse) GetPrincipals() []string {
@@ -3422,7 +3507,7 @@ type GetAllAssignmentsForPrincipalRequest struct {
 
 func (x *GetAllAssignmentsForPrincipalRequest) Reset() {
 	*x = GetAllAssignmentsForPrincipalRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[37]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3434,7 +3519,7 @@ func (x *GetAllAssignmentsForPrincipalRequest) String() string {
 func (*GetAllAssignmentsForPrincipalRequest) ProtoMessage() {}
 
 func (x *GetAllAssignmentsForPrincipalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[37]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3447,7 +3532,7 @@ func (x *GetAllAssignmentsForPrincipalRequest) ProtoReflect() protoreflect.Messa
 
 // Deprecated: Use GetAllAssignmentsForPrincipalRequest.ProtoReflect.Descriptor instead.
 func (*GetAllAssignmentsForPrincipalRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{37}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *GetAllAssignmentsForPrincipalRequest) GetProjectName() string {
@@ -3514,7 +3599,7 @@ type GetAllAssignmentsForPrincipalResponse struct {
 
 func (x *GetAllAssignmentsForPrincipalResponse) Reset() {
 	*x = GetAllAssignmentsForPrincipalResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[38]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3526,7 +3611,7 @@ func (x *GetAllAssignmentsForPrincipalResponse) String() string {
 func (*GetAllAssignmentsForPrincipalResponse) ProtoMessage() {}
 
 func (x *GetAllAssignmentsForPrincipalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[38]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3539,7 +3624,7 @@ func (x *GetAllAssignmentsForPrincipalResponse) ProtoReflect() protoreflect.Mess
 
 // Deprecated: Use GetAllAssignmentsForPrincipalResponse.ProtoReflect.Descriptor instead.
 func (*GetAllAssignmentsForPrincipalResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{38}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *GetAllAssignmentsForPrincipalResponse) GetAssignments() []*Assignment {
@@ -3579,7 +3664,7 @@ type Acting struct {
 
 func (x *Acting) Reset() {
 	*x = Acting{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[39]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3591,7 +3676,7 @@ func (x *Acting) String() string {
 func (*Acting) ProtoMessage() {}
 
 func (x *Acting) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[39]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3604,7 +3689,7 @@ func (x *Acting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acting.ProtoReflect.Descriptor instead.
 func (*Acting) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{39}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Acting) GetPrincipalId() string {
@@ -3667,7 +3752,7 @@ type CheckPermissionRequest struct {
 
 func (x *CheckPermissionRequest) Reset() {
 	*x = CheckPermissionRequest{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[40]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3679,7 +3764,7 @@ func (x *CheckPermissionRequest) String() string {
 func (*CheckPermissionRequest) ProtoMessage() {}
 
 func (x *CheckPermissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[40]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3692,7 +3777,7 @@ func (x *CheckPermissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckPermissionRequest.ProtoReflect.Descriptor instead.
 func (*CheckPermissionRequest) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{40}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *CheckPermissionRequest) GetProjectName() string {
@@ -3794,7 +3879,7 @@ type CheckPermissionResponse struct {
 
 func (x *CheckPermissionResponse) Reset() {
 	*x = CheckPermissionResponse{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[41]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3806,7 +3891,7 @@ func (x *CheckPermissionResponse) String() string {
 func (*CheckPermissionResponse) ProtoMessage() {}
 
 func (x *CheckPermissionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[41]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3819,7 +3904,7 @@ func (x *CheckPermissionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckPermissionResponse.ProtoReflect.Descriptor instead.
 func (*CheckPermissionResponse) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{41}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *CheckPermissionResponse) GetPassed() bool {
@@ -3856,7 +3941,7 @@ type Link struct {
 
 func (x *Link) Reset() {
 	*x = Link{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[42]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3868,7 +3953,7 @@ func (x *Link) String() string {
 func (*Link) ProtoMessage() {}
 
 func (x *Link) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[42]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3881,7 +3966,7 @@ func (x *Link) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Link.ProtoReflect.Descriptor instead.
 func (*Link) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{42}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Link) GetResourceUri() string {
@@ -3917,7 +4002,7 @@ type Omitted struct {
 
 func (x *Omitted) Reset() {
 	*x = Omitted{}
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[43]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3929,7 +4014,7 @@ func (x *Omitted) String() string {
 func (*Omitted) ProtoMessage() {}
 
 func (x *Omitted) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[43]
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3942,7 +4027,7 @@ func (x *Omitted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Omitted.ProtoReflect.Descriptor instead.
 func (*Omitted) Descriptor() ([]byte, []int) {
-	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{43}
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Omitted) GetType() string {
@@ -3992,12 +4077,24 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\n" +
 	"_sensitiveB\b\n" +
 	"\x06_untilB\v\n" +
-	"\t_reserved\"=\n" +
+	"\t_reserved\"\x8c\x01\n" +
 	"\vRequirement\x12\x1e\n" +
 	"\n" +
 	"permission\x18\x01 \x01(\tR\n" +
 	"permission\x12\x0e\n" +
-	"\x02on\x18\x02 \x01(\tR\x02on\"\xba\x03\n" +
+	"\x02on\x18\x02 \x01(\tR\x02on\x12\x1e\n" +
+	"\n" +
+	"conditions\x18d \x03(\tR\n" +
+	"conditions\x12-\n" +
+	"\x03any\x18e \x03(\v2\x1b.permissions.v1.AlternativeR\x03any\"]\n" +
+	"\vAlternative\x12\x1e\n" +
+	"\n" +
+	"permission\x18\x01 \x01(\tR\n" +
+	"permission\x12\x0e\n" +
+	"\x02on\x18\x02 \x01(\tR\x02on\x12\x1e\n" +
+	"\n" +
+	"conditions\x18\x03 \x03(\tR\n" +
+	"conditions\"\xba\x03\n" +
 	"\x04Role\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
 	"\x0forganisation_id\x18\x02 \x01(\tR\x0eorganisationId\x12\x12\n" +
@@ -4408,149 +4505,151 @@ func file_proto_permissions_v1_permissions_service_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_permissions_v1_permissions_service_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_proto_permissions_v1_permissions_service_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_proto_permissions_v1_permissions_service_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
 var file_proto_permissions_v1_permissions_service_proto_goTypes = []any{
 	(Consistency)(0),                                        // 0: permissions.v1.Consistency
 	(*Permission)(nil),                                      // 1: permissions.v1.Permission
 	(*Requirement)(nil),                                     // 2: permissions.v1.Requirement
-	(*Role)(nil),                                            // 3: permissions.v1.Role
-	(*IncludedRoles)(nil),                                   // 4: permissions.v1.IncludedRoles
-	(*Assignment)(nil),                                      // 5: permissions.v1.Assignment
-	(*InheritedPermission)(nil),                             // 6: permissions.v1.InheritedPermission
-	(*InheritedRole)(nil),                                   // 7: permissions.v1.InheritedRole
-	(*MissingPermission)(nil),                               // 8: permissions.v1.MissingPermission
-	(*CreatePermissionRequest)(nil),                         // 9: permissions.v1.CreatePermissionRequest
-	(*CreatePermissionResponse)(nil),                        // 10: permissions.v1.CreatePermissionResponse
-	(*GetPermissionRequest)(nil),                            // 11: permissions.v1.GetPermissionRequest
-	(*GetPermissionResponse)(nil),                           // 12: permissions.v1.GetPermissionResponse
-	(*UpdatePermissionRequest)(nil),                         // 13: permissions.v1.UpdatePermissionRequest
-	(*UpdatePermissionResponse)(nil),                        // 14: permissions.v1.UpdatePermissionResponse
-	(*DeletePermissionRequest)(nil),                         // 15: permissions.v1.DeletePermissionRequest
-	(*DeletePermissionResponse)(nil),                        // 16: permissions.v1.DeletePermissionResponse
-	(*ListPermissionsRequest)(nil),                          // 17: permissions.v1.ListPermissionsRequest
-	(*ListPermissionsResponse)(nil),                         // 18: permissions.v1.ListPermissionsResponse
-	(*UnfinishedSplit)(nil),                                 // 19: permissions.v1.UnfinishedSplit
-	(*CreateRoleRequest)(nil),                               // 20: permissions.v1.CreateRoleRequest
-	(*CreateRoleResponse)(nil),                              // 21: permissions.v1.CreateRoleResponse
-	(*GetRoleRequest)(nil),                                  // 22: permissions.v1.GetRoleRequest
-	(*GetRoleResponse)(nil),                                 // 23: permissions.v1.GetRoleResponse
-	(*UpdateRoleRequest)(nil),                               // 24: permissions.v1.UpdateRoleRequest
-	(*UpdateRoleResponse)(nil),                              // 25: permissions.v1.UpdateRoleResponse
-	(*DeleteRoleRequest)(nil),                               // 26: permissions.v1.DeleteRoleRequest
-	(*DeleteRoleResponse)(nil),                              // 27: permissions.v1.DeleteRoleResponse
-	(*ListRolesRequest)(nil),                                // 28: permissions.v1.ListRolesRequest
-	(*ListRolesResponse)(nil),                               // 29: permissions.v1.ListRolesResponse
-	(*GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 30: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	(*GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 31: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	(*RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 32: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	(*RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 33: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	(*GetUserPermissionsAndRolesOnResourceRequest)(nil),     // 34: permissions.v1.GetUserPermissionsAndRolesOnResourceRequest
-	(*GetUserPermissionsAndRolesOnResourceResponse)(nil),    // 35: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse
-	(*ListPrincipalsRequest)(nil),                           // 36: permissions.v1.ListPrincipalsRequest
-	(*ListPrincipalsResponse)(nil),                          // 37: permissions.v1.ListPrincipalsResponse
-	(*GetAllAssignmentsForPrincipalRequest)(nil),            // 38: permissions.v1.GetAllAssignmentsForPrincipalRequest
-	(*GetAllAssignmentsForPrincipalResponse)(nil),           // 39: permissions.v1.GetAllAssignmentsForPrincipalResponse
-	(*Acting)(nil),                                          // 40: permissions.v1.Acting
-	(*CheckPermissionRequest)(nil),                          // 41: permissions.v1.CheckPermissionRequest
-	(*CheckPermissionResponse)(nil),                         // 42: permissions.v1.CheckPermissionResponse
-	(*Link)(nil),                                            // 43: permissions.v1.Link
-	(*Omitted)(nil),                                         // 44: permissions.v1.Omitted
-	nil,                                                     // 45: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry
-	nil,                                                     // 46: permissions.v1.CheckPermissionRequest.ValuesEntry
-	(*timestamppb.Timestamp)(nil),                           // 47: google.protobuf.Timestamp
-	(*v1.PaginationRequest)(nil),                            // 48: pagination.v1.PaginationRequest
-	(*v1.PaginationResponse)(nil),                           // 49: pagination.v1.PaginationResponse
+	(*Alternative)(nil),                                     // 3: permissions.v1.Alternative
+	(*Role)(nil),                                            // 4: permissions.v1.Role
+	(*IncludedRoles)(nil),                                   // 5: permissions.v1.IncludedRoles
+	(*Assignment)(nil),                                      // 6: permissions.v1.Assignment
+	(*InheritedPermission)(nil),                             // 7: permissions.v1.InheritedPermission
+	(*InheritedRole)(nil),                                   // 8: permissions.v1.InheritedRole
+	(*MissingPermission)(nil),                               // 9: permissions.v1.MissingPermission
+	(*CreatePermissionRequest)(nil),                         // 10: permissions.v1.CreatePermissionRequest
+	(*CreatePermissionResponse)(nil),                        // 11: permissions.v1.CreatePermissionResponse
+	(*GetPermissionRequest)(nil),                            // 12: permissions.v1.GetPermissionRequest
+	(*GetPermissionResponse)(nil),                           // 13: permissions.v1.GetPermissionResponse
+	(*UpdatePermissionRequest)(nil),                         // 14: permissions.v1.UpdatePermissionRequest
+	(*UpdatePermissionResponse)(nil),                        // 15: permissions.v1.UpdatePermissionResponse
+	(*DeletePermissionRequest)(nil),                         // 16: permissions.v1.DeletePermissionRequest
+	(*DeletePermissionResponse)(nil),                        // 17: permissions.v1.DeletePermissionResponse
+	(*ListPermissionsRequest)(nil),                          // 18: permissions.v1.ListPermissionsRequest
+	(*ListPermissionsResponse)(nil),                         // 19: permissions.v1.ListPermissionsResponse
+	(*UnfinishedSplit)(nil),                                 // 20: permissions.v1.UnfinishedSplit
+	(*CreateRoleRequest)(nil),                               // 21: permissions.v1.CreateRoleRequest
+	(*CreateRoleResponse)(nil),                              // 22: permissions.v1.CreateRoleResponse
+	(*GetRoleRequest)(nil),                                  // 23: permissions.v1.GetRoleRequest
+	(*GetRoleResponse)(nil),                                 // 24: permissions.v1.GetRoleResponse
+	(*UpdateRoleRequest)(nil),                               // 25: permissions.v1.UpdateRoleRequest
+	(*UpdateRoleResponse)(nil),                              // 26: permissions.v1.UpdateRoleResponse
+	(*DeleteRoleRequest)(nil),                               // 27: permissions.v1.DeleteRoleRequest
+	(*DeleteRoleResponse)(nil),                              // 28: permissions.v1.DeleteRoleResponse
+	(*ListRolesRequest)(nil),                                // 29: permissions.v1.ListRolesRequest
+	(*ListRolesResponse)(nil),                               // 30: permissions.v1.ListRolesResponse
+	(*GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 31: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	(*GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 32: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	(*RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 33: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	(*RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 34: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	(*GetUserPermissionsAndRolesOnResourceRequest)(nil),     // 35: permissions.v1.GetUserPermissionsAndRolesOnResourceRequest
+	(*GetUserPermissionsAndRolesOnResourceResponse)(nil),    // 36: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse
+	(*ListPrincipalsRequest)(nil),                           // 37: permissions.v1.ListPrincipalsRequest
+	(*ListPrincipalsResponse)(nil),                          // 38: permissions.v1.ListPrincipalsResponse
+	(*GetAllAssignmentsForPrincipalRequest)(nil),            // 39: permissions.v1.GetAllAssignmentsForPrincipalRequest
+	(*GetAllAssignmentsForPrincipalResponse)(nil),           // 40: permissions.v1.GetAllAssignmentsForPrincipalResponse
+	(*Acting)(nil),                                          // 41: permissions.v1.Acting
+	(*CheckPermissionRequest)(nil),                          // 42: permissions.v1.CheckPermissionRequest
+	(*CheckPermissionResponse)(nil),                         // 43: permissions.v1.CheckPermissionResponse
+	(*Link)(nil),                                            // 44: permissions.v1.Link
+	(*Omitted)(nil),                                         // 45: permissions.v1.Omitted
+	nil,                                                     // 46: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry
+	nil,                                                     // 47: permissions.v1.CheckPermissionRequest.ValuesEntry
+	(*timestamppb.Timestamp)(nil),                           // 48: google.protobuf.Timestamp
+	(*v1.PaginationRequest)(nil),                            // 49: pagination.v1.PaginationRequest
+	(*v1.PaginationResponse)(nil),                           // 50: pagination.v1.PaginationResponse
 }
 var file_proto_permissions_v1_permissions_service_proto_depIdxs = []int32{
-	47, // 0: permissions.v1.Permission.until:type_name -> google.protobuf.Timestamp
+	48, // 0: permissions.v1.Permission.until:type_name -> google.protobuf.Timestamp
 	2,  // 1: permissions.v1.Permission.requirements:type_name -> permissions.v1.Requirement
-	1,  // 2: permissions.v1.Role.permissions:type_name -> permissions.v1.Permission
-	4,  // 3: permissions.v1.Role.included_roles:type_name -> permissions.v1.IncludedRoles
-	47, // 4: permissions.v1.Role.until:type_name -> google.protobuf.Timestamp
-	1,  // 5: permissions.v1.Assignment.permissions:type_name -> permissions.v1.Permission
-	3,  // 6: permissions.v1.Assignment.roles:type_name -> permissions.v1.Role
-	1,  // 7: permissions.v1.InheritedPermission.permission:type_name -> permissions.v1.Permission
-	3,  // 8: permissions.v1.InheritedRole.role:type_name -> permissions.v1.Role
-	44, // 9: permissions.v1.MissingPermission.omitted:type_name -> permissions.v1.Omitted
-	2,  // 10: permissions.v1.CreatePermissionResponse.requirements:type_name -> permissions.v1.Requirement
-	0,  // 11: permissions.v1.GetPermissionRequest.consistency:type_name -> permissions.v1.Consistency
-	2,  // 12: permissions.v1.GetPermissionResponse.requirements:type_name -> permissions.v1.Requirement
-	2,  // 13: permissions.v1.UpdatePermissionResponse.requirements:type_name -> permissions.v1.Requirement
-	48, // 14: permissions.v1.ListPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	0,  // 15: permissions.v1.ListPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
-	1,  // 16: permissions.v1.ListPermissionsResponse.permissions:type_name -> permissions.v1.Permission
-	49, // 17: permissions.v1.ListPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	19, // 18: permissions.v1.ListPermissionsResponse.unfinished_split:type_name -> permissions.v1.UnfinishedSplit
-	4,  // 19: permissions.v1.CreateRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
-	1,  // 20: permissions.v1.CreateRoleResponse.permissions:type_name -> permissions.v1.Permission
-	4,  // 21: permissions.v1.CreateRoleResponse.included_roles:type_name -> permissions.v1.IncludedRoles
-	0,  // 22: permissions.v1.GetRoleRequest.consistency:type_name -> permissions.v1.Consistency
-	1,  // 23: permissions.v1.GetRoleResponse.permissions:type_name -> permissions.v1.Permission
-	4,  // 24: permissions.v1.GetRoleResponse.included_roles:type_name -> permissions.v1.IncludedRoles
-	4,  // 25: permissions.v1.UpdateRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
-	1,  // 26: permissions.v1.UpdateRoleResponse.permissions:type_name -> permissions.v1.Permission
-	4,  // 27: permissions.v1.UpdateRoleResponse.included_roles:type_name -> permissions.v1.IncludedRoles
-	48, // 28: permissions.v1.ListRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	0,  // 29: permissions.v1.ListRolesRequest.consistency:type_name -> permissions.v1.Consistency
-	3,  // 30: permissions.v1.ListRolesResponse.roles:type_name -> permissions.v1.Role
-	49, // 31: permissions.v1.ListRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	47, // 32: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse.until:type_name -> google.protobuf.Timestamp
-	47, // 33: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse.until:type_name -> google.protobuf.Timestamp
-	0,  // 34: permissions.v1.GetUserPermissionsAndRolesOnResourceRequest.consistency:type_name -> permissions.v1.Consistency
-	6,  // 35: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.inherited_permissions:type_name -> permissions.v1.InheritedPermission
-	7,  // 36: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.inherited_roles:type_name -> permissions.v1.InheritedRole
-	45, // 37: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.until:type_name -> permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry
-	48, // 38: permissions.v1.ListPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	0,  // 39: permissions.v1.ListPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	49, // 40: permissions.v1.ListPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	48, // 41: permissions.v1.GetAllAssignmentsForPrincipalRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	0,  // 42: permissions.v1.GetAllAssignmentsForPrincipalRequest.consistency:type_name -> permissions.v1.Consistency
-	5,  // 43: permissions.v1.GetAllAssignmentsForPrincipalResponse.assignments:type_name -> permissions.v1.Assignment
-	49, // 44: permissions.v1.GetAllAssignmentsForPrincipalResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	0,  // 45: permissions.v1.CheckPermissionRequest.consistency:type_name -> permissions.v1.Consistency
-	40, // 46: permissions.v1.CheckPermissionRequest.acting:type_name -> permissions.v1.Acting
-	46, // 47: permissions.v1.CheckPermissionRequest.values:type_name -> permissions.v1.CheckPermissionRequest.ValuesEntry
-	43, // 48: permissions.v1.CheckPermissionRequest.parents:type_name -> permissions.v1.Link
-	8,  // 49: permissions.v1.CheckPermissionResponse.missing_permissions:type_name -> permissions.v1.MissingPermission
-	43, // 50: permissions.v1.Omitted.parents:type_name -> permissions.v1.Link
-	47, // 51: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry.value:type_name -> google.protobuf.Timestamp
-	9,  // 52: permissions.v1.PermissionsService.CreatePermission:input_type -> permissions.v1.CreatePermissionRequest
-	11, // 53: permissions.v1.PermissionsService.GetPermission:input_type -> permissions.v1.GetPermissionRequest
-	13, // 54: permissions.v1.PermissionsService.UpdatePermission:input_type -> permissions.v1.UpdatePermissionRequest
-	15, // 55: permissions.v1.PermissionsService.DeletePermission:input_type -> permissions.v1.DeletePermissionRequest
-	17, // 56: permissions.v1.PermissionsService.ListPermissions:input_type -> permissions.v1.ListPermissionsRequest
-	20, // 57: permissions.v1.PermissionsService.CreateRole:input_type -> permissions.v1.CreateRoleRequest
-	22, // 58: permissions.v1.PermissionsService.GetRole:input_type -> permissions.v1.GetRoleRequest
-	24, // 59: permissions.v1.PermissionsService.UpdateRole:input_type -> permissions.v1.UpdateRoleRequest
-	26, // 60: permissions.v1.PermissionsService.DeleteRole:input_type -> permissions.v1.DeleteRoleRequest
-	28, // 61: permissions.v1.PermissionsService.ListRoles:input_type -> permissions.v1.ListRolesRequest
-	30, // 62: permissions.v1.PermissionsService.GrantUserPermissionsAndRolesOnResource:input_type -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	32, // 63: permissions.v1.PermissionsService.RevokeUserPermissionsAndRolesOnResource:input_type -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	34, // 64: permissions.v1.PermissionsService.GetUserPermissionsAndRolesOnResource:input_type -> permissions.v1.GetUserPermissionsAndRolesOnResourceRequest
-	36, // 65: permissions.v1.PermissionsService.ListPrincipals:input_type -> permissions.v1.ListPrincipalsRequest
-	38, // 66: permissions.v1.PermissionsService.GetAllAssignmentsForPrincipal:input_type -> permissions.v1.GetAllAssignmentsForPrincipalRequest
-	41, // 67: permissions.v1.PermissionsService.Check:input_type -> permissions.v1.CheckPermissionRequest
-	10, // 68: permissions.v1.PermissionsService.CreatePermission:output_type -> permissions.v1.CreatePermissionResponse
-	12, // 69: permissions.v1.PermissionsService.GetPermission:output_type -> permissions.v1.GetPermissionResponse
-	14, // 70: permissions.v1.PermissionsService.UpdatePermission:output_type -> permissions.v1.UpdatePermissionResponse
-	16, // 71: permissions.v1.PermissionsService.DeletePermission:output_type -> permissions.v1.DeletePermissionResponse
-	18, // 72: permissions.v1.PermissionsService.ListPermissions:output_type -> permissions.v1.ListPermissionsResponse
-	21, // 73: permissions.v1.PermissionsService.CreateRole:output_type -> permissions.v1.CreateRoleResponse
-	23, // 74: permissions.v1.PermissionsService.GetRole:output_type -> permissions.v1.GetRoleResponse
-	25, // 75: permissions.v1.PermissionsService.UpdateRole:output_type -> permissions.v1.UpdateRoleResponse
-	27, // 76: permissions.v1.PermissionsService.DeleteRole:output_type -> permissions.v1.DeleteRoleResponse
-	29, // 77: permissions.v1.PermissionsService.ListRoles:output_type -> permissions.v1.ListRolesResponse
-	31, // 78: permissions.v1.PermissionsService.GrantUserPermissionsAndRolesOnResource:output_type -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	33, // 79: permissions.v1.PermissionsService.RevokeUserPermissionsAndRolesOnResource:output_type -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	35, // 80: permissions.v1.PermissionsService.GetUserPermissionsAndRolesOnResource:output_type -> permissions.v1.GetUserPermissionsAndRolesOnResourceResponse
-	37, // 81: permissions.v1.PermissionsService.ListPrincipals:output_type -> permissions.v1.ListPrincipalsResponse
-	39, // 82: permissions.v1.PermissionsService.GetAllAssignmentsForPrincipal:output_type -> permissions.v1.GetAllAssignmentsForPrincipalResponse
-	42, // 83: permissions.v1.PermissionsService.Check:output_type -> permissions.v1.CheckPermissionResponse
-	68, // [68:84] is the sub-list for method output_type
-	52, // [52:68] is the sub-list for method input_type
-	52, // [52:52] is the sub-list for extension type_name
-	52, // [52:52] is the sub-list for extension extendee
-	0,  // [0:52] is the sub-list for field type_name
+	3,  // 2: permissions.v1.Requirement.any:type_name -> permissions.v1.Alternative
+	1,  // 3: permissions.v1.Role.permissions:type_name -> permissions.v1.Permission
+	5,  // 4: permissions.v1.Role.included_roles:type_name -> permissions.v1.IncludedRoles
+	48, // 5: permissions.v1.Role.until:type_name -> google.protobuf.Timestamp
+	1,  // 6: permissions.v1.Assignment.permissions:type_name -> permissions.v1.Permission
+	4,  // 7: permissions.v1.Assignment.roles:type_name -> permissions.v1.Role
+	1,  // 8: permissions.v1.InheritedPermission.permission:type_name -> permissions.v1.Permission
+	4,  // 9: permissions.v1.InheritedRole.role:type_name -> permissions.v1.Role
+	45, // 10: permissions.v1.MissingPermission.omitted:type_name -> permissions.v1.Omitted
+	2,  // 11: permissions.v1.CreatePermissionResponse.requirements:type_name -> permissions.v1.Requirement
+	0,  // 12: permissions.v1.GetPermissionRequest.consistency:type_name -> permissions.v1.Consistency
+	2,  // 13: permissions.v1.GetPermissionResponse.requirements:type_name -> permissions.v1.Requirement
+	2,  // 14: permissions.v1.UpdatePermissionResponse.requirements:type_name -> permissions.v1.Requirement
+	49, // 15: permissions.v1.ListPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	0,  // 16: permissions.v1.ListPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
+	1,  // 17: permissions.v1.ListPermissionsResponse.permissions:type_name -> permissions.v1.Permission
+	50, // 18: permissions.v1.ListPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	20, // 19: permissions.v1.ListPermissionsResponse.unfinished_split:type_name -> permissions.v1.UnfinishedSplit
+	5,  // 20: permissions.v1.CreateRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
+	1,  // 21: permissions.v1.CreateRoleResponse.permissions:type_name -> permissions.v1.Permission
+	5,  // 22: permissions.v1.CreateRoleResponse.included_roles:type_name -> permissions.v1.IncludedRoles
+	0,  // 23: permissions.v1.GetRoleRequest.consistency:type_name -> permissions.v1.Consistency
+	1,  // 24: permissions.v1.GetRoleResponse.permissions:type_name -> permissions.v1.Permission
+	5,  // 25: permissions.v1.GetRoleResponse.included_roles:type_name -> permissions.v1.IncludedRoles
+	5,  // 26: permissions.v1.UpdateRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
+	1,  // 27: permissions.v1.UpdateRoleResponse.permissions:type_name -> permissions.v1.Permission
+	5,  // 28: permissions.v1.UpdateRoleResponse.included_roles:type_name -> permissions.v1.IncludedRoles
+	49, // 29: permissions.v1.ListRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	0,  // 30: permissions.v1.ListRolesRequest.consistency:type_name -> permissions.v1.Consistency
+	4,  // 31: permissions.v1.ListRolesResponse.roles:type_name -> permissions.v1.Role
+	50, // 32: permissions.v1.ListRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	48, // 33: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse.until:type_name -> google.protobuf.Timestamp
+	48, // 34: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse.until:type_name -> google.protobuf.Timestamp
+	0,  // 35: permissions.v1.GetUserPermissionsAndRolesOnResourceRequest.consistency:type_name -> permissions.v1.Consistency
+	7,  // 36: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.inherited_permissions:type_name -> permissions.v1.InheritedPermission
+	8,  // 37: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.inherited_roles:type_name -> permissions.v1.InheritedRole
+	46, // 38: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.until:type_name -> permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry
+	49, // 39: permissions.v1.ListPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	0,  // 40: permissions.v1.ListPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	50, // 41: permissions.v1.ListPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	49, // 42: permissions.v1.GetAllAssignmentsForPrincipalRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	0,  // 43: permissions.v1.GetAllAssignmentsForPrincipalRequest.consistency:type_name -> permissions.v1.Consistency
+	6,  // 44: permissions.v1.GetAllAssignmentsForPrincipalResponse.assignments:type_name -> permissions.v1.Assignment
+	50, // 45: permissions.v1.GetAllAssignmentsForPrincipalResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	0,  // 46: permissions.v1.CheckPermissionRequest.consistency:type_name -> permissions.v1.Consistency
+	41, // 47: permissions.v1.CheckPermissionRequest.acting:type_name -> permissions.v1.Acting
+	47, // 48: permissions.v1.CheckPermissionRequest.values:type_name -> permissions.v1.CheckPermissionRequest.ValuesEntry
+	44, // 49: permissions.v1.CheckPermissionRequest.parents:type_name -> permissions.v1.Link
+	9,  // 50: permissions.v1.CheckPermissionResponse.missing_permissions:type_name -> permissions.v1.MissingPermission
+	44, // 51: permissions.v1.Omitted.parents:type_name -> permissions.v1.Link
+	48, // 52: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry.value:type_name -> google.protobuf.Timestamp
+	10, // 53: permissions.v1.PermissionsService.CreatePermission:input_type -> permissions.v1.CreatePermissionRequest
+	12, // 54: permissions.v1.PermissionsService.GetPermission:input_type -> permissions.v1.GetPermissionRequest
+	14, // 55: permissions.v1.PermissionsService.UpdatePermission:input_type -> permissions.v1.UpdatePermissionRequest
+	16, // 56: permissions.v1.PermissionsService.DeletePermission:input_type -> permissions.v1.DeletePermissionRequest
+	18, // 57: permissions.v1.PermissionsService.ListPermissions:input_type -> permissions.v1.ListPermissionsRequest
+	21, // 58: permissions.v1.PermissionsService.CreateRole:input_type -> permissions.v1.CreateRoleRequest
+	23, // 59: permissions.v1.PermissionsService.GetRole:input_type -> permissions.v1.GetRoleRequest
+	25, // 60: permissions.v1.PermissionsService.UpdateRole:input_type -> permissions.v1.UpdateRoleRequest
+	27, // 61: permissions.v1.PermissionsService.DeleteRole:input_type -> permissions.v1.DeleteRoleRequest
+	29, // 62: permissions.v1.PermissionsService.ListRoles:input_type -> permissions.v1.ListRolesRequest
+	31, // 63: permissions.v1.PermissionsService.GrantUserPermissionsAndRolesOnResource:input_type -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	33, // 64: permissions.v1.PermissionsService.RevokeUserPermissionsAndRolesOnResource:input_type -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	35, // 65: permissions.v1.PermissionsService.GetUserPermissionsAndRolesOnResource:input_type -> permissions.v1.GetUserPermissionsAndRolesOnResourceRequest
+	37, // 66: permissions.v1.PermissionsService.ListPrincipals:input_type -> permissions.v1.ListPrincipalsRequest
+	39, // 67: permissions.v1.PermissionsService.GetAllAssignmentsForPrincipal:input_type -> permissions.v1.GetAllAssignmentsForPrincipalRequest
+	42, // 68: permissions.v1.PermissionsService.Check:input_type -> permissions.v1.CheckPermissionRequest
+	11, // 69: permissions.v1.PermissionsService.CreatePermission:output_type -> permissions.v1.CreatePermissionResponse
+	13, // 70: permissions.v1.PermissionsService.GetPermission:output_type -> permissions.v1.GetPermissionResponse
+	15, // 71: permissions.v1.PermissionsService.UpdatePermission:output_type -> permissions.v1.UpdatePermissionResponse
+	17, // 72: permissions.v1.PermissionsService.DeletePermission:output_type -> permissions.v1.DeletePermissionResponse
+	19, // 73: permissions.v1.PermissionsService.ListPermissions:output_type -> permissions.v1.ListPermissionsResponse
+	22, // 74: permissions.v1.PermissionsService.CreateRole:output_type -> permissions.v1.CreateRoleResponse
+	24, // 75: permissions.v1.PermissionsService.GetRole:output_type -> permissions.v1.GetRoleResponse
+	26, // 76: permissions.v1.PermissionsService.UpdateRole:output_type -> permissions.v1.UpdateRoleResponse
+	28, // 77: permissions.v1.PermissionsService.DeleteRole:output_type -> permissions.v1.DeleteRoleResponse
+	30, // 78: permissions.v1.PermissionsService.ListRoles:output_type -> permissions.v1.ListRolesResponse
+	32, // 79: permissions.v1.PermissionsService.GrantUserPermissionsAndRolesOnResource:output_type -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	34, // 80: permissions.v1.PermissionsService.RevokeUserPermissionsAndRolesOnResource:output_type -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	36, // 81: permissions.v1.PermissionsService.GetUserPermissionsAndRolesOnResource:output_type -> permissions.v1.GetUserPermissionsAndRolesOnResourceResponse
+	38, // 82: permissions.v1.PermissionsService.ListPrincipals:output_type -> permissions.v1.ListPrincipalsResponse
+	40, // 83: permissions.v1.PermissionsService.GetAllAssignmentsForPrincipal:output_type -> permissions.v1.GetAllAssignmentsForPrincipalResponse
+	43, // 84: permissions.v1.PermissionsService.Check:output_type -> permissions.v1.CheckPermissionResponse
+	69, // [69:85] is the sub-list for method output_type
+	53, // [53:69] is the sub-list for method input_type
+	53, // [53:53] is the sub-list for extension type_name
+	53, // [53:53] is the sub-list for extension extendee
+	0,  // [0:53] is the sub-list for field type_name
 }
 
 func init() { file_proto_permissions_v1_permissions_service_proto_init() }
@@ -4559,33 +4658,33 @@ func file_proto_permissions_v1_permissions_service_proto_init() {
 		return
 	}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[0].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[2].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[7].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[3].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[8].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[9].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[11].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[10].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[12].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[13].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[16].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[14].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[17].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[19].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[18].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[20].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[22].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[21].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[23].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[24].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[27].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[30].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[32].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[35].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[37].OneofWrappers = []any{}
-	file_proto_permissions_v1_permissions_service_proto_msgTypes[40].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[25].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[28].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[31].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[33].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[36].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[38].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[41].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_permissions_v1_permissions_service_proto_rawDesc), len(file_proto_permissions_v1_permissions_service_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   46,
+			NumMessages:   47,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

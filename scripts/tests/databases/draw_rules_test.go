@@ -7,6 +7,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // requiredRole has a condition, and the permissions that others can require.
@@ -41,6 +42,11 @@ func (p *project) drawRequirement(permission, required, outer string, resources 
 	if p.oneIn(2) && (outer == "" || p.oneIn(4)) {
 		r[0].On = p.pattern()
 	}
+	on = cmp.Or(r[0].On, outer)
+	isAlternative := p.oneIn(2)
+	if isAlternative {
+		r[0], p.hasAlternatives = p.withAlternatives(r[0]), true
+	}
 	p.add(&changesv1.Change{Change: &changesv1.Change_UpdatePermissionRules{
 		UpdatePermissionRules: &accessv1.UpdatePermissionRulesRequest{Permission: permission, AddRequirements: r},
 	}}, &changesv1.Change{Change: &changesv1.Change_UpdatePermissionRules{
@@ -48,11 +54,10 @@ func (p *project) drawRequirement(permission, required, outer string, resources 
 	}})
 
 	// Most rows must meet the requirement, or few projects would allow any.
-	on = cmp.Or(r[0].On, outer)
 	if p.oneIn(2) {
 		p.grant("", "/", nil, []string{requiredRole})
 	}
-	if !p.oneIn(3) {
+	if p.oneIn(3) == isAlternative {
 		p.grant("", p.pick("/", cmp.Or(on, "/*")), []string{required}, nil)
 	}
 	for _, uri := range resources {
@@ -64,6 +69,24 @@ func (p *project) drawRequirement(permission, required, outer string, resources 
 		}
 	}
 	return on
+}
+
+// withAlternatives adds conditions to a required permission, and sometimes another permission. It rarely leaves only the conditions.
+func (p *project) withAlternatives(first *permissionsv1.Requirement) *permissionsv1.Requirement {
+	all := []*permissionsv1.Alternative{{}, {Permission: first.Permission, On: first.On}}
+	for len(all[0].Conditions) == 0 || len(all[0].Conditions) == 1 && p.oneIn(4) {
+		text := p.condition()
+		for word := range strings.FieldsSeq(text) {
+			p.mentioned[strings.TrimPrefix(word, "$")] = true
+		}
+		all[0].Conditions = append(all[0].Conditions, conditions.Format(text))
+	}
+	if p.oneIn(8) {
+		all = all[:1]
+	} else if p.oneIn(3) {
+		all = append(all, &permissionsv1.Alternative{Permission: "second"})
+	}
+	return &permissionsv1.Requirement{Any: all}
 }
 
 // pattern returns one that matches a prefix of most rows, or rarely of none.

@@ -44,7 +44,7 @@ type project struct {
 	build     []*changesv1.Change
 	clear     []*changesv1.Change // makes room for the next project
 
-	hasRules, hasRequirements, hasStops bool // the first implies one of the others
+	hasRules, hasRequirements, hasAlternatives, hasStops bool // the first implies one of the others
 }
 
 func (p *project) pick(some ...string) string { return some[p.IntN(len(some))] }

@@ -291,6 +291,9 @@ func (s *coverage) add(p *project, c filterCase) {
 	if p.hasRequirements {
 		s.counts["requirements"]++
 	}
+	if p.hasAlternatives {
+		s.counts["alternatives"]++
+	}
 	if p.hasStops {
 		s.counts["stops"]++
 	}
@@ -314,7 +317,7 @@ func (s *coverage) require(t *testing.T, projects int) {
 		t.Errorf("of %d projects, only %d such have requirements, or stops on resources", projects, n)
 	}
 	for _, name := range slices.Concat(slices.Collect(maps.Keys(accessv1.Operator_value)), slices.Collect(maps.Keys(accessv1.ColumnType_value)),
-		[]string{"IN tuples", "NOT_IN tuples"}) {
+		[]string{"IN tuples", "NOT_IN tuples", "alternatives"}) {
 		if s.counts[name] == 0 && name != "ALWAYS" && name != "NEVER" && !strings.HasSuffix(name, "UNSPECIFIED") {
 			t.Errorf("no such project has %s in its filter", name)
 		}

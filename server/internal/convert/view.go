@@ -6,6 +6,7 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/conditions"
 	"github.com/remit-io/remit/server/internal/problem"
 )
 
@@ -146,7 +147,7 @@ func (v View) PermissionMessage(p *fsm.Permission) *permissionsv1.Permission {
 // RequirementMessages describes the requirements of a permission.
 func RequirementMessages(all []fsm.RequiredPermission) (messages []*permissionsv1.Requirement) {
 	for _, r := range all {
-		messages = append(messages, &permissionsv1.Requirement{Permission: r.Name, On: r.On})
+		messages = append(messages, conditions.Stored(r).Message())
 	}
 	return messages
 }
@@ -155,7 +156,7 @@ func RequirementMessages(all []fsm.RequiredPermission) (messages []*permissionsv
 func (v View) WeighPermission(p *fsm.Permission) int {
 	weight := WeighPermissions([]*fsm.Permission{p})
 	for _, r := range v.Project.Requirements(p) {
-		weight += 8 + len(r.Name) + len(r.On)
+		weight += 8 + len(r.Name) + len(r.On) + 4*len(r.Any) // as text and as fields, with quotes
 	}
 	return weight
 }

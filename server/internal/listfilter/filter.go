@@ -47,10 +47,15 @@ func (t *Table) Filter(
 			x.shared--
 		}
 	}
-	terms := t.termsOf(p.WithBudget(x.budget), who, wanted)
-	x.selected = constant(len(terms) > 0)
-	for i := 0; i < len(terms) && x.selected != never; i++ {
-		x.intersect(terms[i])
+	clauses := t.clausesOf(p.WithBudget(x.budget), who, wanted)
+	x.selected = constant(len(clauses) > 0)
+	var terms []term // whose stops are yet to be applied
+	for i := 0; i < len(clauses) && x.selected != never; i++ {
+		if first := clauses[i][0]; len(clauses[i]) == 1 && first.tests == nil {
+			x.selected, terms = x.meeting(first, x.selected), append(terms, first)
+		} else {
+			x.selected = x.meetingAny(clauses[i])
+		}
 	}
 	e := x.limited(t.resource.guard(and(t.narrowed, x.withoutStopped(x.selected, terms)), nil))
 	for _, d := range x.doubts {

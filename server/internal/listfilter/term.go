@@ -9,43 +9,60 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 )
 
-// A term is one operand of a filter's intersection: the principal or the actor has the wanted permission, or one that it requires.
+// A term says that the principal or the actor has the wanted permission or one that it requires, or that a row meets some conditions.
 type term struct {
 	project    *fsm.Project // without requirements, and with the holder's stops for the permission
 	holder     fsm.Subject
 	permission *fsm.Permission
 	isRequired bool
+	tests      []fsm.Condition // replace all other fields
 
 	at       *template   // where it is checked: the row's resource, or a prefix of that
 	matched  *expression // selects the rows that have that prefix
 	followed []edge      // the table's edges, or none if no row can inherit through them there
 }
 
-// termsOf returns the terms of a subject, the wanted permission first. It returns none if one of them fails for every row.
-func (t *Table) termsOf(p *fsm.Project, who fsm.Subject, wanted *fsm.Permission) (all []term) {
+// clausesOf returns the operands of a filter's intersection, each a union, the wanted permission first.
+// It returns none if one of them fails for every row.
+func (t *Table) clausesOf(p *fsm.Project, who fsm.Subject, wanted *fsm.Permission) (all [][]term) {
 	principal, actor := who.Apart()
 	holders, single := []fsm.Subject{principal, actor}, p.WithoutRequirements()
 	if who.Actor == "" {
 		holders = holders[:1]
 	}
 	for _, holder := range holders {
-		for _, required := range append([]fsm.Term{{Permission: wanted}}, p.Terms(wanted)...) {
-			one := term{project: single.WithStopsOf(holder.Principal, required.Permission), holder: holder, permission: required.Permission}
-			if one.isRequired = required.RequiredBy != nil; one.isRequired {
-				one.holder = holder.Required()
+		for _, clause := range append([]fsm.Clause{{{Permission: wanted}}}, p.Clauses(wanted)...) {
+			var tests, grants []term // conditions come first, since they may spare the search for grants
+			for _, required := range clause {
+				if conditions := required.Conditions(); conditions != nil {
+					tests = append(tests, term{tests: conditions})
+				} else if one, ok := t.termOf(single, holder, required); ok {
+					grants = append(grants, one)
+				}
 			}
-			if one.at, one.matched = t.resource.prefix(required.On); required.Never || one.matched == never || one.project.IsBlocked(one.at.subtree("/")) {
+			if all = append(all, append(tests, grants...)); len(tests)+len(grants) == 0 {
 				return nil
 			}
-			// A link counts for a prefix only if it starts on or above that, or above something that the prefix inherits from.
-			isBelow := func(e edge) bool { return one.at.covers(e.child) && !e.child.covers(one.at) }
-			if required.On != "/" && (one.at == t.resource || slices.ContainsFunc(t.edges, func(e edge) bool { return !isBelow(e) })) {
-				one.followed = t.edges
-			}
-			all = append(all, one)
 		}
 	}
 	return all
+}
+
+// termOf returns the term for a permission. ok is false if it fails for every row.
+func (t *Table) termOf(single *fsm.Project, holder fsm.Subject, required fsm.Term) (one term, ok bool) {
+	one = term{project: single.WithStopsOf(holder.Principal, required.Permission), holder: holder, permission: required.Permission}
+	if one.isRequired = required.RequiredBy != nil; one.isRequired {
+		one.holder = holder.Required()
+	}
+	if one.at, one.matched = t.resource.prefix(required.On); required.Never || one.matched == never || one.project.IsBlocked(one.at.subtree("/")) {
+		return one, false
+	}
+	// A link counts for a prefix only if it starts on or above that, or above something that the prefix inherits from.
+	isBelow := func(e edge) bool { return one.at.covers(e.child) && !e.child.covers(one.at) }
+	if required.On != "/" && (one.at == t.resource || slices.ContainsFunc(t.edges, func(e edge) bool { return !isBelow(e) })) {
+		one.followed = t.edges
+	}
+	return one, true
 }
 
 // prefix returns the template of the resource on or above the row's that matches a pattern, and selects the rows that have one. The empty
@@ -86,15 +103,41 @@ func constantTemplate(text, uri string) *template {
 
 func depthOf(pattern string) int { return strings.Count(strings.TrimSuffix(pattern, "/"), "/") }
 
-// intersect narrows the selected rows to those that meet a term, except for the stops on their own resources.
-func (x *translation) intersect(t term) {
+// meetingAny returns the selected rows that meet one of some terms. A stop fails only its own term.
+func (x *translation) meetingAny(terms []term) *expression {
+	var all []*expression
+	before := len(x.doubts)
+	for _, t := range terms {
+		var e *expression
+		var err error
+		doubts := len(x.doubts)
+		if t.tests == nil {
+			stopped := map[string]bool{}
+			if e = x.meeting(t, always); e == never || !x.findStops(t.project, t.at, both(e, x.selected), stopped) {
+				continue
+			}
+			e = x.excluding(e, x.resource, stopped)
+		} else if e, err = x.conditions(t.tests, &x.who); err != nil {
+			x.doubts = append(x.doubts, doubt{e, err})
+		}
+		if e = x.limited(x.inNarrowed(e)); len(x.doubts) == doubts && (e == always || equal(and(x.selected, e), x.selected)) {
+			x.doubts = x.doubts[:before]
+			return x.selected
+		}
+		all = append(all, e)
+	}
+	return and(x.selected, x.limited(or(all...)))
+}
+
+// meeting narrows some rows to those that meet a term, except for the stops on their own resources.
+func (x *translation) meeting(t term, rows *expression) *expression {
 	x.term = t
 	e, isDecided := x.decided()
 	if !isDecided {
 		e = x.allowed()
 	}
-	if x.selected != always {
-		e = and(x.selected, e)
+	if rows != always {
+		e = and(rows, e)
 	}
 	// Some renderers have no wildcards, so a pattern is left out if the grants imply it.
 	isImplied := t.matched.Operator == accessv1.Operator_UNDER &&
@@ -102,7 +145,7 @@ func (x *translation) intersect(t term) {
 	if t.matched != always && !isImplied {
 		e = and(e, t.matched)
 	}
-	x.selected = e
+	return e
 }
 
 // decided checks a term whose resource is the same for all rows, typically their tenant, without reading the grants and links below it. It

@@ -29,8 +29,10 @@ var (
 	RoleNotFound        = reason.New(codes.NotFound, "ROLE_NOT_FOUND", "role %q does not exist in project %q: create it first", "role", "project_name")
 	BuiltInRoleNotFound = reason.New(codes.NotFound, "ROLE_NOT_FOUND", "role %q does not exist in project %q, whose roles are "+
 		fsm.RoleOwner+", "+fsm.RoleEditor+", "+fsm.RoleViewer+" and "+fsm.RoleAuditor, "role", "project_name")
-	MemberNotFound = reason.New(codes.NotFound, "MEMBER_NOT_FOUND", "node %q is not a member of the cluster: specify a member's ID or name", "member")
-	EventNotFound  = reason.New(codes.NotFound, "EVENT_NOT_FOUND",
+	ConditionAmbiguous = reason.New(codes.InvalidArgument, "AMBIGUOUS_CONDITION", "%s", "problem")
+	RequirementInvalid = reason.New(codes.InvalidArgument, "INVALID_REQUIREMENT", "%s", "problem")
+	MemberNotFound     = reason.New(codes.NotFound, "MEMBER_NOT_FOUND", "node %q is not a member of the cluster: specify a member's ID or name", "member")
+	EventNotFound      = reason.New(codes.NotFound, "EVENT_NOT_FOUND",
 		"this project's history has no event at revision %s that you are allowed to see", "revision")
 	ClosedNotAccepted = reason.New(codes.FailedPrecondition, "CLOSED_RESOURCES",
 		"%q is closed or stopped, and excluded from the list, but your client does not support closed resources: "+

@@ -195,6 +195,7 @@ var Rules = map[string]Rule{
 
 	"AccessService/SignReview": {Reach: InProject, Rights: []Right{{"principal.assignment.delete", resource}}},
 
+	"AccessService/ParseConditions": {Reach: InProject},
 	"AccessService/SetRoleConditions": {Reach: InProject, Rights: []Right{{"role.update", roleInBody}},
 		Note: "to loosen or remove a condition, also `permission.get` on the role's permissions"},
 	"AccessService/StopPrincipal": {Reach: InProject, Rights: []Right{{"principal.assignment.delete", principal}, {"apiKeys.invalidate", projectOfKey}}},
@@ -209,7 +210,7 @@ var Rules = map[string]Rule{
 		{"permission.get", permissionAsked}, {"principal.list", allOrAsked}, {"principal.assignment.get", resource},
 	}},
 	"AccessService/UpdatePermissionRules": {Reach: InProject, Rights: []Right{{"permission.update", permissionInBody}, {"permission.get", requiredPermissions}},
-		Note: "to remove a requirement, also `permission.get` on the permission and on those that require it"},
+		Note: "to loosen or remove a requirement, also `permission.get` on the permission and on those that require it"},
 	"AccessService/SplitPermission": {Reach: InProject, Rights: []Right{
 		{"permission.create", organisation}, {"permission.get", organisation}, {"permission.update", organisation}, {"role.update", organisation},
 		{grant, allResources}, {"principal.assignment.delete", allResources},

@@ -9,6 +9,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // What rights are needed on. The URIs are built from single segments, whatever
@@ -48,7 +49,7 @@ var (
 	requiredPermissions = Target{Path: "/organisation/{org}/permission/{permission_name}", When: "for each requirement", expand: func(c Call) []path {
 		r := c.Request.(*accessv1.UpdatePermissionRulesRequest)
 		var names []string
-		for _, required := range slices.Concat(r.GetAddRequirements(), r.GetRemoveRequirements()) {
+		for _, required := range conditions.Permissions(slices.Concat(r.GetAddRequirements(), r.GetRemoveRequirements())...) {
 			names = append(names, required.GetPermission())
 		}
 		return c.each("/permission", names, permissionName)

@@ -81,10 +81,22 @@ func checkOf(body fsm.Body) (fsm.Scope, func(*fsm.Project) *fsm.TypeError) {
 		}
 	case *fsm.UpdateRules:
 		return c.Scope, func(p *fsm.Project) *fsm.TypeError {
-			return first(c.Add, func(r fsm.RequiredPermission) *fsm.TypeError { return checkPath(p, r.On) })
+			return first(c.Add, func(r fsm.RequiredPermission) *fsm.TypeError { return checkRequirement(p.Schema(), r) })
 		}
 	}
 	return fsm.Scope{}, nil
+}
+
+func checkRequirement(s *fsm.Schema, r fsm.RequiredPermission) *fsm.TypeError {
+	return first(r.Alternatives(), func(a fsm.Alternative) *fsm.TypeError {
+		if pattern, err := index.ParsePattern(a.On); err == nil {
+			return s.CheckPath(pattern)
+		}
+		return first(a.Conditions, func(text string) *fsm.TypeError {
+			condition, err := fsm.ParseCondition(text)
+			return unless(err != nil, fsm.CheckCondition(s, condition))
+		})
+	})
 }
 
 func checkPath(p *fsm.Project, text string) *fsm.TypeError {

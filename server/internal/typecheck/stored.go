@@ -26,7 +26,7 @@ var scans = []struct {
 }{
 	{historyv1.RecordType_PERMISSION, func(p *fsm.Project, s *fsm.Schema, after, _ string, yield func(string, string, *fsm.TypeError) bool) {
 		p.Permissions(after)(func(x *fsm.Permission) bool {
-			return yield(x.Name, x.Name, first(p.Requirements(x), func(r fsm.RequiredPermission) *fsm.TypeError { return s.CheckPath(r.On) }))
+			return yield(x.Name, x.Name, first(p.Requirements(x), func(r fsm.RequiredPermission) *fsm.TypeError { return checkRequirement(s, r) }))
 		})
 	}},
 	{historyv1.RecordType_ROLE, func(p *fsm.Project, s *fsm.Schema, after, _ string, yield func(string, string, *fsm.TypeError) bool) {

@@ -1,35 +1,34 @@
 package undo
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/remit-io/remit/fsm"
 )
 
-// A requirementSet has the requirements of a permission, in a form that can be compared: sorted lines of an id and a pattern. It omits
+// A requirementSet has the requirements of a permission, in a form that can be compared: sorted lines as in the history. It omits
 // their names, which can change.
 type requirementSet string
 
 func requirementsIn(c *fsm.Content) requirementSet { return requirementSetOf(fsm.RequirementsIn(c)) }
 
 func requirementSetOf(all []fsm.RequiredPermission) requirementSet {
-	lines := mapped(all, func(r fsm.RequiredPermission) string { return r.ID.String() + " " + r.On + "\n" })
+	lines := mapped(all, func(r fsm.RequiredPermission) string {
+		unnamed := mapped(r.Alternatives(), func(a fsm.Alternative) fsm.Alternative { a.Name = ""; return a })
+		return cmp.Or(fsm.AnyOf(unnamed...).Any, r.ID.String()+"  "+r.On) + "\n"
+	})
 	slices.Sort(lines)
 	return requirementSet(strings.Join(lines, ""))
 }
 
-func (s requirementSet) all() (all []fsm.RequiredPermission) {
-	for line := range strings.Lines(string(s)) {
-		text, on, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
-		id, _ := fsm.ParseID(text)
-		all = append(all, fsm.RequiredPermission{ID: id, On: on})
-	}
-	return all
+func (s requirementSet) all() []fsm.RequiredPermission {
+	return fsm.RequirementsIn(&fsm.Content{Requirements: string(s)})
 }
 
 func (s requirementSet) ids() []fsm.ID {
-	return mapped(s.all(), func(r fsm.RequiredPermission) fsm.ID { return r.ID })
+	return mapped(fsm.PermissionsIn(s.all()), func(r fsm.RequiredPermission) fsm.ID { return r.ID })
 }
 
 // without returns the requirements that another set lacks.
@@ -91,7 +90,7 @@ func (p *Plan) readRules() {
 		if !p.Project.HasRequirements() || !p.Budget.Spend(changeSteps) {
 			break
 		}
-		for _, required := range p.Project.Requirements(permission) {
+		for _, required := range fsm.PermissionsIn(p.Project.Requirements(permission)) {
 			add(permission.ID, required.ID)
 		}
 	}

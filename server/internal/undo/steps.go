@@ -10,6 +10,7 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/conditions"
 	"github.com/remit-io/remit/server/internal/convert"
 )
 
@@ -183,7 +184,7 @@ func permissionSteps(id fsm.ID, have, want definition) (steps []Step) {
 		return steps
 	}
 	message := func(r fsm.RequiredPermission) *permissionsv1.Requirement {
-		return &permissionsv1.Requirement{Permission: r.ID.String(), On: r.On}
+		return conditions.Stored(r).ByID().Message()
 	}
 	return append(steps, Step{Request: &accessv1.UpdatePermissionRulesRequest{
 		Permission: id.String(), Reserved: &want.reserved,

@@ -44,6 +44,8 @@ class Requirement:
 
     With `on`, a pattern such as `/ws/*`, it is checked on the path on or above the resource that matches, and is not
     met if none does. Otherwise it is checked on the same resource.
+
+    `permission` can also be conditions or alternatives, such as `mfa = true` or `(public = true) or doc.read_all`.
     """
 
     permission: str

@@ -421,12 +421,16 @@ class Core:
             request_id = str(uuid.uuid5(uuid.UUID(request_id), "next"))
 
 
+def warn_of_conditions(found: Iterable[object]) -> None:
+    for text in found:
+        warnings.warn(str(text), ConditionWarning, stacklevel=_level_of_application())
+
+
 def _warn(results: list[object]) -> None:
     for result in results:
         match result:
             case {"set_role_conditions": {"warnings": list(found)}}:
-                for text in found:
-                    warnings.warn(str(text), ConditionWarning, stacklevel=_level_of_application())
+                warn_of_conditions(found)
             case {"update_permission_rules": {"warnings": list(found)}}:
                 for text in found:
                     warnings.warn(str(text), RulesWarning, stacklevel=_level_of_application())

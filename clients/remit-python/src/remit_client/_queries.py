@@ -14,7 +14,7 @@ from ._answers import field, objects_in, texts, token_in
 from ._attempts import Call
 from ._change_fields import change_fields
 from ._changes import Change
-from ._core import APPLY, LIST_LINKS, RESOURCE_STOPS, SCOPED_GROUPS, SCOPED_ROLES, Core, next_cursor
+from ._core import APPLY, LIST_LINKS, RESOURCE_STOPS, SCOPED_GROUPS, SCOPED_ROLES, Core, next_cursor, warn_of_conditions
 from ._errors import FailedPreconditionError, InvalidArgumentError, UnimplementedError
 from ._links import Parents, parents_field
 from ._options import ReadOptions
@@ -267,6 +267,8 @@ def dry_run(
                 break
             pages, cursor, restarts = [], "", restarts + 1
             continue
+        if not restarts:
+            warn_of_conditions(message.get("warnings") or ())
         pages.append(field(message, "effect", dict))
         token, cursor = _token(message), next_cursor(pages[-1]) if pages[-1].get("pagination") else ""
         if not cursor or len(pages) * DRY_RUN_PAGE_SIZE >= max_differences:

@@ -142,6 +142,8 @@ class RequirementResult:
     sources: tuple[Source, ...]
     """Empty, like `denial`, if the API key cannot read the grants there."""
     denial: Denial | None
+    alternatives: "tuple[RequirementResult, ...]" = ()
+    """A result for each, if the requirement has several."""
 
 
 @dataclass(frozen=True)
@@ -414,6 +416,7 @@ def _requirement_result_in(message: Json) -> RequirementResult:
         met=field(message, "met", bool),
         sources=sources_in(message),
         denial=_denial_in(field(message, "denial", dict)) if message.get("denial") else None,
+        alternatives=tuple(map(_requirement_result_in, objects_in(message, "alternatives"))),
     )
 
 

@@ -5,6 +5,7 @@ import { covers, segments, valid } from '../resource.js';
 import { quote } from '../text.js';
 import type { Project } from './project.js';
 import { scopeOf } from './scopes.js';
+import { unsupported } from './unsupported.js';
 
 const maxRequirements = 16;
 
@@ -49,6 +50,9 @@ export function termsOf(p: Project, permission: string): Term[] {
 export function updateRules(p: Project, fields: RulesFields): void {
   const { permission: name, add_requirements, remove_requirements, reserved } = fields;
   if (name === '') throw invalid('INCOMPLETE_REQUEST', 'permission is required, such as document.read');
+  if ([...add_requirements, ...remove_requirements].some(({ permission }) => /[(=<>≤≥≠]|\S\s+\S+\s+\S/.test(permission))) {
+    throw unsupported('requirements with conditions or alternatives');
+  }
   for (const { permission } of [fields, ...add_requirements, ...remove_requirements]) p.requirePermission(permission);
   checkCount(name, add_requirements.length);
   const removed = remove_requirements.map(parse);

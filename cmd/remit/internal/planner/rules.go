@@ -9,6 +9,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // Stops yields a record for each permission of a stop on a resource. Without any, it yields the stop of all permissions.
@@ -25,14 +26,25 @@ func Stops(principal, resource string, permissions []string) iter.Seq[Record] {
 	}
 }
 
-// Requires returns the record of a requirement. The pattern can be empty.
+// Requires returns the record of a requirement. The pattern can be empty. Conditions and alternatives are in their text form.
 func Requires(permission, required, on string) Record {
 	return Record{Kind: Requirement, Name: permission, Principal: required, Resource: on}
 }
 
+// Requirement returns a requirement as the API takes it.
+func (r Record) Requirement() *permissionsv1.Requirement {
+	return &permissionsv1.Requirement{Permission: r.Principal, On: r.Resource}
+}
+
+func (r Record) requiredNames() []string {
+	return cli.Map(conditions.Permissions(r.Requirement()), (*permissionsv1.Requirement).GetPermission)
+}
+
 // Required names what a requirement asks for, as in "plan.insights on /ws/*".
 func (r Record) Required() string {
-	if r.Resource == "" {
+	if !conditions.IsPlain(r.Requirement()) {
+		return cli.Printable(r.Principal)
+	} else if r.Resource == "" {
 		return cli.Name(r.Principal)
 	}
 	return cli.Name(r.Principal) + " on " + cli.Name(r.Resource)
@@ -63,7 +75,7 @@ func (d *Difference) ruleChange() *changesv1.Change {
 			PrincipalId: who.GetPrincipalId(), Everyone: who.GetEveryone(), ResourceUri: d.Resource, Permissions: permissions, KeepLimited: d.Name == "",
 		}}}
 	}
-	request, required := &accessv1.UpdatePermissionRulesRequest{Permission: d.Name}, []*permissionsv1.Requirement{{Permission: d.Principal, On: d.Resource}}
+	request, required := &accessv1.UpdatePermissionRulesRequest{Permission: d.Name}, []*permissionsv1.Requirement{d.Requirement()}
 	switch {
 	case d.Kind == Reserved:
 		request.Reserved = new(d.Action == Restrict)
@@ -94,14 +106,14 @@ func (c *Comparison) orderRules(differences []*Difference) (o ruleOrder, rest []
 	for _, d := range differences {
 		switch {
 		case d.Kind == Requirement && d.Action == Lift:
-			inUse, lifts = append(inUse, d.Principal), true
+			inUse, lifts = append(inUse, d.requiredNames()...), true
 		case d.Kind == Requirement:
 			adds = true
 		case d.Kind == StoppedOn && d.Action == Start && d.Name != "":
 			inUse = append(inUse, d.Name)
 		}
 	}
-	if !adds && len(inUse) == 0 && !slices.ContainsFunc(differences, func(d *Difference) bool { return d.Kind == Reserved }) {
+	if !adds && !lifts && len(inUse) == 0 && !slices.ContainsFunc(differences, func(d *Difference) bool { return d.Kind == Reserved }) {
 		return o, differences
 	}
 	isUsed, isBlocked := SetOf(PostOrder(inUse, c.Stored.required())), map[string]bool{}
@@ -192,7 +204,7 @@ func (s State) required() func(permission string) []string {
 	all := map[string][]string{}
 	for r := range s.Records {
 		if r.Kind == Requirement {
-			all[r.Name] = append(all[r.Name], r.Principal)
+			all[r.Name] = append(all[r.Name], r.requiredNames()...)
 		}
 	}
 	return func(permission string) []string { return SetOf(all[permission]) }

@@ -226,13 +226,20 @@ export interface ResourceStop {
   permissions: string[];
 }
 
-/** A Requirement is checked on the path that matches a pattern or, if that is empty, on the same resource. */
-export interface Requirement {
+/** An Alternative is conditions, or a permission that is checked on the path that matches a pattern or else on the same resource. */
+export interface Alternative {
   permission: string;
   on: string;
+  conditions?: string[];
 }
 
-export interface RequirementResult extends Requirement {
+/** With conditions or alternatives, the permission of a Requirement is all of it as text. */
+export interface Requirement extends Alternative {
+  any?: Alternative[];
+}
+
+export interface RequirementResult extends Alternative {
+  alternatives?: RequirementResult[];
   required_by: string;
   /** Empty if no path matches the pattern. */
   resource_uri: string;

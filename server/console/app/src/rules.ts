@@ -1,7 +1,7 @@
 // What limits grants besides conditions: the requirements of permissions, and stops on resources.
 import { isTooOld, type Api, type Values } from './api';
 import { everyone } from './everyone';
-import type { Permission, Requirement, ResourceStop, Role } from './messages';
+import type { Alternative, Permission, Requirement, ResourceStop, Role } from './messages';
 import { listOf, readAll, useRead, type ReadPage } from './reading';
 import { isInReach, noneIf, unlessDenied } from './scopes';
 import { useSession } from './session';
@@ -28,9 +28,15 @@ export function usePermissions(isNeeded = true) {
 export const useReserved = (isNeeded: boolean) =>
   (usePermissions(isNeeded).data ?? []).filter((one) => one.reserved).map((one) => one.name);
 
+export const alternativesOf = (one: Requirement): Alternative[] => (one.any?.length ? one.any : [one]);
+
+/** requiredBy returns the permissions that one requires directly, also as alternatives. */
+const requiredBy = ({ requirements = [] }: Permission) =>
+  requirements.flatMap(alternativesOf).filter((one) => !one.conditions?.length);
+
 /** requiring returns the names of the permissions that require one directly. */
 export const requiring = (all: Permission[], name: string) =>
-  all.filter((one) => one.requirements?.some(({ permission }) => permission === name)).map((one) => one.name);
+  all.filter((one) => requiredBy(one).some(({ permission }) => permission === name)).map((one) => one.name);
 
 /** isOnlyRequired says whether a permission exists as a requirement: another requires it, and it is reserved or requires nothing. */
 export const isOnlyRequired = (all: Permission[], one: Permission) =>

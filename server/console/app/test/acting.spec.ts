@@ -65,7 +65,7 @@ test('editing a role keeps the conditions of an included one', async ({ node, si
   await page.getByRole('button', { name: 'Edit', exact: true }).click();
   const dialog = page.getByRole('dialog');
   await dialog.getByLabel('Conditions').fill('owner = $principal');
-  await expect(dialog.getByText('Did you mean “owner is principal”?')).toBeVisible();
+  await expect(dialog.getByText("did you mean 'owner is principal'?")).toBeVisible();
   await dialog.getByLabel('Conditions').fill('status != draft and owner is principal');
   await dialog.getByRole('button', { name: 'Save' }).click();
   await expect(dialog).toBeHidden();
@@ -93,7 +93,7 @@ test('conditions are split at "and", and "or" is rejected', async ({ node, signe
   for (const text of ['region = eu or region = us', 'region = eu, amount <= 5', 'region != eu, us']) {
     await dialog.getByLabel('Conditions').fill(text);
     await dialog.getByRole('button', { name: 'Create' }).click();
-    await expect(dialog.getByText('Write one condition per line.')).toBeVisible();
+    await expect(dialog.getByText(`'${text}'`).filter({ hasText: 'quote it' }).first()).toBeVisible();
   }
   await dialog.getByLabel('Conditions').fill('dept = Research and Development and amount<=5\nq = "a and b = c"');
   await dialog.getByRole('button', { name: 'Create' }).click();

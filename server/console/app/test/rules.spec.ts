@@ -290,3 +290,38 @@ test('a tenant on a phone manages its own stops, and is not offered reserved per
     .poll(() => offered.evaluateAll((all) => all.map((one) => one.getAttribute('value')).sort()))
     .toEqual(['issue.edit', 'issue.read']);
 });
+
+test('conditions and alternatives are added, explained and kept', async ({ node, page }) => {
+  const { at } = await setUp(node, []);
+  allowError(/status of 40[04]/);
+  await signIn(page, node, at('/console/permission?name=issue.read'));
+  await button(page, 'Edit').click();
+  await button(page, 'Add conditions').click();
+  await page.getByLabel('Required conditions').fill('status != archived, deleted');
+  await expect(region(page, 'Preview')).toContainText('for multiple values, use a list');
+  await page.getByLabel('Required conditions').fill('confidential=false and status != "a, b"');
+  await button(page, 'Or conditions').click();
+  await page.getByLabel('Or these conditions').fill('reporter is principal');
+  await button(page, 'Or a permission').click();
+  await page.getByLabel('Or this permission').fill('issue.visible');
+  await page.getByLabel('Checked on').fill('/ws/*');
+  await expect(region(page, 'Preview')).toContainText('anna');
+  await expectUsable(page, 'editing alternatives');
+  await submit(page);
+  const rule = '(confidential = false and status != "a, b") or (reporter is principal) or issue.visible on /ws/*';
+  await expect(page.locator('.facts')).toContainText(rule);
+
+  await open(page, at('check?principal=anna&permission=issue.read&uri=/ws/1/issue/7'));
+  const alternatives = page.getByRole('list', { name: 'Alternatives' }).locator('> li');
+  await expect(alternatives).toContainText(['confidential is missing', 'reporter is missing', 'not met issue.visible']);
+  await expect(button(page, /^Grant/)).toHaveCount(0);
+  await expectUsable(page, 'unmet alternatives');
+
+  await open(page, at('permission?name=issue.read'));
+  await button(page, 'Edit').click();
+  await button(page, /alternative reporter/).click();
+  await reason(page);
+  await submit(page);
+  await expect(page.locator('.facts')).toContainText(rule.replace('(reporter is principal) or ', ''));
+  await expect(page.locator('.facts')).not.toContainText('reporter');
+});

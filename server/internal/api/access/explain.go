@@ -223,11 +223,7 @@ func (e *explanation) denial(c *rpc.Call, w *rpc.Work, v convert.View, uri strin
 		d.ChainEnds = chainEnds(v, uri, &who)
 	}
 	for _, unmet := range why.Unmet {
-		u := &accessv1.UnmetCondition{Role: convert.RoleRecord(unmet.Role), ResourceUri: unmet.URI, Condition: unmet.String(), Name: unmet.Name}
-		if value, ok := who.Values[unmet.Name]; ok {
-			u.Value = &value
-		}
-		d.UnmetConditions = append(d.UnmetConditions, u)
+		d.UnmetConditions = append(d.UnmetConditions, unmetMessage(who, unmet.Condition, convert.RoleRecord(unmet.Role), unmet.URI))
 	}
 	if why.ClosedOff != nil {
 		d.ClosedOff = v.SourceMessage(who.Principal, *why.ClosedOff, wanted)

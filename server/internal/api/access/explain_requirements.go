@@ -4,36 +4,80 @@ import (
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
+	"github.com/remit-io/remit/server/conditions"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
 
-// addRequirements says for each term of a permission whether the subject meets it. It explains those that the caller could ask about itself.
-func (e *explanation) addRequirements(c *rpc.Call, w *rpc.Work, v convert.View, wanted *fsm.Permission) error {
-	terms, who := v.Project.Terms(wanted), e.who.Required()
+// addRequirements says for each clause of a permission whether the subject meets it.
+func (e *explanation) addRequirements(c *rpc.Call, w *rpc.Work, v convert.View, wanted *fsm.Permission) (err error) {
+	clauses, known := v.Project.Clauses(wanted), map[fsm.Term]*accessv1.RequirementResult{}
 	v.Project = v.Project.WithoutRequirements()
-	for _, t := range terms {
-		result := &accessv1.RequirementResult{Permission: t.Permission.Name, RequiredBy: t.RequiredBy.Name, On: t.On}
+	for _, clause := range clauses {
+		result := &accessv1.RequirementResult{Permission: conditions.OfClause(clause...).String(), RequiredBy: clause[0].RequiredBy.Name, ResourceUri: e.uri}
+		denial := &accessv1.Denial{Reason: accessv1.DenialReason_REQUIREMENT_NOT_MET}
+		for _, t := range clause {
+			if known[t] == nil {
+				if known[t], err = e.explainTerm(c, w, v, t); err != nil {
+					return err
+				}
+			}
+			one := known[t]
+			result.Alternatives, result.Met = append(result.Alternatives, one), result.Met || one.Met
+			denial.UnmetConditions = append(denial.UnmetConditions, one.Denial.GetUnmetConditions()...)
+		}
+		if len(clause) == 1 {
+			result = result.Alternatives[0]
+		} else if !result.Met {
+			result.Denial, denial.UnmetConditions = denial, denial.UnmetConditions[:min(len(denial.UnmetConditions), maxNear)]
+		}
 		e.response.Requirements = append(e.response.Requirements, result)
-		at, ok := t.At(e.uri)
-		if !ok {
-			continue
-		}
-		if result.ResourceUri = at; !c.Redaction(v.Project).MayRead(at) || !c.MaySee("permission.get", "permission", t.Permission.Name) {
-			result.Met = v.Project.Allows(who, at, t.Permission)
-			continue
-		}
-		term, err := explain(c, w, v, who, at, t.Permission.Name)
-		if err != nil {
-			return err
-		}
-		const maxSources = 10 // of up to 32 terms
-		if result.Met, result.Denial = term.response.Allowed, term.response.Denial; !result.Met {
-			e.unmet = append(e.unmet, term)
-		}
-		result.Sources = term.response.Sources[:min(len(term.response.Sources), maxSources)]
 	}
 	return nil
+}
+
+// explainTerm says whether the subject meets a term. It explains a permission if the caller could ask about that itself.
+func (e *explanation) explainTerm(c *rpc.Call, w *rpc.Work, v convert.View, t fsm.Term) (*accessv1.RequirementResult, error) {
+	who, m := e.who.Required(), conditions.OfClause(t).Message()
+	result := &accessv1.RequirementResult{Permission: m.Permission, RequiredBy: t.RequiredBy.Name, On: m.On, Conditions: m.Conditions}
+	if m.Conditions != nil {
+		denial := &accessv1.Denial{Reason: accessv1.DenialReason_CONDITION_NOT_MET}
+		for _, condition := range t.Conditions() {
+			if !who.Meets([]string{condition.String()}) { // released SDKs need a role
+				denial.UnmetConditions = append(denial.UnmetConditions, unmetMessage(who, condition, &historyv1.NamedRecord{}, e.uri))
+			}
+		}
+		if result.ResourceUri, result.Met = e.uri, denial.UnmetConditions == nil; !result.Met {
+			result.Denial = denial
+		}
+		return result, nil
+	}
+	at, ok := t.At(e.uri)
+	if !ok {
+		return result, nil
+	}
+	if result.ResourceUri = at; !c.Redaction(v.Project).MayRead(at) || !c.MaySee("permission.get", "permission", t.Permission.Name) {
+		result.Met = v.Project.Allows(who, at, t.Permission)
+		return result, nil
+	}
+	term, err := explain(c, w, v, who, at, t.Permission.Name)
+	if err != nil {
+		return nil, err
+	}
+	const maxSources = 10 // of up to 32 terms
+	if result.Met, result.Denial = term.response.Allowed, term.response.Denial; !result.Met && !e.response.Allowed {
+		e.unmet = append(e.unmet, term)
+	}
+	result.Sources = term.response.Sources[:min(len(term.response.Sources), maxSources)]
+	return result, nil
+}
+
+func unmetMessage(who fsm.Subject, c fsm.Condition, role *historyv1.NamedRecord, uri string) *accessv1.UnmetCondition {
+	m := &accessv1.UnmetCondition{Role: role, ResourceUri: uri, Condition: c.String(), Name: c.Name}
+	if value, ok := who.Values[c.Name]; ok {
+		m.Value = &value
+	}
+	return m
 }
 
 // resourceStopEvent returns the event that placed a stop on a resource.

@@ -20,8 +20,11 @@ func addRequirementEvent(w *rpc.Work, v convert.View, e *explanation) {
 	}
 	wanted, _ := v.Project.Permission(e.giving[0].Id)
 	lost := map[link]uint64{} // the revision at which the subject lost each unmet term, or 0
-	for i, term := range v.Project.Terms(wanted) {
-		result := e.response.Requirements[i]
+	for i, clause := range v.Project.Clauses(wanted) {
+		term, result := clause[0], e.response.Requirements[i]
+		if !result.Met && (len(clause) > 1 || term.Conditions() != nil) {
+			return // the history does not tell which values earlier requests had, or which alternative they met
+		}
 		isHidden := !result.Met && result.ResourceUri != "" && result.Denial == nil
 		if isHidden || !w.Call.MaySee("permission.get", "permission", term.RequiredBy.Name) {
 			return // the event may be one that the caller cannot see

@@ -10,16 +10,18 @@ import (
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/conditions"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/lookalike"
 )
 
 // UpdatePermissionRules adds and removes requirements of a permission, and marks it as reserved or not.
 func (s *Service) UpdatePermissionRules(ctx context.Context, req *accessv1.UpdatePermissionRulesRequest) (*accessv1.UpdatePermissionRulesResponse, error) {
 	c, v := rpc.InProject(ctx)
 	permission, err := v.FindPermission(req.Permission)
-	if named := len(req.AddRequirements) + len(req.RemoveRequirements); named > fsm.MaxCallRights { // no more were authorized
+	if named := weighPermissionRules(req).Names; named > fsm.MaxCallRights { // no more were authorized
 		return nil, problem.TooManyNamed.With(named, "requirements", fsm.MaxCallRights)
 	}
 	add, addErr := requiredPermissions(v, req.AddRequirements)
@@ -36,6 +38,7 @@ func (s *Service) UpdatePermissionRules(ctx context.Context, req *accessv1.Updat
 	if result.Reservation > 0 {
 		resp.Warnings = s.warnOfDirectGrants(ctx, c, v, permission, result.Reservation)
 	}
+	resp.Warnings = append(resp.Warnings, lookalike.ConditionWarnings(conditions.Required(req.AddRequirements...)...)...)
 	return resp, nil
 }
 
@@ -58,17 +61,29 @@ func (s *Service) warnOfDirectGrants(ctx context.Context, c *rpc.Call, v convert
 	return warnings
 }
 
-func requiredPermissions(v convert.View, requested []*permissionsv1.Requirement) ([]fsm.RequiredPermission, error) {
-	ids, err := v.PermissionIDs(convert.All(requested, (*permissionsv1.Requirement).GetPermission))
-	var all []fsm.RequiredPermission
-	for i, id := range ids {
-		all = append(all, fsm.RequiredPermission{ID: id, On: requested[i].GetOn()})
+func requiredPermissions(v convert.View, requested []*permissionsv1.Requirement) (all []fsm.RequiredPermission, err error) {
+	for _, m := range requested {
+		r, err := conditions.RequirementOf(m)
+		if err != nil {
+			return nil, problem.RequirementInvalid.With(err.Error())
+		}
+		for i, a := range r {
+			if len(a.Conditions) == 0 {
+				ids, err := v.PermissionIDs([]string{a.Name})
+				if err != nil {
+					return nil, err
+				}
+				r[i] = fsm.Alternative{ID: ids[0], On: a.On}
+			}
+		}
+		all = append(all, fsm.AnyOf(r...))
 	}
-	return all, err
+	return all, nil
 }
 
 // weighPermissionRules counts the requirements, each of which is authorized like a permission.
 func weighPermissionRules(request any) rpc.Weight {
 	req := request.(*accessv1.UpdatePermissionRulesRequest)
-	return rpc.Weight{Names: len(req.AddRequirements) + len(req.RemoveRequirements)}
+	all := slices.Concat(req.AddRequirements, req.RemoveRequirements)
+	return rpc.Weight{Names: max(len(all), len(conditions.Permissions(all...)))}
 }

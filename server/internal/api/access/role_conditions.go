@@ -2,9 +2,12 @@ package access
 
 import (
 	"context"
+	"errors"
 
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	"github.com/remit-io/remit/server/conditions"
+	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
 	"github.com/remit-io/remit/server/lookalike"
@@ -20,13 +23,26 @@ func (s *Service) SetRoleConditions(ctx context.Context, req *accessv1.SetRoleCo
 	if err != nil {
 		return nil, err
 	}
-	result, token, err := s.Write(ctx, c, &fsm.SetConditions{Scope: v.Scope(), Role: role.ID, Conditions: req.Conditions})
+	stored, warnings := conditions.OfRole(req.Conditions)
+	result, token, err := s.Write(ctx, c, &fsm.SetConditions{Scope: v.Scope(), Role: role.ID, Conditions: stored})
 	if err != nil {
 		return nil, err
 	}
-	return &accessv1.SetRoleConditionsResponse{Role: v.WrittenRole(result), Token: token, Warnings: lookalike.ConditionWarnings(req.Conditions...)}, nil
+	return &accessv1.SetRoleConditionsResponse{Role: v.WrittenRole(result), Token: token, Warnings: warnings}, nil
 }
 
 func replaySetRoleConditions(_ *rpc.Call, req *accessv1.SetRoleConditionsRequest, _ fsm.ID, token string) (*accessv1.SetRoleConditionsResponse, error) {
-	return &accessv1.SetRoleConditionsResponse{Token: token, Warnings: lookalike.ConditionWarnings(req.Conditions...)}, nil
+	_, warnings := conditions.OfRole(req.Conditions)
+	return &accessv1.SetRoleConditionsResponse{Token: token, Warnings: warnings}, nil
+}
+
+// ParseConditions reads conditions as people write them.
+func (s *Service) ParseConditions(_ context.Context, req *accessv1.ParseConditionsRequest) (*accessv1.ParseConditionsResponse, error) {
+	stored, err := conditions.ParseStrictly(req.Conditions...)
+	if _, isInvalid := errors.AsType[*fsm.Error](err); isInvalid {
+		return nil, err
+	} else if err != nil {
+		return nil, problem.ConditionAmbiguous.With(err.Error())
+	}
+	return &accessv1.ParseConditionsResponse{Conditions: convert.All(stored, conditions.Format), Warnings: lookalike.ConditionWarnings(stored...)}, nil
 }

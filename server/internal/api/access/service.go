@@ -45,6 +45,7 @@ func (s *Service) Operations() rpc.Operations {
 		"ListScopedGroups":      {Needs: rpc.Project},
 		"DescribePrincipals":    {Needs: rpc.Project},
 		"GetResourceTypes":      {Needs: rpc.ProjectWork},
+		"ParseConditions":       {Needs: rpc.Project},
 		"ListStoredTypeErrors":  {Needs: rpc.Project},
 		"ListEndings":           {Needs: rpc.ProjectWork},
 

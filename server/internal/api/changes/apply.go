@@ -16,9 +16,11 @@ import (
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/server/conditions"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/lookalike"
 	"github.com/remit-io/remit/server/moment"
 	"github.com/remit-io/remit/server/ratelimit"
 )
@@ -56,9 +58,20 @@ func (s *Service) Apply(ctx context.Context, req *changesv1.ApplyRequest) (*chan
 	}
 	if req.DryRun {
 		effect, err := s.effect(ctx, c, t, req.Pagination)
-		return &changesv1.ApplyResponse{Effect: effect, Token: s.States.TokenOf(c.State)}, err
+		return &changesv1.ApplyResponse{Effect: effect, Token: s.States.TokenOf(c.State), Warnings: conditionWarnings(req)}, err
 	}
 	return s.commit(ctx, c, t)
+}
+
+// conditionWarnings returns the first warnings for a dry run, which has no results.
+func conditionWarnings(req *changesv1.ApplyRequest) (all []string) {
+	const enough = 100
+	for i := 0; i < len(req.Changes) && len(all) < enough && req.Pagination.GetCursor() == ""; i++ {
+		_, ofRole := conditions.OfRole(req.Changes[i].GetSetRoleConditions().GetConditions())
+		required := conditions.Required(req.Changes[i].GetUpdatePermissionRules().GetAddRequirements()...)
+		all = append(append(all, ofRole...), lookalike.ConditionWarnings(required...)...)
+	}
+	return all
 }
 
 func hasExpiry(req *changesv1.ApplyRequest) bool {

@@ -1,5 +1,6 @@
 """How the double makes changes. Each function judges in the order of a node, so that it fails for the same reason."""
 
+import re
 import math
 from collections.abc import Callable, Iterable
 from dataclasses import replace
@@ -38,6 +39,9 @@ def make(project: Project, change: Json, now: float) -> Json:
             names.validate_permission(fields["name"])
             project.permissions.add(fields["name"])
         case "update_permission_rules":
+            named = (*fields["add_requirements"], *fields["remove_requirements"])
+            if any(re.search(r"[(=<>≤≥≠]|\S\s+\S+\s+\S", one["permission"]) for one in named):
+                raise unsupported("requirements with conditions or alternatives")
             rules.update(project, fields)
         case "create_role":
             _create_role(project, fields["name"], fields)

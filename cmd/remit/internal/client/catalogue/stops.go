@@ -10,6 +10,7 @@ import (
 	"github.com/remit-io/remit/index"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
 // CheckStop fails unless a principal, which can be everyone, can be stopped on a resource. It returns the canonical resource.
@@ -51,4 +52,22 @@ func (c *Catalogue) Stops(request *accessv1.ListResourceStopsRequest, take func(
 		}
 		return found.GetPagination(), err
 	})
+}
+
+// ReservedIn returns the reserved permissions that a role has without further conditions.
+func ReservedIn(role interface {
+	GetPermissions() []*permissionsv1.Permission
+}) (names []string) {
+	for _, p := range role.GetPermissions() {
+		if p.GetReserved() {
+			names = append(names, p.GetName())
+		}
+	}
+	return names
+}
+
+// ExposedInRole warns of an unscoped role with reserved permissions.
+func ExposedInRole(role string, permissions ...string) string {
+	return fmt.Sprintf("a tenant's key can grant role %s, and with it the reserved %s. If tenants must not, grant that directly instead, "+
+		"or withhold the role: replace each such key's role.get on /role with grants on the other roles", cli.Name(role), cli.NameList(permissions))
 }

@@ -61,6 +61,10 @@ func requirementsBeyond(r, other *historyv1.Record) string {
 		}
 		switch {
 		case slices.ContainsFunc(other.GetRequirements(), isSame):
+		case strings.Contains(required.GetId(), " or "):
+			texts = append(texts, "either "+cli.Printable(required.GetName()))
+		case strings.HasPrefix(required.GetId(), "("):
+			texts = append(texts, cli.Printable(required.GetName()))
 		case required.GetOn() == "":
 			texts = append(texts, cli.ShellWord(required.GetName()))
 		default:

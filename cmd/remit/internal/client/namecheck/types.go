@@ -10,6 +10,7 @@ import (
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // WarnOfMisfits warns of the changes that do not fit the project's resource types, unless the node is about to reject them for that.
@@ -59,7 +60,8 @@ func checksOf(change *changesv1.Change) (checks []func(*fsm.Schema) *fsm.TypeErr
 	if named := change.GetSetDisplayName(); named.GetDisplayName() != "" {
 		paths = append(paths, named.GetResourceUri())
 	}
-	for _, r := range change.GetUpdatePermissionRules().GetAddRequirements() {
+	required := change.GetUpdatePermissionRules().GetAddRequirements()
+	for _, r := range conditions.Permissions(required...) {
 		paths = append(paths, r.GetOn())
 	}
 	for _, path := range paths {
@@ -70,7 +72,7 @@ func checksOf(change *changesv1.Change) (checks []func(*fsm.Schema) *fsm.TypeErr
 	if link, err := fsm.ParseLink(change.GetLinkResource().GetResourceUri(), change.GetLinkResource().GetParentUri()); err == nil {
 		checks = append(checks, func(s *fsm.Schema) *fsm.TypeError { return s.CheckLinks(link) })
 	}
-	for _, text := range change.GetSetRoleConditions().GetConditions() {
+	for _, text := range append(conditions.Required(required...), change.GetSetRoleConditions().GetConditions()...) {
 		if condition, err := fsm.ParseCondition(text); err == nil {
 			checks = append(checks, func(s *fsm.Schema) *fsm.TypeError { return fsm.CheckCondition(s, condition) })
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/remit-io/remit/index"
 
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // Rules are the requirements of the permissions that the key may see, and which of them are reserved.
@@ -34,7 +35,7 @@ func ReadRules(ctx context.Context, c *api.Connection) *Rules {
 	r.All, r.Err = all.GetPermissions(), err
 	for _, p := range r.All {
 		r.byNameOrID[p.GetName()], r.byNameOrID[p.GetId()] = p, p
-		for _, required := range p.GetRequirements() {
+		for _, required := range conditions.Permissions(p.GetRequirements()...) {
 			r.requiredBy[required.GetPermission()] = append(r.requiredBy[required.GetPermission()], p.GetName())
 		}
 	}
@@ -62,6 +63,13 @@ func (r *Rules) IsReserved(permission string) bool { return r.byNameOrID[permiss
 func (r *Rules) IsOnlyRequired(permission string) bool {
 	p := r.byNameOrID[permission]
 	return len(r.requiredBy[p.GetName()]) > 0 && (p.GetReserved() || len(p.GetRequirements()) == 0)
+}
+
+// IsOnlyAlternative reports whether each requirement that names a permission can also be met without it.
+func (r *Rules) IsOnlyAlternative(permission string) bool {
+	return !slices.ContainsFunc(r.requiredBy[permission], func(by string) bool {
+		return slices.ContainsFunc(r.byNameOrID[by].GetRequirements(), func(one *permissionsv1.Requirement) bool { return one.GetPermission() == permission })
+	})
 }
 
 // Given returns the names of some permissions, and of those in some roles. It returns false if a role is empty or cannot be read.
@@ -104,7 +112,8 @@ func (r *Rules) Escaping(stopped []string, uri string) []string {
 	denied, left := slices.Clone(stopped), r.Requiring(stopped...)
 	for i := 0; i < len(denied); i++ {
 		for _, name := range r.requiredBy[denied[i]] {
-			if !slices.Contains(denied, name) && slices.ContainsFunc(r.byNameOrID[name].GetRequirements(), func(one *permissionsv1.Requirement) bool {
+			required := conditions.Permissions(r.byNameOrID[name].GetRequirements()...)
+			if !slices.Contains(denied, name) && slices.ContainsFunc(required, func(one *permissionsv1.Requirement) bool {
 				isAbove := !IsCheckedWithin(one, uri) && index.Covers(one.GetOn(), uri)
 				return one.GetPermission() == denied[i] && !isAbove
 			}) {

@@ -254,6 +254,9 @@ func (e *explainer) grantLines(who *subject, asked *accessv1.ExplainRequest, ans
 // needs says which value of the question does not meet a condition.
 func (e *explainer) needs(unmet *accessv1.UnmetCondition, asked *accessv1.ExplainRequest) string {
 	text := fmt.Sprintf("role %s on %s requires %s, but ", cli.Name(unmet.GetRole().GetName()), cli.Name(e.c.Shown(unmet.GetResourceUri())), cli.Printable(unmet.GetCondition()))
+	if unmet.GetRole().GetName() == "" { // of a requirement
+		text = ""
+	}
 	condition, _ := fsm.ParseCondition(unmet.GetCondition()) // a newer node can have others
 	names := []string{unmet.GetName()}
 	if condition.Other != "" {

@@ -41,53 +41,78 @@ func stopLines(c *api.Connection, who *subject, asked *accessv1.ExplainRequest, 
 	return append(lines, "to lift the stop: "+c.Command("start", stopped.names(), flags...))
 }
 
-// requires names a requirement, as "a requires b on /ws/1".
-func requires(r *accessv1.RequirementResult) string {
-	text := r.GetRequiredBy() + " requires " + r.GetPermission()
+// required names a requirement or an alternative, as "b on /ws/1".
+func required(r *accessv1.RequirementResult) string {
+	text := cli.Printable(r.GetPermission())
 	if r.GetOn() != "" && r.GetResourceUri() != "" {
 		text += " on " + cli.Name(r.GetResourceUri())
 	}
 	return text
 }
 
-// metLines name the requirements of an allowed check, each with a grant that meets it.
+func requires(r *accessv1.RequirementResult) string {
+	return r.GetRequiredBy() + " requires " + required(r)
+}
+
+// metLines name the requirements of an allowed check, each with an alternative or a grant that meets it.
 func metLines(c *api.Connection, answer *accessv1.ExplainResponse) []string {
 	return cli.Map(answer.GetRequirements(), func(r *accessv1.RequirementResult) string {
-		if len(r.GetSources()) == 0 { // the caller cannot read the grants there
-			return requires(r) + ": met"
+		line, through := requires(r)+": met", " by "
+		if i := slices.IndexFunc(r.GetAlternatives(), (*accessv1.RequirementResult).GetMet); i >= 0 {
+			r = r.Alternatives[i]
+			line, through = line+" by "+required(r), ", through "
 		}
-		return requires(r) + ": met by " + sources.Describe(c, r.GetSources()[0])
+		if len(r.GetSources()) == 0 { // it takes none, or the caller cannot read the grants there
+			return line
+		}
+		return line + through + sources.Describe(c, r.GetSources()[0])
 	})
 }
 
 // unmetLines name the requirements that are not met, each with the explanation of its own denial.
 func (e *explainer) unmetLines(who *subject, asked *accessv1.ExplainRequest, answer *accessv1.ExplainResponse) (lines []string) {
 	rules := sync.OnceValue(func() *sources.Rules { return sources.ReadRules(e.cmd.Context(), e.c) })
+	why := func(r *accessv1.RequirementResult, isAlternative bool) []string {
+		switch {
+		case len(r.GetAlternatives()) > 0:
+			return nil
+		case len(r.GetConditions()) > 0:
+			return cli.Distinct(cli.Map(r.GetDenial().GetUnmetConditions(), func(unmet *accessv1.UnmetCondition) string { return e.needs(unmet, asked) }))
+		case r.GetResourceUri() == "":
+			return []string{fmt.Sprintf("it is checked on %s, which matches no path on or above the resource", cli.Name(r.GetOn()))}
+		case r.GetDenial() == nil:
+			return []string{"you are not allowed to see why"}
+		}
+		term, denied := proto.CloneOf(asked), &accessv1.ExplainResponse{Denial: r.GetDenial()}
+		term.Permission, term.ResourceUri = r.GetPermission(), r.GetResourceUri()
+		if closed := answer.GetClosedResource(); closed != "" && index.Covers(closed, term.ResourceUri) {
+			denied.ClosedResource = closed
+		}
+		if isAlternative { // a grant is only one of the remedies
+			return e.grantLines(who, term, denied, "")
+		}
+		if advice := insteadOfGrant(r, denied, rules().IsReserved(r.GetPermission())); advice != "" && len(e.missing.ofRow) == 0 {
+			return append(e.grantLines(who, term, denied, ""), advice)
+		}
+		return e.grantLines(who, term, denied, "to meet it")
+	}
+	add := func(indent, name string, r *accessv1.RequirementResult) {
+		lines = append(lines, indent+name+": not met")
+		for _, line := range why(r, indent != "") {
+			lines = append(lines, indent+"  "+line)
+		}
+	}
 	for _, r := range answer.GetRequirements() {
 		if r.GetMet() {
 			continue
 		}
-		var why []string
-		switch {
-		case r.GetResourceUri() == "":
-			why = []string{fmt.Sprintf("it is checked on %s, which matches no path on or above the resource", cli.Name(r.GetOn()))}
-		case r.GetDenial() == nil:
-			why = []string{"you are not allowed to see why"}
-		default:
-			term, denied := proto.CloneOf(asked), &accessv1.ExplainResponse{Denial: r.GetDenial()}
-			term.Permission, term.ResourceUri = r.GetPermission(), r.GetResourceUri()
-			if closed := answer.GetClosedResource(); closed != "" && index.Covers(closed, term.ResourceUri) {
-				denied.ClosedResource = closed
-			}
-			if advice := insteadOfGrant(r, denied, rules().IsReserved(r.GetPermission())); advice != "" && len(e.missing.ofRow) == 0 {
-				why = append(e.grantLines(who, term, denied, ""), advice)
+		add("", requires(r), r)
+		for _, one := range r.GetAlternatives() {
+			if one.GetRequiredBy() == r.GetRequiredBy() {
+				add("  ", required(one), one)
 			} else {
-				why = e.grantLines(who, term, denied, "to meet it")
+				add("  ", requires(one), one)
 			}
-		}
-		lines = append(lines, requires(r)+": not met")
-		for _, line := range why {
-			lines = append(lines, "  "+line)
 		}
 	}
 	return lines

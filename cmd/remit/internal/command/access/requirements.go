@@ -15,6 +15,7 @@ import (
 	"github.com/remit-io/remit/index"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // requiredWithin returns the required permissions that are checked on or below a resource, each with those that require it there, and
@@ -22,7 +23,7 @@ import (
 func requiredWithin(rules *sources.Rules, uri string) (requiredBy map[string][]string, onSame map[string]bool) {
 	requiredBy, onSame = map[string][]string{}, map[string]bool{}
 	for _, p := range rules.All {
-		for _, r := range p.GetRequirements() {
+		for _, r := range conditions.Permissions(p.GetRequirements()...) {
 			if name := r.GetPermission(); sources.IsCheckedWithin(r, uri) {
 				requiredBy[name], onSame[name] = append(requiredBy[name], p.GetName()), onSame[name] || r.GetOn() == ""
 			}
@@ -60,14 +61,18 @@ func warnOfCutRequirements(c *api.Connection, cmd *cobra.Command, uri string) {
 			cuts = "also cuts off grants of " + name + " above it"
 		case err != nil || page.GetRedacted() || page.GetPagination().GetNextCursor() != "":
 			cuts = "may also cut off grants of " + name
-		case onSame[name]:
+		case onSame[name] && !rules.IsOnlyAlternative(name):
 			cuts = "may also cut off " + name + ", if requests supply it through a parent"
 		default:
 			continue
 		}
 		shown++
-		cmd.PrintErrf("warning: closing %s %s: without a grant of that there, %s will be denied\n",
-			cli.Name(uri), cuts, sources.FirstNames(cli.Distinct(requiredBy[name])))
+		outcome := "be denied"
+		if rules.IsOnlyAlternative(name) {
+			outcome = "need another alternative"
+		}
+		cmd.PrintErrf("warning: closing %s %s: without a grant of that there, %s will %s\n",
+			cli.Name(uri), cuts, sources.FirstNames(cli.Distinct(requiredBy[name])), outcome)
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/cmd/remit/internal/client/catalogue"
+	"github.com/remit-io/remit/cmd/remit/internal/client/sources"
 	"github.com/remit-io/remit/index"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -66,6 +68,9 @@ func (t *tenantAccess) give(c *api.Connection, cmd *cobra.Command, client organi
 		if !t.usesScopes {
 			cmd.PrintErrf("note: project %s now uses scopes\n", cli.Name(c.Project))
 		}
+		if t.role == "owner" || t.role == "editor" {
+			warnOfReservedRoles(c, cmd, key)
+		}
 		return applied.GetToken(), nil
 	}
 	outcome := fmt.Sprintf("the new key %s did not get its admin permissions, so it was invalidated", key.GetId())
@@ -98,4 +103,27 @@ func (t *tenantAccess) changes(key *organisationv1.APIKey) []*changesv1.Change {
 	return append(changes,
 		&changesv1.Change{Change: &changesv1.Change_CreateScopedGroup{CreateScopedGroup: &accessv1.CreateScopedGroupRequest{Scope: t.scope, Name: name}}},
 		&changesv1.Change{Change: &changesv1.Change_DeleteGroup{DeleteGroup: &accessv1.DeleteGroupRequest{Name: index.ScopedName(name, t.scope)}}})
+}
+
+// warnOfReservedRoles names the unscoped roles through which a new key can hand out reserved permissions.
+func warnOfReservedRoles(c *api.Connection, cmd *cobra.Command, key *organisationv1.APIKey) {
+	ctx, cancel := api.Aside(cmd.Context())
+	defer cancel()
+	list := permissionsv1.NewPermissionsServiceClient(c.Node()).ListRoles
+	all, err := api.Collect(ctx, api.All(), list, &permissionsv1.ListRolesRequest{ProjectName: c.Project})
+	var roles, reserved []string
+	for _, role := range all.GetRoles() {
+		if found := catalogue.ReservedIn(role); len(found) > 0 {
+			roles, reserved = append(roles, role.GetName()), append(reserved, found...)
+		}
+	}
+	if err != nil {
+		cmd.PrintErrf("warning: the key can grant any unscoped role with a reserved permission, and the roles could not be read: %v\n", err)
+	}
+	if len(roles) > 0 {
+		cmd.PrintErrf("warning: the key can grant the reserved %s within its tenant, through these roles: %s\n"+
+			"hint: to withhold them, run: remit admin revoke key:%s --permission role.get --on /role\n"+
+			"hint: then, for each role that it may grant: remit admin grant key:%[3]s --permission role.get --on /role/ROLE\n",
+			sources.FirstNames(cli.Distinct(reserved)), sources.FirstNames(roles), key.GetId())
+	}
 }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
-	"github.com/remit-io/remit/cmd/remit/internal/format/conditions"
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/conditions"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"

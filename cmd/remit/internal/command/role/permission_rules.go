@@ -1,7 +1,6 @@
 package role
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,25 +11,31 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/client/namecheck"
 	"github.com/remit-io/remit/fsm"
-	"github.com/remit-io/remit/index"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/conditions"
+	"github.com/remit-io/remit/server/lookalike"
 )
 
 // rulesText explains the flags of a ruleChange.
 const rulesText = `
 
---add-requirement makes the permission require another one: a principal then needs both, whichever
-role grants it. With 'PERMISSION on PATTERN', the required permission is checked on the path above
-the resource that matches the pattern, such as its tenant. --remove-requirement lifts that
-restriction. In a terminal, the command shows whose access would change and asks for confirmation.
+--add-requirement adds what a principal needs besides a grant, whichever role that comes from:
+
+  issue.read                             another permission
+  'plan.insights on /ws/*'               one on the path above the resource that matches
+  'mfa = true'                           conditions, as a role has them
+  '(public = true) or issue.read_all'    any of these, with conditions in parentheses
+
+--remove-requirement lifts that restriction. To change a requirement, pass both flags. In a terminal,
+the command shows whose access would change and asks for confirmation.
 
 A scoped role cannot list a --reserved permission, and a tenant's key cannot grant or revoke it
 directly.`
 
-// requirements are the values of a flag, each written as PERMISSION or PERMISSION on PATTERN.
+// requirements are the values of a flag.
 type requirements []*permissionsv1.Requirement
 
 func (r *requirements) String() string { return strings.Join(cli.Map(*r, requirementWords), ", ") }
@@ -39,18 +44,11 @@ func (r *requirements) String() string { return strings.Join(cli.Map(*r, require
 func (r *requirements) Type() string { return "stringArray" }
 
 func (r *requirements) Set(text string) error {
-	name, pattern, hasPattern := strings.Cut(strings.TrimSpace(text), " on ")
-	name, pattern = strings.TrimSpace(name), strings.TrimSpace(pattern)
-	if name == "" || strings.ContainsAny(name, ", /") {
-		return errors.New("expected PERMISSION or 'PERMISSION on PATTERN', such as 'plan.insights on /ws/*'; repeat the flag for each requirement")
+	one, err := conditions.ParseRequirement(text)
+	if err != nil {
+		return fmt.Errorf("%w; repeat the flag for each requirement", err)
 	}
-	if hasPattern {
-		var err error
-		if pattern, err = index.ParsePattern(pattern); err != nil {
-			return err
-		}
-	}
-	*r = append(*r, &permissionsv1.Requirement{Permission: name, On: pattern})
+	*r = append(*r, one.Message())
 	return nil
 }
 
@@ -62,7 +60,7 @@ func (r *requirements) has(wanted *permissionsv1.Requirement) bool {
 
 func requirementWords(r *permissionsv1.Requirement) string {
 	if r.GetOn() == "" {
-		return r.GetPermission()
+		return cli.Printable(r.GetPermission())
 	}
 	return r.GetPermission() + " on " + cli.Name(r.GetOn())
 }
@@ -75,7 +73,7 @@ type ruleChange struct {
 }
 
 func (r *ruleChange) addFlags(cmd *cobra.Command) {
-	cmd.Flags().Var(&r.add, "add-requirement", "`requirement` to add, such as issue.visible or 'plan.insights on /ws/*'; can be repeated")
+	cmd.Flags().Var(&r.add, "add-requirement", "`requirement` to add, such as 'mfa = true' or 'plan.insights on /ws/*'; can be repeated")
 	cmd.Flags().Var(&r.remove, "remove-requirement", "`requirement` to remove; can be repeated")
 	cmd.Flags().BoolVar(&r.reserved, "reserved", false, "reserve the permission, so that tenants cannot put it in their own roles or grant it directly")
 	r.confirm.Verb = "change"
@@ -131,6 +129,11 @@ func (r *ruleChange) apply(
 	}
 	changes := append(slices.Clip(earlier), &changesv1.Change{Change: &changesv1.Change_UpdatePermissionRules{UpdatePermissionRules: request}})
 	namecheck.WarnOfMisfits(c, cmd, changes...)
+	if preview.IsDryRun() { // otherwise the result has them
+		for _, warning := range lookalike.ConditionWarnings(conditions.Required(r.add...)...) {
+			cmd.PrintErrln("warning: " + cli.Printable(warning))
+		}
+	}
 	preview.Lifts = len(r.remove) > 0
 	if done, err := preview.Confirm(c, cmd, &r.confirm, changes...); done || err != nil {
 		return err

@@ -159,6 +159,7 @@ can include unscoped ones.`,
 			report := func(created roleAnswer) error {
 				api.WarnIfUnscoped(c, cmd, "role", created.GetName(), created.GetScope())
 				sayLost(created)
+				warnOfReserved(cmd, created)
 				if replace && len(changes) == 1 && len(created.GetConditions()) > 0 { // the key could not look, or somebody just added them
 					cmd.PrintErrf("warning: role %s still has conditions: remove them with remit role update --remove-if\n", cli.Name(args[0]))
 				}
@@ -331,5 +332,12 @@ func rolesNamed(c *api.Connection, client permissionsv1.PermissionsServiceClient
 		}
 		answer, err := client.ListRoles(ctx, &permissionsv1.ListRolesRequest{ProjectName: c.Project, Search: &text, Pagination: page})
 		return cli.Names(answer.GetRoles()), answer.GetPagination(), err
+	}
+}
+
+// warnOfReserved warns if an unscoped role has reserved permissions.
+func warnOfReserved(cmd *cobra.Command, role roleAnswer) {
+	if reserved := catalogue.ReservedIn(role); len(reserved) > 0 && role.GetScope() == "" {
+		cmd.PrintErrln("warning: " + catalogue.ExposedInRole(role.GetName(), reserved...))
 	}
 }

@@ -130,7 +130,9 @@ If a role is updated concurrently, the last write wins.`,
 					cmd.PrintErrf("warning: %s still depends on the conditions of an included role: --add-permission makes it unconditional\n", name)
 				}
 			}
-			sayLost(updated)
+			if sayLost(updated); len(change.permissions)+len(change.add)+len(change.addRoles) > 0 {
+				warnOfReserved(cmd, updated)
+			}
 			defer preview.HintAtUndo(c, cmd, updated.GetToken())
 			return printRole(c, cmd, updated)
 		}),

@@ -11,6 +11,7 @@ import (
 	"github.com/remit-io/remit/index"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // dropped collects the restrictions that an exported file leaves out.
@@ -40,7 +41,7 @@ func (d *dropped) of(all pages) pages {
 func (d *dropped) add(page *changesv1.ExportResponse) {
 	d.omitsLinks = d.omitsLinks || page.GetOmitsLinks()
 	for _, rules := range slices.Concat(page.GetDefinitions().GetPermissionRules(), page.GetRestrictions().GetPermissionRules()) {
-		for _, r := range rules.AddRequirements {
+		for _, r := range conditions.Permissions(rules.AddRequirements...) {
 			d.required = append(d.required, r.Permission)
 		}
 	}

@@ -46,6 +46,7 @@ type relation struct {
 	givesBelow []*relation // what who has it also has on objects that point to this one
 	belowBy    []*relation // for each of givesBelow, the link that they point by
 	isLink     bool        // whether an arrow goes through it
+	isReferred bool        // whether a rule or a subject type names it
 	isRight    bool        // whether somebody could ask for it: a link alone only says where an object is
 	isGroup    bool        // whether who has it can be the subject of a tuple, as in team:core#member
 	nests      bool        // whether an object is below the one that it points to by this
@@ -158,10 +159,31 @@ func (m *model) relations(yield func(*relation) bool) {
 	}
 }
 
+// findHolders finds the types that the store gives access to, and the relations that they can have. A relation does not count if no rule,
+// tuple or assertion uses it.
+func (s *Store) findHolders() {
+	m, isUsed := s.model, map[*relation]bool{}
+	for i := range s.tuples {
+		isUsed[m.relation(s.tuples[i].typ, s.tuples[i].relation)] = true
+	}
+	for _, q := range s.questions {
+		isUsed[m.relation(q.object.typ, q.relation)] = true
+	}
+	m.holders = map[string]bool{}
+	for r := range m.relations {
+		for _, allowed := range r.direct {
+			if !r.isLink && allowed.relation == "" && (isUsed[r] || r.isReferred || len(r.same)+len(r.through) > 0 || len(s.tuples) == 0) {
+				m.holders[allowed.typ] = true
+			}
+		}
+	}
+	for r := range m.relations {
+		r.isRight = !r.isLink || r.isReferred || slices.ContainsFunc(r.direct, func(allowed subjectType) bool { return m.holders[allowed.typ] })
+	}
+}
+
 // settle finds out what each relation is for, and which do not fit.
 func (m *model) settle() {
-	m.holders = map[string]bool{}
-	referred := map[*relation]bool{}
 	for r := range m.relations {
 		slices.SortFunc(r.direct, subjectType.compare)
 		r.direct = slices.Compact(r.direct)
@@ -182,7 +204,7 @@ func (m *model) settle() {
 					r.cannot("%s can refer to usersets or wildcards, not only to single objects", link)
 				}
 				if target := m.relation(s.typ, a.relation); target != nil {
-					referred[target] = true
+					target.isReferred = true
 					target.givesBelow, target.belowBy = append(target.givesBelow, r), append(target.belowBy, link)
 				}
 			}
@@ -192,7 +214,7 @@ func (m *model) settle() {
 		}
 		for _, name := range r.same {
 			source := r.sibling(name)
-			referred[source] = true
+			source.isReferred = true
 			source.givesSame = append(source.givesSame, r)
 		}
 		for _, s := range r.direct {
@@ -203,19 +225,11 @@ func (m *model) settle() {
 			if target == nil {
 				r.at.failf("%s allows the subject type %s#%s, which the model does not define", r, s.typ, s.relation)
 			}
-			target.isGroup, referred[target] = true, true
-		}
-	}
-	for r := range m.relations {
-		for _, s := range r.direct {
-			if !r.isLink && s.relation == "" {
-				m.holders[s.typ] = true
-			}
+			target.isGroup, target.isReferred = true, true
 		}
 	}
 	var misfits []*relation
 	for r := range m.relations {
-		r.isRight = !r.isLink || referred[r] || slices.ContainsFunc(r.direct, func(s subjectType) bool { return m.holders[s.typ] })
 		if r.misfit != "" {
 			misfits = append(misfits, r)
 		}

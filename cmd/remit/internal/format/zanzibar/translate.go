@@ -73,6 +73,7 @@ func (s *Store) newTranslator(now time.Time, leaks map[*relation]string) *transl
 	for r := range s.model.relations {
 		r.leak, r.hasLinks = leaks[r], false
 	}
+	s.findHolders()
 	t := &translator{
 		Rights: &Rights{
 			Tuples: s.count(), LeftOut: s.invalid, Misfits: slices.Clone(s.rejected), MoreMisfits: s.invalid - len(s.rejected),

@@ -29,6 +29,10 @@ func TestTranslate(t *testing.T) {
 			"definition doc {\n relation a: user | user:*\n}", "doc:1#a@user:*",
 			"permission doc.a\nrole doc.a: doc.a\neveryone doc.a /doc/1\n",
 		},
+		"everybody beside an unused relation": {
+			"definition robot {}\ndefinition doc {\n relation a: user | user:*\n relation b: doc | robot\n}", "doc:1#a@user:*",
+			"permission doc.a\npermission doc.b\nrole doc.a: doc.a\nrole doc.b: doc.b\neveryone doc.a /doc/1\n",
+		},
 		"everybody of one type": {
 			"definition robot {}\ndefinition doc {\n relation a: user | user:* | robot\n}", "doc:1#a@user:*",
 			"permission doc.a\nrole doc.a: doc.a\nstore:1: doc:1#a@user:*: everyone in remit is broader than every user: the model also gives access to robot\n",

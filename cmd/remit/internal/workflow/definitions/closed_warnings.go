@@ -10,6 +10,7 @@ import (
 	"github.com/remit-io/remit/index"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // maxClosedLookups is how many requests look for the required permissions that closing cuts off.
@@ -21,6 +22,9 @@ func (l looker) cutOffRequired(f *file) (warnings mistakes) {
 	requirements, isNew := f.requirements(l.project), false
 	for _, permission := range planner.SetOf(textsOf(f.permissions), sorted(l.project.permissions)) {
 		for _, r := range requirements(permission) {
+			if !conditions.IsPlain(planner.Requires(permission, r.text, r.on).Requirement()) { // grants inside can still take effect
+				continue
+			}
 			required = append(required, planner.Requires(permission, r.text, r.on))
 			isNew = isNew || !slices.Contains(requirementsOf(l.project.permissions[permission].GetRequirements()), requirement{name{text: r.text}, r.on})
 		}

@@ -80,7 +80,7 @@ type permission struct {
 	hasRequires, hasReserved bool
 }
 
-// A requirement names the required permission.
+// A requirement names the required permission, or has the text of conditions or alternatives.
 type requirement struct {
 	name
 	on string // a canonical pattern, or empty for the same resource

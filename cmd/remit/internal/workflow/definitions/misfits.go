@@ -45,7 +45,12 @@ func (f *file) typedUses(today time.Time) (all []typedUse) {
 	add := func(at place, r planner.Record) { all = append(all, typedUse{at: at, Record: r}) }
 	for _, p := range f.permissions {
 		for _, required := range p.requires {
-			add(required.at, p.record(required))
+			for _, a := range required.alternatives() {
+				add(required.at, planner.Requires(p.text, required.text, a.On))
+				for _, c := range a.Conditions {
+					all = append(all, typedUse{required.at, p.record(required), c})
+				}
+			}
 		}
 	}
 	for _, r := range f.roles {

@@ -51,7 +51,8 @@ func newModel(f *file, now time.Time) *model {
 	}
 	for _, p := range f.permissions {
 		for _, required := range p.requires { // one by one, so that an error has the line
-			add := []fsm.RequiredPermission{{ID: m.permissions[required.text], On: required.on}}
+			withID := func(a fsm.Alternative) fsm.Alternative { a.ID = m.permissions[a.Name]; return a }
+			add := []fsm.RequiredPermission{fsm.AnyOf(mapped(required.alternatives(), withID)...)}
 			m.try(required.at, &fsm.UpdateRules{Scope: m.scope, Permission: m.permissions[p.text], Add: add})
 		}
 	}
@@ -231,7 +232,7 @@ func (f *file) references() (r references) {
 		}
 	}
 	for _, p := range f.permissions {
-		for _, required := range p.requires {
+		for _, required := range permissionsIn(p.requires) {
 			note(permissions, &r.permissions, required.name)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // A surprise is a question whose answer is not the one that the file expects.
@@ -184,7 +185,7 @@ func whyAlone(p *fsm.Project, q question, who fsm.Subject) string {
 		}
 		return "is denied by the stop of " + stop.Stop()
 	case denial.Requirement != nil:
-		return whyUnmet(p, q, who, *denial.Requirement)
+		return whyUnmet(p, q, who, denial.Clause)
 	case denial.Reason == fsm.DeniedConditionNotMet:
 		who.OnConditions = true
 		all := sources(p.WithoutRequirements(), who, uri, permission)
@@ -226,20 +227,41 @@ func whyAlone(p *fsm.Project, q question, who fsm.Subject) string {
 }
 
 // whyUnmet names a requirement that a principal does not meet, and says why.
-func whyUnmet(p *fsm.Project, q question, who fsm.Subject, unmet fsm.Term) string {
-	required := planner.Requires(unmet.RequiredBy.Name, unmet.Permission.Name, unmet.On)
-	text := "was granted it, but " + cli.Name(required.Name) + " requires " + required.Required()
+func whyUnmet(p *fsm.Project, q question, who fsm.Subject, unmet fsm.Clause) string {
+	m := conditions.OfClause(unmet...).Message()
+	text := "was granted it, but " + cli.Name(unmet[0].RequiredBy.Name) + " requires " + planner.Requires("", m.Permission, m.On).Required()
+	for _, t := range unmet {
+		for _, c := range t.Conditions() {
+			if value, ok := who.Values[c.Name]; !ok {
+				text += ", and " + c.Name + " is missing"
+			} else if _, ok := who.Values[c.Other]; !ok && c.Other != "" {
+				text += ", and " + c.Other + " is missing"
+			} else if !who.Meets([]string{c.String()}) {
+				text += ", and " + c.Name + " is " + cli.Name(value)
+			}
+		}
+		if t.Conditions() == nil && len(unmet) > 1 {
+			text += "; as for " + t.Permission.Name + ", " + whyLacking(p, q, who, t)
+		} else if t.Conditions() == nil {
+			text += ", and " + whyLacking(p, q, who, t)
+		}
+	}
+	return text
+}
+
+// whyLacking says why a principal lacks a required permission.
+func whyLacking(p *fsm.Project, q question, who fsm.Subject, unmet fsm.Term) string {
 	uri, _ := index.ParseURI(q.resource.text)
 	at, ok := unmet.At(uri)
 	if !ok {
-		return text + ", and no path on or above " + cli.Name(uri) + " matches that"
+		return "no path on or above " + cli.Name(uri) + " matches that"
 	}
 	q.permission.text, q.resource.text = unmet.Permission.Name, at
 	holder := who.Principal
 	if holder == unknownPrincipal {
 		holder = q.principal.text
 	}
-	return text + ", and " + cli.Holder(holder).String() + " " + whyAlone(p.WithoutRequirements(), q, who.Required())
+	return cli.Holder(holder).String() + " " + whyAlone(p.WithoutRequirements(), q, who.Required())
 }
 
 // firstPlaces names the first of some resources, each once.

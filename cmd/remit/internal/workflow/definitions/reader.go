@@ -11,10 +11,10 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
-	"github.com/remit-io/remit/cmd/remit/internal/format/conditions"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
+	"github.com/remit-io/remit/server/conditions"
 	"github.com/remit-io/remit/server/lookalike"
 	"github.com/remit-io/remit/server/moment"
 )

@@ -69,7 +69,7 @@ func requirementsOf(all []*permissionsv1.Requirement) []requirement {
 // withRequired returns some permissions, and all that they require once the file is applied.
 func (f *file) withRequired(now *project, permissions []string) []string {
 	requirements := f.requirements(now)
-	return planner.PostOrder(permissions, func(permission string) []string { return textsOf(requirements(permission)) })
+	return planner.PostOrder(permissions, func(permission string) []string { return textsOf(permissionsIn(requirements(permission))) })
 }
 
 // keptPermissions returns those that --prune does not delete: the ones that the file names or a stop still does, the reserved ones, whose

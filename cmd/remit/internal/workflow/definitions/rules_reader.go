@@ -10,6 +10,8 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // requires reads the requirements of a permission. An empty list says that it has none.
@@ -21,27 +23,107 @@ func (r *reader) requires(n *yaml.Node, p *permission) {
 	p.hasRequires = true
 	seen := map[string]bool{}
 	for _, item := range r.list(n) {
-		required, before := requirement{}, len(r.mistakes)
-		if item.Kind != yaml.MappingNode {
-			required.name, _ = r.name(item, "a permission name")
-		} else {
-			r.fields(item,
-				field{"permission", func(n *yaml.Node) { required.name, _ = r.name(n, "a permission name") }},
-				field{"on", func(n *yaml.Node) {
-					if on, ok := r.text(n, "a pattern such as /ws/*"); ok && r.canonical(&on, index.ParsePattern) {
-						required.on = on.text
-					}
-				}},
-			)
-		}
-		switch {
-		case len(r.mistakes) > before || !r.isWhole(item):
-		case required.text == "":
-			r.add(at(item), "permission is missing")
-		case r.isFirst(seen, name{p.record(required).Required(), required.at}):
-			p.requires = append(p.requires, required)
+		if alternatives := r.requirement(item, false); alternatives != nil {
+			m := alternatives.Message()
+			required := requirement{name{m.Permission, at(item)}, m.On}
+			if r.isFirst(seen, name{p.record(required).Required(), required.at}) {
+				p.requires = append(p.requires, required)
+			}
 		}
 	}
+}
+
+// requirement reads a requirement, or an alternative of one. It returns nil after a mistake.
+func (r *reader) requirement(n *yaml.Node, isAlternative bool) (all conditions.Requirement) {
+	var named fsm.Alternative
+	before, kinds := len(r.mistakes), 0
+	permission := func(n *yaml.Node) {
+		kinds++
+		if m := (&permissionsv1.Requirement{Permission: n.Value}); conditions.IsPlain(m) {
+			text, ok := r.name(n, "a permission name")
+			if err := fsm.ValidatePermissionName(text.text); ok && isAlternative && err != nil { // it becomes part of a text
+				r.check(text.at, err)
+			}
+			named.Name = text.text
+		} else if parsed, err := conditions.RequirementOf(m); r.isPlain(n) && r.check(at(n), err) { // as an older CLI exports it
+			all = parsed
+		}
+	}
+	if n.Kind != yaml.MappingNode {
+		permission(n)
+	} else {
+		r.fields(n,
+			field{"permission", permission},
+			field{"on", func(n *yaml.Node) {
+				if on, ok := r.text(n, "a pattern such as /ws/*"); ok && r.canonical(&on, index.ParsePattern) {
+					named.On = on.text
+				}
+			}},
+			field{"if", func(n *yaml.Node) {
+				kinds, all = kinds+1, conditions.Requirement{{Conditions: r.requiredConditions(n)}}
+			}},
+			field{"any", func(n *yaml.Node) {
+				if kinds++; isAlternative {
+					r.add(at(n), "any cannot be nested: list these alternatives in the outer one")
+					return
+				}
+				for _, item := range r.someOf(n, "alternatives") {
+					all = append(all, r.requirement(item, true)...)
+				}
+			}},
+		)
+	}
+	switch {
+	case len(r.mistakes) > before || !r.isWhole(n):
+	case kinds > 1:
+		r.add(at(n), "expected only one of permission, if and any: write a requirement for each")
+	case named.Name != "":
+		return conditions.Requirement{named}
+	case kinds == 0 || named.On != "":
+		r.add(at(n), "permission is missing")
+	case len(all) > fsm.MaxRequirements:
+		r.add(at(n), "a requirement can have at most %d alternatives, but this one has %d", fsm.MaxRequirements, len(all))
+	default:
+		return all
+	}
+	return nil
+}
+
+// someOf reads a list that must not be empty.
+func (r *reader) someOf(n *yaml.Node, what string) []*yaml.Node {
+	if isNothing(n) || n.Kind == yaml.SequenceNode && len(n.Content) == 0 {
+		r.add(at(n), "expected %s, but found none: add some, or remove the requirement", what)
+		return nil
+	}
+	return r.list(n)
+}
+
+func (r *reader) requiredConditions(n *yaml.Node) []string {
+	var texts []string
+	for _, item := range r.someOf(n, "conditions") {
+		if text, ok := r.text(item, "a condition such as mfa = true"); ok {
+			texts = append(texts, text.text)
+		}
+	}
+	stored, err := conditions.ParseStrictly(texts...)
+	r.check(at(n), err)
+	return stored
+}
+
+// alternatives returns those of a valid requirement.
+func (r requirement) alternatives() conditions.Requirement {
+	all, _ := conditions.RequirementOf(&permissionsv1.Requirement{Permission: r.text, On: r.on})
+	return all
+}
+
+// permissionsIn returns each permission that some requirements name, as a requirement of its own.
+func permissionsIn(requirements []requirement) (all []requirement) {
+	for _, r := range requirements {
+		for _, one := range conditions.Permissions(&permissionsv1.Requirement{Permission: r.text, On: r.on}) {
+			all = append(all, requirement{name{one.Permission, r.at}, one.On})
+		}
+	}
+	return all
 }
 
 func (p permission) record(r requirement) planner.Record {

@@ -13,6 +13,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // How many stored misfits a warning counts, and how many of them it shows.
@@ -96,7 +97,15 @@ func asReported(r planner.Record) []planner.Record {
 	case planner.Grant, planner.StoppedOn:
 		r.IsRole, r.Name = false, ""
 	case planner.Requirement:
-		r.Principal = ""
+		alternatives, _ := conditions.RequirementOf(r.Requirement())
+		var all []planner.Record
+		for _, a := range alternatives {
+			all = append(all, planner.Requires(r.Name, "", a.On))
+			for _, c := range a.Conditions {
+				all = append(all, planner.Requires(r.Name, c, ""))
+			}
+		}
+		return all
 	case planner.Link:
 		return []planner.Record{r, link(r.Resource, ""), link(r.Name, "")}
 	}
@@ -122,6 +131,9 @@ func (p *plan) removals() func(r planner.Record, condition string) bool {
 		}
 	}
 	return func(r planner.Record, condition string) bool {
+		if r.Kind == planner.Requirement {
+			r.Principal, condition = condition, ""
+		}
 		role := p.comparison.Desired.Role(r.Name)
 		return gone[r] || condition != "" && role != nil && !slices.Contains(role.Conditions, condition) ||
 			r.Kind == planner.Requirement && removed[planner.Record{Kind: planner.Permission, Name: r.Name}] ||

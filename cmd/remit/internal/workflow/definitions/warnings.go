@@ -10,8 +10,10 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/cmd/remit/internal/client/catalogue"
 	"github.com/remit-io/remit/cmd/remit/internal/client/namecheck"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/server/conditions"
 	"github.com/remit-io/remit/server/lookalike"
 )
 
@@ -39,11 +41,33 @@ func (f *file) warnings(ctx context.Context, c *api.Connection, node grpc.Client
 			all.add(at, "%s", w.Text)
 		}
 	}
-	return append(all, f.patternWarnings(now)...)
+	return slices.Concat(all, f.patternWarnings(now), f.exposedReserved(now))
 }
 
-// patternWarnings is about the conditions that the file adds to roles. Quotes do not silence it, since people quote patterns too.
+// exposedReserved is about the unscoped roles that get a reserved permission.
+func (f *file) exposedReserved(now *project) (all mistakes) {
+	isReserved := f.reservedness(now)
+	for _, r := range f.roles {
+		for _, p := range r.permissions {
+			if r.scope == "" && isReserved(p.text) && !slices.Contains(catalogue.ReservedIn(now.roles[r.text]), p.text) {
+				all = append(all, mistake{p.at, catalogue.ExposedInRole(r.text, p.text)})
+			}
+		}
+	}
+	return all
+}
+
+// patternWarnings is about the conditions that the file adds. Quotes do not silence it, since people quote patterns too.
 func (f *file) patternWarnings(now *project) (all mistakes) {
+	for _, p := range f.permissions {
+		for _, required := range p.requires {
+			if r := p.record(required); !now.Has(r) {
+				for _, warning := range lookalike.ConditionWarnings(conditions.Required(r.Requirement())...) {
+					all = append(all, mistake{required.at, "permission " + cli.Name(p.text) + ": " + cli.Printable(warning)})
+				}
+			}
+		}
+	}
 	for _, r := range f.roles {
 		for _, c := range r.conditions {
 			if !slices.Contains(now.roles[r.text].GetConditions(), c.text) {
@@ -60,7 +84,8 @@ func (f *file) patternWarnings(now *project) (all mistakes) {
 func (p *plan) warnOfPatterns(cmd *cobra.Command) {
 	seen := map[string]bool{} // a role can be narrowed first, and widened later
 	for _, change := range p.changes {
-		for _, warning := range lookalike.ConditionWarnings(change.GetSetRoleConditions().GetConditions()...) {
+		required := conditions.Required(change.GetUpdatePermissionRules().GetAddRequirements()...)
+		for _, warning := range lookalike.ConditionWarnings(append(required, change.GetSetRoleConditions().GetConditions()...)...) {
 			if !seen[warning] {
 				seen[warning] = true
 				cmd.PrintErrln("warning: " + cli.Printable(warning))

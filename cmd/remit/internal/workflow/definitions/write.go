@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remit-io/remit/cmd/remit/internal/format/conditions"
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // write writes a file as people would, but without a project, and without tests that have grants of their own. What may change alone has a
@@ -189,10 +189,24 @@ func (w writer) permission(p permission) {
 }
 
 func (r requirement) written() string {
-	if r.on == "" {
+	all := mapped(r.alternatives(), func(a fsm.Alternative) string {
+		switch texts := mapped(a.Conditions, func(c string) string { return scalar(conditions.Format(c)) }); {
+		case len(texts) == 1:
+			return "{if: " + texts[0] + "}"
+		case len(texts) > 1:
+			return "{if: " + inBrackets(texts) + "}"
+		case a.On == "":
+			return scalar(a.Name)
+		}
+		return "{permission: " + scalar(a.Name) + ", on: " + scalar(a.On) + "}"
+	})
+	switch len(all) {
+	case 0: // a form of a later release
 		return scalar(r.text)
+	case 1:
+		return all[0]
 	}
-	return "{permission: " + scalar(r.text) + ", on: " + scalar(r.on) + "}"
+	return "{any: " + inBrackets(all) + "}"
 }
 
 func (s stop) written() string {

@@ -10,11 +10,11 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/remit-io/remit/cmd/remit/internal/format/conditions"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/reconcile"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // A Row is what one row of a source yields.

@@ -6,7 +6,7 @@ import (
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
-	"github.com/remit-io/remit/server/lookalike"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // A batch of several rows stays within these, because other writes wait for it.
@@ -63,7 +63,8 @@ func (r *row) planDelivery() {
 			r.parts, change = append(r.parts, &part{change: unlink, index: i}), withoutPrevious(change)
 		}
 		r.parts = append(r.parts, &part{change: change, index: i})
-		for _, warning := range lookalike.ConditionWarnings(change.GetSetRoleConditions().GetConditions()...) {
+		_, warnings := conditions.OfRole(change.GetSetRoleConditions().GetConditions())
+		for _, warning := range warnings {
 			r.warn("change %d: %s", i+1, warning)
 		}
 		r.alone = r.alone || sinceOf(change) != "" // it tests everything that the transaction touches

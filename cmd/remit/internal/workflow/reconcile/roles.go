@@ -9,9 +9,9 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/client/catalogue"
-	"github.com/remit-io/remit/cmd/remit/internal/format/conditions"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/conditions"
 	"github.com/remit-io/remit/server/lookalike"
 )
 

@@ -13,6 +13,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 const fullyConsistent = permissionsv1.Consistency_FULLY_CONSISTENT
@@ -149,7 +150,7 @@ func (s *shared) permissionDifferences(names ...string) (lines []string) {
 		return s.from.project.Requirements(permission)
 	}
 	required := func(name string) []string {
-		return cli.Map(requirements(name), func(r fsm.RequiredPermission) string { return r.Name })
+		return cli.Map(fsm.PermissionsIn(requirements(name)), func(r fsm.RequiredPermission) string { return r.Name })
 	}
 	rules := func(isReserved bool, required []planner.Record) planner.Set {
 		all := cli.Map(required, func(r planner.Record) string { return "requires " + r.Required() })
@@ -165,7 +166,9 @@ func (s *shared) permissionDifferences(names ...string) (lines []string) {
 			lines = append(lines, "permission "+cli.Name(name)+" does not exist here")
 			continue
 		}
-		there := rules(then.Reserved, cli.Map(requirements(name), func(r fsm.RequiredPermission) planner.Record { return planner.Requires(name, r.Name, r.On) }))
+		there := rules(then.Reserved, cli.Map(requirements(name), func(r fsm.RequiredPermission) planner.Record {
+			return planner.Requires(name, conditions.Stored(r).Message().Permission, r.On)
+		}))
 		here := rules(now.GetReserved(), cli.Map(now.Requirements, func(r *permissionsv1.Requirement) planner.Record { return planner.Requires(name, r.Permission, r.On) }))
 		changes := slices.Concat(cli.Map(here.Minus(there), func(rule string) string { return "+ " + rule }), cli.Map(there.Minus(here), func(rule string) string { return "- " + rule }))
 		if len(changes) > 0 {

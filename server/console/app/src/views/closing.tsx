@@ -90,7 +90,9 @@ const manyGrants = 500;
 function CutOff({ uri, kept }: { uri: string; kept: string[] }) {
   const { api, project } = useSession();
   const { data: all = [], error } = usePermissions();
-  const requirements = all.flatMap((one) => one.requirements ?? []).filter(({ on }) => isCheckedWithin(on, uri));
+  const requirements = all
+    .flatMap((one) => one.requirements ?? [])
+    .filter(({ on, any, conditions }) => !any?.length && !conditions?.length && isCheckedWithin(on, uri));
   const names = [...new Set(requirements.map((one) => one.permission))];
   const granted = useRead(`cut off ${uri} ${names}`, async (signal) => {
     const found: { permission: string; principals?: string[]; isWhole?: boolean }[] = [];

@@ -11,6 +11,7 @@ import { Closed } from '../parts/closed';
 import { Who, Why, hasEndedByItself } from '../parts/events';
 import { LookAlikes } from '../parts/fields';
 import { GrantDialog } from '../parts/grant';
+import { Alternatives } from '../parts/requirements';
 import { Chain } from '../parts/links';
 import {
   BoldName,
@@ -75,7 +76,9 @@ export function Reasons({ principal, permission, uri, explained, isInDoubt, isTy
   const reserved = useReserved(!!denial && (tenants.length > 0 || unmet.length > 0));
   // A grant is offered only if grants are all that is missing, and those of the requirements come first.
   const grantsHelp =
-    !isInDoubt && [denial, ...unmet.map((one) => one.denial)].every((one) => one && !cannotHelp.includes(one.reason));
+    !isInDoubt &&
+    !unmet.some((one) => one.alternatives?.length || one.conditions?.length) &&
+    [denial, ...unmet.map((one) => one.denial)].every((one) => one && !cannotHelp.includes(one.reason));
   const grant = (asked: Asked, label: string) =>
     grantsHelp &&
     can('principal.assignment.create') &&
@@ -139,7 +142,7 @@ export function Reasons({ principal, permission, uri, explained, isInDoubt, isTy
                     : 'A grant alone would not help: it also requires'}{' '}
                   <Names
                     all={[...new Set(unmet.map((one) => one.permission))]}
-                    as={(name) => <PermissionName name={name} />}
+                    as={(name) => (name.includes(' ') ? <Name>{name}</Name> : <PermissionName name={name} />)}
                   />
                   .
                 </p>
@@ -191,17 +194,49 @@ interface RequiredProps extends Omit<Asked, 'permission'> {
   /** The stop that the explanation has already named. */
   shown?: ResourceStop | null;
   hidesRoles: boolean;
+  /** For an alternative, the permission that has it. */
+  of?: string;
 }
 
 /** Required says whether a requirement is met, and why. */
-function Required({ one, principal, uri, shown, hidesRoles }: RequiredProps) {
-  const { permission, resource_uri: at, denial } = one;
+function Required({ one, principal, uri, shown, hidesRoles, of }: RequiredProps) {
+  const { permission, resource_uri: at, denial, alternatives = [] } = one;
+  const head = (
+    <>
+      <span class={`tag ${one.met ? 'good' : 'warn'}`}>{one.met ? 'met' : 'not met'}</span>{' '}
+      {of !== one.required_by && [<PermissionName name={one.required_by} />, ' requires ']}
+    </>
+  );
+  if (alternatives.length > 0) {
+    return (
+      <>
+        <p>{head}any of these:</p>
+        <ul class="alternatives" aria-label="Alternatives">
+          {alternatives.map((alternative) => (
+            <li>
+              <Required {...{ principal, uri, shown }} one={alternative} of={one.required_by} hidesRoles={one.met} />
+            </li>
+          ))}
+        </ul>
+      </>
+    );
+  }
+  if (one.conditions?.length) {
+    return (
+      <>
+        <p>
+          {head}
+          <Alternatives all={[one]} />
+        </p>
+        {denial && <UnmetConditions denial={denial} />}
+      </>
+    );
+  }
   return (
     <>
       <p>
-        <span class={`tag ${one.met ? 'good' : 'warn'}`}>{one.met ? 'met' : 'not met'}</span>{' '}
-        <PermissionName name={one.required_by} /> requires <PermissionName name={permission} /> on{' '}
-        {at ? <NamedResource uri={at} /> : <PathName uri={one.on} />}
+        {head}
+        <PermissionName name={permission} /> on {at ? <NamedResource uri={at} /> : <PathName uri={one.on} />}
       </p>
       {one.sources.map((source) => (
         <div>
@@ -409,17 +444,7 @@ function Denial({ principal, permission, uri, denial, hidesRoles, isRequired }: 
     <>
       {reasons[denial.reason] && <p>{reasons[denial.reason]}</p>}
       {denial.reason === 'STOPPED_ON_RESOURCE' && <StopDenial {...{ principal, permission, uri, denial }} />}
-      {denial.unmet_conditions?.map(({ role, resource_uri: on, condition, name, value }) => (
-        <p>
-          <RoleName name={role.name} /> on <Resource uri={on} /> requires {condition}, but {name}{' '}
-          {value == null ? 'is missing' : <>is {value || 'empty'}</>}.
-          {value != null && /^\S+ (?:is|is not|[<>]=?) \$/.test(condition) && ' The check must send both values.'}
-          {value != null &&
-            /^\S+ (?:not )?within /.test(condition) &&
-            !isAddress(value) &&
-            ' The value must be one IP address, without a port, brackets or zone.'}
-        </p>
-      ))}
+      <UnmetConditions denial={denial} />
       {!!denial.chain_ends?.length && <ChainEnds {...{ principal, permission, uri }} ends={denial.chain_ends} />}
       {!isRequired && <LookAlikes uri={uri} link={again('uri')} />}
       <dl class="facts">
@@ -453,3 +478,23 @@ function Denial({ principal, permission, uri, denial, hidesRoles, isRequired }: 
     </>
   );
 }
+
+const UnmetConditions = ({ denial }: { denial: Denied }) => (
+  <>
+    {denial.unmet_conditions?.map(({ role, resource_uri: on, condition, name, value }) => (
+      <p>
+        {role.name && (
+          <>
+            <RoleName name={role.name} /> on <Resource uri={on} /> requires {condition}, but{' '}
+          </>
+        )}
+        {name} {value == null ? 'is missing' : <>is {value || 'empty'}</>}.
+        {value != null && /^\S+ (?:is|is not|[<>]=?) \$/.test(condition) && ' The check must send both values.'}
+        {value != null &&
+          /^\S+ (?:not )?within /.test(condition) &&
+          !isAddress(value) &&
+          ' The value must be one IP address, without a port, brackets or zone.'}
+      </p>
+    ))}
+  </>
+);

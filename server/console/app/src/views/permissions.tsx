@@ -2,7 +2,7 @@
 import { LockKeyhole, Plus, SearchX } from 'lucide';
 import { useState } from 'preact/hooks';
 import { permissionPath } from '../api';
-import type { Permission, Requirement } from '../messages';
+import type { Permission } from '../messages';
 import { Button } from '../parts/buttons';
 import { ChangeDialog } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
@@ -11,12 +11,12 @@ import { Entity } from '../parts/icon';
 import { Fact, Head, Table } from '../parts/layout';
 import { Link, Name, NamesFact, PermissionName, withNames } from '../parts/names';
 import { DeleteRecord, GrantCount, HistoryLink, RecordHolders } from '../parts/records';
-import { Requirements, RequirementsField } from '../parts/requirements';
+import { Requirements, RequirementsField, requestOf, typedOf } from '../parts/requirements';
 import { Empty, Paged, Shown } from '../parts/states';
 import { apply } from '../parts/taking';
 import { listOf, useDebounced, usePages, useRead } from '../reading';
-import { requirementText, requiring, usePermissions } from '../rules';
-import { canonical, startOf } from '../scopes';
+import { requiring, usePermissions } from '../rules';
+import { startOf } from '../scopes';
 import { useAddress, useSession } from '../session';
 
 const Tags = ({ of }: { of: Permission }) => (
@@ -102,8 +102,8 @@ export function PermissionsView() {
   );
 }
 
-const lacking = (all: Requirement[], others: Requirement[]) =>
-  all.filter((one) => !others.map(requirementText).includes(requirementText(one)));
+const lacking = (all: object[], others: object[]) =>
+  all.filter((one) => !others.some((other) => JSON.stringify(one) === JSON.stringify(other)));
 
 type Saved = { token: string; results: { update_permission_rules?: { warnings?: string[] } }[] };
 
@@ -115,11 +115,10 @@ export function EditPermission({ permission, onClose }: { permission?: Permissio
   const [description, setDescription] = useState(permission?.description ?? '');
   const [sensitive, setSensitive] = useState(!!permission?.sensitive);
   const [reserved, setReserved] = useState(!!permission?.reserved);
-  const had = began?.requirements ?? [];
-  const [typed, setTyped] = useState(had);
-  const has = typed
-    .map((one) => ({ permission: one.permission.trim(), on: canonical(one.on) }))
-    .filter((one) => one.permission);
+  const stored = (began?.requirements ?? []).map(typedOf);
+  const [typed, setTyped] = useState(stored);
+  const [had, has] = [stored.map(requestOf), typed.map(requestOf)];
+  const isComplete = typed.flat().every((one) => one.permission || one.lines);
   const rules = {
     permission: began?.id ?? name,
     add_requirements: lacking(has, had),
@@ -176,7 +175,7 @@ export function EditPermission({ permission, onClose }: { permission?: Permissio
         onChange={setReserved}
       />
       <RequirementsField all={typed} onChange={setTyped} />
-      {began && changesRules && <EffectOf changes={[{ update_permission_rules: rules }]} />}
+      {began && changesRules && isComplete && <EffectOf changes={[{ update_permission_rules: rules }]} />}
     </ChangeDialog>
   );
 }

@@ -1,8 +1,8 @@
 // Roles: sets of permissions that are granted together.
 import { Plus, SearchX, Shield } from 'lucide';
 import { useEffect, useState } from 'preact/hooks';
-import { rolePath } from '../api';
-import { literalWarning, parseConditions } from '../conditions';
+import { Problem, rolePath } from '../api';
+import { parseConditions } from '../conditions';
 import type { Role } from '../messages';
 import { Button } from '../parts/buttons';
 import { ChangeDialog } from '../parts/dialog';
@@ -79,9 +79,18 @@ export function RolesView() {
 /** conditionalOf returns the permissions that a role has only on the conditions of included roles. */
 const conditionalOf = (role: Role) => role.included_roles?.conditional_permissions ?? [];
 
-function LiteralWarning({ conditions }: { conditions: string[] }) {
-  const warning = conditions.map(literalWarning).find(Boolean);
-  return warning ? <Warning>{warning}</Warning> : null;
+/** LiteralWarning points out a stored condition that would be read otherwise, or rejected, if it was typed. */
+function LiteralWarning({ condition }: { condition: string }) {
+  const { api, project } = useSession();
+  const { data, error } = useRead(`parsed ${condition}`, (signal) =>
+    parseConditions(api, project, condition, [], signal),
+  );
+  const isRejected = error instanceof Problem && error.reason.endsWith('_CONDITION');
+  return isRejected || (data && data.length > 1) ? (
+    <Warning>
+      “{condition}” is one comparison with literal text. {error?.message}
+    </Warning>
+  ) : null;
 }
 
 const someNames = 4;
@@ -116,17 +125,14 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
   const [permissions, setPermissions] = useState(
     role?.permissions.map((one) => one.name).filter((one) => !inherited.has(one)) ?? [],
   );
-  const reserved = useReserved(!!scope);
-  const unlistable = permissions.filter((one) => reserved.includes(one));
+  const reserved = useReserved(true);
+  const listedReserved = permissions.filter((one) => reserved.includes(one));
   const [roles, setRoles] = useState(included);
   const had = role?.conditions ?? [];
   const [conditions, setConditions] = useState(had.join('\n'));
-  const lines = conditions
-    .split('\n')
-    .filter((line) => line.trim())
-    .map((line) => (had.includes(line) ? { all: [line], isAmbiguous: false } : parseConditions(line)));
-  const limits = lines.flatMap((line) => line.all);
-  const limiting = (idOrName: string) =>
+  const typed = useDebounced(conditions);
+  const parsed = useRead(`conditions ${typed}`, (signal) => parseConditions(api, project, typed, had, signal));
+  const limiting = (idOrName: string, limits: string[]) =>
     `${limits}` === `${had}`
       ? []
       : [{ set_role_conditions: { role: idOrName, conditions: limits, always: !limits.length } }];
@@ -136,11 +142,7 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
       action={role ? 'Save' : 'Create'}
       onClose={onClose}
       run={async (motive) => {
-        if (lines.some((line) => line.isAmbiguous)) {
-          throw new Error(
-            'Write one condition per line. For “or”, list the values: region in eu, us. To exclude the user, write author is not principal. Quote any other text.',
-          );
-        }
+        const limits = await parseConditions(api, project, conditions, had);
         const values = {
           name,
           description,
@@ -153,7 +155,7 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
         } else await refuseKnown(api, project, 'roles', name);
         const creation = scope ? { create_scoped_role: { ...values, name: local, scope } } : { create_role: values };
         const change = began ? { update_role: { id: began.id, ...values } } : creation;
-        const changes = [change, ...limiting(began?.id ?? name)];
+        const changes = [change, ...limiting(began?.id ?? name, limits)];
         const request = { project_name: project, changes };
         const { results } = await api.write<Saved>('POST', '/changes-service/v1/changes', request, motive);
         warn(results.flatMap((result) => result.set_role_conditions?.warnings ?? []));
@@ -170,11 +172,16 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
         kinds={['permissions']}
         values={permissions}
         onChange={setPermissions}
-        without={reserved}
+        without={scope ? reserved : []}
       />
-      {unlistable.length > 0 && (
+      {listedReserved.length > 0 && (
         <Warning>
-          A scoped role cannot list reserved permissions: <Names all={unlistable} />.
+          {scope
+            ? 'A scoped role cannot list reserved permissions'
+            : 'A tenant’s key can grant this role, and with it the reserved'}
+          {scope && ':'} <Names all={listedReserved} />.
+          {!scope &&
+            ' If tenants must not, grant that directly instead, or replace each such key’s role.get on /role with grants on the other roles.'}
         </Warning>
       )}
       <NamesField
@@ -192,10 +199,13 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
         onInput={setConditions}
         hint="One per line, such as amount <= 500, author is principal or ip within 10.0.0.0/8. The role applies only if a check meets all of them."
       />
-      <LiteralWarning conditions={limits} />
-      {began && (
+      {parsed.error && <Warning>{parsed.error.message}</Warning>}
+      {began && parsed.data && (
         <EffectOf
-          changes={[{ update_role: { id: began.id, permissions, included_roles: { roles } } }, ...limiting(began.id)]}
+          changes={[
+            { update_role: { id: began.id, permissions, included_roles: { roles } } },
+            ...limiting(began.id, parsed.data),
+          ]}
         />
       )}
     </ChangeDialog>
@@ -247,7 +257,9 @@ export function RoleView() {
                 <dt>Conditions</dt>
                 <dd>
                   <Name>{one.conditions.join(' and ')}</Name>
-                  <LiteralWarning conditions={one.conditions} />
+                  {one.conditions.map((condition) => (
+                    <LiteralWarning key={condition} condition={condition} />
+                  ))}
                 </dd>
               </>
             )}

@@ -1,6 +1,6 @@
-// Package conditions reads the conditions of a role as people write them, in a flag or a policy file.
+// Package conditions reads conditions and requirements as people write them, for the node, the CLI and policy files.
 //
-// The API takes one comparison per string, and everything after its operator is the value. So it would store
+// The state stores one comparison per string, and everything after its operator is the value. So it would store
 // "region = eu and amount <= 5" as a comparison with the text "eu and amount <= 5". That grammar cannot change, since logs and snapshots
 // are read with it. This package splits or rejects such expressions first, and adds quotes for values that only look like one.
 package conditions
@@ -10,9 +10,11 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
-	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/fsm"
 )
 
@@ -24,15 +26,17 @@ const (
 	within = ` +(?i:(?:not +)?within) +["'(\[]?(?:\x00|\d+[./][\d*]|[\dA-Fa-f]*:[\dA-Fa-f]*:)`
 	// comparison is how one begins. With "in", a capitalized word without a list is prose: Research and Development in Europe.
 	comparison = `(?:(?i:not) +|[!(] *)*(?:` + name + operator + `|(?:[a-z_][\w.-]*|[A-Z][a-z]*[A-Z_.\d][\w.-]*) +(?i:(?:not +)?in)[ (\[]|` +
-		name + `(?:` + within + `| +in +[^ ,]+,| +is +(?:not +)?(?:principal\b|\$` + name + `)| *[<>]\$` + name + `))`
+		name + `(?:` + within + `| +in +[^ ,]+,| +(?:not +)?in +["']\x00| +is +(?:not +)?(?:principal\b|\$` + name + `)| *[<>]\$` + name + `))`
 	// maxText is more than the conditions of one role can have together.
 	maxText = 64 << 10
+
+	quoteIt = "if this is one value, quote it"
 )
 
 var (
 	head = regexp.MustCompile(`^ *` + name + `(?: *(?:==?|<=?|>=?|≤|≥|!=|≠)| +(?:not +)?(?:with)?in ) *`)
 	// quoted is a text in quotes, in which a doubled quote stands for one. A quote inside a word, as in O'Brien, begins none.
-	quoted = regexp.MustCompile(`(?:^|[ =,])("(?:[^"]|"")*"|'(?:[^']|'')*')`)
+	quoted = regexp.MustCompile(`(?:^|[=,\s\pZ])("(?:[^"]|"")*"|'(?:[^']|'')*')`)
 	and    = regexp.MustCompile(`( +(?i:and)\b *| *&& *)` + comparison)
 	or     = regexp.MustCompile(`(?: (?i:or)\b *|\|\| *)` + comparison + `| \|\| | \|\|$`)
 	// adjacent is another comparison, without "and" before it.
@@ -41,6 +45,8 @@ var (
 	reference = regexp.MustCompile(`(?:^|, *)(\$` + name + `|principal) *(?:,|$)`)
 	// sentence is what may be meant as another comparison, after != or "not in".
 	sentence = regexp.MustCompile(`(?i) (?:is|not in) `)
+	// conjunction is harmless in prose, unless that follows != or "not in".
+	conjunction = regexp.MustCompile(`(?i) (?:and|or) `)
 	// logic is what may be meant as logic in a value.
 	logic = regexp.MustCompile(` (?:AND|OR)(?: |$)| (?:and|or)(?: \P{Lu}|$| \p{Lu}+$)|&&|\||^(?:not |NOT |!)|^[^(]*\)$`)
 )
@@ -52,20 +58,69 @@ type Comparison struct {
 	Doubt string
 	// IsReference says that the doubt is about a value such as $principal.
 	IsReference bool
+
+	isNegatedProse bool // which only ParseStrictly rejects
 }
 
-// Parse reads comparisons that are joined by "and" or "&&".
+// Parse reads comparisons that are joined by "and", "&&" or a line break.
 func Parse(text string) (all []Comparison, err error) {
 	if len(text) > maxText {
 		_, err := fsm.ParseCondition(text)
 		return nil, err
 	}
-	// Quotes hide what is in them. The offsets stay the same.
+	spaced := withPlainSpaces(text)
+	if all, err = parseAll(spaced); err == nil && spaced != text {
+		// Within a value, a space such as U+00A0 is part of the text.
+		if literal, wrong := parseAll(text); wrong == nil && len(literal) == len(all) {
+			return literal, nil
+		}
+	}
+	return all, err
+}
+
+// hideQuoted hides what is in quotes. The offsets stay the same.
+func hideQuoted(text string) string {
+	if !strings.ContainsAny(text, `"'`) {
+		return text
+	}
 	hidden := []byte(text)
 	for _, at := range quoted.FindAllStringSubmatchIndex(text, -1) {
-		copy(hidden[at[2]+1:], strings.Repeat("\x00", at[3]-at[2]-2))
+		clear(hidden[at[2]+1 : at[3]-1])
 	}
-	for bare := string(hidden); ; {
+	return string(hidden)
+}
+
+var (
+	oddSpace = regexp.MustCompile(` *(?:[\t-\r\x85]|[^\PZ ])[\t-\r\x85\pZ]*`)
+	// A line break joins two comparisons, unless a word or an operator continues the first line.
+	beginsComparison = regexp.MustCompile(`^` + comparison)
+	beginsWithWord   = regexp.MustCompile(`^(?i:and|or|not)\s`)
+	isContinued      = regexp.MustCompile(`(?i)(?:\s(?:and|or|in|is|not|within)|[&|,=<>])$`)
+)
+
+// withPlainSpaces replaces tabs, line breaks and other white space outside of quotes.
+func withPlainSpaces(text string) string {
+	const context = 256 // bytes, which are enough for a value's name and its operator
+	text = strings.TrimSpace(text)
+	var spaced strings.Builder
+	bare, from := hideQuoted(text), 0
+	for _, at := range oddSpace.FindAllStringIndex(bare, -1) {
+		spaced.WriteString(text[from:at[0]] + " ")
+		from = at[1]
+		if !strings.Contains(bare[at[0]:from], "\n") {
+			continue
+		}
+		next, _, _ := strings.Cut(bare[from:min(from+context, len(bare))], "\n")
+		next = oddSpace.ReplaceAllString(next, " ")
+		if beginsComparison.MatchString(next) && !beginsWithWord.MatchString(next) && !isContinued.MatchString(bare[max(at[0]-8, 0):at[0]]) {
+			spaced.WriteString("and ")
+		}
+	}
+	return spaced.String() + text[from:]
+}
+
+func parseAll(text string) (all []Comparison, err error) {
+	for bare := hideQuoted(text); ; {
 		at := and.FindStringSubmatchIndex(bare)
 		if at == nil {
 			last, err := parseOne(text, bare)
@@ -83,14 +138,13 @@ func Parse(text string) (all []Comparison, err error) {
 func parseOne(text, bare string) (Comparison, error) {
 	start := len(head.FindString(bare))
 	value := strings.TrimSpace(bare[start:])
-	const quote = "if this is one value, quote it"
 	if or.MatchString(bare) {
-		return Comparison{}, fmt.Errorf(`%s contains "or", but all of a role's conditions must be met: `+
-			"list the values as in 'region in eu, us', or create a role for each alternative; %s", cli.Name(text), quote)
+		return Comparison{}, fmt.Errorf(`%s contains "or", but all conditions of a list must be met: `+
+			"list the values as in 'region in eu, us', or create a role for each alternative; in a requirement, write '(a = 1) or (b = 2)'; %s", shown(text), quoteIt)
 	}
 	// A value with a = of its own is something like CN=anna,OU=eng or ?a=1&b=2.
 	if at := adjacent.FindStringIndex(value); start > 0 && at != nil && !strings.Contains(value[:at[0]], "=") {
-		return Comparison{}, fmt.Errorf(`%s contains multiple comparisons: join them with "and"; %s`, cli.Name(text), quote)
+		return Comparison{}, fmt.Errorf(`%s contains multiple comparisons: join them with "and"; %s`, shown(text), quoteIt)
 	}
 	c, err := unquote(text, bare, start)
 	if err != nil {
@@ -110,14 +164,15 @@ func parseOne(text, bare string) (Comparison, error) {
 			right = "principal"
 		}
 		one.IsReference, one.Doubt = true, fmt.Sprintf("%s compares %s with the literal text %s: did you mean '%[2]s %[4]s %[5]s'? If you mean the text, quote it",
-			cli.Name(one.Text), c.Name, meant[1], is, right)
+			shown(one.Text), c.Name, meant[1], is, right)
 	case isList || logic.MatchString(value) || excludes && sentence.MatchString(value):
 		one.Doubt = fmt.Sprintf("%s compares %s with the string %s: for multiple values, use a list as in 'region %s eu, us'; %s",
-			cli.Name(one.Text), c.Name, cli.Name(strings.Join(c.Operands, ", ")), list, quote)
+			shown(one.Text), c.Name, shown(strings.Join(c.Operands, ", ")), list, quoteIt)
 	}
 	if excludes && one.Doubt != "" { // nearly every request would meet such a mistake
 		return Comparison{}, errors.New(one.Doubt)
 	}
+	one.isNegatedProse = excludes && conjunction.MatchString(value)
 	return one, nil
 }
 
@@ -135,13 +190,13 @@ func unquote(text, bare string, start int) (fsm.Condition, error) {
 	for i, at := 0, start; i < len(values); i++ {
 		value := strings.TrimSpace(text[at : at+len(values[i])])
 		if at += len(values[i]) + 1; allQuoted.MatchString(values[i]) {
-			value = strings.ReplaceAll(value[1:len(value)-1], value[:1]+value[:1], value[:1])
+			value = withoutQuotes(value)
 		}
 		values[i] = value
 	}
 	c, err := fsm.ParseCondition(text[:start] + " " + strings.Join(values, ", "))
 	if err == nil && !slices.Equal(c.Operands, values) {
-		err = fmt.Errorf("%s cannot be stored: a value cannot start or end with a space, and a list item cannot contain a comma", cli.Name(text))
+		err = fmt.Errorf("%s cannot be stored: a value cannot start or end with a space, and a list item cannot contain a comma", shown(text))
 	}
 	return c, err
 }
@@ -149,11 +204,47 @@ func unquote(text, bare string, start int) (fsm.Condition, error) {
 // Format writes a stored condition so that Parse returns exactly that, without a doubt.
 func Format(stored string) string {
 	c, err := fsm.ParseCondition(stored)
-	if all, wrong := Parse(stored); err != nil || wrong == nil && slices.Equal(all, []Comparison{{Text: stored}}) {
+	if err != nil || !slices.ContainsFunc(c.Operands, mayNeedQuotes) {
 		return stored
 	}
+	if all, wrong := Parse(stored); wrong == nil && slices.Equal(all, []Comparison{{Text: stored}}) {
+		return stored
+	}
+	return withQuotes(c)
+}
+
+// mayNeedQuotes spares most values the regular expressions.
+func mayNeedQuotes(value string) bool {
+	return slices.Contains([]string{"and", "or", "not", "is", "in", "principal"}, strings.ToLower(value)) ||
+		strings.ContainsFunc(value, func(r rune) bool {
+			return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("._:/@-", r)
+		})
+}
+
+func withQuotes(c fsm.Condition) string {
 	for i, value := range c.Operands {
-		c.Operands[i] = `"` + strings.ReplaceAll(value, `"`, `""`) + `"`
+		c.Operands[i] = quote(value)
 	}
 	return c.String()
+}
+
+func quote(value string) string { return `"` + strings.ReplaceAll(value, `"`, `""`) + `"` }
+
+func withoutQuotes(value string) string {
+	return strings.ReplaceAll(value[1:len(value)-1], value[:1]+value[:1], value[:1])
+}
+
+// shown quotes a text for a message.
+func shown(text string) string {
+	const most = 200
+	if len(text) > most {
+		text = strings.ToValidUTF8(text[:most], "") + "…"
+	}
+	switch {
+	case !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) || r == '\'' }):
+		return strconv.Quote(text)
+	case strings.Contains(text, " "):
+		return "'" + text + "'"
+	}
+	return text
 }
