@@ -240,6 +240,11 @@ func IsAddress(text string) bool { return project.IsAddress(text) }
 // SplitFrom returns the ID and the name of the permission that the one in a change was split from.
 func SplitFrom(c *Content) (id ID, name string, ok bool) { return project.SplitFrom(c) }
 
+// ImpliesConditions reports whether every request that meets some conditions meets the others, as far as single ones can be compared.
+func ImpliesConditions(conditions, others []string) bool {
+	return project.ImpliesConditions(conditions, others)
+}
+
 // AnyOf returns the requirement that one of some alternatives is met.
 func AnyOf(all ...Alternative) RequiredPermission { return project.AnyOf(all...) }
 

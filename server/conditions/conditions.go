@@ -30,6 +30,9 @@ const (
 	// maxText is more than the conditions of one role can have together.
 	maxText = 64 << 10
 
+	// maxBreaks and maxJoined limit the work for one text. They leave room for one value per line, and for repeated conditions.
+	maxBreaks, maxJoined = 1100, 10 * fsm.MaxConditions
+
 	quoteIt = "if this is one value, quote it"
 )
 
@@ -45,8 +48,6 @@ var (
 	reference = regexp.MustCompile(`(?:^|, *)(\$` + name + `|principal) *(?:,|$)`)
 	// sentence is what may be meant as another comparison, after != or "not in".
 	sentence = regexp.MustCompile(`(?i) (?:is|not in) `)
-	// conjunction is harmless in prose, unless that follows != or "not in".
-	conjunction = regexp.MustCompile(`(?i) (?:and|or) `)
 	// logic is what may be meant as logic in a value.
 	logic = regexp.MustCompile(` (?:AND|OR)(?: |$)| (?:and|or)(?: \P{Lu}|$| \p{Lu}+$)|&&|\||^(?:not |NOT |!)|^[^(]*\)$`)
 )
@@ -58,8 +59,6 @@ type Comparison struct {
 	Doubt string
 	// IsReference says that the doubt is about a value such as $principal.
 	IsReference bool
-
-	isNegatedProse bool // which only ParseStrictly rejects
 }
 
 // Parse reads comparisons that are joined by "and", "&&" or a line break.
@@ -73,6 +72,9 @@ func Parse(text string) (all []Comparison, err error) {
 		// Within a value, a space such as U+00A0 is part of the text.
 		if literal, wrong := parseAll(text); wrong == nil && len(literal) == len(all) {
 			return literal, nil
+		}
+		if i := slices.IndexFunc(all, func(c Comparison) bool { return c.Doubt != "" }); i >= 0 { // such as two lines that were meant as a list
+			return nil, errors.New(all[i].Doubt)
 		}
 	}
 	return all, err
@@ -104,7 +106,7 @@ func withPlainSpaces(text string) string {
 	text = strings.TrimSpace(text)
 	var spaced strings.Builder
 	bare, from := hideQuoted(text), 0
-	for _, at := range oddSpace.FindAllStringIndex(bare, -1) {
+	for _, at := range oddSpace.FindAllStringIndex(bare, maxBreaks) {
 		spaced.WriteString(text[from:at[0]] + " ")
 		from = at[1]
 		if !strings.Contains(bare[at[0]:from], "\n") {
@@ -121,6 +123,9 @@ func withPlainSpaces(text string) string {
 
 func parseAll(text string) (all []Comparison, err error) {
 	for bare := hideQuoted(text); ; {
+		if len(all) == maxJoined {
+			return nil, fmt.Errorf("%s exceeds the limit of %d conditions: remove some", shown(text), fsm.MaxConditions)
+		}
 		at := and.FindStringSubmatchIndex(bare)
 		if at == nil {
 			last, err := parseOne(text, bare)
@@ -139,8 +144,8 @@ func parseOne(text, bare string) (Comparison, error) {
 	start := len(head.FindString(bare))
 	value := strings.TrimSpace(bare[start:])
 	if or.MatchString(bare) {
-		return Comparison{}, fmt.Errorf(`%s contains "or", but all conditions of a list must be met: `+
-			"list the values as in 'region in eu, us', or create a role for each alternative; in a requirement, write '(a = 1) or (b = 2)'; %s", shown(text), quoteIt)
+		return Comparison{}, fmt.Errorf(`%s contains "or", but all of a role's conditions must be met: `+
+			"list the values as in 'region in eu, us', or create a role for each alternative; %s", shown(text), quoteIt)
 	}
 	// A value with a = of its own is something like CN=anna,OU=eng or ?a=1&b=2.
 	if at := adjacent.FindStringIndex(value); start > 0 && at != nil && !strings.Contains(value[:at[0]], "=") {
@@ -172,7 +177,11 @@ func parseOne(text, bare string) (Comparison, error) {
 	if excludes && one.Doubt != "" { // nearly every request would meet such a mistake
 		return Comparison{}, errors.New(one.Doubt)
 	}
-	one.isNegatedProse = excludes && conjunction.MatchString(value)
+	isDoubtful := func(item string) bool { return !allQuoted.MatchString(item) && !isWord(strings.TrimSpace(item)) }
+	if excludes && c.Operands != nil && slices.ContainsFunc(strings.Split(value, ","), isDoubtful) {
+		one.Doubt = fmt.Sprintf("%s excludes only that exact text: separate values with commas after 'not in', and comparisons with 'and'; %s",
+			shown(one.Text), quoteIt)
+	}
 	return one, nil
 }
 
@@ -215,10 +224,14 @@ func Format(stored string) string {
 
 // mayNeedQuotes spares most values the regular expressions.
 func mayNeedQuotes(value string) bool {
-	return slices.Contains([]string{"and", "or", "not", "is", "in", "principal"}, strings.ToLower(value)) ||
-		strings.ContainsFunc(value, func(r rune) bool {
-			return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("._:/@-", r)
-		})
+	return slices.Contains([]string{"and", "or", "not", "is", "in", "principal"}, strings.ToLower(value)) || !isWord(value)
+}
+
+// isWord reports whether a value looks like one identifier, path or address.
+func isWord(value string) bool {
+	return !strings.ContainsFunc(value, func(r rune) bool {
+		return !unicode.In(r, unicode.L, unicode.M, unicode.N) && !strings.ContainsRune("._:/@+*-", r)
+	})
 }
 
 func withQuotes(c fsm.Condition) string {

@@ -21,7 +21,9 @@ type Requirement []fsm.Alternative
 
 var (
 	permissionHead = regexp.MustCompile(`^([A-Za-z\d][\w.:-]*)([\s\pZ]+on[\s\pZ]+)?`)
-	nextOr         = regexp.MustCompile(`[\s\pZ](?i:or)[\s\pZ]`)
+	nextOr         = regexp.MustCompile(`[\s\pZ](?i:or)(?:[\s\pZ(]|$)`)
+	nextAnd        = regexp.MustCompile(`[\s\pZ](?i:and|if|&&|\|\|)[\s\pZ(]`)
+	nextPattern    = regexp.MustCompile(`\son\s+/`)
 	leadingOr      = regexp.MustCompile(`^(?i:or)[\s\pZ(]`)
 	leadingIf      = regexp.MustCompile(`^(if:?\s+)` + name + `(?:\s*[=!<>≤≥≠]|\s+(?:is|in|not|within)\s)`)
 	hasOperator    = regexp.MustCompile(`^` + name + `(?:[\s\pZ]*[=!<>≤≥≠]|[\s\pZ]+(?:is|in|not|within)[\s\pZ])`)
@@ -40,7 +42,7 @@ func ParseRequirement(text string) (Requirement, error) {
 func split(text string) (r Requirement, err error) {
 	malformed := func() (Requirement, error) {
 		return nil, fmt.Errorf("invalid requirement %s: expected PERMISSION, 'PERMISSION on PATTERN', conditions such as 'mfa = true', "+
-			"or alternatives such as '(confidential = false) or issue.read_confidential'", shown(text))
+			"or alternatives such as '(confidential = false) or issue.read_confidential'; give each requirement separately", shown(text))
 	}
 	if text = strings.TrimSpace(text); len(text) > 4*maxText {
 		return malformed()
@@ -83,6 +85,9 @@ func firstAlternative(text, bare string) (a fsm.Alternative, length int) {
 	if at := nextOr.FindStringIndex(bare[start:]); at != nil {
 		length = start + at[0]
 	}
+	if nextAnd.MatchString(bare[start:length]) {
+		return a, 0
+	}
 	if a.On = strings.TrimSpace(text[start:length]); allQuoted.MatchString(strings.TrimSpace(bare[start:length])) {
 		a.On = withoutQuotes(a.On)
 	}
@@ -99,7 +104,7 @@ func (r Requirement) parsed() (_ Requirement, err error) {
 		case len(a.Conditions) > 0 && a.Name+a.On != "", len(a.Conditions) == 0 && a.Name == "":
 			err = fmt.Errorf("alternative %d must have either a permission or conditions", i+1)
 		case len(a.Conditions) > 0:
-			a.Conditions, err = ParseStrictly(a.Conditions...)
+			a.Conditions, err = ParseRequired(a.Conditions...)
 		case a.On != "":
 			a.On, err = index.ParsePattern(a.On)
 		}
@@ -108,6 +113,35 @@ func (r Requirement) parsed() (_ Requirement, err error) {
 		}
 	}
 	return r, nil
+}
+
+// ParseRequired is ParseStrictly for the conditions of a requirement.
+func ParseRequired(texts ...string) ([]string, error) {
+	stored, err := ParseStrictly(texts...)
+	for _, text := range texts[:min(len(texts), fsm.MaxConditions)] {
+		switch bare := hideQuoted(text[:min(len(text), maxText)]); {
+		case err != nil && nextOr.MatchString(bare):
+			return nil, fmt.Errorf(`%s contains "or": for alternatives, use any, or parentheses around each condition as in '(a = 1) or doc.admin'; `+
+				"for values, use a list as in 'a in 1, 2' or 'a not in 1, 2'; %s", shown(text), quoteIt)
+		case nextPattern.MatchString(bare):
+			return nil, fmt.Errorf("%s has a pattern, but conditions apply on every resource; %s", shown(text), quoteIt)
+		}
+	}
+	return stored, err
+}
+
+// Follows reports whether one of some requirements is at least as strict as another, so that removing that lifts nothing.
+func Follows(m *permissionsv1.Requirement, from ...*permissionsv1.Requirement) bool {
+	r, _ := RequirementOf(m)
+	isNew := func(a fsm.Alternative) bool {
+		return !slices.ContainsFunc(r, func(b fsm.Alternative) bool {
+			return a.Name == b.Name && a.On == b.On && fsm.ImpliesConditions(a.Conditions, b.Conditions)
+		})
+	}
+	return slices.ContainsFunc(from, func(m *permissionsv1.Requirement) bool {
+		other, err := RequirementOf(m)
+		return err == nil && !slices.ContainsFunc(other, isNew)
+	})
 }
 
 // isText reports whether the field for a permission has more than a name, valid or not.

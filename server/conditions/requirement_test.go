@@ -54,6 +54,8 @@ var requirements = map[string]string{
 	"(a=1 && b is principal)\n OR p on /ws/* or q": "(a = 1 and b is principal) or p on /ws/* or q",
 	`(a = "x) or (b = 1")`:                         `(a = "x) or (b = 1")`,
 	"a = 1 or b = 2":                               "", "a = 1 or p": "", "p or a = 1": "", "(a = 1) and p": "", "p or": "", "()": "", "(a = 1": "", "p, q": "",
+	"s != archived tier in pro": "", "s not in a\nb": "", "s != a # old": "", "s != “a”": "", "s != a;": "", "s != a\u200b": "", "mfa = true on /ws/*": "",
+	"p on /a and mfa = true": "", "p on /a or(b = 1)": "p on /a or (b = 1)",
 	"((a = 1) or p)": "", "a != 1, 2": "", "p on": "", "p or.q": "", "": "", strings.Repeat("p or ", 16) + "p": "",
 }
 

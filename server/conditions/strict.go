@@ -21,8 +21,6 @@ func ParseStrictly(texts ...string) (stored []string, err error) {
 			switch count++; {
 			case c.Doubt != "":
 				return nil, errors.New(c.Doubt)
-			case c.isNegatedProse:
-				return nil, fmt.Errorf("%s excludes one long string: for multiple values, use a list as in 'region not in eu, us'; %s", shown(c.Text), quoteIt)
 			case count > fsm.MaxConditions:
 				return nil, fmt.Errorf("%s exceeds the limit of %d conditions: remove some", shown(c.Text), fsm.MaxConditions)
 			case !slices.Contains(stored, c.Text):
@@ -42,13 +40,15 @@ func OfRole(texts []string) (stored, warnings []string) {
 	for _, text := range texts {
 		literal, err := fsm.ParseCondition(text)
 		if err != nil {
-			if meant, wrong := ParseStrictly(text); wrong == nil {
-				stored, warnings = append(stored, meant...), append(warnings, lookalike.ConditionWarnings(meant...)...)
-				continue
+			meant, wrong := ParseStrictly(text)
+			if wrong != nil {
+				return append(stored, text), nil
 			}
+			stored, warnings = append(stored, meant...), append(warnings, lookalike.ConditionWarnings(meant...)...)
+			continue
 		}
 		found := lookalike.ConditionWarnings(text)
-		if err == nil && found == nil && Format(literal.String()) != literal.String() {
+		if found == nil && Format(literal.String()) != literal.String() {
 			found = []string{literalWarning(literal)}
 		}
 		stored, warnings = append(stored, text), append(warnings, found...)

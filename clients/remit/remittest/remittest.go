@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/clients/remit"
+	"github.com/remit-io/remit/server/conditions"
 	"github.com/remit-io/remit/server/seed"
 )
 
@@ -60,7 +61,7 @@ func createPermissions(changes []remit.Change) (creations []remit.Change) {
 			m.GetCreateScopedRole().GetPermissions(), m.GetUpdateRole().GetPermissions(), m.GetStopOnResource().GetPermissions())...)
 		if rules := m.GetUpdatePermissionRules(); rules != nil {
 			names = append(names, rules.Permission)
-			for _, required := range rules.AddRequirements {
+			for _, required := range conditions.Permissions(rules.AddRequirements...) {
 				names = append(names, required.Permission)
 			}
 		}

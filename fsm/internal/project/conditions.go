@@ -197,3 +197,10 @@ func (all NamedUsers) Class(principal string) string {
 	}
 	return ""
 }
+
+// ImpliesConditions is eval.Implies for conditions as they are stored. Invalid ones neither imply nor follow.
+func ImpliesConditions(texts, others []string) bool {
+	these, err := parseConditions(texts, base.MaxLevel)
+	those, otherErr := parseConditions(others, base.MaxLevel)
+	return err == nil && otherErr == nil && eval.Implies(these, those)
+}

@@ -2,6 +2,7 @@ import { type Change, changeFields } from '../changes.js';
 import { Remit } from '../client.js';
 import { requirementFields } from '../requirements.js';
 import { FakeNode } from './node.js';
+import { plainNames } from './rules.js';
 
 /**
  * Creates a fake for tests: the real client with an in-memory transport. It makes the same decisions as a server and
@@ -20,5 +21,5 @@ export function fake(changes: readonly Change[] = []): Remit {
 
 function permissionsIn(change: Change): readonly string[] {
   if (change.kind !== 'update_permission_rules') return 'permissions' in change ? (change.permissions ?? []) : [];
-  return [change.name, ...requirementFields(change.addRequirements).map(({ permission }) => permission)];
+  return [change.name, ...plainNames(requirementFields(change.addRequirements))];
 }

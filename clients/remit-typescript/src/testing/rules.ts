@@ -47,12 +47,17 @@ export function termsOf(p: Project, permission: string): Term[] {
   return terms;
 }
 
+/** Returns the names of required permissions, unless one is the text of conditions or alternatives. */
+export function plainNames(all: readonly Requirement[]): string[] {
+  const names = all.map(({ permission }) => permission);
+  if (names.some((name) => /[(=<>≤≥≠]|\S\s+\S+\s+\S/.test(name))) throw unsupported('requirements with conditions or alternatives');
+  return names;
+}
+
 export function updateRules(p: Project, fields: RulesFields): void {
   const { permission: name, add_requirements, remove_requirements, reserved } = fields;
   if (name === '') throw invalid('INCOMPLETE_REQUEST', 'permission is required, such as document.read');
-  if ([...add_requirements, ...remove_requirements].some(({ permission }) => /[(=<>≤≥≠]|\S\s+\S+\s+\S/.test(permission))) {
-    throw unsupported('requirements with conditions or alternatives');
-  }
+  plainNames([...add_requirements, ...remove_requirements]);
   for (const { permission } of [fields, ...add_requirements, ...remove_requirements]) p.requirePermission(permission);
   checkCount(name, add_requirements.length);
   const removed = remove_requirements.map(parse);

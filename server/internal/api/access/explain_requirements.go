@@ -30,6 +30,9 @@ func (e *explanation) addRequirements(c *rpc.Call, w *rpc.Work, v convert.View, 
 			result = result.Alternatives[0]
 		} else if !result.Met {
 			result.Denial, denial.UnmetConditions = denial, denial.UnmetConditions[:min(len(denial.UnmetConditions), maxNear)]
+			if len(denial.UnmetConditions) > 0 { // so that older clients advise no grant
+				denial.Reason = accessv1.DenialReason_CONDITION_NOT_MET
+			}
 		}
 		e.response.Requirements = append(e.response.Requirements, result)
 	}

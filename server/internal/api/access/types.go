@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
@@ -86,7 +87,9 @@ func omittedIn(resp *accessv1.ExplainResponse, schema *fsm.Schema, uri string, w
 	}
 	return convert.Omitted(schema, uri, who, func(value string) bool {
 		return slices.ContainsFunc(denials, func(d *accessv1.Denial) bool {
-			return slices.ContainsFunc(d.GetUnmetConditions(), func(u *accessv1.UnmetCondition) bool { return u.Name == value })
+			return slices.ContainsFunc(d.GetUnmetConditions(), func(u *accessv1.UnmetCondition) bool {
+				return u.Name == value || strings.HasSuffix(u.Condition, " $"+value)
+			})
 		})
 	})
 }

@@ -17,6 +17,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	usagev1 "github.com/remit-io/remit/proto/usage/v1"
 	"github.com/remit-io/remit/server/comparison"
+	"github.com/remit-io/remit/server/conditions"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/rpc"
 	"github.com/remit-io/remit/server/usage"
@@ -205,7 +206,7 @@ func explainMismatch(v convert.View, check *comparison.Mismatch, permission, uri
 		} else if why.Stop != nil {
 			cause = why.Stop.Principal + "\n" + why.Stop.URI
 		} else if why.Requirement != nil {
-			cause = why.Requirement.Permission.Name
+			cause = conditions.OfClause(why.Clause...).String()
 		} else if (why.ClosedOff != nil || why.ClosedParent != nil) && why.Reason != fsm.DeniedConditionNotMet {
 			if cause = v.Project.ClosedAbove(uri); why.ClosedOff == nil {
 				cause = why.ClosedParent.URI

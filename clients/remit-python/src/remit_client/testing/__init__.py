@@ -26,6 +26,7 @@ from .._client import Remit
 from ._fixture import LocalNode, start_node
 from ._mapping import MappingFixture
 from ._node import Node
+from ._writes import require_plain
 
 __all__ = ["LocalNode", "MappingFixture", "async_fake", "fake", "patch", "start_node"]
 
@@ -75,5 +76,5 @@ def _permissions_in(change: Change) -> list[str]:
         case Grant() | Revoke() | CreateRole() | CreateScopedRole() | StopOnResource():
             return list(change.permissions or ())
         case UpdatePermissionRules(name, add_requirements=added):
-            return [name, *(r.permission if isinstance(r, Requirement) else r for r in added)]
+            return [name, *require_plain(r.permission if isinstance(r, Requirement) else r for r in added)]
     return []

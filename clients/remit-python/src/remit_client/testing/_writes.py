@@ -1,6 +1,7 @@
 """How the double makes changes. Each function judges in the order of a node, so that it fails for the same reason."""
 
 import re
+from collections.abc import Iterable
 import math
 from collections.abc import Callable, Iterable
 from dataclasses import replace
@@ -39,9 +40,7 @@ def make(project: Project, change: Json, now: float) -> Json:
             names.validate_permission(fields["name"])
             project.permissions.add(fields["name"])
         case "update_permission_rules":
-            named = (*fields["add_requirements"], *fields["remove_requirements"])
-            if any(re.search(r"[(=<>≤≥≠]|\S\s+\S+\s+\S", one["permission"]) for one in named):
-                raise unsupported("requirements with conditions or alternatives")
+            require_plain(one["permission"] for one in (*fields["add_requirements"], *fields["remove_requirements"]))
             rules.update(project, fields)
         case "create_role":
             _create_role(project, fields["name"], fields)
@@ -109,6 +108,14 @@ def make(project: Project, change: Json, now: float) -> Json:
         case _:
             raise unsupported(f"the change {kind}")
     return {kind: result}
+
+
+def require_plain(requirements: Iterable[str]) -> list[str]:
+    """Return the names of required permissions, unless one is the text of conditions or alternatives."""
+    names = list(requirements)
+    if any(re.search(r"[(=<>≤≥≠]|\S\s+\S+\s+\S", name) for name in names):
+        raise unsupported("requirements with conditions or alternatives")
+    return names
 
 
 def unsupported(what: str) -> UnimplementedError:

@@ -12,8 +12,10 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
 	usagev1 "github.com/remit-io/remit/proto/usage/v1"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // featureOf names, in the plural, the newest feature that a request needs and that older nodes lack. It is empty for other requests.
@@ -63,6 +65,12 @@ func (c *Connection) explainTooOld(explained *cli.Failure, request any) bool {
 	feature := featureOf(request)
 	if feature == "" {
 		return false
+	}
+	// An older node takes the text of such a requirement for a name.
+	missing := &permissionsv1.Requirement{Permission: reason.Metadata(explained.Cause)["permission_name"]}
+	if reason.Of(explained.Cause) == "PERMISSION_NOT_FOUND" && !conditions.IsPlain(missing) {
+		explained.Message, explained.Hint = "this node is too old for requirements with conditions or alternatives", "upgrade all nodes"
+		return true
 	}
 	_, isChange := request.(*changesv1.ApplyRequest)
 	switch why, about := reason.Of(explained.Cause), reason.Metadata(explained.Cause); {

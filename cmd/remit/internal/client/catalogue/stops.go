@@ -3,6 +3,7 @@ package catalogue
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
@@ -54,10 +55,15 @@ func (c *Catalogue) Stops(request *accessv1.ListResourceStopsRequest, take func(
 	})
 }
 
-// ReservedIn returns the reserved permissions that a role has without further conditions.
-func ReservedIn(role interface {
+// A Role is any message that describes one.
+type Role interface {
 	GetPermissions() []*permissionsv1.Permission
-}) (names []string) {
+	GetIncludedRoles() *permissionsv1.IncludedRoles
+}
+
+// ReservedIn returns the reserved permissions of a role. It asks isReserved about those of included roles with conditions.
+func ReservedIn(role Role, isReserved func(permission string) bool) []string {
+	names := slices.DeleteFunc(slices.Clone(role.GetIncludedRoles().GetConditionalPermissions()), func(name string) bool { return !isReserved(name) })
 	for _, p := range role.GetPermissions() {
 		if p.GetReserved() {
 			names = append(names, p.GetName())

@@ -60,7 +60,7 @@ func metLines(c *api.Connection, answer *accessv1.ExplainResponse) []string {
 		line, through := requires(r)+": met", " by "
 		if i := slices.IndexFunc(r.GetAlternatives(), (*accessv1.RequirementResult).GetMet); i >= 0 {
 			r = r.Alternatives[i]
-			line, through = line+" by "+required(r), ", through "
+			line, through = line+" by "+required(r), ", granted as "
 		}
 		if len(r.GetSources()) == 0 { // it takes none, or the caller cannot read the grants there
 			return line

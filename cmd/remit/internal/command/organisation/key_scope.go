@@ -112,8 +112,9 @@ func warnOfReservedRoles(c *api.Connection, cmd *cobra.Command, key *organisatio
 	list := permissionsv1.NewPermissionsServiceClient(c.Node()).ListRoles
 	all, err := api.Collect(ctx, api.All(), list, &permissionsv1.ListRolesRequest{ProjectName: c.Project})
 	var roles, reserved []string
+	isReserved := sources.LazyIsReserved(ctx, c)
 	for _, role := range all.GetRoles() {
-		if found := catalogue.ReservedIn(role); len(found) > 0 {
+		if found := catalogue.ReservedIn(role, isReserved); len(found) > 0 {
 			roles, reserved = append(roles, role.GetName()), append(reserved, found...)
 		}
 	}

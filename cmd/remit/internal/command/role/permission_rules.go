@@ -46,7 +46,7 @@ func (r *requirements) Type() string { return "stringArray" }
 func (r *requirements) Set(text string) error {
 	one, err := conditions.ParseRequirement(text)
 	if err != nil {
-		return fmt.Errorf("%w; repeat the flag for each requirement", err)
+		return err
 	}
 	*r = append(*r, one.Message())
 	return nil
@@ -84,6 +84,10 @@ func (r *ruleChange) isGiven(cmd *cobra.Command) bool {
 	return len(r.add)+len(r.remove) > 0 || cmd.Flags().Changed("reserved")
 }
 
+func (r *ruleChange) lifts() bool {
+	return slices.ContainsFunc(r.remove, func(removed *permissionsv1.Requirement) bool { return !conditions.Follows(removed, r.add...) })
+}
+
 // warnOfLifted warns of the restrictions that the change lifts from a permission. It fails for a requirement that the permission does not
 // have, which the node would ignore.
 func (r *ruleChange) warnOfLifted(c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, name string) error {
@@ -109,7 +113,7 @@ func (r *ruleChange) warnOfLifted(c *api.Connection, cmd *cobra.Command, client 
 		}
 		return fmt.Errorf("permission %q has no requirement %q: %s", name, requirementWords(removed), others)
 	}
-	if len(r.remove) > 0 {
+	if r.lifts() {
 		cmd.PrintErrf("warning: this lifts a restriction: %s will no longer require %s\n", cli.Name(name), &r.remove)
 	}
 	if unreserves && present.GetReserved() {
@@ -134,7 +138,7 @@ func (r *ruleChange) apply(
 			cmd.PrintErrln("warning: " + cli.Printable(warning))
 		}
 	}
-	preview.Lifts = len(r.remove) > 0
+	preview.Lifts = r.lifts()
 	if done, err := preview.Confirm(c, cmd, &r.confirm, changes...); done || err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/client/catalogue"
 	"github.com/remit-io/remit/cmd/remit/internal/client/namecheck"
 
+	"github.com/remit-io/remit/cmd/remit/internal/client/sources"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
@@ -159,7 +160,7 @@ can include unscoped ones.`,
 			report := func(created roleAnswer) error {
 				api.WarnIfUnscoped(c, cmd, "role", created.GetName(), created.GetScope())
 				sayLost(created)
-				warnOfReserved(cmd, created)
+				warnOfReserved(c, cmd, created)
 				if replace && len(changes) == 1 && len(created.GetConditions()) > 0 { // the key could not look, or somebody just added them
 					cmd.PrintErrf("warning: role %s still has conditions: remove them with remit role update --remove-if\n", cli.Name(args[0]))
 				}
@@ -336,8 +337,8 @@ func rolesNamed(c *api.Connection, client permissionsv1.PermissionsServiceClient
 }
 
 // warnOfReserved warns if an unscoped role has reserved permissions.
-func warnOfReserved(cmd *cobra.Command, role roleAnswer) {
-	if reserved := catalogue.ReservedIn(role); len(reserved) > 0 && role.GetScope() == "" {
+func warnOfReserved(c *api.Connection, cmd *cobra.Command, role roleAnswer) {
+	if reserved := catalogue.ReservedIn(role, sources.LazyIsReserved(cmd.Context(), c)); len(reserved) > 0 && role.GetScope() == "" {
 		cmd.PrintErrln("warning: " + catalogue.ExposedInRole(role.GetName(), reserved...))
 	}
 }

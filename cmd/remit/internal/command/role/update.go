@@ -131,7 +131,7 @@ If a role is updated concurrently, the last write wins.`,
 				}
 			}
 			if sayLost(updated); len(change.permissions)+len(change.add)+len(change.addRoles) > 0 {
-				warnOfReserved(cmd, updated)
+				warnOfReserved(c, cmd, updated)
 			}
 			defer preview.HintAtUndo(c, cmd, updated.GetToken())
 			return printRole(c, cmd, updated)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // sections are the kinds that are not listed in the file's order: all links and display names, and what is pruned.
@@ -76,6 +77,10 @@ func (p *plan) line(d *planner.Difference) string {
 	switch wanted, was := d.Definition, d.StoredDefinition; {
 	case !d.Until.IsZero():
 		return line + " until " + d.Until.String()
+	case d.Action == planner.Lift && d.Kind == planner.Requirement && slices.ContainsFunc(p.differences, func(o *planner.Difference) bool {
+		return o.Action == planner.Restrict && o.Kind == d.Kind && o.Name == d.Name && conditions.Follows(d.Requirement(), o.Requirement())
+	}):
+		return line + " (a new one is at least as strict)"
 	case d.Action == planner.Lift || d.Action == planner.Start:
 		return line + " (lifts a restriction)"
 	case d.Action == planner.Extend:

@@ -233,11 +233,11 @@ func whyUnmet(p *fsm.Project, q question, who fsm.Subject, unmet fsm.Clause) str
 	for _, t := range unmet {
 		for _, c := range t.Conditions() {
 			if value, ok := who.Values[c.Name]; !ok {
-				text += ", and " + c.Name + " is missing"
+				text += "; in this test, " + c.Name + " is missing"
 			} else if _, ok := who.Values[c.Other]; !ok && c.Other != "" {
-				text += ", and " + c.Other + " is missing"
+				text += "; in this test, " + c.Other + " is missing"
 			} else if !who.Meets([]string{c.String()}) {
-				text += ", and " + c.Name + " is " + cli.Name(value)
+				text += "; in this test, " + c.Name + " is " + cli.Name(value)
 			}
 		}
 		if t.Conditions() == nil && len(unmet) > 1 {

@@ -1,4 +1,4 @@
-package definitions
+package definitions_test
 
 import (
 	"os"

@@ -79,8 +79,10 @@ func (r *reader) requirement(n *yaml.Node, isAlternative bool) (all conditions.R
 		r.add(at(n), "expected only one of permission, if and any: write a requirement for each")
 	case named.Name != "":
 		return conditions.Requirement{named}
-	case kinds == 0 || named.On != "":
+	case kinds == 0:
 		r.add(at(n), "permission is missing")
+	case named.On != "":
+		r.add(at(n), "on applies only to a permission: conditions apply on every resource, and each alternative has its own")
 	case len(all) > fsm.MaxRequirements:
 		r.add(at(n), "a requirement can have at most %d alternatives, but this one has %d", fsm.MaxRequirements, len(all))
 	default:
@@ -105,7 +107,7 @@ func (r *reader) requiredConditions(n *yaml.Node) []string {
 			texts = append(texts, text.text)
 		}
 	}
-	stored, err := conditions.ParseStrictly(texts...)
+	stored, err := conditions.ParseRequired(texts...)
 	r.check(at(n), err)
 	return stored
 }

@@ -46,12 +46,20 @@ func (f *file) warnings(ctx context.Context, c *api.Connection, node grpc.Client
 
 // exposedReserved is about the unscoped roles that get a reserved permission.
 func (f *file) exposedReserved(now *project) (all mistakes) {
-	isReserved := f.reservedness(now)
-	for _, r := range f.roles {
-		for _, p := range r.permissions {
-			if r.scope == "" && isReserved(p.text) && !slices.Contains(catalogue.ReservedIn(now.roles[r.text]), p.text) {
-				all = append(all, mistake{p.at, catalogue.ExposedInRole(r.text, p.text)})
+	isReserved, has := f.reservedness(now), map[string][]string{}
+	for _, r := range f.rolesInOrder(new(mistakes)) {
+		reserved := slices.DeleteFunc(textsOf(r.permissions), func(name string) bool { return !isReserved(name) })
+		for _, included := range r.includes {
+			inherited, isDefined := has[included.text]
+			if !isDefined {
+				inherited = catalogue.ReservedIn(now.roles[included.text], isReserved)
 			}
+			reserved = append(reserved, inherited...)
+		}
+		has[r.text] = planner.SetOf(reserved)
+		had := catalogue.ReservedIn(now.roles[r.text], func(name string) bool { return now.permissions[name].GetReserved() })
+		if added := planner.SetOf(reserved).Minus(planner.SetOf(had)); r.scope == "" && len(added) > 0 {
+			all = append(all, mistake{r.at, catalogue.ExposedInRole(r.text, added...)})
 		}
 	}
 	return all
