@@ -230,15 +230,13 @@ func (s search) through(i int, outer Holding, path, after position) bool {
 	if len(f.Clause) == 1 && f.Clause[0].conditions == nil {
 		return s.throughTerm(i, f.Clause[0], outer, path, after)
 	}
-	// Only a list with conditional access gets here although conditions are met. They do not narrow the place.
-	if here, within, ok := branch("", path, after); ok && f.who.OnConditions && slices.ContainsFunc(f.Clause, Term.hasConditions) &&
-		!s.from(i+1, outer, here, within) {
+	// A list with conditional access gets here although the factor can be met. One branch stands for all alternatives that do not
+	// narrow the place, or their numbers would multiply from factor to factor.
+	if here, within, ok := branch("", path, after); ok && f.who.OnConditions && f.isMet(s.rest, f.who, outer.URI) && !s.from(i+1, outer, here, within) {
 		return false
 	}
 	for n, t := range f.Clause {
-		narrowed, matches := outer, false
-		narrowed.URI, matches = t.narrow(outer.URI)
-		if here, within, ok := branch(string(rune('a'+n)), path, after); ok && matches && !s.throughTerm(i, t, narrowed, here, within) {
+		if here, within, ok := branch(string(rune('a'+n)), path, after); ok && !s.throughTerm(i, t, outer, here, within) {
 			return false
 		}
 	}
@@ -247,6 +245,10 @@ func (s search) through(i int, outer Holding, path, after position) bool {
 
 func (s search) throughTerm(i int, t Term, outer Holding, path, after position) bool {
 	f, p, descendants := s.factors[i], s.first, s.Survey
+	whole, matches := outer.URI, false
+	if outer.URI, matches = t.narrow(whole); !matches {
+		return true
+	}
 	if i > 0 {
 		at, _ := t.At(outer.URI)
 		if t.On != "" && eval.Plain(at) == at && !f.who.OnConditions && len(f.Clause) == 1 { // one resource, which was tested
@@ -266,7 +268,7 @@ func (s search) throughTerm(i int, t Term, outer Holding, path, after position) 
 		if ok = ok && (t.On == "" || depthOf(h.URI) <= depthOf(t.On)); ok {
 			h, ok = s.meet(i, outer, h)
 		}
-		if !ok {
+		if !ok || len(f.Clause) > 1 && h.URI == whole {
 			return s.yield(here, nil)
 		}
 		if isAny {

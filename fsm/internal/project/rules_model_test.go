@@ -20,17 +20,7 @@ type rulesTest struct {
 func TestRulesAgreeWithModel(t *testing.T) {
 	seen, histories := map[string]int{}, 0
 	for seed := range RulesSeeds(testsize.Of(480, 100_000)) {
-		h := NewRulesHistory(t, seed)
-		if seed%480 >= 400 {
-			h.AddTeams()
-		}
-		for range 2 {
-			h.Steps(10 + h.Rand.IntN(15))
-			r := &rulesTest{h, h.Project(), seen}
-			r.compareChecks()
-			r.compareWhere()
-			r.compareWho()
-		}
+		compareRules(t, seed, seen)
 		histories++
 	}
 	t.Logf("%d histories: %v", histories, seen)
@@ -41,6 +31,23 @@ func TestRulesAgreeWithModel(t *testing.T) {
 		if seen[name] == 0 && histories >= 400 {
 			t.Errorf("no history had the case %q", name)
 		}
+	}
+}
+
+// In this history, conditional grants meet seven clauses in several ways each. compareWhere limits the steps of a list.
+func TestConditionalAlternativesDoNotMultiply(t *testing.T) { compareRules(t, 31870, map[string]int{}) }
+
+func compareRules(t *testing.T, seed uint64, seen map[string]int) {
+	h := NewRulesHistory(t, seed)
+	if seed%480 >= 400 {
+		h.AddTeams()
+	}
+	for range 2 {
+		h.Steps(10 + h.Rand.IntN(15))
+		r := &rulesTest{h, h.Project(), seen}
+		r.compareChecks()
+		r.compareWhere()
+		r.compareWho()
 	}
 }
 
@@ -201,10 +208,15 @@ func (r *rulesTest) compareWhere() {
 	who, below, model := q.Subject(), r.subtree(), r.Model.For(q)
 	who.OnConditions = wanted != nil && r.Rand.IntN(4) == 0
 	var entries, closed []string
+	steps := 0
 	for after, more := "", true; more; {
 		access, left := r.p.Intersection(who, below, wanted), 1+r.Rand.IntN(12)
 		more = false
 		for place, h := range access.After(after) {
+			steps++
+			if r.seen["most steps"] = max(r.seen["most steps"], steps); steps > 100_000 {
+				r.Fatalf("where %+v has %v below %s: still searching at %q", q, wanted, below, place)
+			}
 			if h != nil && meets(who, h) {
 				entries, closed = append(entries, h.URI), slices.AppendSeq(closed, access.LeftOutAfter(h.URI, ""))
 				r.count("narrowed entry", wanted != nil && h.URI != h.GrantedOn)
