@@ -3,6 +3,7 @@
 import pytest
 
 import remit_client as rc
+from remit_client.testing import fake
 
 DOC = "/ws/1/doc"
 PLAN = rc.Requirement("plan", on="/ws/*")
@@ -29,6 +30,22 @@ def test_requirements(remit):
     remit.update_permission_rules("read", add_requirements="plan")
     effect = remit.dry_run([rc.Grant("ben", DOC, roles="reader")])
     assert [(d.principal, d.unmet_requirement) for d in effect.unmet_differences] == [("ben", "plan")]
+
+
+def test_alternatives(remit):
+    either = "(public = true) or plan"
+    remit.apply([rc.CreatePermission("plan"), rc.Grant("anna", DOC, roles="reader")])
+    remit.update_permission_rules("read", add_requirements=either)
+    assert [p.requirements for p in remit.permissions() if p.name == "read"] == [(rc.Requirement(either),)]
+    [result] = remit.explain("anna", "read", DOC, values={"public": "true"}).requirements
+    assert [one.met for one in result.alternatives] == [True, False]
+    with pytest.raises(rc.UnimplementedError, match="conditions or alternatives"):
+        fake().update_permission_rules("read", add_requirements=either)
+
+
+def test_dry_runs_warn_of_conditions(remit):
+    with pytest.warns(rc.ConditionWarning, match="archived"):
+        remit.dry_run([rc.SetRoleConditions("reader", ["status != archived and tier != free"])])
 
 
 def test_split(remit):

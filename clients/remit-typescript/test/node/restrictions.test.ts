@@ -4,6 +4,7 @@ import { after, test } from 'node:test';
 
 import { everyone, type HistoryEvent } from '@remit-io/client';
 import { startNode } from '@remit-io/client/fixture';
+import { fake } from '@remit-io/client/testing';
 
 import { policy, reader } from '../support/fixture.js';
 
@@ -61,4 +62,14 @@ test('requirements in permissions, events, explanations, dry runs and holders', 
 
   await remit.updatePermissionRules({ name: 'read', addRequirements: ['plan'] });
   assert.equal((await remit.dryRun([reader('ben', doc)])).unmetDifferences[0]?.unmetRequirement, 'plan');
+});
+
+test('alternatives in explanations, and not in the fake', async () => {
+  const rules = { name: 'peek', addRequirements: ['(public = true) or read'] };
+  await remit.apply([{ kind: 'create_permission', name: 'peek' }]);
+  await remit.grant({ principal: 'pia', resource: doc, permissions: ['peek'] });
+  await remit.updatePermissionRules(rules);
+  const { requirements } = await remit.explain('pia', 'peek', doc, { values: { public: 'true' } });
+  assert.deepEqual(requirements[0]?.alternatives?.map(({ met }) => met), [true, false]);
+  await assert.rejects(fake().updatePermissionRules(rules), /conditions or alternatives/);
 });

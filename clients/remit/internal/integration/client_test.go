@@ -51,6 +51,10 @@ func TestConditionWarningsAreLogged(t *testing.T) {
 	if text := logged.String(); err != nil || strings.Count(text, "WARN") != 1 || !strings.Contains(text, "10.0.0.0/8") {
 		t.Errorf("got %v, and the log %q", err, text)
 	}
+	_, err = client.DryRun(t.Context(), []remit.Change{remit.SetRoleConditions{Role: "reader", Conditions: []string{"status != archived and tier != free"}}})
+	if text := logged.String(); err != nil || !strings.Contains(text, "archived") {
+		t.Errorf("a dry run: got %v, and the log %q", err, text)
+	}
 }
 
 func TestNode_Long(t *testing.T) {
