@@ -101,7 +101,10 @@ func recount(o *Organisation) Usage {
 		u.Bytes += new(stops.Index()).BytesBy(estimate)
 		for x := range p.Permissions("") {
 			for i, r := range p.Requirements(x) {
-				if u.Bytes += 50 + project.TextBytes(r.On); i == 0 {
+				for _, a := range r.Alternatives() {
+					u.Bytes += 50 + project.TextBytes(a.On) + requiredConditionBytes(a.Conditions)
+				}
+				if i == 0 {
 					u.Bytes += 3000
 				}
 			}
@@ -127,6 +130,18 @@ func recount(o *Organisation) Usage {
 		}
 	}
 	return u
+}
+
+func requiredConditionBytes(texts []string) int64 {
+	bytes := 2 * project.TextBytes(strings.Join(texts, "\n"))
+	for _, text := range texts {
+		c, _ := ParseCondition(text)
+		bytes += 100 + project.TextBytes(c.Name+c.Other) + project.TextBytes(strings.Join(c.Operands, "")) + 30*int64(len(c.Operands))
+		if strings.Contains(text, " within ") {
+			bytes += 30 * int64(len(c.Operands))
+		}
+	}
+	return bytes
 }
 
 func estimateOf(o *Organisation) index.Estimate { return *field[index.Estimate](o, "estimate") }

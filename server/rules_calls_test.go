@@ -266,7 +266,8 @@ func TestReservedPermissionsAndTenants(t *testing.T) {
 		w.grant("cleo", otherTenant, []string{"write"}, nil)
 		w.grant("staff", "/ws/*", []string{"write"}, nil)
 		reserved := sendAs[*accessv1.UpdatePermissionRulesResponse](w, w.ctx, reserve)
-		if !reserved.Permission.GetReserved() || len(reserved.Warnings) != 1 || !strings.Contains(reserved.Warnings[0], " in /ws/1, /ws/10: ") {
+		if !reserved.Permission.GetReserved() || len(reserved.Warnings) != 2 || !strings.Contains(reserved.Warnings[0], " in /ws/1, /ws/10: ") ||
+			!strings.HasSuffix(reserved.Warnings[1], "role.get on them: editor") {
 			t.Errorf("got %v", reserved)
 		}
 		if again := sendAs[*accessv1.UpdatePermissionRulesResponse](w, w.ctx, reserve); again.GetChanged() || len(again.Warnings) > 0 {

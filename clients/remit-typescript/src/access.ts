@@ -280,23 +280,27 @@ export function parseExplanation(answer: Answer, principal: Principal, actor = '
     closedResource: optional(answer, 'closed_resource', isString) || undefined,
     redacted: answer.redacted === true,
     actor: nested(answer, 'actor', (ofActor) => parseExplanation({ ...ofActor, token }, actor)),
-    requirements: (optional(answer, 'requirements', isObjects) ?? []).map((result) => parseRequirementResult(result, principal)),
+    requirements: (optional(answer, 'requirements', isObjects) ?? []).map((result) =>
+      parseRequirementResult(result, principal),
+    ),
     ...parseTypeFindings(answer),
     token,
   };
 }
 
 function parseRequirementResult(result: Answer, principal: Principal): RequirementResult {
-const alternatives = (optional(result, 'alternatives', isObjects) ?? []).map((one) => parseRequirementResult(one, principal));
-return {
-      ...parseRequirement(result),
-      requiredBy: field(result, 'required_by', isString),
-      resource: field(result, 'resource_uri', isString) || undefined,
-      met: field(result, 'met', isBoolean),
-      sources: parseSources(result, principal).sources,
-      denial: nested(result, 'denial', (denial) => parseDenial(denial, principal)),
-...(alternatives.length > 0 && { alternatives }),
-};
+  const alternatives = (optional(result, 'alternatives', isObjects) ?? []).map((one) =>
+    parseRequirementResult(one, principal),
+  );
+  return {
+    ...parseRequirement(result),
+    requiredBy: field(result, 'required_by', isString),
+    resource: field(result, 'resource_uri', isString) || undefined,
+    met: field(result, 'met', isBoolean),
+    sources: parseSources(result, principal).sources,
+    denial: nested(result, 'denial', (denial) => parseDenial(denial, principal)),
+    ...(alternatives.length > 0 && { alternatives }),
+  };
 }
 
 function parseDenial(denial: Answer, principal: Principal): Denial {

@@ -177,7 +177,8 @@ export class Session {
   /** Makes a call as it is, with failover. */
   async send(call: Call, limits: Limits): Promise<Answer> {
     const { answer } = await this.#attempts.call(call, limits).catch(explainOlderNode);
-    if (call.requestId !== undefined || call.path === changesPath) warningsOf(call, answer).forEach((warning) => warn(warning));
+    if (call.requestId !== undefined || call.path === changesPath)
+      warningsOf(call, answer).forEach((warning) => warn(warning));
     return answer;
   }
 

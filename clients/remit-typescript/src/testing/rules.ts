@@ -50,7 +50,8 @@ export function termsOf(p: Project, permission: string): Term[] {
 /** Returns the names of required permissions, unless one is the text of conditions or alternatives. */
 export function plainNames(all: readonly Requirement[]): string[] {
   const names = all.map(({ permission }) => permission);
-  if (names.some((name) => /[(=<>≤≥≠]|\S\s+\S+\s+\S/.test(name))) throw unsupported('requirements with conditions or alternatives');
+  if (names.some((name) => /[(=<>≤≥≠]|\S\s+\S+\s+\S/.test(name)))
+    throw unsupported('requirements with conditions or alternatives');
   return names;
 }
 

@@ -70,6 +70,9 @@ test('alternatives in explanations, and not in the fake', async () => {
   await remit.grant({ principal: 'pia', resource: doc, permissions: ['peek'] });
   await remit.updatePermissionRules(rules);
   const { requirements } = await remit.explain('pia', 'peek', doc, { values: { public: 'true' } });
-  assert.deepEqual(requirements[0]?.alternatives?.map(({ met }) => met), [true, false]);
+  assert.deepEqual(
+    requirements[0]?.alternatives?.map(({ met }) => met),
+    [true, false],
+  );
   await assert.rejects(fake().updatePermissionRules(rules), /conditions or alternatives/);
 });

@@ -1,8 +1,7 @@
 """How the double makes changes. Each function judges in the order of a node, so that it fails for the same reason."""
 
-import re
-from collections.abc import Iterable
 import math
+import re
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from datetime import datetime

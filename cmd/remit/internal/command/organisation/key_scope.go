@@ -124,7 +124,7 @@ func warnOfReservedRoles(c *api.Connection, cmd *cobra.Command, key *organisatio
 	if len(roles) > 0 {
 		cmd.PrintErrf("warning: the key can grant the reserved %s within its tenant, through these roles: %s\n"+
 			"hint: to withhold them, run: remit admin revoke key:%s --permission role.get --on /role\n"+
-			"hint: then, for each role that it may grant: remit admin grant key:%[3]s --permission role.get --on /role/ROLE\n",
+			"hint: then, with the ID of each role that it may grant: remit admin grant key:%[3]s --permission role.get --on /role/ID\n",
 			sources.FirstNames(cli.Distinct(reserved)), sources.FirstNames(roles), key.GetId())
 	}
 }

@@ -44,7 +44,7 @@ func TestAlternativesWorkWithOtherFeatures(t *testing.T) {
 		t.Errorf("ben is listed: %s", who)
 	}
 	says(cli.ExitError, "permission delete audit --yes", `"read" requires it`)
-	exported := says(0, "export --format yaml", "{if: mfa = true}")
+	exported := says(0, "export --format yaml", `{if: "mfa = true"}`)
 	isUnchanged := func() { t.Helper(); says(0, "diff --prune -f "+clitest.Saved(t, "export.yaml", exported)) }
 	isUnchanged()
 

@@ -276,11 +276,12 @@ func TestMistakes(t *testing.T) {
 
 // Editors complete what the reader reads, and mark what it refuses.
 func TestSchemaIsInStep(t *testing.T) {
+	const alternativesSample = "permissions: {a: {requires: [{if: mfa = true}, {any: [{if: [x = 1, y = 2]}, b]}]}, b: }"
 	schema, err := jsonschema.NewCompiler().Compile(schemaFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, text := range []string{sample, typedSample} {
+	for _, text := range []string{sample, typedSample, alternativesSample} {
 		if err := schema.Validate(asJSON(t, text)); err != nil {
 			t.Errorf("a sample: %v", err)
 		}
@@ -301,7 +302,7 @@ func TestSchemaIsInStep(t *testing.T) {
 	}
 	known := schemaKeys(&whole)
 	for _, key := range known {
-		if !strings.Contains(sample+typedSample, key+":") {
+		if !strings.Contains(sample+typedSample+alternativesSample, key+":") {
 			t.Errorf("the sample has no %s", key)
 		}
 	}

@@ -94,7 +94,7 @@ func runRecipeStep(t *testing.T, key string, words []string) {
 	case "tenant":
 		clitest.Succeeds(t, append(words[1:], key)...)
 	case "never":
-		if got := clitest.Remit(t, append(words[1:], key)...); got.Code != cli.ExitError || !regexp.MustCompile(`reserved|missing admin permission`).MatchString(got.Stderr) {
+		if got := clitest.Remit(t, append(words[1:], key)...); got.Code != cli.ExitError || !regexp.MustCompile(`reserved|missing required permission`).MatchString(got.Stderr) {
 			t.Errorf("a tenant's key runs %q: %+v", words[1:], got)
 		}
 	default:
@@ -116,6 +116,6 @@ func TestReservedPermissionInAStandardRoleWarns(t *testing.T) {
 		t.Fatalf("got %+v", created)
 	}
 	grant := "grant anna --on /ws/1 --key " + strings.TrimSpace(created.Stdout) + " --role "
-	clitest.Stage(t, hints[0][1], strings.Replace(hints[1][1], "ROLE", "editor", 1), grant+"editor")
+	clitest.Stage(t, hints[0][1], strings.Replace(hints[1][1], "ID", clitest.Field(t, "role get editor", "id"), 1), grant+"editor")
 	clitest.Says(t, cli.ExitError, strings.Fields(grant+"pro"), "role.get")
 }

@@ -26,6 +26,11 @@ func (r *reader) requires(n *yaml.Node, p *permission) {
 		if alternatives := r.requirement(item, false); alternatives != nil {
 			m := alternatives.Message()
 			required := requirement{name{m.Permission, at(item)}, m.On}
+			for pair := range slices.Chunk(item.Content, 2) { // mistakes point at the name
+				if pair[0].Value == "permission" {
+					required.at = at(pair[1])
+				}
+			}
 			if r.isFirst(seen, name{p.record(required).Required(), required.at}) {
 				p.requires = append(p.requires, required)
 			}
