@@ -4,6 +4,7 @@ package backup
 
 import (
 	"bytes"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -279,9 +280,10 @@ func TestRetention(t *testing.T) {
 	w.storage.objects[w.timelines()[0].dir()+segmentDir+"notes.txt"] = nil
 	foreign := append(w.storage.keys(fsm.ID{0xc2}.String()), w.storage.keys("notes")...)
 
+	w.cfg.Retention = 3 * day
+	w.snapshot()
 	w.recover(10)
 	w.upload()
-	w.cfg.Retention = 3 * day
 	own := func(t time.Time) Target { return Target{Time: t, Cluster: fsm.ID{0xc1}} }
 	var written []uint64 // one revision a day
 	for days := 1; days <= 7; days++ {
@@ -312,6 +314,49 @@ func TestRetention(t *testing.T) {
 		if _, ok := w.storage.objects[key]; !ok {
 			t.Errorf("%s was deleted", key)
 		}
+	}
+}
+
+func TestCopyKeepsTheBackupOfItsOriginal(t *testing.T) {
+	t.Parallel()
+	for _, isIdle := range []bool{true, false} {
+		original := newChain(t)
+		copied := newWorldIn(t, original.storage, fsm.ID{0xc1})
+		copied.cfg.Retention = time.Hour
+		copied.recover(2)
+		copied.upload()
+		if !isIdle { // it outlives the copy's start, and is then down for longer than its retention
+			original.cfg.Retention, original.now = time.Hour, copied.now.Add(time.Minute)
+			original.snapshot()
+		}
+		before := original.storage.keys(original.log.String())
+		for range 4 {
+			copied.now = copied.now.Add(24 * time.Hour)
+			copied.snapshot()
+		}
+		if after := original.storage.keys(original.log.String()); !slices.Equal(before, after) {
+			t.Errorf("idle: %t, %d of %d objects are left", isIdle, len(after), len(before))
+		}
+	}
+}
+
+func TestObjectsDeletedByAgeAreNoticed(t *testing.T) {
+	t.Parallel()
+	w := newChain(t)
+	_ = w.storage.Delete(t.Context(), append(w.storage.keys(segmentDir)[:2], w.storage.keys(snapshotDir)[0])...)
+	w.leader.relistAt = time.Time{}
+	w.upload()
+	if problem := w.leader.progress.status().Problem; len(w.problems()) != 1 || !strings.Contains(problem, "lifecycle") {
+		t.Errorf("verify reports %v, and the leader %q", w.problems(), problem)
+	}
+}
+
+func TestUnavailableIsNotDamaged(t *testing.T) {
+	t.Parallel()
+	w := newChain(t)
+	w.storage.refusesReads = true
+	if v, err := w.reader.Verify(t.Context(), w.timelines()[0], time.Time{}, 0); !errors.Is(err, ErrUnavailable) || v.Problems != nil {
+		t.Errorf("got %v and the problems %v", err, v.Problems)
 	}
 }
 

@@ -17,6 +17,9 @@ import (
 // ErrWrongKey means that none of the private keys decrypts an object.
 var ErrWrongKey = errors.New("it was not encrypted to this private key, or its header was altered")
 
+// ErrUnavailable means that the storage did not deliver an object, which may well be intact.
+var ErrUnavailable = errors.New("it is unavailable")
+
 // An ObjectError says why an object cannot be restored.
 type ObjectError struct {
 	Key string
@@ -73,11 +76,13 @@ func getObject(ctx context.Context, store objectstore.Store, keys PrivateKeys, k
 	stored, err := store.Get(ctx, key)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = errors.New("it is missing")
-	} else if err == nil {
+	} else if err != nil {
+		err = fmt.Errorf("%w: %w", ErrUnavailable, err)
+	} else {
 		defer stored.Close()
 		in := &watchedReader{ctx: ctx, r: stored}
 		if err = decode(in, keys, key, read); in.err != nil {
-			err = in.err
+			err = fmt.Errorf("%w: %w", ErrUnavailable, in.err)
 		}
 	}
 	if err != nil {

@@ -22,9 +22,12 @@ const (
 	snapshotJob
 	retentionJob
 	probeJob
+	inventoryJob
 )
 
-var jobFailures = [...]string{"", "cannot store a snapshot: ", "cannot delete expired objects: ", "this node could not take it over: "}
+var jobFailures = [...]string{
+	"", "cannot store a snapshot: ", "cannot delete expired objects: ", "this node could not take it over: ", "objects were deleted before they expired: ",
+}
 
 // progress is what a node knows of the backup.
 type progress struct {
@@ -36,6 +39,7 @@ type progress struct {
 	problems  [len(jobFailures)]string
 	applied   func() uint64 // the node's revision
 	currentAt time.Time     // when the backup last had all writes, or the node started
+	wasBehind bool          // before the node started
 }
 
 func newProgress(url string, logger *slog.Logger) *progress {
@@ -53,7 +57,7 @@ func (p *progress) status() *clusterv1.BackupStatus {
 	defer p.mu.Unlock()
 	status := proto.CloneOf(p.known)
 	status.Problem = cmp.Or(p.problems[:]...)
-	if p.applied() <= status.Revision {
+	if p.applied() <= status.Revision && (status.Revision > 0 || !p.wasBehind) {
 		p.currentAt = time.Now()
 		return status
 	}

@@ -42,7 +42,7 @@ func (t *Timeline) Ranges(ctx context.Context) (ranges []Range, gaps []Gap, err 
 			segments = segments[1:]
 		}
 		if w.current.Last.Revision < s.Revision {
-			if isStranded || w.isOpen() {
+			if isStranded || w.isOpen() || t.isCutShort() {
 				gaps = append(gaps, Gap{t.Cluster, cmp.Or(w.current.Epoch, s.epoch), w.current.Last, s.Point, isStranded || !s.isBase})
 			}
 			w.begin(s.epoch, s.Point)

@@ -189,12 +189,14 @@ func (r *Reader) download(ctx context.Context, t *Timeline, after uint64, target
 			}
 			result := make(chan download, 1)
 			running.Go(func() {
-				d := download{segment: s, err: err}
+				d := download{segment: s}
 				if err == nil {
 					d.err = getObject(ctx, t.store, r.Keys, t.segmentKey(s), func(content io.Reader) (err error) {
 						d.commands, err = s.read(content)
 						return err
 					})
+				} else {
+					d.err = &ObjectError{t.dir() + segmentDir, fmt.Errorf("%w: %w", ErrUnavailable, err)}
 				}
 				result <- d
 			})

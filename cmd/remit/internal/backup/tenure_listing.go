@@ -83,6 +83,11 @@ func (t *tenure) adopt(ctx context.Context, l listing) (isFresh bool, err error)
 	}
 	t.progress.stored(t.head)
 	t.progress.listed(t.timeline)
+	var lost error
+	if t.timeline.isCutShort() {
+		lost = fmt.Errorf("nothing before %s can be restored: check the bucket's lifecycle rules", t.timeline.first().Point)
+	}
+	t.progress.report(inventoryJob, lost)
 	return true, nil
 }
 

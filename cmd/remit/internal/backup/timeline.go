@@ -47,10 +47,7 @@ func timelinesOf(ctx context.Context, store objectstore.Store, cluster fsm.ID) (
 	if err != nil || len(all) == 0 {
 		return nil, err
 	}
-	newest := slices.MaxFunc(all, func(a, b *Timeline) int { return a.newest().Time.Compare(b.newest().Time) }).newest()
-	for _, t := range all {
-		t.expired = newest.Time.Add(-newest.retention)
-	}
+	noteExpiry(all...)
 	return all, nil
 }
 
@@ -77,7 +74,16 @@ func openTimeline(ctx context.Context, store objectstore.Store, cluster, log fsm
 			t.snapshots = append(t.snapshots, s)
 		}
 	}
+	noteExpiry(t)
 	return t, nil
+}
+
+// CountRestorable counts the timelines that have a snapshot.
+func CountRestorable(timelines []*Timeline) (n int) {
+	for _, t := range timelines {
+		n += min(len(t.snapshots), 1)
+	}
+	return n
 }
 
 func (t *Timeline) dir() string { return t.Cluster.String() + "/" + t.log.String() + "/" }

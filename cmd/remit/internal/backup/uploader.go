@@ -40,6 +40,8 @@ const (
 type Config struct {
 	Store objectstore.Store
 	Keys  PublicKeys
+	// DataDir, if set, is where the node keeps its LocalState.
+	DataDir string
 	// These have defaults. Interval is the least time between two uploads of the log, unless one was too large.
 	Retention, SnapshotInterval, Interval time.Duration
 	Logger                                *slog.Logger
@@ -49,6 +51,7 @@ type Config struct {
 type Uploader struct {
 	cfg      Config
 	progress *progress
+	saved    LocalState
 	tenure   *tenure   // nil unless the node is the leader
 	next     time.Time // of the next request to the storage or to the leader
 
@@ -64,6 +67,9 @@ func NewUploader(cfg Config) *Uploader {
 	cfg.Interval, cfg.Logger = cmp.Or(cfg.Interval, defaultInterval), cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	u := &Uploader{cfg: cfg, progress: newProgress(cfg.Store.String(), cfg.Logger)}
 	u.nextProbe.Store(&time.Time{})
+	if saved, err := ReadLocalState(cfg.DataDir); cfg.DataDir != "" && err == nil && !saved.BehindSince.IsZero() && saved.BehindSince.Before(time.Now()) {
+		u.saved, u.progress.currentAt, u.progress.wasBehind = saved, saved.BehindSince, true
+	}
 	return u
 }
 
@@ -97,14 +103,14 @@ func (u *Uploader) Run(ctx context.Context, source node.BackupSource) {
 }
 
 func (u *Uploader) step(ctx context.Context, source node.BackupSource) {
-	u.progress.status() // notes that the backup is current
+	u.remember(source.LogID())
 	state, err := source.Leading(ctx)
 	switch isDue := !time.Now().Before(u.next); {
 	case state == nil:
 		if u.tenure != nil {
 			u.tenure.end()
 			u.tenure = nil
-			u.progress.forget(snapshotJob, retentionJob)
+			u.progress.forget(snapshotJob, retentionJob, inventoryJob)
 		}
 		if err != nil {
 			u.progress.report(logJob, err)

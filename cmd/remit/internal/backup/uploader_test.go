@@ -121,3 +121,21 @@ func TestFollowerReportsWrongSettings(t *testing.T) {
 		})
 	}
 }
+
+func TestAgeSurvivesRestarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newChain(t)
+		cfg := Config{Store: w.storage, Keys: w.cfg.Keys, DataDir: t.TempDir()}
+		w.grant(1)
+		for i, want := range []int64{2000, 4000, 6000, 0, 2000} {
+			w.storage.isDown = want > 0
+			u := NewUploader(cfg)
+			ctx, stop := context.WithTimeout(t.Context(), 2*time.Second)
+			u.Run(ctx, w)
+			stop()
+			if got := u.Status().AgeMs; got < want || got > want+10 {
+				t.Errorf("after start %d, the age is %d ms, want %d", i, got, want)
+			}
+		}
+	})
+}

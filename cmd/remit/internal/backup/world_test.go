@@ -30,6 +30,7 @@ type memory struct {
 	mu               sync.Mutex
 	objects          map[string][]byte
 	isDown, losesAck bool
+	refusesReads     bool
 	listed           chan struct{} // if set, a listing waits until it is closed
 	stalls           int           // how many more uploads hang
 }
@@ -57,6 +58,9 @@ func (m *memory) Put(ctx context.Context, key string, content io.Reader) error {
 func (m *memory) Get(_ context.Context, key string) (io.ReadCloser, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.refusesReads {
+		return nil, errDown
+	}
 	if data, ok := m.objects[key]; ok {
 		return io.NopCloser(bytes.NewReader(data)), nil
 	}

@@ -4,6 +4,7 @@ package backupsource
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"strconv"
 	"time"
@@ -181,6 +182,10 @@ func (s *Source) Load(cmd *cobra.Command, location string, cluster fsm.ID) (*Loa
 		}
 		return nil, &cli.Failure{Message: message, Hint: hint, Cause: err}
 	}
+	if target == (backup.Target{}) && backup.CountRestorable(timelines) > 1 {
+		cmd.PrintErrf("warning: the backup has several timelines, and epoch %s is in the one that began last; "+
+			"if that belongs to a copy of your cluster, choose another with --epoch\n", restored.State.Epoch)
+	}
 	if cluster != (fsm.ID{}) && restored.State.Cluster != cluster {
 		cmd.PrintErrf("note: this is the backup of cluster %s, and you are connected to cluster %s\n", restored.State.Cluster, cluster)
 	}
@@ -193,6 +198,8 @@ func Advice(err error) string {
 	switch {
 	case isAmbiguous:
 		return "choose one with --epoch"
+	case errors.Is(err, backup.ErrUnavailable), errors.As(err, new(*fs.PathError)):
+		return "this does not mean that the backup is damaged: check the storage and your access to it, and run the command again"
 	case errors.Is(err, backup.ErrWrongKey):
 		return "use the private key of the --backup-public-key that the nodes had then; the file can contain several keys"
 	case errors.Is(err, fsm.ErrUpgrade):
@@ -211,7 +218,7 @@ func Open(cmd *cobra.Command, location string) (objectstore.Store, []*backup.Tim
 			Hint:    "use the nodes' --backup-url; to check a snapshot file, run remit snapshot inspect",
 		}
 	}
-	store, err := objectstore.Open(location)
+	store, err := objectstore.OpenPatient(location)
 	if err != nil {
 		return nil, nil, cli.Usagef("invalid backup location: %v", err)
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/xml"
 	"errors"
-	"io"
 	"io/fs"
 	"iter"
 	"net/http"
@@ -25,9 +24,11 @@ const parallelDeletes = 8
 // S3 client would more than double the time to compile all this.
 type s3 struct {
 	s3Location
-	stall    time.Duration
-	backoff  time.Duration // before the first retry
-	partSize int64
+	stall       time.Duration
+	backoff     time.Duration // before the first retry
+	partSize    int64
+	patience    int // further attempts, once the server has answered
+	hasAnswered atomic.Bool
 
 	settings atomic.Pointer[s3Settings] // nil until the first request, and after the credentials have failed
 
@@ -41,35 +42,6 @@ func openS3(location string) (Store, error) {
 		return nil, err
 	}
 	return &s3{s3Location: parsed, stall: stallTimeout, backoff: 200 * time.Millisecond, partSize: partSize}, nil
-}
-
-func (s *s3) Get(ctx context.Context, key string) (io.ReadCloser, error) {
-	var body io.ReadCloser
-	err := s.do(ctx, s3Request{action: actionGet, method: http.MethodGet, key: key}, func(response *http.Response) error {
-		body, response.Body = response.Body, http.NoBody
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	return download{body, s.name(key)}, nil
-}
-
-// A download names its object in errors. A lost connection is not io.ErrUnexpectedEOF, which would pass for a truncated object.
-type download struct {
-	io.ReadCloser
-	name string
-}
-
-func (d download) Read(p []byte) (int, error) {
-	n, err := d.ReadCloser.Read(p)
-	if errors.Is(err, io.ErrUnexpectedEOF) {
-		err = errors.New("the connection closed during the download: try again")
-	}
-	if err != nil && err != io.EOF {
-		err = &fs.PathError{Op: actionGet.verb, Path: d.name, Err: err}
-	}
-	return n, err
 }
 
 type listPage struct {

@@ -99,6 +99,8 @@ func (e *s3Error) Error() string {
 		return "no such object"
 	case e.Code == "NoSuchBucket":
 		return "no such bucket: create it, or check its name and the endpoint"
+	case e.Code == "AccessDenied" && e.permission == actionPut.permission:
+		return text + ": allow " + e.permission + " for these credentials; if the bucket policy requires encryption, add sse to the URL"
 	case e.Code == "AccessDenied":
 		return text + ": allow " + e.permission + " for these credentials"
 	case e.Code == "RequestTimeTooSkewed":

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
@@ -21,11 +22,12 @@ var (
 
 // An s3Location is a parsed s3://BUCKET/PREFIX?endpoint=URL&region=REGION.
 type s3Location struct {
-	text     string
-	bucket   string
-	prefix   string   // empty, or ends with a slash
-	endpoint *url.URL // optional
-	region   string   // optional
+	text       string
+	bucket     string
+	prefix     string      // empty, or ends with a slash
+	endpoint   *url.URL    // optional
+	region     string      // optional
+	encryption http.Header // for new objects, from the parameters sse and kms_key_id
 }
 
 func (l s3Location) String() string { return l.text }
@@ -59,20 +61,38 @@ func parseS3Location(text string) (l s3Location, err error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		switch value := query.Get(name); {
-		case name != "endpoint" && name != "region":
-			err = fmt.Errorf("unknown URL parameter %.20q: expected endpoint or region. For credentials, %s", name, credentialsHint)
+		case !slices.Contains([]string{"endpoint", "region", "sse", "kms_key_id"}, name):
+			err = fmt.Errorf("unknown URL parameter %.20q: expected endpoint, region, sse or kms_key_id. For credentials, %s", name, credentialsHint)
 		case len(query[name]) > 1:
 			err = fmt.Errorf("the URL has the parameter %s more than once", name)
 		case name == "endpoint":
 			l.endpoint, err = parseEndpoint(value)
-		default:
+		case name == "region":
 			l.region, err = value, checkRegion(value)
 		}
 		if err != nil {
 			return l, err
 		}
 	}
-	return l, nil
+	l.encryption, err = parseEncryption(query)
+	return l, err
+}
+
+func parseEncryption(query url.Values) (http.Header, error) {
+	header, kind := http.Header{}, query.Get("sse")
+	if query.Has("sse") {
+		if !slices.Contains([]string{"AES256", "aws:kms", "aws:kms:dsse"}, kind) {
+			return nil, fmt.Errorf("invalid sse %.20q: expected AES256, aws:kms or aws:kms:dsse", kind)
+		}
+		header.Set("X-Amz-Server-Side-Encryption", kind)
+	}
+	if key := query.Get("kms_key_id"); query.Has("kms_key_id") {
+		if !strings.HasPrefix(kind, "aws:kms") || key == "" || strings.ContainsFunc(key, unicode.IsControl) {
+			return nil, errors.New("invalid kms_key_id: expected sse=aws:kms&kms_key_id=ARN")
+		}
+		header.Set("X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id", key)
+	}
+	return header, nil
 }
 
 func parseEndpoint(text string) (*url.URL, error) {

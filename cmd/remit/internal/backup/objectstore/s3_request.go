@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"net/http"
 	"net/url"
 	"sync"
@@ -22,6 +23,9 @@ import (
 
 const (
 	maxAttempts = 3
+	// patientAttempts more, with pauses of up to maxPause, outlast a minute of throttling.
+	patientAttempts = 7
+	maxPause        = 10 * time.Second
 	// maxXML is several times the size of a listing of 1,000 keys of the greatest length.
 	maxXML = 8 << 20
 )
@@ -42,6 +46,7 @@ type s3Request struct {
 	method string
 	key    string // for actionList, the directory
 	query  url.Values
+	header http.Header
 	body   []byte
 	stall  time.Duration // if not the store's
 }
@@ -49,7 +54,7 @@ type s3Request struct {
 // do sends a request, passes a successful response to read, unless that is nil, and closes its body. It retries temporary failures.
 func (s *s3) do(ctx context.Context, request s3Request, read func(*http.Response) error) error {
 	err := s.attempt(ctx, request, read)
-	for attempt, pause := 1, s.backoff; attempt < maxAttempts && isTemporary(err); attempt, pause = attempt+1, 4*pause {
+	for attempt, pause := 1, s.backoff; attempt < s.attempts() && isTemporary(err); attempt, pause = attempt+1, min(4*pause, maxPause) {
 		select {
 		case <-ctx.Done():
 			err = ctx.Err()
@@ -61,6 +66,14 @@ func (s *s3) do(ctx context.Context, request s3Request, read func(*http.Response
 		return nil
 	}
 	return &fs.PathError{Op: request.action.verb, Path: s.name(request.key), Err: cmp.Or(ctx.Err(), err)}
+}
+
+// attempts is low for a server that has never answered, so that a wrong endpoint fails soon.
+func (s *s3) attempts() int {
+	if s.hasAnswered.Load() {
+		return maxAttempts + s.patience
+	}
+	return maxAttempts
 }
 
 func (s *s3) attempt(ctx context.Context, request s3Request, read func(*http.Response) error) error {
@@ -75,6 +88,7 @@ func (s *s3) attempt(ctx context.Context, request s3Request, read func(*http.Res
 	if err != nil {
 		return err
 	}
+	s.hasAnswered.Store(true)
 	defer func() { response.Body.Close() }() // read may take the body
 	if response.StatusCode/100 != 2 {
 		err = readError(response)
@@ -140,6 +154,7 @@ func (s *s3) sign(ctx context.Context, settings *s3Settings, request s3Request) 
 	u := settings.url(s.bucket, key)
 	u.RawQuery = request.query.Encode()
 	signed := &http.Request{Method: request.method, URL: u, Header: http.Header{}, ContentLength: int64(len(request.body))}
+	maps.Copy(signed.Header, request.header)
 	sum := sha256.Sum256(request.body)
 	hash := hex.EncodeToString(sum[:])
 	signed.Header.Set("X-Amz-Content-Sha256", hash)

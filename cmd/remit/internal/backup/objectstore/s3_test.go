@@ -263,3 +263,19 @@ func TestStalls(t *testing.T) {
 		})
 	}
 }
+
+func TestEncryptionHeaders(t *testing.T) {
+	server, endpoint := serve(t, stored, created, stored, stored, completed)
+	store := openAt(endpoint + "&sse=aws:kms&kms_key_id=alias/a")
+	check(errors.Join(calls["Put"](t.Context(), store), putParts(t.Context(), store)))
+	got := server.each(func(r *http.Request) string {
+		return r.Header.Get("X-Amz-Server-Side-Encryption") + "," + r.Header.Get("X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id")
+	})
+	if want := "aws:kms,alias/a aws:kms,alias/a , , ,"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	for _, query := range []string{"sse=", "sse=kms", "kms_key_id=a", "sse=AES256&kms_key_id=a", "sse=aws:kms&kms_key_id=a%0Ab"} {
+		_, err := Open("s3://bucket?" + query)
+		wantError(t, err, "invalid")
+	}
+}

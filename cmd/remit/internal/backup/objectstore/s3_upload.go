@@ -47,7 +47,11 @@ func (s *s3) Put(ctx context.Context, key string, content io.Reader) error {
 
 // putBytes uploads an object or a part.
 func (s *s3) putBytes(ctx context.Context, key string, query url.Values, body []byte) (etag string, err error) {
-	err = s.do(ctx, s3Request{action: actionPut, method: http.MethodPut, key: key, query: query, body: body}, func(response *http.Response) error {
+	request := s3Request{action: actionPut, method: http.MethodPut, key: key, query: query, body: body}
+	if query == nil { // a part has the encryption of its upload
+		request.header = s.encryption
+	}
+	err = s.do(ctx, request, func(response *http.Response) error {
 		if etag = response.Header.Get("ETag"); etag == "" {
 			return errNotS3 // some web servers answer every request with 200
 		}
@@ -61,7 +65,7 @@ func (s *s3) createUpload(ctx context.Context, key string) (multipartUpload, err
 		XMLName xml.Name `xml:"InitiateMultipartUploadResult"`
 		ID      string   `xml:"UploadId"`
 	}
-	request := s3Request{action: actionPut, method: http.MethodPost, key: key, query: url.Values{"uploads": {""}}}
+	request := s3Request{action: actionPut, method: http.MethodPost, key: key, query: url.Values{"uploads": {""}}, header: s.encryption}
 	err := s.do(ctx, request, func(response *http.Response) error { return decodeXML(response, &result) })
 	return multipartUpload{key, result.ID}, err
 }

@@ -46,6 +46,15 @@ type Entry struct {
 // IsURL reports whether a location has a scheme, and so is not a plain path.
 func IsURL(location string) bool { return strings.Contains(location, "://") }
 
+// OpenPatient is Open for a command that would have to start over after a failure. It retries for longer, and resumes downloads.
+func OpenPatient(location string) (Store, error) {
+	store, err := Open(location)
+	if s, ok := store.(*s3); ok {
+		s.patience = patientAttempts
+	}
+	return store, err
+}
+
 // Open returns the store at an s3:// or file:// URL, or in a directory. It does not contact the storage.
 func Open(location string) (Store, error) {
 	if location == "" {

@@ -32,7 +32,7 @@ or remit recover snapshot for a new one.`,
   remit backup list s3://bucket/remit
   remit backup verify s3://bucket/remit --private-key backup.key`,
 	}
-	return cli.CommandGroup(cmd, newBackupKeygenCommand(), newBackupListCommand(), newBackupVerifyCommand(c), newBackupExtractCommand())
+	return cli.CommandGroup(cmd, newBackupKeygenCommand(), newBackupListCommand(), newBackupVerifyCommand(c), newBackupExtractCommand(), newBackupPruneCommand())
 }
 
 func newBackupKeygenCommand() *cobra.Command {

@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -99,6 +100,9 @@ damaged objects, use remit backup verify.`,
 			if len(contents.Ranges)+len(contents.Gaps) == 0 {
 				return unreadableBackup(store, continuous.ErrEmpty)
 			}
+			if n := continuous.CountRestorable(timelines); n > 1 {
+				cmd.PrintErrf("note: the backup has %d timelines. Those of replaced or copied clusters stay until you run remit backup prune.\n", n)
+			}
 			if output == cli.AsJSON {
 				return cli.WriteIndented(cmd.OutOrStdout(), contents)
 			}
@@ -114,7 +118,7 @@ damaged objects, use remit backup verify.`,
 
 func unreadableBackup(store objectstore.Store, err error) error {
 	failure := &cli.Failure{Message: fmt.Sprintf("cannot read the backup in %s: %v", cli.Name(store.String()), err), Cause: err}
-	if err == continuous.ErrEmpty {
+	if errors.Is(err, continuous.ErrEmpty) || errors.Is(err, continuous.ErrUnavailable) {
 		failure.Hint = backupsource.Advice(err)
 	}
 	return failure

@@ -47,7 +47,7 @@ func (d *backupDir) Put(ctx context.Context, key string, content io.Reader) erro
 }
 
 func (d *backupDir) attach(config *node.Config) {
-	config.Backup = backup.NewUploader(backup.Config{Store: d, Keys: d.keys, Interval: 60 * time.Millisecond})
+	config.Backup = backup.NewUploader(backup.Config{Store: d, Keys: d.keys, DataDir: config.DataDir, Interval: 60 * time.Millisecond})
 	config.BackupBuffer = backup.DefaultBuffer
 }
 
@@ -285,4 +285,39 @@ func TestRecoveryLeavesNoGap_Long(t *testing.T) {
 	if clitest.Decode(t, "backup list "+dir.String(), &listed); len(listed.Ranges) != 2 || len(listed.Gaps) != 0 {
 		t.Errorf("want two timelines without a gap: %+v", listed)
 	}
+}
+
+func TestRecoverFromSurvivorBehindTheBackup(t *testing.T) {
+	t.Parallel()
+	dir, data, survivor := newBackupDir(t), t.TempDir(), filepath.Join(t.TempDir(), "survivor")
+	run := func(dataDir string, commands ...string) (epoch string) {
+		n := clitest.StartEmptyNode(t, func(c *node.Config) { c.DataDir = dataDir }, dir.attach)
+		clitest.Stage(t, commands...)
+		dir.await()
+		epoch = clitest.Field(t, "status", "epoch")
+		if err := n.Close(); err != nil {
+			t.Fatal(err)
+		}
+		return epoch
+	}
+	first := run(data, "permission create read", "grant anna --permission read --on /a")
+	if err := os.CopyFS(survivor, os.DirFS(data)); err != nil {
+		t.Fatal(err)
+	}
+	run(data, "revoke anna --permission read --on /a")
+	if got := clitest.Remit(t, "recover", "--dry-run", "--data-dir", data); got.Stderr != "" {
+		t.Errorf("a node that has everything: %+v", got)
+	}
+	clitest.Mentions(t, cli.ExitOK, "--epoch "+first, "recover --yes --data-dir "+survivor)
+	second := run(survivor, "permission create write")
+
+	prune := "backup prune " + dir.String() + " "
+	clitest.Mentions(t, cli.ExitOK, "has 2 timelines", "backup list "+dir.String())
+	clitest.Mentions(t, cli.ExitOK, second+" is in the one that began last", "backup extract "+dir.String()+" "+filepath.Join(t.TempDir(), "out"))
+	clitest.Mentions(t, cli.ExitError, "--yes", prune+first)
+	clitest.Mentions(t, cli.ExitOK, "deleted the timeline", prune+first+" --yes")
+	clitest.Mentions(t, cli.ExitError, "has no epoch", prune+first+" --yes")
+	clitest.Mentions(t, cli.ExitError, "the only timeline", prune+second+" --yes")
+	clitest.Mentions(t, cli.ExitOK, "the backup is valid", "backup verify --offline "+dir.String())
+	clitest.Mentions(t, cli.ExitOK, "cannot compare this node with the backup", "recover --yes --data-dir "+data)
 }

@@ -3,13 +3,18 @@
 package operate
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/remit-io/remit/cluster"
+	continuous "github.com/remit-io/remit/cmd/remit/internal/backup"
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/server/node"
@@ -34,6 +39,8 @@ permanently lost, so that the cluster cannot accept writes or repair itself.
 3. Run this command without --dry-run on that node, then start the node.
 4. Delete the data directories of all other nodes, start them, and add them with remit join.
 
+The command warns if the continuous backup has more than the node.
+
 Changes that only the lost nodes had are gone, so repeat any recent revocations, stops and key
 invalidations. API keys continue to work, but earlier revision tokens become invalid. The command
 asks for confirmation; use --yes in scripts.`,
@@ -48,6 +55,7 @@ asks for confirmation; use --yes in scripts.`,
 			if _, err := os.Stat(dataDir); err != nil {
 				return &cli.Failure{Message: fmt.Sprintf("there is no data directory to recover from: %v", err), Cause: err}
 			}
+			compareWithBackup(cmd, dataDir)
 			if dryRun {
 				return lookAtSurvivor(cmd, dataDir, output)
 			}
@@ -80,6 +88,34 @@ asks for confirmation; use --yes in scripts.`,
 	cli.MarkDirectory(cmd, "data-dir")
 	cmd.AddCommand(newRecoverKeyCommand(&output))
 	return cmd
+}
+
+// comparisonTimeout is how long storage that is down can delay a recovery.
+const comparisonTimeout = 20 * time.Second
+
+// compareWithBackup warns if the continuous backup has writes that the survivor lacks. It never prevents a recovery.
+func compareWithBackup(cmd *cobra.Command, dataDir string) {
+	local, err := continuous.ReadLocalState(dataDir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return
+	}
+	survivor, unreadable := cluster.Inspect(dataDir)
+	if unreadable != nil { // the recovery reports that
+		return
+	}
+	var newest continuous.Range
+	if err == nil {
+		ctx, cancel := context.WithTimeout(cmd.Context(), comparisonTimeout)
+		defer cancel()
+		newest, err = local.Newest(ctx, fsm.ID(survivor.ClusterID))
+	}
+	if err != nil {
+		cmd.PrintErrf("warning: cannot compare this node with the backup: %v\nCheck that remit backup list shows no revision above %d.\n", err, survivor.LastIndex)
+	} else if newest.Last.Revision > survivor.LastIndex {
+		cmd.PrintErrf("warning: this node ends at revision %d, but the backup has %s. Recovering from the node loses the revocations in between.\n"+
+			"To keep them, run: remit recover snapshot %s --epoch %s --private-key FILE --data-dir EMPTY_DIRECTORY\n",
+			survivor.LastIndex, newest.Last, cli.ShellWord(local.URL), newest.Epoch)
+	}
 }
 
 // lookAtSurvivor shows how far the log in a data folder goes.

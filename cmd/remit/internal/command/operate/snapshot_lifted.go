@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -36,6 +35,10 @@ var liftedHeadings = []struct {
 	{fsm.RestrictionReserved, "permissions are no longer reserved"},
 	{fsm.RestrictionResourceStop, "stops on resources lose permissions that the snapshot lacks"},
 	{fsm.RestrictionExpiry, "expiries are removed or extended"},
+	{regainedGrant, "revoked grants return"},
+	{regainedMembership, "removed members return"},
+	{regainedLink, "removed links return"},
+	{regainedPermission, "roles regain permissions"},
 	{fsm.RestrictionOutbox, "outboxes are rewound, and their relays stop"},
 }
 
@@ -61,22 +64,25 @@ func previewLifted(
 	if withCaller, err := withOperator(backup, seed.NewID(), "caller", caller); err == nil {
 		backup = withCaller
 	}
-	return server.DescribeLifted(current, current.AfterRestore(backup, time.Now().UnixMilli())), nil
+	after := current.AfterRestore(backup, time.Now().UnixMilli())
+	lifted := server.DescribeLifted(current, after)
+	addRegained(lifted, current, after)
+	return lifted, nil
 }
 
-// completeLifted adds what the preview knows and the response lacks: everything for a repeated request, and from an older node, either
-// everything or the outboxes.
+// completeLifted adds what the preview knows and the response lacks: regained access, everything for a repeated request, and from an
+// older node, either everything or the outboxes.
 func completeLifted(lifted, preview *clusterv1.LiftedRestrictions) *clusterv1.LiftedRestrictions {
-	const outbox = string(fsm.RestrictionOutbox)
 	if lifted == nil {
 		return preview
 	}
-	if lifted.Totals[outbox] == 0 && preview.GetTotals()[outbox] > 0 {
-		proto.Merge(lifted, &clusterv1.LiftedRestrictions{
-			Restrictions: slices.DeleteFunc(slices.Clone(preview.Restrictions), func(r *clusterv1.LiftedRestriction) bool { return r.Kind != outbox }),
-			Totals:       map[string]int32{outbox: preview.Totals[outbox]},
-		})
+	missing := &clusterv1.LiftedRestrictions{Totals: map[string]int32{}}
+	for _, r := range preview.GetRestrictions() {
+		if lifted.Totals[r.Kind] == 0 {
+			missing.Restrictions, missing.Totals[r.Kind] = append(missing.Restrictions, r), preview.Totals[r.Kind]
+		}
 	}
+	proto.Merge(lifted, missing)
 	return lifted
 }
 
@@ -122,7 +128,6 @@ func printLifted(w io.Writer, title string, lifted *clusterv1.LiftedRestrictions
 			fmt.Fprintf(w, "    and %d more\n", left)
 		}
 	}
-	fmt.Fprintln(w, "Grants, memberships and links that were removed after the snapshot are also restored.")
 	if lifted.GetTotals()[string(fsm.RestrictionOutbox)] > 0 {
 		fmt.Fprintln(w, "Revocations that these outboxes delivered since the snapshot are undone until you reset each outbox after the restore:\n"+
 			"run remit sync reset --dry-run, then remit sync reset.")
@@ -132,7 +137,7 @@ func printLifted(w io.Writer, title string, lifted *clusterv1.LiftedRestrictions
 func liftedLine(r *clusterv1.LiftedRestriction, organisations map[string]string) string {
 	line := cli.Name(r.GetName())
 	if r.GetDetail() != "" && r.GetKind() != string(fsm.RestrictionOutbox) { // its advice is printed once
-		line += " (" + r.GetDetail() + ")"
+		line += " (" + cli.Printable(r.GetDetail()) + ")"
 	}
 	if r.GetProjectName() != "" && r.GetKind() != string(fsm.RestrictionDeletedProject) {
 		line += " in project " + r.GetProjectName()

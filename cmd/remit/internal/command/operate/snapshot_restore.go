@@ -53,8 +53,8 @@ cluster key with the owner admin role. Earlier revision tokens become invalid.
 
 Stopped principals stay stopped, and deactivated users stay deactivated. Both before the
 confirmation prompt and in its result, the command lists the restrictions that the restore lifts,
-such as invalidated keys and closed resources. Grants revoked after the snapshot also come back, but
-are not listed. It also names the outboxes of remit sync whose relays stop until you run remit sync
+such as invalidated keys and closed resources, and the grants, memberships, links and permissions of
+roles that return. It also names the outboxes of remit sync whose relays stop until you run remit sync
 reset. --dry-run prints the same list and changes nothing.
 
 If FILE is -, the snapshot is read from standard input. A snapshot of more than 4 GiB, or one that
@@ -102,7 +102,7 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 			}
 			shown := preview
 			if err != nil { // a cluster that needs a restore may be unable to give a snapshot
-				fmt.Fprintf(cmd.ErrOrStderr(), "warning: invalidated keys and deleted users may work again, and other restrictions may be lifted: "+
+				fmt.Fprintf(cmd.ErrOrStderr(), "warning: invalidated keys and deleted users may work again, revoked grants may return, and other restrictions may be lifted: "+
 					"the snapshot cannot be compared with the current data: %v\n", err)
 				shown = server.DescribeLifted(&fsm.State{}, b.state) // any of the snapshot's outboxes may stop
 			}

@@ -80,7 +80,7 @@ func (b *backupOptions) configure(cfg *node.Config) error {
 	}
 	cfg.BackupBuffer = b.buffer << 20
 	cfg.Backup = backup.NewUploader(backup.Config{
-		Store: store, Keys: keys, Retention: b.retention.Duration, SnapshotInterval: b.snapshotInterval.Duration, Logger: cfg.Logger,
+		Store: store, Keys: keys, Retention: b.retention.Duration, SnapshotInterval: b.snapshotInterval.Duration, Logger: cfg.Logger, DataDir: cfg.DataDir,
 	})
 	return nil
 }

@@ -1,0 +1,40 @@
+package objectstore
+
+import (
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestDownloadsResume(t *testing.T) {
+	type handlers = []http.HandlerFunc
+	half, slowDown := respond(200, "abcd", "Content-Length", "8"), respond(503, errorXML("SlowDown"))
+	for name, c := range map[string]struct {
+		handlers          handlers
+		ranges, wantError string
+	}{
+		"twice":         {handlers{half, respond(206, "ef", "Content-Length", "4"), respond(206, "gh")}, "bytes=4- bytes=6-", ""},
+		"range ignored": {handlers{half, respond(200, "abcdefgh")}, "bytes=4-", ""},
+		"throttled":     {append(slices.Repeat(handlers{slowDown}, 9), respond(200, "abcdefgh")), "", ""},
+		"replaced":      {handlers{half, respond(206, "wxyz", "ETag", "2")}, "bytes=4-", "replaced during the download"},
+		"no progress":   {handlers{half}, strings.Repeat(" bytes=4-", patientAttempts)[1:], "closed during the download"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			server, endpoint := serve(t, c.handlers...)
+			store := must(OpenPatient("s3://bucket?endpoint=" + endpoint)).(*s3)
+			store.backoff = 0
+			body := must(store.Get(t.Context(), "key"))
+			got, err := io.ReadAll(body)
+			if check(body.Close()); c.wantError != "" {
+				wantError(t, err, c.wantError)
+			} else if err != nil || string(got) != "abcdefgh" {
+				t.Errorf("got %q, %v", got, err)
+			}
+			if got := strings.TrimSpace(server.each(func(r *http.Request) string { return r.Header.Get("Range") })); got != c.ranges {
+				t.Errorf("got the ranges %q, want %q", got, c.ranges)
+			}
+		})
+	}
+}
