@@ -22,7 +22,8 @@ type NewCluster struct {
 }
 
 // StartCluster returns the first state of a new cluster, with the content of this backup. It is what creating a cluster
-// and restoring the backup through its log leads to, but the backup's bytes are never part of a state.
+// and restoring the backup through its log leads to, but the backup's bytes are never part of a state. It also takes over the
+// backup's history limits and rate limits.
 func (s *State) StartCluster(c NewCluster) (*State, error) {
 	if !s.hasValidOperator() {
 		return nil, base.BackupNoOperator.With()
@@ -32,8 +33,11 @@ func (s *State) StartCluster(c NewCluster) (*State, error) {
 		return nil, fmt.Errorf("cannot start a cluster at level %d: expected a level from %d, which the backup requires, to %d", first.Level, s.Level, MaxLevel)
 	}
 	hasRateLimits := !c.NoRateLimits && first.Level >= base.LevelOfRateLimits
-	if hasRateLimits {
+	getsDefaults := hasRateLimits && s.Level < base.LevelOfRateLimits
+	if first.historyLimits = s.historyLimits; getsDefaults {
 		first.rateLimits = DefaultRateLimits
+	} else if hasRateLimits {
+		first.rateLimits = s.rateLimits
 	}
 	own := func(body Body) *Command { return &Command{Envelope{Time: c.Time}, body} }
 	b := newBatch(first)
@@ -48,7 +52,7 @@ func (s *State) StartCluster(c NewCluster) (*State, error) {
 	state := b.finish(b.revision)
 
 	var commands []Body
-	if hasRateLimits {
+	if getsDefaults {
 		for _, free := range state.freeOperators() {
 			commands = append(commands, free)
 		}

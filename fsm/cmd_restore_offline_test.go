@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/basetest"
 	"github.com/remit-io/remit/fsm/internal/project"
 )
@@ -41,7 +42,14 @@ func TestStartCluster(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if s.Cluster != c.Cluster || s.Epoch != c.Epoch || s.Level != MaxLevel || s.rateLimits != DefaultRateLimits || s.Bytes() != started.Bytes() {
+		limits := backup.rateLimits
+		if backup.Level < base.LevelOfRateLimits {
+			limits = DefaultRateLimits
+		}
+		if s.historyLimits != backup.historyLimits {
+			t.Errorf("%s: the history limits are %v, want %v", name, s.historyLimits, backup.historyLimits)
+		}
+		if s.Cluster != c.Cluster || s.Epoch != c.Epoch || s.Level != MaxLevel || s.rateLimits != limits || s.Bytes() != started.Bytes() {
 			t.Errorf("%s: cluster %s in epoch %s at level %d, with %v and %d bytes", name, s.Cluster, s.Epoch, s.Level, s.rateLimits, s.Bytes())
 		}
 		key, o, ok := s.Key(c.KeyHash)

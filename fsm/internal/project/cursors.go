@@ -1,6 +1,7 @@
 package project
 
 import (
+	"iter"
 	"strings"
 
 	"github.com/remit-io/remit/fsm/internal/base"
@@ -62,4 +63,9 @@ func (d *Draft) SetCursor(c CursorRecord, level uint32, admit func(growth Usage)
 	d.resourceBytes += cursorBytes * int64(cursors.Len()-d.cursors.Len())
 	d.cursors = cursors
 	return nil
+}
+
+// CursorNames yields the names of the project's cursors, in order.
+func (p *Project) CursorNames() iter.Seq[string] {
+	return base.Mapped(p.cursors.From(""), func(c CursorRecord) string { return c.Name })
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -152,9 +153,24 @@ func (p *Plan) swapNames(failed []*unit) []*unit {
 		} else {
 			d.name = temporaryName(u.ID)
 		}
+		kept := func(set idSet) idSet { // the undo may have deleted the others by now
+			return idSet(strings.Join(slices.DeleteFunc(set.ids(), func(id string) bool { return !strings.Contains(string(u.want.parts()), id) }), " "))
+		}
+		d.permissions, d.roles = kept(d.permissions), kept(d.roles)
 		first.want = defined(d)
 		swap = slices.Concat([]*unit{&first}, swap, []*unit{u})
 		return true
+	})
+	// A deleted one that waits for such a name, and that a renamed role needs, returns in between.
+	renamed := slices.Clone(swap[len(swap)/2:])
+	failed = slices.DeleteFunc(failed, func(u *unit) bool {
+		isNeeded := !u.have.exists() && u.with == nil &&
+			slices.ContainsFunc(renamed, func(r *unit) bool { return r.have.definition().name == u.want.definition().name }) &&
+			slices.ContainsFunc(renamed, func(r *unit) bool { return strings.Contains(string(r.want.parts()), u.ID.String()) })
+		if isNeeded {
+			swap = slices.Insert(swap, len(swap)-len(renamed), u)
+		}
+		return isNeeded
 	})
 	if swap != nil {
 		swap[0].with, failed = swap[1:], append(failed, swap[0])

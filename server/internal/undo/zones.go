@@ -17,6 +17,7 @@ type selectedMove struct {
 	blockedBy  uint64
 	undoneBy   uint64 // like blockedBy, for an undo of selected entries, such as an earlier part
 	meetsStops bool
+	isHeld     bool // its inverse leaves a stop that the caller may not lift
 }
 
 // zones have the selected moves by the paths of their ends, and by those above them.
@@ -148,20 +149,34 @@ func (p *Plan) blockMoves() {
 	for key, moves := range p.zones {
 		for _, m := range moves {
 			if key == (zone{path: m.From}) && m.isPending {
-				pending = append(pending, m)
+				pending, m.isHeld = append(pending, m), p.leavesForeignStop(m.Move)
 			}
 		}
 	}
 	// An earlier part may have followed a blocked move. It looks like a later change only until that move has left the selection.
-	isAnyBlocked := slices.ContainsFunc(pending, func(m *selectedMove) bool { return m.blockedBy != 0 })
+	isAnyBlocked := slices.ContainsFunc(pending, func(m *selectedMove) bool { return m.blockedBy != 0 || m.isHeld })
 	for _, m := range pending {
 		if !isAnyBlocked {
 			m.blockedBy = m.undoneBy
 		}
-		if m.blockedBy != 0 {
+		if m.blockedBy != 0 || m.isHeld {
 			p.block(m)
 		}
 	}
+}
+
+// leavesForeignStop reports whether undoing a move takes the resource out from under a stop that the caller may not lift.
+func (p *Plan) leavesForeignStop(m Move) bool {
+	for stop := range p.Project.ResourceStopsAbove(m.To + "/") {
+		on := stop.URI
+		if stop.Principal == fsm.Everyone {
+			on = "/"
+		}
+		if p.Budget.Spend(1) && !isWithin(m.From, stop.URI) && !p.Holds("principal.assignment.create", on) {
+			return true
+		}
+	}
+	return false
 }
 
 // block gives the entries of a move their conflict.
@@ -174,7 +189,12 @@ func (p *Plan) block(m *selectedMove) {
 	if m.meetsStops {
 		what = "grants, links, display names, closed resources or stops"
 	}
-	conflict.Message += fmt.Sprintf(" cannot be undone because %s there were changed at revision %d: move the resource back instead", what, m.blockedBy)
+	if m.blockedBy == 0 {
+		conflict.Reason = notUndoable
+		conflict.Message += " cannot be undone because the resource would leave a stop that you are not allowed to lift"
+	} else {
+		conflict.Message += fmt.Sprintf(" cannot be undone because %s there were changed at revision %d: move the resource back instead", what, m.blockedBy)
+	}
 	for i, e := range m.entries { // one conflict stands for all, and 1 for an entry that has its own
 		if i > 0 || m.blockedBy == 1 {
 			conflict = &changesv1.Conflict{}

@@ -63,7 +63,7 @@ If the snapshot is corrupt or does not fit in memory, nothing is written.`,
 	flags.StringVar(&r.node.DataDir, "data-dir", "", "data `directory` of the new node; created if it does not exist")
 	flags.StringVar(&r.certFile, "tls-cert", "", "PEM `file` with the certificate that the node will use, which determines its ID")
 	flags.StringVar(&r.node.RootKey, "root-key", "", "`secret` of the cluster key to add, random by default; prefer the environment variable, because other users can see flags")
-	flags.BoolVar(&r.node.NoRateLimits, "no-rate-limits", false, "start the cluster without default rate limits")
+	flags.BoolVar(&r.node.NoRateLimits, "no-rate-limits", false, "start the cluster without the snapshot's cluster-wide rate limits")
 	flags.Uint64Var(&r.memoryLimit, "memory-limit", 0, "memory limit in `MiB`; defaults to what the machine, the cgroup and GOMEMLIMIT allow")
 	flags.Var((*nodeconfig.MaxLevel)(&r.node.MaxLevel), "max-level", "start the cluster at this `level` instead of the highest; set it for remit serve too")
 	cli.OfferEnv(flags, "tls-cert", "root-key", "no-rate-limits", "memory-limit", "max-level")

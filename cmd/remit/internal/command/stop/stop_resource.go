@@ -127,11 +127,20 @@ func startOnResource(c *api.Connection, cmd *cobra.Command, s *accessv1.Resource
 		return err
 	}
 	request.ProjectName = c.Project
+	who := cli.Holder(cli.HolderOf(s))
+	var before sources.Stops
+	if len(s.Permissions) == 0 { // which also lifts the stops of single permissions
+		before = sources.ReadStops(c, cmd, api.Freshness{Consistency: permissionsv1.Consistency_FULLY_CONSISTENT}, s.ResourceUri, who)
+	}
 	started, err := c.Access().StartOnResource(cmd.Context(), request)
 	if err != nil {
 		return err
 	}
-	who := cli.Holder(cli.HolderOf(s))
+	for _, stop := range before.Applying().Within().All {
+		if len(stop.Permissions) > 0 {
+			cmd.PrintErrf("note: this lifted the stop of %s\n", sources.Stopped(stop))
+		}
+	}
 	left := sources.ReadStops(c, cmd, seeing(started.GetToken()), s.ResourceUri, who, fsm.Everyone)
 	defer left.Note(c, cmd, "is still")
 	inProject := !s.Everyone && isStoppedInProject(c, cmd, s)

@@ -118,3 +118,10 @@ func TestStopOfRequirementCheckedAbove(t *testing.T) {
 		}
 	}
 }
+
+func TestStartNamesLimitedStops(t *testing.T) {
+	t.Parallel()
+	clitest.StartEmptyNode(t)
+	clitest.Stage(t, "permission create edit", "stop --everyone --on /ws/1 --permission edit --yes", "stop --everyone --on /ws/1 --yes")
+	clitest.Mentions(t, cli.ExitOK, "on /ws/1 for edit", "start --everyone --on /ws/1")
+}

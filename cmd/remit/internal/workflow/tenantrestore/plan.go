@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
@@ -86,7 +87,26 @@ func (r *restore) plan(from *source) (*plan, error) {
 	p.steps = comparison.Order(comparison.Differences()).All()
 	p.OtherTenants = effectsOnOthers(comparison, p.steps, inbound, r.tenant)
 	b.noteSteps()
+	b.noteRelays()
 	return p, nil
+}
+
+// noteRelays says what follows if relays fed the source's project. Their cursors do not show for which tenants.
+func (b *builder) noteRelays() {
+	for name := range b.from.project.CursorNames() {
+		switch kind, _, _ := strings.Cut(name, "-"); {
+		case kind != "outbox" && kind != "mapping":
+		case !b.from.isOwnProject:
+			b.Notes = append(b.Notes, "a relay ("+cli.Name(name)+") feeds the source's project: the tenant's later revocations do not arrive here "+
+				"until a relay delivers its rows to this project")
+		case kind == "outbox":
+			b.Notes = append(b.Notes, "an outbox ("+cli.Name(name)+") feeds the project: revocations that it has delivered for the tenant since are "+
+				"reverted until you run remit sync reconcile")
+		default:
+			b.Notes = append(b.Notes, "a mapping ("+cli.Name(name)+") feeds the project: its relay resets mapped records to what the tables say, "+
+				"so restore the tenant's rows too")
+		}
+	}
 }
 
 // noteSteps points out what is easy to overlook among the steps.
