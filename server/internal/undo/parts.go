@@ -153,8 +153,11 @@ func (p *Plan) swapNames(failed []*unit) []*unit {
 		} else {
 			d.name = temporaryName(u.ID)
 		}
-		kept := func(set idSet) idSet { // the undo may have deleted the others by now
-			return idSet(strings.Join(slices.DeleteFunc(set.ids(), func(id string) bool { return !strings.Contains(string(u.want.parts()), id) }), " "))
+		kept := func(set idSet) idSet { // the others may not exist when the first step is written
+			return idSet(strings.Join(slices.DeleteFunc(set.ids(), func(text string) bool {
+				id, _ := fsm.ParseID(text)
+				return !p.exists(id) || !strings.Contains(string(u.want.parts()), text)
+			}), " "))
 		}
 		d.permissions, d.roles = kept(d.permissions), kept(d.roles)
 		first.want = defined(d)

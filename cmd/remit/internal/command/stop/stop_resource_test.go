@@ -39,7 +39,7 @@ anna has no stop on /ws/1/doc: nothing changed
 note: anna is still stopped on /ws/1
 note: everyone is still stopped on /ws for write
 `},
-		{"start --everyone --on /ws", 0, "started everyone on /ws: grants apply there again\n"},
+		{"start --everyone --on /ws", 0, "started everyone on /ws: grants apply there again\nnote: this lifted the stop of everyone on /ws for write\n"},
 		{"start anna --on /ws/1", 0, "started anna on /ws/1: grants apply there again\n"},
 		{"check anna read --on /ws/1/doc", 0, "allowed\n"},
 	}...)

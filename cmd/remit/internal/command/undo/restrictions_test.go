@@ -29,9 +29,8 @@ func TestTenantCannotUndoAMoveUnderAStop(t *testing.T) {
 	_, key := clitest.CreateKey(t, "key create acme --scope /ws/1")
 	earlier := revisionsOf(t, "resource move /ws/1/a /ws/1/hold/a --yes", "stop --everyone --on /ws/1/hold --permission edit --yes")
 	later := revisionsOf(t, "resource move /ws/1/b /ws/1/hold/b --yes")
-	for _, revisions := range []string{later, earlier + " --skip-conflicts"} {
-		clitest.Mentions(t, cli.ExitError, "not allowed to lift", "undo --yes --key "+key+revisions)
-	}
+	clitest.Mentions(t, cli.ExitError, "not allowed to lift", "undo --yes --key "+key+later)
+	clitest.Mentions(t, cli.ExitOK, "not allowed to lift", "undo --yes --skip-conflicts --key "+key+earlier)
 	clitest.Mentions(t, cli.ExitDenied, "denied", "check ben edit --on /ws/1/a")
 	clitest.Stage(t, "undo --yes"+later, "check ben edit --on /ws/1/b")
 }
