@@ -3,7 +3,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -77,8 +76,15 @@ func (s LocalState) Newest(ctx context.Context, cluster fsm.ID) (Range, error) {
 func (u *Uploader) remember(log fsm.ID) {
 	status := u.progress.status() // which also notes that the backup is current
 	next, age := LocalState{URL: status.Url, Log: log.String()}, time.Duration(status.AgeMs)*time.Millisecond
-	if age > 0 && (status.Revision == 0 || status.Problem != "" || age > behindIntervals*u.cfg.Interval) {
-		next.BehindSince = cmp.Or(u.saved.BehindSince, time.Now().Add(-age))
+	grace := behindIntervals * u.cfg.Interval
+	isBehind := age > grace || age > 0 && u.progress.isFailing(logJob)
+	if status.Revision == 0 { // it may only be unknown so far
+		isBehind = age > 0 && status.Problem != "" || !u.saved.BehindSince.IsZero()
+	}
+	if isBehind {
+		if next.BehindSince = time.Now().Add(-age); next.BehindSince.Sub(u.saved.BehindSince) < grace {
+			next.BehindSince = u.saved.BehindSince
+		}
 	}
 	if u.cfg.DataDir == "" || next == u.saved {
 		return

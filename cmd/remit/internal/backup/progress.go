@@ -39,7 +39,7 @@ type progress struct {
 	problems  [len(jobFailures)]string
 	applied   func() uint64 // the node's revision
 	currentAt time.Time     // when the backup last had all writes, or the node started
-	wasBehind bool          // before the node started
+	wasBehind bool          // before the node started, and not known to have caught up
 }
 
 func newProgress(url string, logger *slog.Logger) *progress {
@@ -57,7 +57,7 @@ func (p *progress) status() *clusterv1.BackupStatus {
 	defer p.mu.Unlock()
 	status := proto.CloneOf(p.known)
 	status.Problem = cmp.Or(p.problems[:]...)
-	if p.applied() <= status.Revision && (status.Revision > 0 || !p.wasBehind) {
+	if p.applied() <= status.Revision && !p.wasBehind {
 		p.currentAt = time.Now()
 		return status
 	}
@@ -74,6 +74,13 @@ func (p *progress) stored(head Point) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.known.Revision, p.known.Time = head.Revision, stamp(head.Time)
+	p.wasBehind = p.wasBehind && head.Revision < p.applied()
+}
+
+func (p *progress) isFailing(j job) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.problems[j] != ""
 }
 
 func (p *progress) head() Point {
@@ -110,6 +117,7 @@ func (p *progress) adopt(leader *clusterv1.BackupStatus) {
 	p.problems[logJob] = leader.Problem
 	if k := p.known; leader.Revision > 0 {
 		k.Revision, k.Time, k.SnapshotTime, k.GapTime = leader.Revision, leader.Time, leader.SnapshotTime, leader.GapTime
+		p.wasBehind = p.wasBehind && leader.AgeMs > 0
 	}
 }
 

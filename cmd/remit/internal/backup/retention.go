@@ -33,11 +33,11 @@ func expire(ctx context.Context, store objectstore.Store, cluster, currentLog fs
 		if t.log == currentLog || !began.isBase {
 			continue
 		}
+		// It may belong to an idle cluster of which this one is a copy, so its own retention holds.
+		cutoff := now.Add(-max(retention, t.newest().retention))
 		tip, err := t.tip(ctx)
-		if err == nil && tip.end.Time.Before(began.Time) {
-			// It may belong to an idle cluster of which this one is a copy, so its own retention holds.
-			cutoff := now.Add(-max(retention, t.newest().retention))
-			err = t.deleteBefore(ctx, cutoff, tip.end.Time.Before(cutoff))
+		if err == nil && tip.end.Time.Before(began.Time) && tip.end.Time.Before(cutoff) {
+			err = t.deleteBefore(ctx, cutoff, true)
 		}
 		if err != nil {
 			return err

@@ -80,6 +80,7 @@ func (u *Uploader) Status() *clusterv1.BackupStatus { return u.progress.status()
 func (u *Uploader) Run(ctx context.Context, source node.BackupSource) {
 	u.progress.watch(func() uint64 { return source.State().Revision })
 	defer u.probes.Wait()
+	defer func() { u.remember(source.LogID()) }()
 	ticker := time.NewTicker(u.cfg.Interval / ticksPerInterval)
 	defer ticker.Stop()
 	for ctx.Err() == nil {

@@ -58,7 +58,7 @@ func (r *Reader) Verify(ctx context.Context, t *Timeline, since time.Time, last 
 		if ctx.Err() != nil {
 			return v, ctx.Err()
 		} else if errors.Is(err, ErrUnavailable) {
-			return v, errors.Join(append(v.Problems, err)...)
+			return v, err
 		} else if err != nil {
 			v.Problems = append(v.Problems, err)
 		}

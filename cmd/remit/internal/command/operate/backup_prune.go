@@ -46,6 +46,9 @@ deletes, and asks for confirmation; use --yes in scripts.`,
 			for _, r := range ranges {
 				cmd.PrintErrf("epoch %s of cluster %s, %s to %s\n", r.Epoch, r.Cluster, r.First, r.Last)
 			}
+			if !slices.ContainsFunc(timelines[i+1:], func(t *continuous.Timeline) bool { return t.Cluster == timelines[i].Cluster }) {
+				cmd.PrintErrln("warning: this is the latest timeline of its cluster, which may still be running")
+			}
 			if err := confirm.Agree(cmd, "Delete these restore points?", "this deletes these restore points"); err != nil {
 				return err
 			}

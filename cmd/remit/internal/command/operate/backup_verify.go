@@ -113,7 +113,10 @@ func (v *backupVerification) run(cmd *cobra.Command, client clusterv1.ClusterSer
 			last = v.Revision
 		}
 		state, err := v.replay(cmd.Context(), t, last)
-		if err != nil {
+		if errors.Is(err, continuous.ErrUnavailable) && len(v.Problems) > 0 { // it is invalid in any case
+			v.problem("the rest was not verified: %v", err)
+			break
+		} else if err != nil {
 			return unreadableBackup(v.store, err)
 		}
 		if t == current {

@@ -39,7 +39,7 @@ permanently lost, so that the cluster cannot accept writes or repair itself.
 3. Run this command without --dry-run on that node, then start the node.
 4. Delete the data directories of all other nodes, start them, and add them with remit join.
 
-The command warns if the continuous backup has more than the node.
+If the node had a --backup-url, the command warns when the backup has a higher revision.
 
 Changes that only the lost nodes had are gone, so repeat any recent revocations, stops and key
 invalidations. API keys continue to work, but earlier revision tokens become invalid. The command
