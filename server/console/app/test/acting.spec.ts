@@ -1,6 +1,6 @@
 // Somebody acts for somebody else, and roles have conditions.
 import type { Page } from '@playwright/test';
-import { expect, open, test } from './fixtures';
+import { allowError, expect, open, test } from './fixtures';
 import { project } from './node';
 
 const ask = (page: Page, more: string) =>
@@ -54,6 +54,7 @@ test('a key is bound to who acts with it', async ({ signedIn: page }) => {
 });
 
 test('editing a role keeps the conditions of an included one', async ({ node, signedIn: page }) => {
+  allowError(/status of 400/); // the node rejects the mistakes
   const changes = [
     { create_role: { name: 'own', permissions: ['document.read'] } },
     { set_role_conditions: { role: 'own', conditions: ['author is principal'] } },
@@ -86,6 +87,7 @@ test('a condition that looks like a pattern is saved with a warning', async ({ s
 });
 
 test('conditions are split at "and", and "or" is rejected', async ({ node, signedIn: page }) => {
+  allowError(/status of 400/); // the node rejects the mistakes
   await open(page, 'roles');
   await page.getByRole('button', { name: 'New role' }).click();
   const dialog = page.getByRole('dialog');
