@@ -110,10 +110,10 @@ func compareWithBackup(cmd *cobra.Command, dataDir string) {
 		newest, err = local.Newest(ctx, fsm.ID(survivor.ClusterID))
 	}
 	if err != nil {
-		cmd.PrintErrf("warning: cannot compare this node with the backup: %v\nCheck that remit backup list shows no revision above %d.\n", err, survivor.LastIndex)
+		cmd.PrintErrf("warning: cannot compare this node with the backup: %v\nCheck that the backup has no revision above %d.\n", err, survivor.LastIndex)
 	} else if newest.Last.Revision > survivor.LastIndex {
 		cmd.PrintErrf("warning: this node ends at revision %d, but the backup has %s. Recovering from the node loses the revocations in between.\n"+
-			"To keep them, run: remit recover snapshot %s --epoch %s --private-key FILE --data-dir EMPTY_DIRECTORY\n",
+			"To keep them, start a new cluster from the backup in %s instead, with --epoch %s\n",
 			survivor.LastIndex, newest.Last, cli.ShellWord(local.URL), newest.Epoch)
 	}
 }
