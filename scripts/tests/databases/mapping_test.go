@@ -8,7 +8,6 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	sdk "github.com/remit-io/remit/clients/remit"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
@@ -137,8 +136,10 @@ func (s *mappingRig) testBadRows() {
 	s.awaitStatus(false, `row ["4"] of members: ERROR: invalid input syntax for type integer: "high"`)
 	// These take several rounds, from their markers and then in a rescan.
 	s.exec(`INSERT INTO members SELECT 3, generate_series(100, 499), 'viewer', 'none'`)
+	s.awaitRounds()
 	s.awaitStatus(false, "402 bad rows")
 	s.exec(`VACUUM FULL members`)
+	s.awaitRounds()
 	s.has(annaViews, banned)
 	s.prints("", "role create auditor --permission read")
 	s.gets(annaViews, "grant user:3 /ws/1/root auditor", banned)
@@ -185,6 +186,19 @@ func (s *mappingRig) testConditions() {
 	s.keeps("role amount <= 5 buyer@/ws/1")
 	s.exec(`UPDATE roles SET most = '7'`)
 	s.has("role viewer buyer@/ws/1", "role write buyer@/ws/1", "role amount <= 7 buyer@/ws/1")
+}
+
+// awaitRounds waits until nothing is pending, for work that takes many rounds. Only each round has a time limit.
+func (s *mappingRig) awaitRounds() {
+	s.t.Helper()
+	for range 1000 {
+		round := s.value(`SELECT round FROM remit_sync.mapping_state`)
+		if s.value(`SELECT pending FROM remit_sync.freshness()`) == "false" {
+			return
+		}
+		s.awaitValue("true", `SELECT round > $1 OR NOT pending FROM remit_sync.mapping_state, remit_sync.freshness()`, round)
+	}
+	s.t.Fatal("still pending after 1,000 rounds")
 }
 
 // awaitRepair waits for a whole search for drift.
@@ -364,13 +378,19 @@ func (s *mappingRig) testBusyRepair() {
 	s.prints("", "grant user:zoe --role viewer --on /a")
 	request := s.node.CheckRequest("user:zoe", "/a")
 	request.Permissions = []string{"read"}
-	id := 0
-	must(s.t, harness.Until(s.t.Context(), 2*harness.Timeout, 20*time.Millisecond, "not repaired", func() (bool, error) {
-		id++
-		s.exec(fmt.Sprint(`UPDATE users SET banned = NOT banned WHERE id = `, 1+id%50))
+	// A repair takes about 100 rounds, and each of these writes at least one. So their number bounds the wait at any speed.
+	const maxWrites = 3000
+	for writes := 0; ; writes++ {
+		s.exec(fmt.Sprint(`UPDATE users SET banned = NOT banned WHERE id = `, 1+writes%50))
+		s.awaitValue("false", `SELECT pending FROM remit_sync.freshness()`)
 		resp, err := s.node.Permissions().Check(s.t.Context(), request)
-		return !resp.GetPassed(), err
-	}))
+		if must(s.t, err); !resp.GetPassed() {
+			s.t.Logf("repaired after %d writes", writes)
+			break
+		} else if writes == maxWrites {
+			s.t.Fatalf("not repaired after %d writes", writes)
+		}
+	}
 	must(s.t, r.Stop())
 	s.exec(`UPDATE remit_sync.mapping_state SET progress = progress - 'repair_ended' || jsonb_build_object('repair_began', now() - interval '1 day')`)
 	s.awaitStatus(false, "has not ended")
