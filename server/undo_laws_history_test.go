@@ -35,7 +35,7 @@ func (r lawRecord) isAt(uri string) bool { return lawWithin(r.on, uri) || lawWit
 
 // isRestriction reports whether a record takes access away by existing.
 func (r lawRecord) isRestriction() bool {
-	return r.kind == fsm.TypeResource || r.kind == fsm.TypeResourceStop
+	return r.kind == fsm.TypeResource || r.kind == fsm.TypeResourceStop || r.kind == fsm.TypePrincipal
 }
 
 func (r lawRecord) isOfGroup() bool { return r.who == lawGroup || r.kind == fsm.TypeMembership }
@@ -99,6 +99,7 @@ func newLawProject(theme lawTheme) *lawProject {
 	for permission := 0; theme.hasRules && permission < len(lawPermissions); permission++ {
 		add(lawRecord{kind: fsm.TypePermission, role: permission})
 	}
+	add(lawRecord{kind: fsm.TypePrincipal, who: lawUser})
 	return p
 }
 
@@ -120,8 +121,11 @@ func (p *lawProject) access(s lawSnapshot, on string) uint8 {
 	granted := p.granted(s, on)
 	all := granted
 	for i, r := range p.records { // with two permissions, requirements have no chains
+		if r.kind == fsm.TypePrincipal && s[i].exists() {
+			return 0
+		}
 		for _, half := range []int{0, 4} {
-			if r.kind == fsm.TypePermission && s[i].requires&^(granted>>half) != 0 {
+			if r.kind == fsm.TypePermission && (s[i].requires&^(granted>>half) != 0 || !s[i].exists()) {
 				all &^= 1 << r.role << half
 			}
 		}
@@ -207,6 +211,7 @@ type lawStep struct {
 	moves         [][2]string
 	expires       bool
 
+	asked    lawSteps   // that an undo has selected
 	undoes   lawSteps   // that an undo has reverted without a conflict
 	reverted []lawSteps // by record: the steps whose decisions an undo has reverted
 }

@@ -41,6 +41,7 @@ type lawTheme struct {
 	roles             int // how many there can be, with the deleted ones
 	start, commands   []lawCommand
 	hasRules          bool // whether stops on resources and the rules of permissions are among its records
+	isReplayOnly      bool // lawOracle does not know its conflicts
 }
 
 // A lawCommand is a request, and what it decides even if it changes nothing.
@@ -71,6 +72,40 @@ func lawGrant(who, on string, until int64) lawCommand {
 		request: &permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{UserId: who, ResourceUri: on, Roles: []string{"r"}},
 		sets:    lawNames(lawRecord{kind: fsm.TypeGrant, who: who, on: on}),
 	}
+}
+
+func lawGrantRole(role, on string) lawCommand {
+	c := lawGrant(lawUser, on, lawNever)
+	c.name, c.role, c.request.(*permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest).Roles = "grant "+role+" "+on, role, []string{role}
+	return c
+}
+
+func lawPutScopedRole(name, scope, permission string, includes ...string) lawCommand {
+	c := lawPutRole(name+"@"+scope, permission, includes...)
+	c.request = &accessv1.CreateScopedRoleRequest{Name: name, Scope: scope, Permissions: []string{permission}, IncludedRoles: &permissionsv1.IncludedRoles{Roles: includes}}
+	return c
+}
+
+func lawRenameRole(from, to string) lawCommand {
+	return lawCommand{
+		name: "rename role " + from + " " + to, role: from, request: &permissionsv1.UpdateRoleRequest{Id: from, Name: to, Permissions: []string{"write"}},
+	}
+}
+
+func lawRenamePermission(from, to string) lawCommand {
+	return lawCommand{name: "rename permission " + from + " " + to, request: &permissionsv1.UpdatePermissionRequest{Name: from, NewName: to}}
+}
+
+func lawDeletePermission(name string) lawCommand {
+	return lawCommand{name: "delete permission " + name, request: &permissionsv1.DeletePermissionRequest{Name: name}}
+}
+
+func lawStopUser(isStopped bool) lawCommand {
+	c := lawCommand{name: "stop", request: &accessv1.StopPrincipalRequest{PrincipalId: lawUser}, sets: lawNames(lawRecord{kind: fsm.TypePrincipal, who: lawUser})}
+	if !isStopped {
+		c.name, c.request = "start", &accessv1.StartPrincipalRequest{PrincipalId: lawUser}
+	}
+	return c
 }
 
 func lawRevoke(who, on string) lawCommand {
@@ -215,17 +250,18 @@ func lawJoin() lawCommand {
 // A lawNode is a server that can go back to any state that it has had. It is its own log, and serves one call at a time.
 type lawNode struct {
 	*lawProject
-	t         *testing.T
-	ctx       context.Context
-	server    *Server
-	changes   *changes.Service
-	store     *fsm.Store
-	newest    *atomic.Pointer[fsm.State] // of the store
-	scope     fsm.Scope
-	key       fsm.ID // the root key
-	isLate    bool   // lawSoon has passed
-	empty     *lawHistory
-	rejection error // of the last command
+	t           *testing.T
+	ctx         context.Context
+	server      *Server
+	changes     *changes.Service
+	store       *fsm.Store
+	newest      *atomic.Pointer[fsm.State] // of the store
+	scope       fsm.Scope
+	key         fsm.ID   // the root key
+	permissions []fsm.ID // in the order of lawPermissions
+	isLate      bool     // lawSoon has passed
+	empty       *lawHistory
+	rejection   error // of the last command
 }
 
 func newLawNode(t *testing.T, theme lawTheme) *lawNode {
@@ -259,6 +295,9 @@ func newLawNode(t *testing.T, theme lawTheme) *lawNode {
 		h := n.run(n.empty, &c)
 		if h == nil {
 			t.Fatalf("%s: %v", c.name, n.rejection)
+		}
+		if permission, ok := n.project(h.state).Permission(c.name); ok {
+			n.permissions = append(n.permissions, permission.ID)
 		}
 		n.empty = &lawHistory{state: h.state, roles: h.roles, start: h.now()}
 	}
@@ -380,7 +419,7 @@ func (n *lawNode) snapshot(h *lawHistory, state *fsm.State) lawSnapshot {
 	p, all := n.project(state), make(lawSnapshot, len(n.records))
 	for i, r := range n.records {
 		v, exists := &all[i], false
-		if (r.kind == fsm.TypeGrant || r.kind == fsm.TypeRole) && r.role >= len(h.roles) {
+		if (r.kind == fsm.TypeGrant || r.kind == fsm.TypeRole) && r.role >= len(h.roles) || r.kind == fsm.TypePermission && r.role >= len(n.permissions) {
 			continue
 		}
 		switch r.kind {
@@ -394,15 +433,17 @@ func (n *lawNode) snapshot(h *lawHistory, state *fsm.State) lawSnapshot {
 			exists = p.IsClosed(r.on)
 		case fsm.TypeResourceStop:
 			stop := p.ResourceStop(r.who, r.on)
-			exists = r.role < 0 && stop.All || r.role >= 0 && slices.ContainsFunc(stop.Permissions, func(x *fsm.Permission) bool { return x.Name == lawPermissions[r.role] })
+			exists = r.role < 0 && stop.All || r.role >= 0 && slices.ContainsFunc(stop.Permissions, func(x *fsm.Permission) bool { return x.ID == n.permissions[r.role] })
 		case fsm.TypePermission:
-			*v = lawPermission(p, lawPermissions[r.role])
+			*v = lawPermission(p, n.permissions, r.role)
+		case fsm.TypePrincipal:
+			exists = p.HasStop(r.who)
 		case fsm.TypeGroup:
 			if group, ok := p.Group(r.on); ok {
 				exists, v.name = true, group.Description
 			}
 		default:
-			*v = lawRole(p, h.roles, r.role)
+			*v = lawRole(p, n.permissions, h.roles, r.role)
 		}
 		if exists && v.until == 0 {
 			v.until = lawNever
@@ -411,28 +452,26 @@ func (n *lawNode) snapshot(h *lawHistory, state *fsm.State) lawSnapshot {
 	return all
 }
 
-func lawPermission(p *fsm.Project, name string) (v lawValue) {
-	if permission, ok := p.Permission(name); ok {
-		v = lawValue{until: lawNever, name: name, isReserved: permission.Reserved}
+func lawPermission(p *fsm.Project, ids []fsm.ID, number int) (v lawValue) {
+	if permission, ok := p.Permission(ids[number].String()); ok {
+		v = lawValue{until: lawNever, name: permission.Name, isReserved: permission.Reserved}
 		for _, required := range p.Requirements(permission) {
-			v.requires |= 1 << slices.Index(lawPermissions, required.Name)
+			v.requires |= 1 << slices.Index(ids, required.ID)
 		}
 	}
 	return v
 }
 
-func lawRole(p *fsm.Project, ids []fsm.ID, number int) lawValue {
+func lawRole(p *fsm.Project, permissions, ids []fsm.ID, number int) lawValue {
 	for role := range p.Roles("") {
 		if role.ID != ids[number] {
 			continue
 		}
 		v := lawValue{until: lawNever, name: role.Name, isConditional: len(role.Conditions()) > 0}
-		for i, name := range lawPermissions {
-			if permission, _ := p.Permission(name); role.HasOwn(permission) {
-				v.permissions |= 1 << i
-			}
+		own, included := p.OwnOf(role.ID)
+		for _, id := range own {
+			v.permissions |= 1 << slices.Index(permissions, id)
 		}
-		_, included := p.OwnOf(role.ID)
 		for _, id := range included {
 			v.includes |= 1 << slices.Index(ids, id)
 		}

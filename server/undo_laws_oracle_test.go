@@ -390,7 +390,7 @@ func (o *lawOracle) interruptionViolation(s lawSnapshot) (law, detail string) {
 
 // step returns the undo as a step of a longer history.
 func (o *lawOracle) step(revision uint64) *lawStep {
-	s := &lawStep{name: fmt.Sprint("undo ", o.asked), revision: revision, before: o.have, after: o.got}
+	s := &lawStep{name: fmt.Sprint("undo ", o.asked), asked: o.asked, revision: revision, before: o.have, after: o.got}
 	kept, skipped, written := o.listed, lawSteps(0), lawSteps(0)
 	for i, f := range o.fates {
 		var reverted lawSteps

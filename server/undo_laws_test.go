@@ -77,6 +77,36 @@ var lawThemes = []lawTheme{
 			lawPutRole("r", "write"), lawPutRole("r", "read,write"), lawRevoke(lawUser, "/a"), lawStop(lawUser, "/a", "write"),
 		},
 	},
+	{
+		name: "stopped principals", principals: []string{lawUser}, paths: []string{"/a"}, roles: 1, hasRules: true, isReplayOnly: true,
+		start: []lawCommand{lawGrant(lawUser, "/a", lawNever), lawStopUser(true)},
+		commands: []lawCommand{
+			lawStopUser(true), lawStopUser(false), lawRevoke(lawUser, "/a"), lawGrant(lawUser, "/a", lawNever), lawRemoveUser(), lawStop(lawUser, "/a", ""),
+		},
+	},
+	{
+		name: "scopes", principals: []string{lawUser}, paths: []string{"/a", "/a/x"}, roles: 6, isReplayOnly: true,
+		start: []lawCommand{lawPutScopedRole("s", "/a", "write", "r"), lawGrantRole("s@/a", "/a/x")},
+		commands: []lawCommand{
+			lawPutScopedRole("s", "/a", "read"), lawPutScopedRole("t", "/a/x", "read", "s@/a"), lawGrantRole("s@/a", "/a"), lawDeleteRole("s@/a"),
+			lawDeleteRole("r"), lawRemove("/a"), lawRemove("/a/x"),
+		},
+	},
+	{
+		name: "renames", principals: []string{lawUser}, paths: []string{"/a"}, roles: 6, isReplayOnly: true,
+		start: []lawCommand{lawPutRole("s", "write", "r"), lawGrantRole("s", "/a")},
+		commands: []lawCommand{
+			lawRenameRole("r", "t"), lawRenameRole("s", "r"), lawRenameRole("t", "s"), lawPutRole("r", "read"), lawDeleteRole("r"), lawGrantRole("r", "/a"),
+		},
+	},
+	{
+		name: "deleted permissions", principals: []string{lawUser}, paths: []string{"/a"}, roles: 1, hasRules: true, isReplayOnly: true,
+		start: []lawCommand{lawPutRole("r", "read,write"), lawGrant(lawUser, "/a", lawNever), lawStop(lawUser, "/a", "write")},
+		commands: []lawCommand{
+			lawDeletePermission("read"), lawDeletePermission("write"), lawRenamePermission("write", "read"), lawPutRole("r", "read"),
+			lawStart(lawUser, "/a", ""), lawRequire("write", "read", true), lawRevoke(lawUser, "/a"),
+		},
+	},
 }
 
 // TestUndoLaws_Long undoes every selection from every history of up to two commands, or four in a nightly run. REMIT_UNDO_COMMANDS sets
@@ -88,6 +118,8 @@ var lawThemes = []lawTheme{
 //     and no access returns without its restriction.
 //  4. Later decisions stand.
 //  5. Success means complete. What is not reverted is listed as a conflict, and nothing else is.
+//
+// replayViolation judges each result without the planner's concepts. lawOracle, which follows those, adds which conflicts to expect.
 func TestUndoLaws_Long(t *testing.T) {
 	computesLong(t)
 	t.Parallel()
@@ -142,6 +174,18 @@ func TestUndoLawsOfRareHistories(t *testing.T) {
 	w, h = play("requirements", lawRequire("read", "write", false), lawRequire("write", "read", true), lawReserve("read"))
 	if w.check(w.check(h, 0b10), 0b1101) != nil || len(w.violations) > 0 {
 		t.Errorf("the undo of a cycle wrote something, or broke a law: %v", w.violations)
+	}
+
+	// A role waits for the name of one that it includes, and that the undo deletes.
+	w, h = play("renames", lawDeleteRole("r"), lawRenameRole("s", "r"))
+	if w.check(w.check(h, 0b11), 0b100) == nil {
+		t.Errorf("the undo of a rename wrote nothing, or broke a law: %v", w.violations)
+	}
+
+	// A role returns, and one that includes it is deleted. No part may end in between.
+	w, h = play("scopes", lawDeleteRole("r"), lawDeleteRole("s@/a"))
+	if w.check(w.check(h, 0b10), 0b101) == nil {
+		t.Errorf("the undo of two deletions wrote nothing, or broke a law: %v", w.violations)
 	}
 }
 
@@ -217,8 +261,11 @@ func (w *lawWorker) check(h *lawHistory, selected lawSteps) *lawHistory {
 	if whole.err != nil {
 		return fail("law 5: the undo fails", "%v", whole.err)
 	}
+	if law, detail := w.replayViolation(h, selected, len(whole.conflicts) > 0, after); law != "" {
+		return fail(law, "%s", detail)
+	}
 	oracle := newLawOracle(w.lawProject, h, selected, whole.conflicts, after)
-	if law, detail := oracle.violation(); law != "" {
+	if law, detail := oracle.violation(); law != "" && !w.isReplayOnly {
 		return fail(law, "%s", detail)
 	}
 

@@ -1,6 +1,9 @@
 package journal
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // A Cause is a request that changes many grants at once. Undo needs it because the changes alone are ambiguous: a revocation and a grant
 // may or may not be a move, and removing a principal who has nothing left changes nothing.
@@ -14,6 +17,27 @@ type Cause struct {
 	More bool
 	// First and Count select its changes among those of the entry.
 	First, Count int
+}
+
+// Carry returns where a move or a rename takes a record, and false if it leaves the record alone. Links never move.
+func (c Cause) Carry(r Record) (Record, bool) {
+	switch rest, hasPrefix := strings.CutPrefix(r.On, c.From); {
+	case r.Type == TypeLink:
+		return r, false
+	case c.Kind == PrincipalRenamed && r.Who == c.From:
+		r.Who = c.To
+	case c.Kind == ResourceMoved && hasPrefix && (rest == "" || rest[0] == '/'):
+		r.On = c.To + rest
+	default:
+		return r, false
+	}
+	return r, true
+}
+
+// Inverse returns the move or rename that takes the records back.
+func (c Cause) Inverse() Cause {
+	c.From, c.To = c.To, c.From
+	return c
 }
 
 // A CauseKind says what was requested. The history stores kinds, so only append to them.

@@ -3525,6 +3525,11 @@ type UndoResponse struct {
 	NextRevision uint64 `protobuf:"varint,6,opt,name=next_revision,json=nextRevision,proto3" json:"next_revision,omitempty"`
 	// Other projects that the same events changed. Undo the events in those projects too.
 	OtherProjects []string `protobuf:"bytes,7,rep,name=other_projects,json=otherProjects,proto3" json:"other_projects,omitempty"`
+	// What this call has changed or, with dry_run, would change. Only its changes are set. Unset if the
+	// call undoes nothing, or makes more than about 1,000 changes.
+	Result *v14.Event `protobuf:"bytes,8,opt,name=result,proto3,oneof" json:"result,omitempty"`
+	// Set if the history, written below feature level 24, may lack some grants to restore.
+	Warning       *string `protobuf:"bytes,9,opt,name=warning,proto3,oneof" json:"warning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3606,6 +3611,20 @@ func (x *UndoResponse) GetOtherProjects() []string {
 		return x.OtherProjects
 	}
 	return nil
+}
+
+func (x *UndoResponse) GetResult() *v14.Event {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *UndoResponse) GetWarning() string {
+	if x != nil && x.Warning != nil {
+		return *x.Warning
+	}
+	return ""
 }
 
 // Conflict is a change that cannot be undone or that conflicts with later changes. Any later change
@@ -6256,7 +6275,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\toperation\x18\f \x01(\tR\toperation\x12\x1f\n" +
 	"\vskip_effect\x18\r \x01(\bR\n" +
 	"skipEffectB\r\n" +
-	"\v_pagination\"\x9c\x02\n" +
+	"\v_pagination\"\x82\x03\n" +
 	"\fUndoResponse\x12)\n" +
 	"\x06undone\x18\x01 \x03(\v2\x11.history.v1.EventR\x06undone\x122\n" +
 	"\tconflicts\x18\x02 \x03(\v2\x14.changes.v1.ConflictR\tconflicts\x12*\n" +
@@ -6265,7 +6284,12 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\vnext_cursor\x18\x05 \x01(\tR\n" +
 	"nextCursor\x12#\n" +
 	"\rnext_revision\x18\x06 \x01(\x04R\fnextRevision\x12%\n" +
-	"\x0eother_projects\x18\a \x03(\tR\rotherProjects\"\x7f\n" +
+	"\x0eother_projects\x18\a \x03(\tR\rotherProjects\x12.\n" +
+	"\x06result\x18\b \x01(\v2\x11.history.v1.EventH\x00R\x06result\x88\x01\x01\x12\x1d\n" +
+	"\awarning\x18\t \x01(\tH\x01R\awarning\x88\x01\x01B\t\n" +
+	"\a_resultB\n" +
+	"\n" +
+	"\b_warning\"\x7f\n" +
 	"\bConflict\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
@@ -6729,74 +6753,75 @@ var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	106, // 93: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
 	24,  // 94: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
 	5,   // 95: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
-	53,  // 96: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	107, // 97: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
-	38,  // 98: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
-	79,  // 99: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	33,  // 100: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
-	29,  // 101: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
-	108, // 102: changes.v1.Restrictions.stops_above:type_name -> access.v1.ResourceStop
-	74,  // 103: changes.v1.Restrictions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	38,  // 104: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
-	54,  // 105: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
-	57,  // 106: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
-	62,  // 107: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
-	37,  // 108: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
-	35,  // 109: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
-	36,  // 110: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
-	109, // 111: changes.v1.Definitions.links:type_name -> permissions.v1.Link
-	34,  // 112: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
-	74,  // 113: changes.v1.Definitions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	77,  // 114: changes.v1.Definitions.resource_types:type_name -> access.v1.SetResourceTypesRequest
-	110, // 115: changes.v1.Definitions.principal_names:type_name -> access.v1.NamedPrincipal
-	57,  // 116: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
-	62,  // 117: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
-	57,  // 118: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
-	80,  // 119: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
-	107, // 120: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
-	0,   // 121: changes.v1.ApplySequenceRequest.transactions:type_name -> changes.v1.ApplyRequest
-	4,   // 122: changes.v1.ApplySequenceResponse.responses:type_name -> changes.v1.ApplyResponse
-	0,   // 123: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
-	10,  // 124: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
-	12,  // 125: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
-	14,  // 126: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
-	16,  // 127: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
-	18,  // 128: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
-	20,  // 129: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
-	22,  // 130: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
-	25,  // 131: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
-	27,  // 132: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
-	30,  // 133: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
-	39,  // 134: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
-	41,  // 135: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
-	43,  // 136: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
-	51,  // 137: changes.v1.ChangesService.SetPrincipalName:input_type -> changes.v1.SetPrincipalNameRequest
-	45,  // 138: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
-	47,  // 139: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
-	49,  // 140: changes.v1.ChangesService.ApplySequence:input_type -> changes.v1.ApplySequenceRequest
-	4,   // 141: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
-	11,  // 142: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
-	13,  // 143: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
-	15,  // 144: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
-	17,  // 145: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
-	19,  // 146: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
-	21,  // 147: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
-	23,  // 148: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
-	26,  // 149: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
-	28,  // 150: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
-	31,  // 151: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
-	40,  // 152: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
-	42,  // 153: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
-	44,  // 154: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
-	52,  // 155: changes.v1.ChangesService.SetPrincipalName:output_type -> changes.v1.SetPrincipalNameResponse
-	46,  // 156: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
-	48,  // 157: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
-	50,  // 158: changes.v1.ChangesService.ApplySequence:output_type -> changes.v1.ApplySequenceResponse
-	141, // [141:159] is the sub-list for method output_type
-	123, // [123:141] is the sub-list for method input_type
-	123, // [123:123] is the sub-list for extension type_name
-	123, // [123:123] is the sub-list for extension extendee
-	0,   // [0:123] is the sub-list for field type_name
+	106, // 96: changes.v1.UndoResponse.result:type_name -> history.v1.Event
+	53,  // 97: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	107, // 98: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
+	38,  // 99: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
+	79,  // 100: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	33,  // 101: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
+	29,  // 102: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
+	108, // 103: changes.v1.Restrictions.stops_above:type_name -> access.v1.ResourceStop
+	74,  // 104: changes.v1.Restrictions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	38,  // 105: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
+	54,  // 106: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
+	57,  // 107: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
+	62,  // 108: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
+	37,  // 109: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
+	35,  // 110: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
+	36,  // 111: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
+	109, // 112: changes.v1.Definitions.links:type_name -> permissions.v1.Link
+	34,  // 113: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
+	74,  // 114: changes.v1.Definitions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	77,  // 115: changes.v1.Definitions.resource_types:type_name -> access.v1.SetResourceTypesRequest
+	110, // 116: changes.v1.Definitions.principal_names:type_name -> access.v1.NamedPrincipal
+	57,  // 117: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
+	62,  // 118: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
+	57,  // 119: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
+	80,  // 120: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
+	107, // 121: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
+	0,   // 122: changes.v1.ApplySequenceRequest.transactions:type_name -> changes.v1.ApplyRequest
+	4,   // 123: changes.v1.ApplySequenceResponse.responses:type_name -> changes.v1.ApplyResponse
+	0,   // 124: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
+	10,  // 125: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
+	12,  // 126: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
+	14,  // 127: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
+	16,  // 128: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
+	18,  // 129: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
+	20,  // 130: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
+	22,  // 131: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
+	25,  // 132: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
+	27,  // 133: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
+	30,  // 134: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
+	39,  // 135: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
+	41,  // 136: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
+	43,  // 137: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
+	51,  // 138: changes.v1.ChangesService.SetPrincipalName:input_type -> changes.v1.SetPrincipalNameRequest
+	45,  // 139: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
+	47,  // 140: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
+	49,  // 141: changes.v1.ChangesService.ApplySequence:input_type -> changes.v1.ApplySequenceRequest
+	4,   // 142: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
+	11,  // 143: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
+	13,  // 144: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
+	15,  // 145: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
+	17,  // 146: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
+	19,  // 147: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
+	21,  // 148: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
+	23,  // 149: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
+	26,  // 150: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
+	28,  // 151: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
+	31,  // 152: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
+	40,  // 153: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
+	42,  // 154: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
+	44,  // 155: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
+	52,  // 156: changes.v1.ChangesService.SetPrincipalName:output_type -> changes.v1.SetPrincipalNameResponse
+	46,  // 157: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
+	48,  // 158: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
+	50,  // 159: changes.v1.ChangesService.ApplySequence:output_type -> changes.v1.ApplySequenceResponse
+	142, // [142:160] is the sub-list for method output_type
+	124, // [124:142] is the sub-list for method input_type
+	124, // [124:124] is the sub-list for extension type_name
+	124, // [124:124] is the sub-list for extension extendee
+	0,   // [0:124] is the sub-list for field type_name
 }
 
 func init() { file_proto_changes_v1_changes_service_proto_init() }
@@ -6901,6 +6926,7 @@ func file_proto_changes_v1_changes_service_proto_init() {
 	file_proto_changes_v1_changes_service_proto_msgTypes[19].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[21].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[22].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[23].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[27].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[28].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[31].OneofWrappers = []any{}

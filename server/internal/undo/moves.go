@@ -17,21 +17,17 @@ type move struct {
 	cause int // its index in the entry
 }
 
-// ends returns the source and the target of a record that is at either end of a move, which may be nil. Links never move.
+// ends returns the source and the target of a record that is at either end of a move, which may be nil.
 func (m *move) ends(r fsm.Record) (source, target fsm.Record, ok bool) {
-	if source, target = r, r; m == nil || r.Type == fsm.TypeLink {
+	if m == nil {
 		return r, r, false
 	}
-	for _, end := range []string{m.From, m.To} {
-		if isRename := m.Causes[m.cause].Kind == fsm.PrincipalRenamed; isRename && r.Who == end {
-			source.Who, target.Who = m.From, m.To
-			return source, target, true
-		} else if !isRename && isWithin(r.On, end) {
-			source.On, target.On = m.From+r.On[len(end):], m.To+r.On[len(end):]
-			return source, target, true
-		}
+	there := m.Causes[m.cause]
+	if target, ok = there.Carry(r); ok {
+		return r, target, true
 	}
-	return r, r, false
+	source, ok = there.Inverse().Carry(r)
+	return source, r, ok
 }
 
 // copiesOnto reports whether a rename may have copied a stop onto a target that has one, which changes nothing but is a decision. On a
@@ -73,10 +69,14 @@ func withoutCommonEnd(a, b string) (string, string) {
 	return a, b
 }
 
+func isMoveOrRename(c fsm.Cause) bool {
+	return c.Kind == fsm.PrincipalRenamed || c.Kind == fsm.ResourceMoved
+}
+
 // followed returns the moves and renames of an entry, if it stands.
 func (p *Plan) followed(e *entry) (moves []*move) {
 	for i, c := range e.Causes {
-		if (c.Kind == fsm.PrincipalRenamed || c.Kind == fsm.ResourceMoved) && p.concerns(c) && e.stands() && e.Revision <= p.Revision {
+		if isMoveOrRename(c) && p.concerns(c) && e.stands() && e.Revision <= p.Revision {
 			moves = append(moves, &move{entry: e, Move: Move{c.From, c.To}, cause: i})
 		}
 	}

@@ -104,7 +104,9 @@ func (p *Plan) Verify(size Size, dryRun DryRun) error {
 					return err
 				}
 			}
-			todo = failed
+			if todo = failed; current == defining {
+				forgetDeleted(todo, p.units[before:])
+			}
 		}
 		for _, u := range todo {
 			p.keepImpossible(u, why[u])
@@ -132,6 +134,23 @@ func (p *Plan) Verify(size Size, dryRun DryRun) error {
 
 func (u *unit) allEntries() []*entry {
 	return slices.Concat(mapped(u.all(), func(u *unit) []*entry { return u.entries })...)
+}
+
+// forgetDeleted takes what some units have deleted out of the roles that have waited for them, as for a name. No command can name it.
+func forgetDeleted(waiting, made []*unit) {
+	var ids []fsm.ID
+	for _, u := range made {
+		if !u.want.exists() {
+			ids = append(ids, u.ID)
+		}
+	}
+	deleted := setOf(ids)
+	for _, u := range waiting {
+		if want := u.want.definition(); u.Type == fsm.TypeRole && u.have.exists() && u.want.exists() {
+			want.roles = idSet(strings.Join(want.roles.without(deleted), " "))
+			u.want = defined(want)
+		}
+	}
 }
 
 func temporaryName(id fsm.ID) string { return "undo-" + id.String() }

@@ -17,6 +17,7 @@ type pass struct {
 	deleted, lifted map[fsm.ID]uint64 // when it was deleted, and when a role that still has it has lost a condition since
 	isRole          map[fsm.ID]bool
 	lastInexact     uint64 // the last selected entry that may have taken grants of deleted roles along without recording it
+	lastInexactMove uint64 // the last of those that may have put them somewhere else
 	zones           zones
 	behind          map[uint64][]Move   // caches movesBehind
 	under           map[string][]*trail // by the ends of the moves that stand
@@ -197,7 +198,9 @@ func (p *Plan) readSelected(e *entry, all *fsm.Entry, shows func(*fsm.Change) bo
 		}
 		e.isEvent = e.isEvent || c.Project == p.Project.ID && shows(c)
 		if c.Project == p.Project.ID && !e.IsExact && !e.isUndo() && (len(all.Causes) > 0 || c.KeepsGroup()) {
-			p.lastInexact = e.Revision
+			if p.lastInexact = e.Revision; slices.ContainsFunc(all.Causes, isMoveOrRename) {
+				p.lastInexactMove = e.Revision
+			}
 		}
 	}
 	if e.isEmpty = len(all.Changes) == 0; isHidden && !e.isEvent && p.Key != "" && p.Key != p.Viewer.ID().String() {

@@ -301,7 +301,10 @@ const maxTied = 2000
 // that has yet to lose a required one would give what neither the state before the undo nor that after it gives.
 func (p *Plan) tie() {
 	first, last := slices.IndexFunc(p.units, func(u *unit) bool { return u.phase >= ruling }), -1
-	if first < 0 || !p.hasRequirements() && p.units[first].phase != ruling {
+	widens := func(u *unit) bool { return u.phase == defining && u.Type != fsm.TypeGroup && u.want.widens(u.have) }
+	narrows := func(u *unit) bool { return u.phase == defining && u.Type != fsm.TypeGroup && u.have.widens(u.want) }
+	isMixed := slices.ContainsFunc(p.units, widens) && slices.ContainsFunc(p.units, narrows) // one can include the other
+	if first < 0 || !isMixed && !p.hasRequirements() && p.units[first].phase != ruling {
 		return
 	}
 	for i, records := first, 0; i < len(p.units) && p.units[i].phase <= linking; i++ {

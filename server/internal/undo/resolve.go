@@ -2,6 +2,7 @@ package undo
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -298,8 +299,12 @@ func (p *Plan) schedule(u *unit) bool {
 	if u.phase == defining && u.ID != (fsm.ID{}) && u.gives() && p.lastInexact >= u.last.Revision && !slices.ContainsFunc(u.last.Causes, func(c fsm.Cause) bool {
 		return c.Kind == fsm.ResourceRemoved && isWithin(p.Project.ScopeOf(u.last.before.definition().name), c.From)
 	}) {
-		p.conflict(p.entries[p.lastInexact], historyIncomplete, 0, "it may have removed or moved grants of the deleted %s, which was not "+
-			"recorded then: check who has it", describe(u.Record, u.want.definition().name))
+		const format = "may have removed or moved grants of the deleted %s, which was not recorded then: check who has it"
+		if what := describe(u.Record, u.want.definition().name); p.lastInexactMove >= u.last.Revision {
+			p.conflict(p.entries[p.lastInexactMove], historyIncomplete, 0, "it "+format, what)
+		} else if p.Warning == "" {
+			p.Warning = fmt.Sprintf("revision %d "+format+", and any other role or permission that returns", p.lastInexact, what)
+		}
 	}
 	if u.Type != fsm.TypeGrant {
 		return true

@@ -43,6 +43,7 @@ type Plan struct {
 	Request
 	Conflicts     []*changesv1.Conflict
 	OtherProjects []string
+	Warning       string // that less access may return than was lost
 	Revision      uint64 // at which it was made
 
 	selected map[uint64]bool

@@ -167,6 +167,9 @@ func (s *Service) undoPart(ctx context.Context, c *rpc.Call, u *undoCall, job *u
 	} else if err := s.finishPart(ctx, c, u, plan, part, t, resp); err != nil {
 		return err
 	}
+	if plan.Warning != "" {
+		resp.Warning = new(plan.Warning)
+	}
 	if u.listedOf != plan.Revision {
 		u.listed, u.listedOf = 0, 0
 	}
@@ -187,6 +190,7 @@ func (s *Service) finishPart(
 	isDefinition := func(c fsm.Change) bool {
 		return c.Type == fsm.TypeRole || c.Type == fsm.TypePermission || c.Type == fsm.TypeGroup || c.Type == fsm.TypeResourceTypes
 	}
+	resp.Result = resultOfUndo(plan, t.dryRun.Changes())
 	switch {
 	case !u.DryRun:
 		// Apply looks for races by principal and resource, which does not cover definitions. A transaction also needs one part.
@@ -223,6 +227,25 @@ func (s *Service) finishPart(
 		}
 	}
 	return nil
+}
+
+// resultOfUndo returns what the caller may see of a part's changes, or nil if they do not fit beside its events and conflicts.
+func resultOfUndo(plan *undo.Plan, changes []fsm.Change) *historyv1.Event {
+	const maxChanges = 1000
+	if len(changes) > maxChanges {
+		return nil
+	}
+	e := &fsm.Entry{Organisation: plan.Viewer.Organisation.ID, Changes: slices.Clone(changes)}
+	for i, c := range e.Changes {
+		if c.Project == plan.Project.ID {
+			e.Changes[i].ProjectName = plan.Project.Name
+		}
+	}
+	result := &historyv1.Event{Changes: plan.Viewer.Event(e, &events.Filter{Project: plan.Project.Name}).GetChanges()}
+	if proto.Size(result) > convert.MaxPageBytes/8 {
+		return nil
+	}
+	return result
 }
 
 // changeFields has the fields of a Change by their requests.

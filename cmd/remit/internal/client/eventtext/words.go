@@ -29,6 +29,12 @@ func FirstLines(e *historyv1.Event, project string) []string {
 	return lines
 }
 
+// FirstChanges is FirstLines without the time and the author.
+func FirstChanges(e *historyv1.Event) []string {
+	lines, _ := Shortened(cli.Map(WithMoves(e.GetChanges()), func(c *historyv1.Change) string { return whatHappened(e, c) }), 0, MostLines, "-o json")
+	return lines
+}
+
 func changeLines(e *historyv1.Event, changes []*historyv1.Change, project string) (lines []string) {
 	for _, c := range changes {
 		mark := " "

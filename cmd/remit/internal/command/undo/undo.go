@@ -14,7 +14,6 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
-	"github.com/remit-io/remit/cmd/remit/internal/client/eventtext"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	"github.com/remit-io/remit/server/seed"
@@ -85,6 +84,9 @@ Run it again to continue.`,
 						cli.Count(conflicts, "change"), tried.Conflicts[0].Revision, cli.Printable(tried.Conflicts[0].Message)),
 					Hint: "--skip-conflicts undoes the rest; --dry-run lists all conflicts",
 				}
+			}
+			if tried.Warning != nil {
+				cmd.PrintErrln("warning: " + cli.Printable(*tried.Warning))
 			}
 			result, did := tried, trailOf(c, cmd, request)
 			if !dryRun && (len(tried.Undone) > 0 || tried.NextCursor != "") {
@@ -166,6 +168,11 @@ func undoPart(cmd *cobra.Command, client changesv1.ChangesServiceClient, request
 
 // merge adds the results of a part. An event can be in any number of parts, and a new leader lists the conflicts again.
 func merge(all, part *changesv1.UndoResponse) {
+	if all.Warning = cmp.Or(all.Warning, part.Warning); len(all.Undone) == 0 {
+		all.Result = part.Result
+	} else if len(part.Undone) > 0 { // it has thousands of changes
+		all.Result = nil
+	}
 	all.Undone = append(all.Undone, part.Undone...)
 	slices.SortStableFunc(all.Undone, func(a, b *historyv1.Event) int { return cmp.Compare(b.Revision, a.Revision) })
 	all.Undone = slices.CompactFunc(all.Undone, func(a, b *historyv1.Event) bool { return a.Revision == b.Revision })
@@ -182,7 +189,7 @@ func agreeToUndo(c *api.Connection, cmd *cobra.Command, confirm *cli.Confirmatio
 	if confirm.Yes {
 		return nil
 	}
-	for _, line := range append(undoneLines(c, tried, ""), did.invalidated(c, tried.Conflicts, true)...) {
+	for _, line := range append(undoneLines(c, tried, inPrompt), did.invalidated(c, tried.Conflicts, true)...) {
 		cmd.PrintErrln(line)
 	}
 	deed := "undoes " + cli.Count(len(tried.Undone), "request")
@@ -241,42 +248,4 @@ func sayOtherProjects(cmd *cobra.Command, revisions []string, undone *changesv1.
 	for _, project := range undone.OtherProjects {
 		cmd.PrintErrf("the same requests also changed project %s: %s\n", cli.Name(project), cli.Command("undo", revisions, "--project", project))
 	}
-}
-
-// resultLines say what the command has done, or what its dry run would do.
-func resultLines(c *api.Connection, request *changesv1.UndoRequest, result *changesv1.UndoResponse, did *trail) []string {
-	switch {
-	case result.NextCursor != "": // a dry run shows only the first part
-		return append(undoneLines(c, result, "would undo: "), "would undo any remaining changes in further batches")
-	case len(result.Undone)+len(result.Conflicts) > 0 && request.DryRun:
-		return undoneLines(c, result, "would undo: ")
-	case len(result.Undone)+len(result.Conflicts) > 0:
-		return undoneLines(c, result, "undone: ")
-	case request.Key == "":
-		return []string{"nothing to undo: none of these changes is still in effect"}
-	}
-	nothing := fmt.Sprintf("nothing to undo: key %s has made no changes since %s that are still in effect", cli.Name(request.Key), cli.Instant(request.Since))
-	if did.key.id == "" { // an unknown key is no error: the history may know keys that are gone
-		nothing += ". Check the name."
-	}
-	return []string{nothing}
-}
-
-// undoneLines say what was undone, what could not be, and who gains or loses what.
-func undoneLines(c *api.Connection, answer *changesv1.UndoResponse, before string) (lines []string) {
-	for _, event := range answer.Undone {
-		if len(event.Changes) == 0 {
-			lines = append(lines, fmt.Sprintf("%srevision %d, which changed only grants of deleted roles or permissions", before, event.Revision))
-		}
-		for _, line := range eventtext.FirstLines(event, c.Project) {
-			lines = append(lines, before+line)
-		}
-	}
-	for _, conflict := range answer.Conflicts {
-		lines = append(lines, fmt.Sprintf("not undone (revision %d): %s", conflict.Revision, cli.Printable(conflict.Message)))
-	}
-	if answer.Effect != nil && len(answer.Undone) > 0 {
-		lines = append(lines, api.EffectLines(answer.Effect)...)
-	}
-	return lines
 }

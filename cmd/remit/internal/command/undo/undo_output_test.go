@@ -1,0 +1,37 @@
+package undo_test
+
+import (
+	"regexp"
+	"testing"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/testing/clitest"
+	"github.com/remit-io/remit/server/node"
+)
+
+func TestOutputForEachRecord(t *testing.T) {
+	clitest.StartTenants(t)
+	clitest.Stage(t, "grant cleo --permission read --permission write --on /a")
+	first := clitest.LastRevision(t)
+	clitest.Stage(t, "grant dora --role viewer --on /b")
+	second := clitest.LastRevision(t)
+	clitest.Stage(t, "grant cleo --permission write --on /a", "resource move /b /c --yes")
+	out := clitest.Succeeds(t, "undo", first, second, "--skip-conflicts", "--yes").Stdout
+	for _, want := range []string{
+		"undone: .* granted read to cleo on /a", "left as it is now: .* granted write to cleo on /a",
+		"left as it is now: .* granted role viewer to dora on /b", "also written: revoked role viewer from dora on /c",
+	} {
+		if !regexp.MustCompile("(?m)^" + want + "$").MatchString(out) {
+			t.Errorf("no line is %q:\n%s", want, out)
+		}
+	}
+}
+
+func TestUndoOfDeletionsAtLevel22(t *testing.T) {
+	clitest.StartTenants(t, func(c *node.Config) { c.MaxLevel = 22 })
+	clitest.Stage(t, "role delete viewer --yes")
+	first := clitest.LastRevision(t)
+	clitest.Stage(t, "group delete eng@/ws/1 --yes")
+	clitest.Says(t, cli.ExitOK, []string{"undo", "--yes", first, clitest.LastRevision(t)}, "warning: revision", "check who has it")
+	clitest.ExpectAccess(t, "anna read /ws/2")
+}
