@@ -13,7 +13,7 @@ export GO FUZZTIME
 export GOFLAGS := -gcflags=all=-dwarf=false -ldflags=-w $(shell $(GO) env GOFLAGS)
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example test-adoption packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions bench-sync test-mapping-broken test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio chart release test-release test-packages nightly clean
+.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example test-adoption packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions bench-sync test-mapping-broken test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio test-runbooks chart release test-release test-packages nightly clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -180,6 +180,9 @@ DATABASES = CGO_ENABLED=1 $(GO) -C scripts/tests/databases test -tags libsqlite3
 
 test-databases: build ## test the SDKs' list filters and remit sync in real databases (needs postgresql, pgbouncer, mariadb-server, libsqlite3-dev, and MySQL or micromamba; SDKS=python RUN=TestProjects)
 	REMIT_TEST_SDKS="$(SDKS)" $(WITH_MYSQL) $(DATABASES) -vet=$(if $(REMIT_NIGHTLY),all,off) -timeout $(if $(REMIT_NIGHTLY)$(REMIT_TEST_KEEP)$(REMIT_TEST_PROJECTS),3h,15m) -run '$(RUN)' .
+
+test-runbooks: build ## run the recovery runbooks from their pages, with three nodes, S3 and a relay (needs postgresql and micromamba; SEED=7)
+	scripts/framework/seaweedfs/with-seaweedfs env REMIT_TEST_SEED=$(SEED) $(DATABASES) -vet=off -timeout 20m -run TestRunbooks .
 
 bench-databases: build ## compare list filters with hand-written queries in those databases (ROWS=100000)
 	REMIT_TEST_ROWS=$(or $(ROWS),1000000) $(WITH_MYSQL) $(DATABASES) -vet=off -timeout 30m -run '$(or $(RUN),TestSpeed)' .

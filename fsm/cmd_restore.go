@@ -202,6 +202,7 @@ func (b *batch) abortRestore(why *Error) Result {
 func (b *batch) replace(backup *State, epoch Epoch) {
 	state := *backup
 	state.Cluster, state.Level, state.Epoch = b.state.Cluster, b.state.Level, epoch
+	state.ancestors = backup.lineage(state.Level)
 	state.recount(backup.Level)
 	state.requests, state.upload, state.sum, state.retention = b.state.requests, nil, 0, retention{}
 	state.history, state.historyLimits, state.rateLimits = b.state.history.Behind(backup.history), b.state.historyLimits, b.state.rateLimits

@@ -46,6 +46,9 @@ func (b *snapshotLoader) addCluster(r *clusterRecord) error {
 	if r.Sum != 0 && b.state.Level < base.LevelOfSums {
 		return fmt.Errorf("level %d does not support a running checksum", b.state.Level)
 	}
+	if b.state.ancestors = r.Ancestors; len(r.Ancestors) > maxAncestors || len(r.Ancestors) > 0 && b.state.Level < base.LevelOfAncestors {
+		return fmt.Errorf("level %d does not support %d ancestors", b.state.Level, len(r.Ancestors))
+	}
 	b.state.Cluster, b.state.Secret, b.state.operators, b.state.keySweep, b.state.sum = r.Cluster, r.Secret, r.Operators, r.KeySweep, r.Sum
 	var err error
 	if b.state.rateLimits, err = project.LoadRateLimits(b.state.Level, r.RateLimits); err != nil {

@@ -38,6 +38,7 @@ type State struct {
 	historyLimits HistoryLimits // 0 where the default applies
 	retention     retention     // from level 17 on
 	rateLimits    RateLimits    // of keys without others
+	ancestors     []Ancestor    // from level 31 on
 
 	ignores func(*Entry) bool // which writes conflict with nothing in one read; nil in a published state
 }
@@ -48,7 +49,7 @@ func (s *State) InEpoch(epoch Epoch) (*State, error) {
 		return nil, fmt.Errorf("there is nothing to recover: this node's log and snapshots contain no state")
 	}
 	state := *s
-	state.Epoch = epoch
+	state.Epoch, state.ancestors = epoch, s.lineage(s.Level)
 	if state.Level >= base.LevelOfHistory {
 		state.history = state.history.Begin(history.Position{Epoch: epoch, Revision: state.Revision})
 	}

@@ -54,6 +54,9 @@ func digestRest(d base.Digest, s *State) {
 	for _, operation := range s.retention.Truncated {
 		d.Add("truncated", base.Number64(int64(operation)))
 	}
+	for _, a := range s.ancestors {
+		d.Add("ancestor", a.Cluster[:], a.Epoch[:], base.Number64(int64(a.Revision)), base.Number64(a.Time))
+	}
 	digestRateLimits(d, s.rateLimits)
 	for o := range s.organisations.From("") {
 		digestRateLimits(d, project.OwnRateLimits(o))

@@ -40,6 +40,13 @@ type BackupSource interface {
 	LeaderBackup(ctx context.Context) (*clusterv1.BackupStatus, error)
 }
 
+// An UrgentSource is a BackupSource that knows which writes should not wait for the next upload. That of a node is one.
+type UrgentSource interface {
+	BackupSource
+	// Urgent gets a value after a stop, a key invalidation or a write that waits for all nodes.
+	Urgent() <-chan struct{}
+}
+
 // A skippedSpan has the indexes between the revision of a loaded snapshot and the next entry that was applied. They are no commands,
 // which the log cannot show if the snapshot has replaced them, as after a recovery.
 type skippedSpan struct{ after, before uint64 }
@@ -84,6 +91,8 @@ func (s backupSource) Leading(ctx context.Context) (*fsm.State, error) {
 	}
 	return state, nil
 }
+
+func (s backupSource) Urgent() <-chan struct{} { return s.n.urgent }
 
 func (s backupSource) LogID() fsm.ID { return s.n.cluster.LogID() }
 

@@ -55,6 +55,7 @@ type Node struct {
 	formed    atomic.Bool // Form has returned without an error
 	drain     drain
 	skipped   atomic.Pointer[skippedSpan] // for the backup
+	urgent    chan struct{}               // see UrgentSource
 
 	stop    context.CancelFunc // ends what runs in the background
 	running sync.WaitGroup
@@ -94,10 +95,11 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 	if err = n.servers.listenForMetrics(&cfg); err != nil {
 		return nil, err
 	}
-	n.people = n.newVerifier()
+	n.people, n.urgent = n.newVerifier(), make(chan struct{}, 1)
 	api := server.Config{
 		Log: n.cluster, Store: n.store, Logger: cfg.Logger, Observer: n,
 		Cluster: n.cluster, Level: cfg.heldLevel(), StalenessBound: cfg.StalenessBound, MemoryLimit: cfg.MemoryLimit, People: n.people,
+		Hold: cfg.Hold, Urgent: n.urgent,
 	}
 	if cfg.TraceEndpoint != "" {
 		about := tracing.Config{Endpoint: cfg.TraceEndpoint, Node: cmp.Or(cfg.NodeName, n.cluster.ID()), Version: cmp.Or(cfg.Version, "unknown"), Logger: cfg.Logger}

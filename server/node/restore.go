@@ -36,7 +36,7 @@ type RestoreConfig struct {
 // Restore prepares the data directory of the first node of a new cluster from a backup of any size, and returns its state. It reads the
 // backup once, and writes it only after its checksum is verified. If it fails, it leaves nothing behind.
 func Restore(ctx context.Context, backup io.Reader, cfg RestoreConfig) (state *fsm.State, err error) {
-	return restore(ctx, func() (*fsm.State, error) { return readBackup(ctx, backup, cfg.MemoryLimit) }, cfg)
+	return restore(ctx, func() (*fsm.State, error) { return ReadBackup(ctx, backup, cfg.MemoryLimit) }, cfg)
 }
 
 // RestoreState is Restore for a backup that the caller reads. It calls load once it knows that the data directory can be used.
@@ -75,8 +75,8 @@ func restore(ctx context.Context, load func() (*fsm.State, error), cfg RestoreCo
 	return state, nil
 }
 
-// readBackup returns when the context ends, even if a read of a pipe blocks.
-func readBackup(ctx context.Context, backup io.Reader, memoryLimit uint64) (*fsm.State, error) {
+// ReadBackup reads a snapshot as Restore does. It returns when the context ends, even if a read of a pipe blocks.
+func ReadBackup(ctx context.Context, backup io.Reader, memoryLimit uint64) (*fsm.State, error) {
 	type result struct {
 		state *fsm.State
 		err   error

@@ -34,6 +34,9 @@ func (n *Node) describe() cluster.Description {
 	if n.decisions != nil && n.decisions.Err() != nil && d.Problem == "" {
 		d.Problem = fmt.Sprintf("its decision log is stalled: %v", n.decisions.Err())
 	}
+	if n.cfg.Hold {
+		d.Problem = "it serves no checks until it is restarted without --hold"
+	}
 	d.Problem = cmp.Or(d.Problem, backupProblem(d.Backup))
 	return d
 }

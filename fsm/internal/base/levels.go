@@ -57,6 +57,7 @@ const (
 	LevelOfClaims = 30 // cursors that say who has placed a stop or closed a resource; ChangeGrants in a transaction
 
 	LevelOfAlternatives = 31 // requirements with conditions or alternatives
+	LevelOfAncestors    = 31 // a restore or recovery records the state that it continues from
 )
 
 // RequireLevel fails if the current level is below the required one.

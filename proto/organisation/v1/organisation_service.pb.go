@@ -3253,8 +3253,10 @@ type WhoAmIResponse struct {
 	// The size limit of the cluster's history, in bytes. An operation larger than this cannot be
 	// undone.
 	HistoryMaxBytes *int64 `protobuf:"varint,113,opt,name=history_max_bytes,json=historyMaxBytes,proto3,oneof" json:"history_max_bytes,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Set if the cluster was restored or recovered at feature level 31 or higher.
+	Lineage       *Lineage `protobuf:"bytes,114,opt,name=lineage,proto3,oneof" json:"lineage,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WhoAmIResponse) Reset() {
@@ -3364,6 +3366,133 @@ func (x *WhoAmIResponse) GetHistoryMaxBytes() int64 {
 	return 0
 }
 
+func (x *WhoAmIResponse) GetLineage() *Lineage {
+	if x != nil {
+		return x.Lineage
+	}
+	return nil
+}
+
+// Lineage says where a cluster's data comes from.
+type Lineage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Up to 16 states that restores and recoveries have continued from, newest first.
+	Ancestors     []*Ancestor `protobuf:"bytes,1,rep,name=ancestors,proto3" json:"ancestors,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Lineage) Reset() {
+	*x = Lineage{}
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Lineage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Lineage) ProtoMessage() {}
+
+func (x *Lineage) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
+func (*Lineage) Descriptor() ([]byte, []int) {
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *Lineage) GetAncestors() []*Ancestor {
+	if x != nil {
+		return x.Ancestors
+	}
+	return nil
+}
+
+// Ancestor is a state that a restore or recovery has continued from. The later writes of its epoch
+// were lost.
+type Ancestor struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of its cluster.
+	ClusterId string `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// Its epoch.
+	Epoch string `protobuf:"bytes,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// Its revision.
+	Revision uint64 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The time of its last change.
+	Time          *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=time,proto3" json:"time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Ancestor) Reset() {
+	*x = Ancestor{}
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Ancestor) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Ancestor) ProtoMessage() {}
+
+func (x *Ancestor) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
+func (*Ancestor) Descriptor() ([]byte, []int) {
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *Ancestor) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *Ancestor) GetEpoch() string {
+	if x != nil {
+		return x.Epoch
+	}
+	return ""
+}
+
+func (x *Ancestor) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *Ancestor) GetTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
 // Person is a signed-in user.
 type Person struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3383,7 +3512,7 @@ type Person struct {
 
 func (x *Person) Reset() {
 	*x = Person{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[45]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3395,7 +3524,7 @@ func (x *Person) String() string {
 func (*Person) ProtoMessage() {}
 
 func (x *Person) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[45]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3408,7 +3537,7 @@ func (x *Person) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Person.ProtoReflect.Descriptor instead.
 func (*Person) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{45}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Person) GetProvider() string {
@@ -3700,7 +3829,7 @@ const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
 	"pagination\x88\x01\x01\x12>\n" +
 	"\vconsistency\x18n \x01(\x0e2\x1c.organisation.v1.ConsistencyR\vconsistency\x12\x14\n" +
 	"\x05token\x18o \x01(\tR\x05tokenB\r\n" +
-	"\v_pagination\"\x9a\x04\n" +
+	"\v_pagination\"\xdf\x04\n" +
 	"\x0eWhoAmIResponse\x120\n" +
 	"\aapi_key\x18\x01 \x01(\v2\x17.organisation.v1.APIKeyR\x06apiKey\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12A\n" +
@@ -3714,9 +3843,20 @@ const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
 	"\x05token\x18n \x01(\tR\x05token\x12\x16\n" +
 	"\x06rights\x18o \x03(\tR\x06rights\x124\n" +
 	"\x06person\x18p \x01(\v2\x17.organisation.v1.PersonH\x00R\x06person\x88\x01\x01\x12/\n" +
-	"\x11history_max_bytes\x18q \x01(\x03H\x01R\x0fhistoryMaxBytes\x88\x01\x01B\t\n" +
+	"\x11history_max_bytes\x18q \x01(\x03H\x01R\x0fhistoryMaxBytes\x88\x01\x01\x127\n" +
+	"\alineage\x18r \x01(\v2\x18.organisation.v1.LineageH\x02R\alineage\x88\x01\x01B\t\n" +
 	"\a_personB\x14\n" +
-	"\x12_history_max_bytes\"\xa9\x01\n" +
+	"\x12_history_max_bytesB\n" +
+	"\n" +
+	"\b_lineage\"B\n" +
+	"\aLineage\x127\n" +
+	"\tancestors\x18\x01 \x03(\v2\x19.organisation.v1.AncestorR\tancestors\"\x8b\x01\n" +
+	"\bAncestor\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x14\n" +
+	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x12\x1a\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\x12.\n" +
+	"\x04time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\"\xa9\x01\n" +
 	"\x06Person\x12\x1a\n" +
 	"\bprovider\x18\x01 \x01(\tR\bprovider\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -3768,7 +3908,7 @@ func file_proto_organisation_v1_organisation_service_proto_rawDescGZIP() []byte 
 }
 
 var file_proto_organisation_v1_organisation_service_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_proto_organisation_v1_organisation_service_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_proto_organisation_v1_organisation_service_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
 var file_proto_organisation_v1_organisation_service_proto_goTypes = []any{
 	(Consistency)(0),                           // 0: organisation.v1.Consistency
 	(APIKeyAccess)(0),                          // 1: organisation.v1.APIKeyAccess
@@ -3817,27 +3957,29 @@ var file_proto_organisation_v1_organisation_service_proto_goTypes = []any{
 	(*InvalidateAPIKeyResponse)(nil),           // 44: organisation.v1.InvalidateAPIKeyResponse
 	(*WhoAmIRequest)(nil),                      // 45: organisation.v1.WhoAmIRequest
 	(*WhoAmIResponse)(nil),                     // 46: organisation.v1.WhoAmIResponse
-	(*Person)(nil),                             // 47: organisation.v1.Person
-	(*timestamppb.Timestamp)(nil),              // 48: google.protobuf.Timestamp
-	(*v1.PaginationRequest)(nil),               // 49: pagination.v1.PaginationRequest
-	(*v1.PaginationResponse)(nil),              // 50: pagination.v1.PaginationResponse
+	(*Lineage)(nil),                            // 47: organisation.v1.Lineage
+	(*Ancestor)(nil),                           // 48: organisation.v1.Ancestor
+	(*Person)(nil),                             // 49: organisation.v1.Person
+	(*timestamppb.Timestamp)(nil),              // 50: google.protobuf.Timestamp
+	(*v1.PaginationRequest)(nil),               // 51: pagination.v1.PaginationRequest
+	(*v1.PaginationResponse)(nil),              // 52: pagination.v1.PaginationResponse
 }
 var file_proto_organisation_v1_organisation_service_proto_depIdxs = []int32{
-	48, // 0: organisation.v1.Organisation.created_at:type_name -> google.protobuf.Timestamp
-	48, // 1: organisation.v1.Organisation.updated_at:type_name -> google.protobuf.Timestamp
-	48, // 2: organisation.v1.Project.created_at:type_name -> google.protobuf.Timestamp
-	48, // 3: organisation.v1.APIKey.created_at:type_name -> google.protobuf.Timestamp
+	50, // 0: organisation.v1.Organisation.created_at:type_name -> google.protobuf.Timestamp
+	50, // 1: organisation.v1.Organisation.updated_at:type_name -> google.protobuf.Timestamp
+	50, // 2: organisation.v1.Project.created_at:type_name -> google.protobuf.Timestamp
+	50, // 3: organisation.v1.APIKey.created_at:type_name -> google.protobuf.Timestamp
 	1,  // 4: organisation.v1.APIKey.access:type_name -> organisation.v1.APIKeyAccess
-	48, // 5: organisation.v1.APIKey.until:type_name -> google.protobuf.Timestamp
-	48, // 6: organisation.v1.Assignment.until:type_name -> google.protobuf.Timestamp
+	50, // 5: organisation.v1.APIKey.until:type_name -> google.protobuf.Timestamp
+	50, // 6: organisation.v1.Assignment.until:type_name -> google.protobuf.Timestamp
 	2,  // 7: organisation.v1.CreateOrganisationResponse.organisation:type_name -> organisation.v1.Organisation
 	4,  // 8: organisation.v1.CreateOrganisationResponse.api_key:type_name -> organisation.v1.APIKey
 	0,  // 9: organisation.v1.GetOrganisationRequest.consistency:type_name -> organisation.v1.Consistency
 	2,  // 10: organisation.v1.GetOrganisationResponse.organisation:type_name -> organisation.v1.Organisation
-	49, // 11: organisation.v1.ListOrganisationsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	51, // 11: organisation.v1.ListOrganisationsRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	0,  // 12: organisation.v1.ListOrganisationsRequest.consistency:type_name -> organisation.v1.Consistency
 	2,  // 13: organisation.v1.ListOrganisationsResponse.organisations:type_name -> organisation.v1.Organisation
-	50, // 14: organisation.v1.ListOrganisationsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	52, // 14: organisation.v1.ListOrganisationsResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	2,  // 15: organisation.v1.UpdateOrganisationResponse.organisation:type_name -> organisation.v1.Organisation
 	0,  // 16: organisation.v1.GetQuotasRequest.consistency:type_name -> organisation.v1.Consistency
 	16, // 17: organisation.v1.GetQuotasResponse.quotas:type_name -> organisation.v1.Quotas
@@ -3852,70 +3994,73 @@ var file_proto_organisation_v1_organisation_service_proto_depIdxs = []int32{
 	3,  // 26: organisation.v1.CreateProjectResponse.project:type_name -> organisation.v1.Project
 	0,  // 27: organisation.v1.GetProjectRequest.consistency:type_name -> organisation.v1.Consistency
 	3,  // 28: organisation.v1.GetProjectResponse.project:type_name -> organisation.v1.Project
-	49, // 29: organisation.v1.GetProjectsForOrganisationRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	51, // 29: organisation.v1.GetProjectsForOrganisationRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	0,  // 30: organisation.v1.GetProjectsForOrganisationRequest.consistency:type_name -> organisation.v1.Consistency
 	3,  // 31: organisation.v1.GetProjectsForOrganisationResponse.projects:type_name -> organisation.v1.Project
-	50, // 32: organisation.v1.GetProjectsForOrganisationResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	52, // 32: organisation.v1.GetProjectsForOrganisationResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	1,  // 33: organisation.v1.CreateAPIKeyRequest.access:type_name -> organisation.v1.APIKeyAccess
 	4,  // 34: organisation.v1.CreateAPIKeyResponse.api_key:type_name -> organisation.v1.APIKey
 	4,  // 35: organisation.v1.CreateActorKeyResponse.api_key:type_name -> organisation.v1.APIKey
 	4,  // 36: organisation.v1.CreateBackupKeyResponse.api_key:type_name -> organisation.v1.APIKey
-	49, // 37: organisation.v1.ListAPIKeysRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	51, // 37: organisation.v1.ListAPIKeysRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	0,  // 38: organisation.v1.ListAPIKeysRequest.consistency:type_name -> organisation.v1.Consistency
 	4,  // 39: organisation.v1.ListAPIKeysResponse.api_keys:type_name -> organisation.v1.APIKey
-	50, // 40: organisation.v1.ListAPIKeysResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	48, // 41: organisation.v1.InvalidateAPIKeyResponse.until:type_name -> google.protobuf.Timestamp
-	49, // 42: organisation.v1.WhoAmIRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	52, // 40: organisation.v1.ListAPIKeysResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	50, // 41: organisation.v1.InvalidateAPIKeyResponse.until:type_name -> google.protobuf.Timestamp
+	51, // 42: organisation.v1.WhoAmIRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	0,  // 43: organisation.v1.WhoAmIRequest.consistency:type_name -> organisation.v1.Consistency
 	4,  // 44: organisation.v1.WhoAmIResponse.api_key:type_name -> organisation.v1.APIKey
 	2,  // 45: organisation.v1.WhoAmIResponse.organisation:type_name -> organisation.v1.Organisation
 	5,  // 46: organisation.v1.WhoAmIResponse.assignments:type_name -> organisation.v1.Assignment
-	50, // 47: organisation.v1.WhoAmIResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	47, // 48: organisation.v1.WhoAmIResponse.person:type_name -> organisation.v1.Person
-	48, // 49: organisation.v1.Person.until:type_name -> google.protobuf.Timestamp
-	6,  // 50: organisation.v1.OrganisationService.CreateOrganisation:input_type -> organisation.v1.CreateOrganisationRequest
-	8,  // 51: organisation.v1.OrganisationService.GetOrganisation:input_type -> organisation.v1.GetOrganisationRequest
-	10, // 52: organisation.v1.OrganisationService.ListOrganisations:input_type -> organisation.v1.ListOrganisationsRequest
-	12, // 53: organisation.v1.OrganisationService.UpdateOrganisation:input_type -> organisation.v1.UpdateOrganisationRequest
-	14, // 54: organisation.v1.OrganisationService.DeleteOrganisation:input_type -> organisation.v1.DeleteOrganisationRequest
-	18, // 55: organisation.v1.OrganisationService.GetQuotas:input_type -> organisation.v1.GetQuotasRequest
-	20, // 56: organisation.v1.OrganisationService.UpdateQuotas:input_type -> organisation.v1.UpdateQuotasRequest
-	23, // 57: organisation.v1.OrganisationService.GetRateLimits:input_type -> organisation.v1.GetRateLimitsRequest
-	25, // 58: organisation.v1.OrganisationService.UpdateRateLimits:input_type -> organisation.v1.UpdateRateLimitsRequest
-	27, // 59: organisation.v1.OrganisationService.CreateProject:input_type -> organisation.v1.CreateProjectRequest
-	29, // 60: organisation.v1.OrganisationService.GetProject:input_type -> organisation.v1.GetProjectRequest
-	31, // 61: organisation.v1.OrganisationService.GetProjectsForOrganisation:input_type -> organisation.v1.GetProjectsForOrganisationRequest
-	33, // 62: organisation.v1.OrganisationService.DeleteProject:input_type -> organisation.v1.DeleteProjectRequest
-	35, // 63: organisation.v1.OrganisationService.CreateAPIKey:input_type -> organisation.v1.CreateAPIKeyRequest
-	37, // 64: organisation.v1.OrganisationService.CreateActorKey:input_type -> organisation.v1.CreateActorKeyRequest
-	39, // 65: organisation.v1.OrganisationService.CreateBackupKey:input_type -> organisation.v1.CreateBackupKeyRequest
-	41, // 66: organisation.v1.OrganisationService.ListAPIKeys:input_type -> organisation.v1.ListAPIKeysRequest
-	43, // 67: organisation.v1.OrganisationService.InvalidateAPIKey:input_type -> organisation.v1.InvalidateAPIKeyRequest
-	45, // 68: organisation.v1.OrganisationService.WhoAmI:input_type -> organisation.v1.WhoAmIRequest
-	7,  // 69: organisation.v1.OrganisationService.CreateOrganisation:output_type -> organisation.v1.CreateOrganisationResponse
-	9,  // 70: organisation.v1.OrganisationService.GetOrganisation:output_type -> organisation.v1.GetOrganisationResponse
-	11, // 71: organisation.v1.OrganisationService.ListOrganisations:output_type -> organisation.v1.ListOrganisationsResponse
-	13, // 72: organisation.v1.OrganisationService.UpdateOrganisation:output_type -> organisation.v1.UpdateOrganisationResponse
-	15, // 73: organisation.v1.OrganisationService.DeleteOrganisation:output_type -> organisation.v1.DeleteOrganisationResponse
-	19, // 74: organisation.v1.OrganisationService.GetQuotas:output_type -> organisation.v1.GetQuotasResponse
-	21, // 75: organisation.v1.OrganisationService.UpdateQuotas:output_type -> organisation.v1.UpdateQuotasResponse
-	24, // 76: organisation.v1.OrganisationService.GetRateLimits:output_type -> organisation.v1.GetRateLimitsResponse
-	26, // 77: organisation.v1.OrganisationService.UpdateRateLimits:output_type -> organisation.v1.UpdateRateLimitsResponse
-	28, // 78: organisation.v1.OrganisationService.CreateProject:output_type -> organisation.v1.CreateProjectResponse
-	30, // 79: organisation.v1.OrganisationService.GetProject:output_type -> organisation.v1.GetProjectResponse
-	32, // 80: organisation.v1.OrganisationService.GetProjectsForOrganisation:output_type -> organisation.v1.GetProjectsForOrganisationResponse
-	34, // 81: organisation.v1.OrganisationService.DeleteProject:output_type -> organisation.v1.DeleteProjectResponse
-	36, // 82: organisation.v1.OrganisationService.CreateAPIKey:output_type -> organisation.v1.CreateAPIKeyResponse
-	38, // 83: organisation.v1.OrganisationService.CreateActorKey:output_type -> organisation.v1.CreateActorKeyResponse
-	40, // 84: organisation.v1.OrganisationService.CreateBackupKey:output_type -> organisation.v1.CreateBackupKeyResponse
-	42, // 85: organisation.v1.OrganisationService.ListAPIKeys:output_type -> organisation.v1.ListAPIKeysResponse
-	44, // 86: organisation.v1.OrganisationService.InvalidateAPIKey:output_type -> organisation.v1.InvalidateAPIKeyResponse
-	46, // 87: organisation.v1.OrganisationService.WhoAmI:output_type -> organisation.v1.WhoAmIResponse
-	69, // [69:88] is the sub-list for method output_type
-	50, // [50:69] is the sub-list for method input_type
-	50, // [50:50] is the sub-list for extension type_name
-	50, // [50:50] is the sub-list for extension extendee
-	0,  // [0:50] is the sub-list for field type_name
+	52, // 47: organisation.v1.WhoAmIResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	49, // 48: organisation.v1.WhoAmIResponse.person:type_name -> organisation.v1.Person
+	47, // 49: organisation.v1.WhoAmIResponse.lineage:type_name -> organisation.v1.Lineage
+	48, // 50: organisation.v1.Lineage.ancestors:type_name -> organisation.v1.Ancestor
+	50, // 51: organisation.v1.Ancestor.time:type_name -> google.protobuf.Timestamp
+	50, // 52: organisation.v1.Person.until:type_name -> google.protobuf.Timestamp
+	6,  // 53: organisation.v1.OrganisationService.CreateOrganisation:input_type -> organisation.v1.CreateOrganisationRequest
+	8,  // 54: organisation.v1.OrganisationService.GetOrganisation:input_type -> organisation.v1.GetOrganisationRequest
+	10, // 55: organisation.v1.OrganisationService.ListOrganisations:input_type -> organisation.v1.ListOrganisationsRequest
+	12, // 56: organisation.v1.OrganisationService.UpdateOrganisation:input_type -> organisation.v1.UpdateOrganisationRequest
+	14, // 57: organisation.v1.OrganisationService.DeleteOrganisation:input_type -> organisation.v1.DeleteOrganisationRequest
+	18, // 58: organisation.v1.OrganisationService.GetQuotas:input_type -> organisation.v1.GetQuotasRequest
+	20, // 59: organisation.v1.OrganisationService.UpdateQuotas:input_type -> organisation.v1.UpdateQuotasRequest
+	23, // 60: organisation.v1.OrganisationService.GetRateLimits:input_type -> organisation.v1.GetRateLimitsRequest
+	25, // 61: organisation.v1.OrganisationService.UpdateRateLimits:input_type -> organisation.v1.UpdateRateLimitsRequest
+	27, // 62: organisation.v1.OrganisationService.CreateProject:input_type -> organisation.v1.CreateProjectRequest
+	29, // 63: organisation.v1.OrganisationService.GetProject:input_type -> organisation.v1.GetProjectRequest
+	31, // 64: organisation.v1.OrganisationService.GetProjectsForOrganisation:input_type -> organisation.v1.GetProjectsForOrganisationRequest
+	33, // 65: organisation.v1.OrganisationService.DeleteProject:input_type -> organisation.v1.DeleteProjectRequest
+	35, // 66: organisation.v1.OrganisationService.CreateAPIKey:input_type -> organisation.v1.CreateAPIKeyRequest
+	37, // 67: organisation.v1.OrganisationService.CreateActorKey:input_type -> organisation.v1.CreateActorKeyRequest
+	39, // 68: organisation.v1.OrganisationService.CreateBackupKey:input_type -> organisation.v1.CreateBackupKeyRequest
+	41, // 69: organisation.v1.OrganisationService.ListAPIKeys:input_type -> organisation.v1.ListAPIKeysRequest
+	43, // 70: organisation.v1.OrganisationService.InvalidateAPIKey:input_type -> organisation.v1.InvalidateAPIKeyRequest
+	45, // 71: organisation.v1.OrganisationService.WhoAmI:input_type -> organisation.v1.WhoAmIRequest
+	7,  // 72: organisation.v1.OrganisationService.CreateOrganisation:output_type -> organisation.v1.CreateOrganisationResponse
+	9,  // 73: organisation.v1.OrganisationService.GetOrganisation:output_type -> organisation.v1.GetOrganisationResponse
+	11, // 74: organisation.v1.OrganisationService.ListOrganisations:output_type -> organisation.v1.ListOrganisationsResponse
+	13, // 75: organisation.v1.OrganisationService.UpdateOrganisation:output_type -> organisation.v1.UpdateOrganisationResponse
+	15, // 76: organisation.v1.OrganisationService.DeleteOrganisation:output_type -> organisation.v1.DeleteOrganisationResponse
+	19, // 77: organisation.v1.OrganisationService.GetQuotas:output_type -> organisation.v1.GetQuotasResponse
+	21, // 78: organisation.v1.OrganisationService.UpdateQuotas:output_type -> organisation.v1.UpdateQuotasResponse
+	24, // 79: organisation.v1.OrganisationService.GetRateLimits:output_type -> organisation.v1.GetRateLimitsResponse
+	26, // 80: organisation.v1.OrganisationService.UpdateRateLimits:output_type -> organisation.v1.UpdateRateLimitsResponse
+	28, // 81: organisation.v1.OrganisationService.CreateProject:output_type -> organisation.v1.CreateProjectResponse
+	30, // 82: organisation.v1.OrganisationService.GetProject:output_type -> organisation.v1.GetProjectResponse
+	32, // 83: organisation.v1.OrganisationService.GetProjectsForOrganisation:output_type -> organisation.v1.GetProjectsForOrganisationResponse
+	34, // 84: organisation.v1.OrganisationService.DeleteProject:output_type -> organisation.v1.DeleteProjectResponse
+	36, // 85: organisation.v1.OrganisationService.CreateAPIKey:output_type -> organisation.v1.CreateAPIKeyResponse
+	38, // 86: organisation.v1.OrganisationService.CreateActorKey:output_type -> organisation.v1.CreateActorKeyResponse
+	40, // 87: organisation.v1.OrganisationService.CreateBackupKey:output_type -> organisation.v1.CreateBackupKeyResponse
+	42, // 88: organisation.v1.OrganisationService.ListAPIKeys:output_type -> organisation.v1.ListAPIKeysResponse
+	44, // 89: organisation.v1.OrganisationService.InvalidateAPIKey:output_type -> organisation.v1.InvalidateAPIKeyResponse
+	46, // 90: organisation.v1.OrganisationService.WhoAmI:output_type -> organisation.v1.WhoAmIResponse
+	72, // [72:91] is the sub-list for method output_type
+	53, // [53:72] is the sub-list for method input_type
+	53, // [53:53] is the sub-list for extension type_name
+	53, // [53:53] is the sub-list for extension extendee
+	0,  // [0:53] is the sub-list for field type_name
 }
 
 func init() { file_proto_organisation_v1_organisation_service_proto_init() }
@@ -3937,7 +4082,7 @@ func file_proto_organisation_v1_organisation_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_organisation_v1_organisation_service_proto_rawDesc), len(file_proto_organisation_v1_organisation_service_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   46,
+			NumMessages:   48,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

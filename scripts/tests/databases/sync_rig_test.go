@@ -57,7 +57,7 @@ func newSyncRig(t *testing.T, pg *postgresServer, order syncOrder, nodes ...*har
 }
 
 // startSyncCluster starts three nodes, which keep their addresses over restarts.
-func startSyncCluster(t *testing.T, dir string) (nodes harness.Cluster[*harness.Node]) {
+func startSyncCluster(t *testing.T, dir string, options ...func(*harness.Node)) (nodes harness.Cluster[*harness.Node]) {
 	t.Helper()
 	binary, err := filepath.Abs("../../../bin/remit")
 	must(t, err)
@@ -65,6 +65,9 @@ func startSyncCluster(t *testing.T, dir string) (nodes harness.Cluster[*harness.
 	for i := range 3 {
 		n := &harness.Node{Binary: binary, Data: filepath.Join(dir, fmt.Sprint("node", i)), Client: harness.NewClient(key)}
 		must(t, n.Reserve())
+		for _, option := range options {
+			option(n)
+		}
 		nodes = append(nodes, n)
 	}
 	t.Cleanup(nodes.Kill)

@@ -237,6 +237,8 @@ var (
 	NodeStarting       = reason.New(codes.Unavailable, "NODE_NOT_READY",
 		"this node is not ready: it has not heard from the leader since it started; retry, or use another node")
 	NodeNotReady = reason.New(codes.Unavailable, "NODE_NOT_READY", "this node is not ready: %s", "")
+	NodeOnHold   = reason.New(codes.Unavailable, "NODE_ON_HOLD",
+		"this node serves no checks while lost revocations are repaired: retry after its operator has restarted it without --hold")
 	NodeDraining = reason.New(codes.Unavailable, "NODE_SHUTTING_DOWN", "this node is shutting down: use another node")
 	StateTooOld  = reason.New(codes.Unavailable, "STATE_TOO_OLD",
 		"this node's state may be %s old, which exceeds the staleness bound of %s: retry, or use another node", "age", "limit")

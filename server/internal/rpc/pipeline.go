@@ -79,6 +79,10 @@ type Config struct {
 	Level uint32
 	// MemoryLimit is how many bytes of memory the node may use; 0 if it does not know.
 	MemoryLimit uint64
+	// Hold rejects checks, lists of access and local replicas, while the data may lack revocations.
+	Hold bool
+	// Urgent, if it has room, gets a value after each write that a backup should have at once. It may be nil.
+	Urgent chan<- struct{}
 }
 
 // A Pipeline takes calls to their handlers and back. Each of its parts does one thing for a call; serve shows in which order.
@@ -100,6 +104,7 @@ type Pipeline struct {
 	Reflections chan struct{}    // holds one for each reflection stream
 	LargeWrites *fairqueue.Queue // which last until the write is applied
 
+	isHolding  bool
 	lastHeader atomic.Pointer[tokenHeader]
 }
 
@@ -108,7 +113,7 @@ func New(cfg Config) *Pipeline {
 	cores := max(runtime.GOMAXPROCS(0)-1, 1) // one stays free for what is cheap
 	counted, started, all := usage.New(cfg.MemoryLimit), time.Now(), Operations{rights.Reflection: {}}
 	p := &Pipeline{
-		Operations: all,
+		Operations: all, isHolding: cfg.Hold,
 		Boundary: &boundary{
 			operations: all, Logger: cfg.Logger, observer: cfg.Observer, tracer: cfg.Tracer, usage: counted, Compared: comparison.New(cfg.MemoryLimit),
 		},
@@ -132,7 +137,10 @@ func New(cfg Config) *Pipeline {
 	p.Reader = &Reader{States: p.States, Turns: fairqueue.New(cores), TypeErrors: typecheck.NewRecorder()}
 	p.Memory = &memoryWatch{states: p.States, cluster: cfg.Cluster, logger: cfg.Logger}
 	p.Memory.Least.Store(cfg.MemoryLimit)
-	p.Writer = &Writer{States: p.States, Memory: p.Memory, Logger: cfg.Logger, Swept: make(chan struct{}, 1), usage: counted, typeErrors: p.Reader.TypeErrors}
+	p.Writer = &Writer{
+		States: p.States, Memory: p.Memory, Logger: cfg.Logger, Swept: make(chan struct{}, 1), usage: counted, typeErrors: p.Reader.TypeErrors,
+		urgent: cfg.Urgent,
+	}
 	p.Versions = &Versions{Reader: p.Reader, memory: p.Memory, node: p.Peers.self, started: started}
 	return p
 }
@@ -151,6 +159,8 @@ func (p *Pipeline) Maintain(ctx context.Context, onRound func()) {
 
 // Ready says why the node may not answer default reads, or nil if it may.
 func (p *Pipeline) Ready() error { return cmp.Or(p.Peers.stateMismatch(), p.States.Fresh.check()) }
+
+func (p *Pipeline) holds(op *Operation) bool { return p.isHolding && (op.Decides || op.Pairs != nil) }
 
 // ForClients returns a registrar whose handlers authenticate a call before they read its message.
 func (p *Pipeline) ForClients(r grpc.ServiceRegistrar) grpc.ServiceRegistrar { return admitting{r, p} }

@@ -53,6 +53,8 @@ func (p *Pipeline) serve(ctx context.Context, req any, info *grpc.UnaryServerInf
 	switch {
 	case op == undeclared:
 		return response{call: c}, rights.NotAllowed.With(c.Method)
+	case p.holds(op):
+		return response{call: c}, problem.NodeOnHold.With()
 	case op.Runs != AnyNode:
 		a, err := p.lead(ctx, c, handler)
 		if err == nil && op.Finish != nil {

@@ -42,6 +42,9 @@ func (p *Pipeline) authorized(ctx context.Context, stream grpc.ServerStream, inf
 	if err != nil {
 		return nil, p.Peers.explainLostQuorum(ctx, c, op, err)
 	}
+	if p.holds(op) {
+		return nil, problem.NodeOnHold.With()
+	}
 	c.Method, c.Op = info.FullMethod, op
 	authorized := &authorizedStream{ServerStream: stream, pipeline: p, call: c, ctx: WithCall(ctx, c)}
 	if rights.Method(c.Method) == rights.Reflection {

@@ -30,6 +30,7 @@ type Writer struct {
 	Swept      chan struct{} // wakes the sweeper
 	usage      *usage.Recorder
 	typeErrors *typecheck.Recorder
+	urgent     chan<- struct{}
 }
 
 // A partWriter collects the write of a call that is a part of a transaction.
@@ -105,8 +106,24 @@ func (cs *Writer) replicate(ctx context.Context, c *Call, command *fsm.Command) 
 	result, token, err := c.settle(cs.States.Log.Apply(ctx, data))
 	if err == nil {
 		cs.noteNewGrants(result)
+		cs.signalIfUrgent(c, result)
 	}
 	return result, token, err
+}
+
+// signalIfUrgent signals a stop, a key invalidation or a write that waits for all nodes. It never blocks.
+func (cs *Writer) signalIfUrgent(c *Call, result *fsm.Result) {
+	request, canAsk := c.Request.(interface{ GetEverywhere() bool })
+	isUrgent := canAsk && request.GetEverywhere()
+	for i := 0; i < len(result.Changes) && !isUrgent; i++ {
+		isUrgent = result.Changes[i].Action == fsm.Stopped || result.Changes[i].Action == fsm.Invalidated
+	}
+	if isUrgent {
+		select {
+		case cs.urgent <- struct{}{}:
+		default:
+		}
+	}
 }
 
 // noteNewGrants keeps what a command granted from being listed as unused at once. Use is tracked by principal and resource, so a grant

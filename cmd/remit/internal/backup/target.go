@@ -50,6 +50,11 @@ func (t Target) compare(p Point) int {
 	return 0
 }
 
+// HasBegun reports whether the backup of a cluster goes back to a time.
+func HasBegun(timelines []*Timeline, cluster fsm.ID, at time.Time) bool {
+	return slices.ContainsFunc(timelines, func(t *Timeline) bool { return t.Cluster == cluster && !t.first().Time.After(at) })
+}
+
 // ErrEmpty means that a store has no snapshot of any cluster.
 var ErrEmpty = errors.New("it contains no continuous backup")
 

@@ -32,6 +32,8 @@ const (
 	ticksPerInterval = 6
 	// retryProbeIntervals is after how many of those intervals a follower repeats a probe that has failed.
 	retryProbeIntervals = 10
+	// urgentBurst is how many urgent uploads can follow each other at once. After that, there is one for each tick.
+	urgentBurst = 20
 	// flushTimeout bounds the last upload of a leader that shuts down.
 	flushTimeout = 2 * time.Second
 )
@@ -42,7 +44,7 @@ type Config struct {
 	Keys  PublicKeys
 	// DataDir, if set, is where the node keeps its LocalState.
 	DataDir string
-	// These have defaults. Interval is the least time between two uploads of the log, unless one was too large.
+	// These have defaults. Interval is the least time between two uploads of the log, unless one was too large or a write is urgent.
 	Retention, SnapshotInterval, Interval time.Duration
 	Logger                                *slog.Logger
 }
@@ -83,10 +85,17 @@ func (u *Uploader) Run(ctx context.Context, source node.BackupSource) {
 	defer func() { u.remember(source.LogID()) }()
 	ticker := time.NewTicker(u.cfg.Interval / ticksPerInterval)
 	defer ticker.Stop()
-	for ctx.Err() == nil {
+	for allowed := urgentBurst; ctx.Err() == nil; {
 		u.step(ctx, source)
+		var urgent <-chan struct{}
+		if source, ok := source.(node.UrgentSource); ok && allowed > 0 && !u.progress.isFailing(logJob) {
+			urgent = source.Urgent()
+		}
 		select {
+		case <-urgent:
+			u.next, allowed = time.Time{}, allowed-1
 		case <-ticker.C:
+			allowed = min(allowed+1, urgentBurst)
 		case <-ctx.Done():
 		}
 	}

@@ -14,8 +14,8 @@ func NewPermio(s *Service) *Permio { return &Permio{s} }
 // Operations declares the methods of the adapter.
 func (p *Permio) Operations() rpc.Operations {
 	return rpc.Operations{
-		"ListAccess":               {Needs: rpc.ProjectWork},
-		"ListPrincipalsWithAccess": {Needs: rpc.ProjectWork},
+		"ListAccess":               {Needs: rpc.ProjectWork, Decides: true},
+		"ListPrincipalsWithAccess": {Needs: rpc.ProjectWork, Decides: true},
 		"GetGroup":                 {Needs: rpc.Project, Prepare: prefixGroup},
 		"ListGroups":               {Needs: rpc.ProjectWork},
 		"ListGroupMembers":         {Needs: rpc.ProjectWork, Prepare: prefixGroup},

@@ -26,9 +26,9 @@ func (s *Service) Operations() rpc.Operations {
 	return rpc.Operations{
 		"BatchCheck":            {Prepare: prepareBatch, Pairs: rpc.PairsOf(func(r *accessv1.BatchCheckRequest) int { return len(r.Checks) })},
 		"Filter":                {Pairs: rpc.PairsOf(func(r *accessv1.FilterRequest) int { return len(r.ResourceUris) })},
-		"Explain":               {Needs: rpc.ProjectWork},
+		"Explain":               {Needs: rpc.ProjectWork, Decides: true},
 		"GetListFilter":         {Needs: rpc.ProjectWork, Pairs: rpc.OnePair, Class: rpc.AsManagement},
-		"ListHolders":           {Needs: rpc.Project},
+		"ListHolders":           {Needs: rpc.Project, Decides: true},
 		"ListResources":         {Needs: rpc.Project, Pairs: rpc.OnePair, Class: rpc.AsManagement},
 		"ListHeldPermissions":   {Needs: rpc.Project, Pairs: rpc.OnePair, Class: rpc.AsManagement},
 		"DescribeGrants":        {Needs: rpc.ProjectWork, Prepare: prepareDescribe},

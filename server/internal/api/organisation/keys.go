@@ -180,6 +180,11 @@ func (s *Service) WhoAmI(ctx context.Context, req *organisationv1.WhoAmIRequest)
 		ApiKey: key, Principal: c.Caller.Principal(), Organisation: organisationMessage(c.Caller.Organisation), ProjectName: c.Caller.Project(), Operator: key.Operator,
 		Pagination: next, Token: s.TokenOf(c.State), HistoryMaxBytes: new(c.State.HistoryLimits().Bytes),
 	}
+	if ancestors := c.State.Ancestors(); len(ancestors) > 0 {
+		resp.Lineage = &organisationv1.Lineage{Ancestors: convert.All(ancestors, func(a fsm.Ancestor) *organisationv1.Ancestor {
+			return &organisationv1.Ancestor{ClusterId: a.Cluster.String(), Epoch: a.Epoch.String(), Revision: a.Revision, Time: convert.Timestamp(a.Time)}
+		})}
+	}
 	if person := c.Caller.Person(); person != nil {
 		provider, _, _ := strings.Cut(person.Principal, "/")
 		resp.ApiKey = &organisationv1.APIKey{Id: key.Id, Name: key.Name}

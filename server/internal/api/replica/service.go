@@ -39,7 +39,7 @@ func New(p *rpc.Pipeline, ready func() error) *Service {
 // Operations declares the methods of the service.
 func (s *Service) Operations() rpc.Operations {
 	return rpc.Operations{
-		"Follow":    {Class: classOfFollow},
+		"Follow":    {Class: classOfFollow, Decides: true},
 		"ReportUse": {Needs: rpc.ProjectWork, Pairs: rpc.OnePair},
 	}
 }

@@ -2,10 +2,12 @@
 package backupsource
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
@@ -37,6 +39,11 @@ func (s *Source) AddFlags(cmd *cobra.Command) {
 // AddKeyFlags adds --epoch and --private-key.
 func (s *Source) AddKeyFlags(cmd *cobra.Command) {
 	cmd.Flags().Var(&s.epoch, "epoch", "`id` of the epoch (timeline) in the continuous backup, if it has several; see remit backup list")
+	s.AddPrivateKeyFlag(cmd)
+}
+
+// AddPrivateKeyFlag adds --private-key.
+func (s *Source) AddPrivateKeyFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&s.keyFile, "private-key", "", "age identity `file` that decrypts the continuous backup")
 	cli.OfferEnvAs(cmd.Flags(), "private-key", "REMIT_BACKUP_PRIVATE_KEY_FILE")
 	cli.MarkFiles(cmd.Flags(), "private-key")
@@ -141,6 +148,8 @@ type Loaded struct {
 	Location string
 	// Time is that of the state's last change or of its snapshot; zero for a file.
 	Time time.Time
+	// IsOwn says that it is a state of the given cluster, or of an ancestor before the recovery.
+	IsOwn bool
 }
 
 // String describes the state within a sentence.
@@ -153,14 +162,29 @@ func (l *Loaded) String() string {
 
 // Load reads the selected state of a continuous backup, or a snapshot file, which is standard input if the location is a hyphen.
 //
-// If the backup has several clusters, --at refers to the given one. Without --at, the user has to choose: the newest state of a running
-// cluster is hardly what they want to restore into it.
-func (s *Source) Load(cmd *cobra.Command, location string, cluster fsm.ID) (*Loaded, error) {
-	if isContinuous, err := s.IsContinuous(location); err != nil {
-		return nil, err
-	} else if !isContinuous {
-		return loadFile(cmd, location)
+// If the backup has several clusters, --at refers to the given one, or to its ancestor at that time. Without --at, the user has to choose:
+// the newest state of a running cluster is hardly what they want to restore into it.
+func (s *Source) Load(cmd *cobra.Command, location string, cluster fsm.ID, ancestors ...fsm.Ancestor) (*Loaded, error) {
+	isContinuous, err := s.IsContinuous(location)
+	var loaded *Loaded
+	if err == nil && isContinuous {
+		loaded, err = s.loadContinuous(cmd, location, cluster, ancestors)
+	} else if err == nil {
+		loaded, err = loadFile(cmd, location)
 	}
+	if err != nil {
+		return nil, err
+	}
+	state := loaded.State
+	loaded.IsOwn = state.Cluster == cluster ||
+		slices.ContainsFunc(ancestors, func(a fsm.Ancestor) bool { return a.Cluster == state.Cluster && state.Revision <= a.Revision })
+	if isContinuous && cluster != (fsm.ID{}) && !loaded.IsOwn {
+		cmd.PrintErrf("note: this is the backup of cluster %s, and you are connected to cluster %s\n", state.Cluster, cluster)
+	}
+	return loaded, nil
+}
+
+func (s *Source) loadContinuous(cmd *cobra.Command, location string, cluster fsm.ID, ancestors []fsm.Ancestor) (*Loaded, error) {
 	store, timelines, err := Open(cmd, location)
 	if err != nil {
 		return nil, err
@@ -172,6 +196,11 @@ func (s *Source) Load(cmd *cobra.Command, location string, cluster fsm.ID) (*Loa
 	target := backup.Target(s.at)
 	if target.Epoch = s.Epoch(); s.at != (atFlag{}) {
 		target.Cluster = cluster
+	}
+	for _, a := range ancestors {
+		if at := target.Time; !at.IsZero() && at.UnixMilli() <= a.Time && !backup.HasBegun(timelines, target.Cluster, at) {
+			target.Cluster = a.Cluster
+		}
 	}
 	restored, err := reader.Restore(cmd.Context(), timelines, target)
 	if err != nil {
@@ -186,10 +215,46 @@ func (s *Source) Load(cmd *cobra.Command, location string, cluster fsm.ID) (*Loa
 		cmd.PrintErrf("warning: the backup has several timelines, and epoch %s is in the one that began last; "+
 			"if that belongs to a copy of your cluster, choose another with --epoch\n", restored.State.Epoch)
 	}
-	if cluster != (fsm.ID{}) && restored.State.Cluster != cluster {
-		cmd.PrintErrf("note: this is the backup of cluster %s, and you are connected to cluster %s\n", restored.State.Cluster, cluster)
+	return &Loaded{State: restored.State.Backup(), Location: cli.Name(store.String()), Time: restored.Time}, nil
+}
+
+// A Timeline is the part of a continuous backup in which an epoch lies.
+type Timeline struct {
+	// Newest is its last point that can be restored. IsCut says that it has objects beyond a missing one.
+	Newest backup.Point
+	IsCut  bool
+	line   *backup.Timeline
+	reader *backup.Reader
+}
+
+// OpenTimeline returns the timeline that has an epoch.
+func (s *Source) OpenTimeline(cmd *cobra.Command, location string, epoch fsm.Epoch) (*Timeline, error) {
+	reader, err := s.Reader(cmd)
+	if err != nil {
+		return nil, err
 	}
-	return &Loaded{restored.State.Backup(), cli.Name(store.String()), restored.Time}, nil
+	store, timelines, err := Open(cmd, location)
+	if err != nil {
+		return nil, err
+	}
+	for _, line := range timelines {
+		if !line.HasEpoch(epoch) {
+			continue
+		}
+		ranges, gaps, err := line.Ranges(cmd.Context())
+		if err != nil {
+			return nil, fmt.Errorf("cannot list the backup in %s: %w", cli.Name(store.String()), err)
+		} else if len(ranges) > 0 {
+			return &Timeline{ranges[len(ranges)-1].Last, len(gaps) > 0 && gaps[len(gaps)-1].Before.Revision == 0, line, reader}, nil
+		}
+	}
+	return nil, &cli.Failure{Message: fmt.Sprintf("the backup in %s has no epoch %s", cli.Name(store.String()), epoch), Hint: "remit backup list shows what it has"}
+}
+
+// StateAt returns the state at a revision.
+func (t *Timeline) StateAt(ctx context.Context, revision uint64) (*fsm.State, error) {
+	restored, err := t.reader.Restore(ctx, []*backup.Timeline{t.line}, backup.Target{Revision: revision})
+	return restored.State, err
 }
 
 // Advice says what to do about an error of a continuous backup.

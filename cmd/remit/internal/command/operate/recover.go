@@ -3,18 +3,14 @@
 package operate
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/remit-io/remit/cluster"
-	continuous "github.com/remit-io/remit/cmd/remit/internal/backup"
+	"github.com/remit-io/remit/cmd/remit/internal/backup/backupsource"
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/server/node"
@@ -25,6 +21,7 @@ func NewRecoverCommand() *cobra.Command {
 		dataDir string
 		dryRun  bool
 		output  cli.Format
+		source  backupsource.Source
 	)
 	confirm := cli.Confirmation{Verb: "recover"}
 	cmd := &cobra.Command{
@@ -39,11 +36,12 @@ permanently lost, so that the cluster cannot accept writes or repair itself.
 3. Run this command without --dry-run on that node, then start the node.
 4. Delete the data directories of all other nodes, start them, and add them with remit join.
 
-If the node had a --backup-url, the command warns when the backup has a higher revision.
+If the node had a --backup-url, the command warns when the backup has a higher revision. With
+--private-key, it also lists who regains access.
 
-Changes that only the lost nodes had are gone, so repeat any recent revocations, stops and key
-invalidations. API keys continue to work, but earlier revision tokens become invalid. The command
-asks for confirmation; use --yes in scripts.`,
+Changes that only the lost nodes had are gone, so repeat their revocations with remit recover
+revocations. API keys continue to work, but earlier revision tokens become invalid. The command asks
+for confirmation; use --yes in scripts.`,
 		Example: `  remit recover --data-dir /var/lib/remit --dry-run
   remit recover --data-dir /var/lib/remit
   remit recover --data-dir /var/lib/remit --yes`,
@@ -55,7 +53,7 @@ asks for confirmation; use --yes in scripts.`,
 			if _, err := os.Stat(dataDir); err != nil {
 				return &cli.Failure{Message: fmt.Sprintf("there is no data directory to recover from: %v", err), Cause: err}
 			}
-			compareWithBackup(cmd, dataDir)
+			compareSurvivor(cmd, dataDir, &source)
 			if dryRun {
 				return lookAtSurvivor(cmd, dataDir, output)
 			}
@@ -68,7 +66,7 @@ asks for confirmation; use --yes in scripts.`,
 			if err != nil {
 				return err
 			}
-			if output == cli.AsJSON {
+			if printLostTime(cmd, state); output == cli.AsJSON {
 				return cli.WriteIndented(cmd.OutOrStdout(), struct {
 					DataDir   string `json:"data_dir"`
 					ClusterID string `json:"cluster_id"`
@@ -84,38 +82,11 @@ asks for confirmation; use --yes in scripts.`,
 	cmd.Flags().StringVar(&dataDir, "data-dir", "", "data `directory` of the node")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the position of this node's log, without changing anything")
 	confirm.AddFlag(cmd)
+	source.AddPrivateKeyFlag(cmd)
 	cli.AddOutputFlag(cmd, &output)
 	cli.MarkDirectory(cmd, "data-dir")
 	cmd.AddCommand(newRecoverKeyCommand(&output))
 	return cmd
-}
-
-// comparisonTimeout is how long storage that is down can delay a recovery.
-const comparisonTimeout = 20 * time.Second
-
-// compareWithBackup warns if the continuous backup has writes that the survivor lacks. It never prevents a recovery.
-func compareWithBackup(cmd *cobra.Command, dataDir string) {
-	local, err := continuous.ReadLocalState(dataDir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return
-	}
-	survivor, unreadable := cluster.Inspect(dataDir)
-	if unreadable != nil { // the recovery reports that
-		return
-	}
-	var newest continuous.Range
-	if err == nil {
-		ctx, cancel := context.WithTimeout(cmd.Context(), comparisonTimeout)
-		defer cancel()
-		newest, err = local.Newest(ctx, fsm.ID(survivor.ClusterID))
-	}
-	if err != nil {
-		cmd.PrintErrf("warning: cannot compare this node with the backup: %v\nCheck that the backup has no revision above %d.\n", err, survivor.LastIndex)
-	} else if newest.Last.Revision > survivor.LastIndex {
-		cmd.PrintErrf("warning: this node ends at revision %d, but the backup has %s. Recovering from the node loses the revocations in between.\n"+
-			"To keep them, start a new cluster from the backup in %s instead, with --epoch %s\n",
-			survivor.LastIndex, newest.Last, cli.ShellWord(local.URL), newest.Epoch)
-	}
 }
 
 // lookAtSurvivor shows how far the log in a data folder goes.

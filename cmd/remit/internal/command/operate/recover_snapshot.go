@@ -3,6 +3,7 @@
 package operate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -29,6 +30,9 @@ type restoring struct {
 	memoryLimit uint64 // MiB
 	output      cli.Format
 	source      backupsource.Source
+	backupURL   string
+	dryRun      bool
+	regained    *clusterv1.LiftedRestrictions
 }
 
 // NewRecoverSnapshotCommand returns the command that prepares a data directory from a backup. It shares its settings with remit serve.
@@ -51,6 +55,9 @@ work, and a cluster key is added: the one in REMIT_ROOT_KEY, or else a random on
 to standard output and is shown only once. The command names the snapshot's outboxes, whose relays
 may stop until you run remit sync reset.
 
+The command first says from when on writes are lost. If the continuous backup has later ones, it lists
+the access that returns. remit recover revocations takes that away again.
+
 If the snapshot is corrupt or does not fit in memory, nothing is written.`,
 		Example: `  remit recover snapshot backup.remit --data-dir /var/lib/remit
   remit recover snapshot backup.remit --data-dir /var/lib/remit --tls-cert /etc/remit/node1.pem
@@ -66,7 +73,9 @@ If the snapshot is corrupt or does not fit in memory, nothing is written.`,
 	flags.BoolVar(&r.node.NoRateLimits, "no-rate-limits", false, "start the cluster without the snapshot's cluster-wide rate limits")
 	flags.Uint64Var(&r.memoryLimit, "memory-limit", 0, "memory limit in `MiB`; defaults to what the machine, the cgroup and GOMEMLIMIT allow")
 	flags.Var((*nodeconfig.MaxLevel)(&r.node.MaxLevel), "max-level", "start the cluster at this `level` instead of the highest; set it for remit serve too")
-	cli.OfferEnv(flags, "tls-cert", "root-key", "no-rate-limits", "memory-limit", "max-level")
+	flags.StringVar(&r.backupURL, "backup-url", "", "`URL` or directory of the continuous backup to compare a snapshot file with")
+	flags.BoolVar(&r.dryRun, "dry-run", false, "show who would regain access, without writing anything")
+	cli.OfferEnv(flags, "backup-url", "tls-cert", "root-key", "no-rate-limits", "memory-limit", "max-level")
 	cli.MarkFiles(flags, "tls-cert")
 	r.source.AddFlags(cmd)
 	cli.AddOutputFlag(cmd, &r.output)
@@ -76,7 +85,7 @@ If the snapshot is corrupt or does not fit in memory, nothing is written.`,
 
 // complete validates the flags, and derives the rest of the configuration from them.
 func (r *restoring) complete(cmd *cobra.Command) (err error) {
-	if r.node.DataDir == "" {
+	if r.node.DataDir == "" && !r.dryRun {
 		return cli.Usagef("--data-dir is required: specify the new node's data directory")
 	}
 	if err := nodeconfig.ValidateMemoryLimit(r.memoryLimit); err != nil {
@@ -110,13 +119,20 @@ func (r *restoring) run(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
-	restore := r.fromFile
 	if isContinuous {
-		restore = r.fromContinuous
+		r.backupURL = path
 	}
-	state, name, err := restore(cmd, path)
+	if r.dryRun {
+		return r.preview(cmd, path)
+	}
+	var name string
+	var loadErr error
+	state, err := node.RestoreState(cmd.Context(), func() (state *fsm.State, _ error) {
+		state, name, loadErr = r.load(cmd, path)
+		return state, loadErr
+	}, r.node)
 	if err != nil {
-		return err
+		return cmp.Or(loadErr, r.explain(cmp.Or(name, nameOfSource(path, isContinuous)), err))
 	}
 	outboxes := outboxesOf(state)
 	if r.output == cli.AsJSON {
@@ -127,7 +143,8 @@ func (r *restoring) run(cmd *cobra.Command, path string) error {
 			Revision  uint64                        `json:"revision"`
 			Key       string                        `json:"key,omitempty"`
 			Lifted    *clusterv1.LiftedRestrictions `json:"lifted,omitempty"`
-		}{r.node.DataDir, state.Cluster.String(), state.Epoch.String(), state.Revision, generated, outboxes})
+			Regained  *clusterv1.LiftedRestrictions `json:"regained,omitempty"`
+		}{r.node.DataDir, state.Cluster.String(), state.Epoch.String(), state.Revision, generated, outboxes, r.regained})
 	}
 	printOutboxes(cmd, state, outboxes)
 	done := fmt.Sprintf("restored %s as cluster %s, whose only member is the node in %s", name, state.Cluster, cli.Name(r.node.DataDir))
@@ -139,42 +156,65 @@ func (r *restoring) run(cmd *cobra.Command, path string) error {
 	return cli.PrintSecret(cmd, generated, done+"\nA cluster key was added.", "rm -r "+cli.ShellPath(r.node.DataDir), next)
 }
 
-// fromFile prepares the data directory, and returns its state and the name of the source.
-func (r *restoring) fromFile(cmd *cobra.Command, path string) (*fsm.State, string, error) {
-	in, name := cmd.InOrStdin(), "standard input"
-	if path != "-" {
-		file, err := cli.Await(cmd, cli.PipeNotice(path, "writes to", path), func() (*os.File, error) { return os.Open(path) })
-		if err != nil {
-			return nil, "", &cli.Failure{Message: fmt.Sprintf("cannot read the snapshot: %v", err), Cause: err}
-		}
-		defer func() { _ = file.Close() }() // it is only read
-		in, name = file, cli.Name(path)
-	}
-	if cli.IsTerminal(in) {
-		return nil, "", &cli.Failure{Message: fmt.Sprintf("a snapshot is binary data, and %s is a terminal", name), Hint: "specify a file name, or use a pipe"}
-	}
-	state, err := node.Restore(cmd.Context(), &meteredReader{in, cli.NewMeter(cmd, "read", 0)}, r.node)
+func (r *restoring) preview(cmd *cobra.Command, path string) error {
+	state, name, err := r.load(cmd, path)
 	if err != nil {
-		return nil, "", r.explain(name, err)
+		return err
 	}
+	if r.output == cli.AsJSON {
+		return cli.WriteIndented(cmd.OutOrStdout(), struct {
+			Lifted   *clusterv1.LiftedRestrictions `json:"lifted,omitempty"`
+			Regained *clusterv1.LiftedRestrictions `json:"regained,omitempty"`
+		}{outboxesOf(state), r.regained})
+	}
+	return cli.Printf(cmd, "dry run: would restore %s\n", name)
+}
+
+func nameOfSource(path string, isContinuous bool) string {
+	if isContinuous {
+		return "the backup" // a URL may contain a secret
+	} else if path == "-" {
+		return "standard input"
+	}
+	return cli.Name(path)
+}
+
+// load reads and compares the state to restore. It also returns a description of the source.
+func (r *restoring) load(cmd *cobra.Command, path string) (state *fsm.State, name string, err error) {
+	if isContinuous, _ := r.source.IsContinuous(path); isContinuous { // run has seen its error
+		loaded, err := r.source.Load(cmd, path, fsm.ID{})
+		if err != nil {
+			return nil, "", err
+		}
+		state, name = loaded.State, loaded.String()
+	} else {
+		name = nameOfSource(path, false)
+		if state, err = r.readFile(cmd, path, name); err != nil {
+			return nil, "", err
+		}
+	}
+	r.regained = r.compareRestored(cmd, r.backupURL, state)
 	return state, name, nil
 }
 
-func (r *restoring) fromContinuous(cmd *cobra.Command, location string) (*fsm.State, string, error) {
-	var loadErr error
-	name := "the backup"
-	state, err := node.RestoreState(cmd.Context(), func() (*fsm.State, error) {
-		loaded, err := r.source.Load(cmd, location, fsm.ID{})
-		if loadErr = err; err != nil {
-			return nil, err
+func (r *restoring) readFile(cmd *cobra.Command, path, name string) (*fsm.State, error) {
+	in := cmd.InOrStdin()
+	if path != "-" {
+		file, err := cli.Await(cmd, cli.PipeNotice(path, "writes to", path), func() (*os.File, error) { return os.Open(path) })
+		if err != nil {
+			return nil, &cli.Failure{Message: fmt.Sprintf("cannot read the snapshot: %v", err), Cause: err}
 		}
-		name = loaded.String()
-		return loaded.State, nil
-	}, r.node)
-	if loadErr == nil && err != nil {
-		return nil, "", r.explain(name, err)
+		defer func() { _ = file.Close() }() // it is only read
+		in = file
 	}
-	return state, name, loadErr
+	if cli.IsTerminal(in) {
+		return nil, &cli.Failure{Message: fmt.Sprintf("a snapshot is binary data, and %s is a terminal", name), Hint: "specify a file name, or use a pipe"}
+	}
+	state, err := node.ReadBackup(cmd.Context(), &meteredReader{in, cli.NewMeter(cmd, "read", 0)}, r.node.MemoryLimit)
+	if err != nil {
+		return nil, r.explain(name, err)
+	}
+	return state, nil
 }
 
 // outboxesOf returns the outboxes of a restored state, as remit snapshot restore reports them for an empty cluster, or nil.

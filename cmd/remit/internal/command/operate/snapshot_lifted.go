@@ -33,7 +33,7 @@ var liftedHeadings = []struct {
 	{fsm.RestrictionRoleConditions, "roles lose conditions"},
 	{fsm.RestrictionRequirement, "permissions lose requirements"},
 	{fsm.RestrictionReserved, "permissions are no longer reserved"},
-	{fsm.RestrictionResourceStop, "stops on resources lose permissions that the snapshot lacks"},
+	{fsm.RestrictionResourceStop, "stops on resources are lifted"},
 	{fsm.RestrictionExpiry, "expiries are removed or extended"},
 	{regainedGrant, "revoked grants return"},
 	{regainedMembership, "removed members return"},

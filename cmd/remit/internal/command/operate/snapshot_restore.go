@@ -97,7 +97,7 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 			fmt.Fprintln(cmd.ErrOrStderr(), "All other keys that are not in the snapshot stop working.")
 			organisations := organisationNames(b.state)
 			preview, err := previewLifted(cmd.Context(), client, b.state, hash, organisations)
-			if err != nil && dryRun {
+			if err != nil && dryRun { // which has no other result
 				return err
 			}
 			shown := preview
@@ -129,6 +129,9 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 			restored.Lifted = completeLifted(restored.Lifted, preview)
 			return c.Print(cmd, restored, func() error {
 				printLifted(cmd.ErrOrStderr(), "The restore lifted these restrictions. Reapply any that you still need:", restored.Lifted, organisations)
+				if len(restored.Lifted.GetRestrictions()) > 0 {
+					cmd.PrintErrln("To repeat the revocations since the snapshot, see remit recover revocations --help")
+				}
 				fmt.Fprintln(cmd.ErrOrStderr(), "Earlier revision tokens are no longer valid. Only the keys in the snapshot, and yours, work now.")
 				return cli.Printf(cmd, "restored %s at revision %d, in epoch %s\n",
 					file, restored.GetRevision(), restored.GetEpoch())

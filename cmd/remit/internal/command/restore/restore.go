@@ -1,4 +1,4 @@
-// Package restore has the command that restores one tenant.
+// Package restore has the commands that repair a running cluster from a backup.
 package restore
 
 import (
@@ -23,9 +23,10 @@ A tenant is a path and what it owns: the grants, closed resources, links and dis
 below it, and the roles and groups that are scoped there. What it has now and did not have then is
 removed. No record outside changes, and remit undo reverts the restore.
 
-Stops and grants of reserved permissions stay as they are. Expired access and links to other tenants
-are not restored. Principals that have nothing in the tenant now, and grants to everyone, return only
-with --readmit. The command lists all that it leaves out, and the effects on other tenants.
+Every stop that nobody has lifted stays or returns. Grants of reserved permissions stay as they are.
+Expired access and links to other tenants are not restored. Principals that have nothing in the tenant
+now, and grants to everyone, return only with --readmit. The command lists all that it leaves out, the
+restrictions that it reverts, and the effects on other tenants.
 
 If the source is from another cluster, the tenant moves here with its stops. That fails if the shared
 roles or permissions that it uses differ between the two.
@@ -57,5 +58,6 @@ interrupted, run it again.`,
 	flags.StringVar(&o.FromProject, "from-project", "", "`name` of the project in the source; defaults to that of --project")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "show what would change and what would be left out, without changing anything")
 	flags.BoolVar(&o.Readmit, "readmit", false, "also restore the access of principals that have nothing in the tenant now, and of everyone")
+	flags.BoolVar(&o.Hold, "hold", false, "stop everyone on the tenant first, and print the command that lifts only that stop")
 	return cmd
 }

@@ -5,7 +5,9 @@ package root
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/command/operate"
+	"github.com/remit-io/remit/cmd/remit/internal/command/restore"
 	"github.com/remit-io/remit/cmd/remit/internal/command/serve"
 )
 
@@ -13,8 +15,8 @@ import (
 
 func newServeCommand() *cobra.Command { return serve.NewCommand() }
 
-func newRecoverCommand() *cobra.Command {
+func newRecoverCommand(c *api.Connection) *cobra.Command {
 	cmd := operate.NewRecoverCommand()
-	cmd.AddCommand(operate.NewRecoverSnapshotCommand())
+	cmd.AddCommand(operate.NewRecoverSnapshotCommand(), restore.NewRevocationsCommand(c))
 	return cmd
 }

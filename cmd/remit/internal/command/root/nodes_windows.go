@@ -4,12 +4,20 @@ import (
 	"errors"
 
 	"github.com/spf13/cobra"
+
+	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/cmd/remit/internal/command/restore"
 )
 
 // Files of a node are locked, synced and given away in ways that Windows does not have.
 
-func newServeCommand() *cobra.Command   { return elsewhere("serve") }
-func newRecoverCommand() *cobra.Command { return elsewhere("recover") }
+func newServeCommand() *cobra.Command { return elsewhere("serve") }
+
+func newRecoverCommand(c *api.Connection) *cobra.Command {
+	cmd := elsewhere("recover")
+	cmd.AddCommand(restore.NewRevocationsCommand(c))
+	return cmd
+}
 
 // elsewhere is a command that says where it runs.
 func elsewhere(name string) *cobra.Command {

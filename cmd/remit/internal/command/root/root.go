@@ -79,7 +79,7 @@ func sections() []section {
 			"join": patient(operate.NewJoinCommand), "leave": patient(operate.NewLeaveCommand),
 			"transfer-leadership": patient(operate.NewTransferCommand), "promote": patient(operate.NewPromoteCommand),
 			"demote": patient(operate.NewDemoteCommand), "snapshot": patient(operate.NewSnapshotCommand),
-			"verify": patient(operate.NewVerifyCommand), "backup": patient(operate.NewBackupCommand), "recover": newRecoverCommand,
+			"verify": patient(operate.NewVerifyCommand), "backup": patient(operate.NewBackupCommand), "recover": with(newRecoverCommand),
 		}},
 		{"", commands{"version": newVersionCommand}},
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/plantext"
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/proto/reason"
@@ -95,11 +96,11 @@ func (r *restore) apply(p *plan) error {
 		})
 		switch why := reason.Of(err); {
 		case err == nil:
-			at, err := parsePosition(applied.Token)
+			at, err := api.ParsePosition(applied.Token)
 			if err != nil {
 				return err
 			}
-			w.own[at.revision], p.Revision, p.Operation, p.Token = true, at.revision, operation, applied.Token
+			w.own[at.Revision], p.Revision, p.Operation, p.Token = true, at.Revision, operation, applied.Token
 			p.Applied, limit, attempts = p.Applied+n, min(2*limit, batchSteps), 0
 		case (why == "CHANGED_SINCE" || why == "NAMES_CHANGED") && attempts < maxAttempts:
 			if attempts++; attempts > patientAttempts {
@@ -187,7 +188,7 @@ func (p *plan) skip(d *planner.Difference, err error) error {
 		p.steps = slices.DeleteFunc(p.steps, func(step *planner.Difference) bool { return step == d })
 	default:
 		failed := cli.Hinted(err, "")
-		failed.Message, failed.Hint = "cannot "+changeOf(d).String()+": "+cli.InShellWords(message), strings.TrimSpace(failed.Hint)
+		failed.Message, failed.Hint = "cannot "+plantext.ChangeOf(d).String()+": "+cli.InShellWords(message), strings.TrimSpace(failed.Hint)
 		return failed
 	}
 	return nil
@@ -206,7 +207,7 @@ func (r *restore) explain(p *plan, err error, isUncertain bool) error {
 		hint += "; those who have lost all their access by now will need --readmit"
 	}
 	if p.Applied > 0 {
-		hint += "\nto undo this part: " + r.undoCommand(p)
+		hint += "\nto undo this part: " + r.undoCommand(p.Revision)
 	}
 	done := fmt.Sprintf("%d of %s applied", p.Applied, cli.Count(len(p.steps), "change"))
 	if isUncertain {
@@ -221,6 +222,6 @@ func failure(prefix string, err error, hint string) error {
 	return failed
 }
 
-func (r *restore) undoCommand(p *plan) string {
-	return r.c.Command("undo", []string{strconv.FormatUint(p.Revision, 10)})
+func (r *restore) undoCommand(revision uint64) string {
+	return r.c.Command("undo", []string{strconv.FormatUint(revision, 10)})
 }

@@ -1,8 +1,6 @@
 package tenantrestore_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -12,68 +10,24 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/cluster/clustertest"
-	"github.com/remit-io/remit/cmd/remit/internal/backup"
-	"github.com/remit-io/remit/cmd/remit/internal/backup/objectstore"
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/testing/clitest"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/scripts/framework/testsize"
-	"github.com/remit-io/remit/server/node"
 )
-
-// A lateBackup is a continuous backup to a directory, which takes its snapshot when the test has set the stage.
-type lateBackup struct {
-	node.Backup
-	dir     string
-	started chan struct{}
-}
-
-func newBackup(t *testing.T) *lateBackup {
-	keyFile, dir := filepath.Join(t.TempDir(), "backup.key"), t.TempDir()
-	keys, err := backup.ParsePublicKeys(clitest.Field(t, "backup keygen "+keyFile, "public_key"))
-	store, openErr := objectstore.Open(dir)
-	if err := errors.Join(err, openErr); err != nil {
-		t.Fatal(err)
-	}
-	clitest.Setenv(t, "REMIT_BACKUP_PRIVATE_KEY_FILE", keyFile)
-	uploader := backup.NewUploader(backup.Config{Store: store, Keys: keys, Interval: 60 * time.Millisecond})
-	return &lateBackup{uploader, dir, make(chan struct{})}
-}
-
-func (b *lateBackup) attach(config *node.Config) {
-	config.Backup, config.BackupBuffer = b, backup.DefaultBuffer
-}
-
-func (b *lateBackup) Run(ctx context.Context, source node.BackupSource) {
-	select {
-	case <-b.started:
-		b.Backup.Run(ctx, source)
-	case <-ctx.Done():
-	}
-}
-
-func (b *lateBackup) start(t *testing.T) {
-	close(b.started)
-	clustertest.WaitFor(t, "the first snapshot", func() bool {
-		found, _ := filepath.Glob(filepath.Join(b.dir, "*", "*", "snapshots", "*.age"))
-		return len(found) > 0
-	})
-}
-
-func awaitBackup(t *testing.T) { clitest.Eventually(t, "up to date at revision", "status") }
 
 func TestContinuousBackup(t *testing.T) {
 	t.Parallel()
-	b := newBackup(t)
-	clitest.StartTenants(t, b.attach)
-	b.start(t)
+	b := clitest.NewBackup(t)
+	clitest.StartTenants(t, b.Attach)
+	b.Start(t)
 	stage(t, "grant cleo --role viewer --on /ws/1")
 	then, revision, at := policy(t, "/ws/1"), clitest.LastRevision(t), time.Now()
 	clustertest.WaitFor(t, "the next millisecond", func() bool { return time.Since(at) > time.Millisecond })
 	stage(t, "grant dora --role viewer --on /ws/1; resource remove /ws/1 --yes")
-	awaitBackup(t)
-	restore := "restore --on /ws/1 --readmit --yes --from " + b.dir
+	clitest.AwaitBackup(t)
+	restore := "restore --on /ws/1 --readmit --yes --from " + b.Dir
 	says(t, cli.ExitError, restore, "the source has nothing on or below /ws/1", "--at")
 	for _, moment := range []string{revision, at.Format(time.RFC3339Nano)} {
 		stage(t, "resource remove /ws/1 --yes")
@@ -90,8 +44,8 @@ func TestContinuousBackup(t *testing.T) {
 // TestAmongManyTenants_Long restores one of 100,000 tenants in a nightly run, from a snapshot that 100,000 log entries follow.
 func TestAmongManyTenants_Long(t *testing.T) {
 	const writers = 32
-	size, b := min(testsize.Of(100, 100_000), 100_000), newBackup(t)
-	n := clitest.StartTenants(t, b.attach).Node
+	size, b := min(testsize.Of(100, 100_000), 100_000), clitest.NewBackup(t)
+	n := clitest.StartTenants(t, b.Attach).Node
 	clitest.Setenv(t, "REMIT_ADDR", n.GRPCAddr())
 	var changes []*changesv1.Change
 	for i := 3; i <= size; i++ {
@@ -100,7 +54,7 @@ func TestAmongManyTenants_Long(t *testing.T) {
 			clitest.GrantRole("group:eng@"+on, "viewer", on), clitest.GrantRole(user+"a", "reviewer@"+on, on+"/doc"), clitest.GrantRole(user+"d", "viewer", on+"/doc"))
 	}
 	n.Apply(changes...)
-	b.start(t)
+	b.Start(t)
 
 	var next atomic.Int64
 	var writing sync.WaitGroup
@@ -119,14 +73,14 @@ func TestAmongManyTenants_Long(t *testing.T) {
 	writing.Wait()
 	then, revision := policy(t, "/ws/1"), clitest.LastRevision(t)
 	stage(t, "resource remove /ws/1 --yes; principal remove user:10a --yes; resource remove /ws/11 --yes; grant anna --role viewer --on /ws/12")
-	awaitBackup(t)
-	if found, _ := filepath.Glob(filepath.Join(b.dir, "*", "*", "snapshots", "*.age")); len(found) != 1 {
+	clitest.AwaitBackup(t)
+	if found, _ := filepath.Glob(filepath.Join(b.Dir, "*", "*", "snapshots", "*.age")); len(found) != 1 {
 		t.Fatalf("the backup has the snapshots %q, want only the first", found)
 	}
 	before := factsOf(loadProject(t, save(t)))
 
 	started := time.Now()
-	says(t, cli.ExitOK, fmt.Sprintf("restore --on /ws/1 --from %s --at %s --readmit --yes", b.dir, revision), "restored /ws/1: 6 changes")
+	says(t, cli.ExitOK, fmt.Sprintf("restore --on /ws/1 --from %s --at %s --readmit --yes", b.Dir, revision), "restored /ws/1: 6 changes")
 	clustertest.Within(t, fmt.Sprintf("one of %d tenants with %d records was restored", size, len(before)), time.Since(started), time.Minute)
 
 	expectPolicy(t, "/ws/1", then)

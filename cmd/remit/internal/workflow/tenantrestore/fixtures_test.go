@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/testing/clitest"
 )
 
@@ -40,17 +39,7 @@ func expectPolicy(t *testing.T, on, want string) {
 	}
 }
 
-// expectAccess takes checks such as "anna read /ws/1", separated by semicolons. One that begins with ! must be denied.
-func expectAccess(t *testing.T, checks string) {
-	t.Helper()
-	for check := range strings.SplitSeq(checks, ";") {
-		text, isDenied := strings.CutPrefix(strings.TrimSpace(check), "!")
-		words := strings.Fields(text)
-		if got := clitest.Remit(t, "check", words[0], words[1], "--on", words[2]); got.Code == cli.ExitError || (got.Code != cli.ExitOK) != isDenied {
-			t.Errorf("%s: %+v", check, got)
-		}
-	}
-}
+var expectAccess = clitest.ExpectAccess
 
 // says runs a command, and looks for texts in its output.
 func says(t *testing.T, code int, command string, texts ...string) string {

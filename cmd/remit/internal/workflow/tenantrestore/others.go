@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/plantext"
 	"github.com/remit-io/remit/index"
 )
 
@@ -23,7 +24,7 @@ func effectsOnOthers(c *planner.Comparison, steps []*planner.Difference, inbound
 	s, byParent := newSpread(c, steps), map[string][]*planner.Difference{}
 	add := func(link planner.Record, steps []*planner.Difference) {
 		if len(steps) > 0 {
-			shown := changesOf(steps[:min(len(steps), maxCrossingChanges)])
+			shown := plantext.ChangesOf(steps[:min(len(steps), maxCrossingChanges)])
 			all = append(all, crossing{
 				Resource: link.Resource, Parent: link.Name, Changes: shown, MoreChanges: len(steps) - len(shown), isOutbound: !t.has(link.Name),
 			})

@@ -10,13 +10,15 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/plantext"
 	"github.com/remit-io/remit/fsm"
 )
 
 // A plan has the steps of a restore, and the report about them.
 type plan struct {
 	report
-	steps []*planner.Difference // safe to interrupt after each
+	desired planner.State
+	steps   []*planner.Difference // safe to interrupt after each
 	// roleIDs has those of the granted shared roles by name, so that a concurrent rename cannot substitute another.
 	roleIDs map[string]string
 	// readAt is when the tenant was read, with the token.
@@ -43,7 +45,6 @@ var (
 type builder struct {
 	*shared
 	*plan
-	desired planner.State
 	types   api.Types // only if they are enforced
 	clock   planner.Expiry
 	present map[string]bool // the principals that have something in the tenant now
@@ -51,7 +52,7 @@ type builder struct {
 
 func (r *restore) plan(from *source) (*plan, error) {
 	p := &plan{report: report{Tenant: string(r.tenant), Source: from.description, IsMove: from.isMove, Readmit: r.Readmit, DryRun: r.DryRun},
-		roleIDs: map[string]string{}, readAt: time.Now()}
+		desired: planner.NewState(), roleIDs: map[string]string{}, readAt: time.Now()}
 	now, err := r.readContents()
 	if err != nil {
 		return nil, err
@@ -64,7 +65,7 @@ func (r *restore) plan(from *source) (*plan, error) {
 	if err != nil && !api.IsTooOld(err) {
 		return nil, err
 	}
-	b := &builder{shared: newShared(r, from, now), plan: p, desired: planner.NewState(), clock: planner.ExpiryAt(p.readAt)}
+	b := &builder{shared: newShared(r, from, now), plan: p, clock: planner.ExpiryAt(p.readAt)}
 	if p.token = now.Token; types.AreEnforced() {
 		b.types = types
 	}
@@ -101,7 +102,7 @@ func (b *builder) noteRelays() {
 				"until a relay delivers its rows to this project")
 		case kind == "outbox":
 			b.Notes = append(b.Notes, "an outbox ("+cli.Name(name)+") feeds the project: revocations that it has delivered for the tenant since are "+
-				"reverted until you run remit sync reconcile")
+				"reverted until you run remit sync reconcile; --hold keeps everyone out meanwhile")
 		default:
 			b.Notes = append(b.Notes, "a mapping ("+cli.Name(name)+") feeds the project: its relay resets mapped records to what the tables say, "+
 				"so restore the tenant's rows too")
@@ -116,6 +117,9 @@ func (b *builder) noteSteps() {
 	for _, d := range b.steps {
 		if d.Kind == planner.Grant && d.IsRole && !d.Restricts() {
 			granted = append(granted, d.Name)
+		}
+		if d.Action == planner.Open || d.Action == planner.Extend || d.Action == planner.Widen {
+			b.Lifted = append(b.Lifted, plantext.ChangeOf(d))
 		}
 		replaces = replaces || d.Action == planner.Remove
 	}

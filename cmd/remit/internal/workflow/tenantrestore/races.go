@@ -11,12 +11,12 @@ import (
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 )
 
-// eachEvent visits the tenant's history, newest first, until visit returns false. It returns the first page, whose token is that of the
+// eachEvent visits the history of a path, newest first, until visit returns false. It returns the first page, whose token is that of the
 // read. With maxChanges 0, events have all their changes.
-func (r *restore) eachEvent(maxChanges uint32, visit func(*historyv1.Event) bool) (first *historyv1.ListEventsResponse, err error) {
+func (r *restore) eachEvent(path string, maxChanges uint32, visit func(*historyv1.Event) bool) (first *historyv1.ListEventsResponse, err error) {
 	const pageEvents = 20
 	request := &historyv1.ListEventsRequest{
-		ProjectName: r.c.Project, ResourceUri: string(r.tenant), MaxChanges: maxChanges, Pagination: api.Page(2),
+		ProjectName: r.c.Project, ResourceUri: path, MaxChanges: maxChanges, Pagination: api.Page(2),
 		Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
 	}
 	for {
@@ -54,20 +54,20 @@ type watch struct {
 
 // check reads the history since the last check.
 func (w *watch) check() error {
-	since, err := parsePosition(w.token)
+	since, err := api.ParsePosition(w.token)
 	if err != nil {
 		return err
 	}
 	var conflict *historyv1.Event
 	started, hasOthers := time.Now(), false
 	scan := func(maxChanges uint32) (*historyv1.ListEventsResponse, error) {
-		return w.eachEvent(maxChanges, func(event *historyv1.Event) bool {
-			if event.Revision > since.revision && !w.own[event.Revision] {
+		return w.eachEvent(string(w.tenant), maxChanges, func(event *historyv1.Event) bool {
+			if event.Revision > since.Revision && !w.own[event.Revision] {
 				if hasOthers = true; w.conflictsWith(event) {
 					conflict = event
 				}
 			}
-			return event.Revision > since.revision && conflict == nil
+			return event.Revision > since.Revision && conflict == nil
 		})
 	}
 	page, err := scan(1) // the restore's own events are large
@@ -77,10 +77,10 @@ func (w *watch) check() error {
 	if err != nil {
 		return err
 	}
-	switch now, err := parsePosition(page.Token); {
+	switch now, err := api.ParsePosition(page.Token); {
 	case err != nil:
 		return err
-	case now.epoch != since.epoch:
+	case now.Epoch != since.Epoch:
 		return &cli.Failure{Message: "the whole cluster was restored meanwhile"}
 	case conflict != nil:
 		return &cli.Failure{

@@ -6,6 +6,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/plantext"
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 )
@@ -40,9 +41,9 @@ func (b *builder) admit() {
 		}
 	}
 	for _, principal := range slices.Sorted(maps.Keys(gains)) {
-		entry := readmission{holder: holderOf(principal)}
+		entry := readmission{Holder: plantext.HolderOf(principal)}
 		for _, r := range slices.SortedFunc(slices.Values(gains[principal]), planner.Record.Compare) {
-			entry.Records = append(entry.Records, recordOf(r, b.desired.Records[r].Until))
+			entry.Records = append(entry.Records, plantext.RecordOf(r, b.desired.Records[r].Until))
 			if b.Readmit {
 				continue
 			}

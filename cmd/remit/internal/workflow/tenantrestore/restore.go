@@ -13,6 +13,9 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/backup/backupsource"
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/plantext"
+	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
@@ -22,7 +25,7 @@ type Options struct {
 	On                              cli.Resource
 	From, Organisation, FromProject string
 	Backup                          backupsource.Source
-	DryRun, Readmit                 bool
+	DryRun, Readmit, Hold           bool
 	Confirm                         cli.Confirmation
 }
 
@@ -116,20 +119,43 @@ func (r *restore) execute(p *plan) error {
 	if err := r.Confirm.Agree(r.cmd, fmt.Sprintf("Restore %s with %s?", name, changes), fmt.Sprintf("this restores %s with %s", name, changes)); err != nil {
 		return err
 	}
+	if r.Hold {
+		release, err := r.hold(p)
+		if err != nil {
+			return failure("nothing was restored: cannot stop everyone on "+name+": ", err, "")
+		}
+		defer r.cmd.PrintErrln(release)
+	}
 	known := len(p.LeftOut)
 	err := r.apply(p)
 	if r.c.Output == cli.AsJSON {
 		return err
 	}
-	lines := section("also left out", cli.Map(p.LeftOut[known:], omission.String))
+	lines := plantext.Section("also left out", cli.Map(p.LeftOut[known:], omission.String))
 	if err == nil {
 		lines = append(lines, fmt.Sprintf("restored %s: %s", name, cli.Count(p.Applied, "change")))
 	}
 	if err == nil && p.Applied > 0 {
-		lines = append(lines, "to undo: "+r.undoCommand(p))
+		lines = append(lines, "to undo: "+r.undoCommand(p.Revision))
 	}
 	if failed := cli.WriteLines(r.cmd, lines); err == nil {
 		err = failed
 	}
 	return err
+}
+
+// hold stops everyone on the tenant, and says how to release it. That is an undo, which lifts no other stop, and conflicts if somebody has
+// placed the same one meanwhile.
+func (r *restore) hold(p *plan) (release string, _ error) {
+	stop := &planner.Difference{Action: planner.Stop, Record: planner.Record{Kind: planner.StoppedOn, Principal: fsm.Everyone, Resource: p.Tenant}}
+	if p.desired.Has(stop.Record) {
+		return "--hold has added no stop, because everyone is stopped on " + cli.Name(p.Tenant) + " anyway", nil
+	}
+	applied, err := r.changes.Apply(r.cmd.Context(), &changesv1.ApplyRequest{ProjectName: r.c.Project, Changes: []*changesv1.Change{stop.Change()}})
+	if err != nil {
+		return "", err
+	}
+	at, err := api.ParsePosition(applied.Token)
+	p.HoldRevision = at.Revision
+	return "everyone is stopped on " + cli.Name(p.Tenant) + "; to release it: " + r.undoCommand(at.Revision), err
 }

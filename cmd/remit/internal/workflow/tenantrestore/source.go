@@ -2,10 +2,9 @@ package tenantrestore
 
 import (
 	"cmp"
-	"encoding/base64"
-	"encoding/binary"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
@@ -20,9 +19,12 @@ type source struct {
 	description  string
 	organisation *fsm.Organisation
 	project      *fsm.Project
+	epoch        fsm.Epoch
+	revision     uint64
+	changed      time.Time // of its last change
 	// isMove says that it is from another cluster, organisation or project, where names mean what that project defines.
 	isMove bool
-	// isOwnOrganisation is also true for a copy of the organisation, as in the cluster that this one was recovered from.
+	// isOwnOrganisation is also true for a copy of the organisation, as in another cluster that started from the same backup.
 	isOwnOrganisation bool
 	// isOwnProject likewise.
 	isOwnProject bool
@@ -33,16 +35,18 @@ func (r *restore) openSource() (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	here, err := parsePosition(me.Token)
+	here, err := api.ParsePosition(me.Token)
 	if err != nil {
 		return nil, err
 	}
-	loaded, err := r.Backup.Load(r.cmd, r.From, here.cluster)
+	ancestors := api.Ancestors(me)
+	loaded, err := r.Backup.Load(r.cmd, r.From, here.Cluster, ancestors...)
 	if err != nil {
 		return nil, err
 	}
 	state, s, own := loaded.State, &source{description: loaded.String()}, me.GetOrganisation().GetId()
-	if s.organisation, err = r.chooseOrganisation(state, own, state.Cluster == here.cluster); err != nil {
+	s.epoch, s.revision, s.changed = state.Epoch, state.Revision, time.UnixMilli(state.LastChanged())
+	if s.organisation, err = r.chooseOrganisation(state, own, loaded.IsOwn); err != nil {
 		return nil, err
 	}
 	name := cmp.Or(r.FromProject, r.c.Project)
@@ -54,7 +58,7 @@ func (r *restore) openSource() (*source, error) {
 	}
 	s.isOwnOrganisation = s.organisation.ID.String() == own
 	s.isOwnProject = s.isOwnOrganisation && name == r.c.Project
-	s.isMove = !s.isOwnProject || state.Cluster != here.cluster
+	s.isMove = !s.isOwnProject || !loaded.IsOwn
 	if s.contents = contentsIn(s.project, r.tenant); s.isEmpty() {
 		return nil, &cli.Failure{
 			Message: fmt.Sprintf("nothing changed: the source has nothing on or below %s in the project %s", cli.Name(string(r.tenant)), cli.Name(name)),
@@ -99,20 +103,4 @@ func (r *restore) chooseOrganisation(state *fsm.State, own string, isSameCluster
 		names = append(names, fmt.Sprintf("and %d more", len(all)-shown))
 	}
 	return nil, &cli.Failure{Message: problem, Hint: "choose one with --from-organisation: " + strings.Join(names, ", ")}
-}
-
-// A position is the content of a revision token. Only cluster keys can ask for a cluster's ID, but every response has a token.
-type position struct {
-	cluster, epoch fsm.ID
-	revision       uint64
-}
-
-// parsePosition reads the format that the SDKs rely on too.
-func parsePosition(token string) (position, error) {
-	const version, size = 1, 1 + 16 + 16 + 8 + 4
-	b, err := base64.RawURLEncoding.DecodeString(token)
-	if err != nil || len(b) != size || b[0] != version {
-		return position{}, fmt.Errorf("this version of remit cannot read the node's revision token %q: upgrade it", token)
-	}
-	return position{fsm.ID(b[1:17]), fsm.ID(b[17:33]), binary.BigEndian.Uint64(b[33:41])}, nil
 }

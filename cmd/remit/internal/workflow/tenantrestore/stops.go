@@ -6,59 +6,76 @@ import (
 	"strings"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
-	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
-	historyv1 "github.com/remit-io/remit/proto/history/v1"
 )
 
 var stopsStay = &obstacle{"STOP", "stops stay as they are"}
 
-// addStops adds the source's stops that the tenant needs. No current stop is ever lifted.
+// addStops adds the stops that the tenant needs. No current stop is ever lifted.
 //
-// A moved tenant brings all of them. Within a project, a stop returns if it went with its resource, and was not lifted on purpose.
-// Otherwise, restoring that resource would give a suspended member more than they had at any time.
+// A moved tenant brings all of the source's. Within a project, every stop returns that nobody has lifted, at each path that its resource has
+// had since. Otherwise, restoring that resource would give a suspended member more than they had at any time.
 func (b *builder) addStops() {
 	stops := slices.DeleteFunc(b.from.sorted(), func(r planner.Record) bool { return r.Kind != planner.StoppedOn })
 	if b.from.isMove {
 		stops = append(stops, b.stopsFromOutside()...)
 		b.noteStopsLeftBehind()
-	} else {
-		b.noteStopsAbove()
-	}
-	var gone []planner.Record
-	for _, then := range stops {
-		r := then
-		if r.Principal = b.principal(then.Principal).name; r.Name != "" {
-			r.Name = b.permission(then.Name).GetName()
+		for _, then := range stops {
+			if r, exists := b.translateStop(then); exists {
+				b.desired.Put(r, nil)
+			}
 		}
-		switch {
-		case r.Principal == "":
-			b.leaveOut(then, 0, b.principal(then.Principal).obstacle)
-		case r.Name == "" && then.Name != "":
-			b.leaveOut(then, 0, missing("permission", then.Name))
-		case b.now.Has(r) || b.now.Has(fullStop(r)):
-		case b.from.isMove:
-			b.desired.Put(r, nil)
-		default:
-			gone = append(gone, r)
-		}
-	}
-	if len(gone) == 0 {
 		return
 	}
-	lifted, usedNow, usedAfter := b.liftedStops(gone), inUse(b.now.State), inUse(b.desired)
-	for _, r := range gone {
-		isLifted, isKnown := lifted[r]
-		if !isKnown { // assume a removal if its principal or its resource comes back
-			isLifted = !b.isReadmitted(r.Principal) && (usedNow[r.Resource] || !usedAfter[r.Resource])
+	b.noteStopsAbove()
+	trail, usedNow, usedAfter := b.traceStops(), inUse(b.now.State), inUse(b.desired)
+	for _, then := range stops {
+		r, exists := b.translateStop(then)
+		if !exists {
+			continue
 		}
-		if isLifted {
+		key := b.stopKey(r)
+		outcome := trail.fates[key].outcome
+		if outcome == unknown && (b.isReadmitted(r.Principal) || !usedNow[r.Resource] && usedAfter[r.Resource]) { // as after a removal
+			trail.fates[key] = fate{outcome: standing}
+		} else if outcome != standing {
 			b.leaveOut(r, 0, stopsStay)
-		} else {
+		}
+	}
+	b.copyStopsAsSplit(trail)
+	for key, f := range trail.fates {
+		if f.outcome != standing || !b.restore.tenant.has(key.On) {
+			continue
+		}
+		r := planner.Record{Kind: planner.StoppedOn, Principal: key.Who, Resource: key.On}
+		if key.ID != (fsm.ID{}) {
+			if r.Name = b.getPermission(key.ID.String()).GetName(); r.Name == "" { // a deleted permission gives nothing
+				continue
+			}
+		}
+		if b.desired.Put(r, nil); !b.now.Has(r) { // a later rename of its principal has not copied it
+			r.Principal = cmp.Or(b.principal(r.Principal).name, r.Principal)
 			b.desired.Put(r, nil)
 		}
 	}
+}
+
+// translateStop returns a stop of the source under its current names, or leaves it out.
+func (b *builder) translateStop(then planner.Record) (r planner.Record, exists bool) {
+	r = then
+	if r.Principal = b.principal(then.Principal).name; r.Name != "" {
+		r.Name = b.permission(then.Name).GetName()
+	}
+	switch {
+	case r.Principal == "":
+		b.leaveOut(then, 0, b.principal(then.Principal).obstacle)
+	case r.Name == "" && then.Name != "":
+		b.leaveOut(then, 0, missing("permission", then.Name))
+	default:
+		exists = true
+	}
+	return r, exists
 }
 
 // inUse returns the paths that have a grant or a link on or below them.
@@ -145,36 +162,4 @@ func (b *builder) noteStopsLeftBehind() {
 		b.Notes = append(b.Notes, "left out "+cli.Count(left, "project-wide stop")+" of principals without stored access to the tenant: "+
 			"if your checks send groups, repeat here what remit stop --list shows for the source")
 	}
-}
-
-// liftedStops says whether each of some stops was last lifted on purpose, or went with a resource. It omits those that the history lacks.
-func (b *builder) liftedStops(stops []planner.Record) map[planner.Record]bool {
-	lifted, endedBy := map[planner.Record]bool{}, map[planner.Record][]planner.Record{}
-	for _, r := range stops {
-		if endedBy[r] = append(endedBy[r], r); r.Name != "" {
-			endedBy[fullStop(r)] = append(endedBy[fullStop(r)], r)
-		}
-	}
-	_, err := b.eachEvent(0, func(event *historyv1.Event) bool {
-		if len(event.Undoes) > 0 { // undoing an earlier restore is no decision about its stops
-			return true
-		}
-		for _, c := range event.Changes {
-			if c.Type != historyv1.RecordType_RESOURCE_STOP || c.Action != historyv1.Action_STARTED {
-				continue
-			}
-			for started := range planner.Stops(cli.HolderOf(c), c.ResourceUri, cli.Names(c.Permissions)) {
-				for _, r := range endedBy[started] {
-					if _, isKnown := lifted[r]; !isKnown {
-						lifted[r] = c.Cause == nil
-					}
-				}
-			}
-		}
-		return len(lifted) < len(stops)
-	})
-	if !api.IsDenied(err) {
-		b.err = cmp.Or(b.err, err)
-	}
-	return lifted
 }

@@ -1,0 +1,115 @@
+//go:build !windows
+
+package operate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remit-io/remit/cluster"
+	continuous "github.com/remit-io/remit/cmd/remit/internal/backup"
+	"github.com/remit-io/remit/cmd/remit/internal/backup/backupsource"
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/cli/nodeconfig"
+	"github.com/remit-io/remit/fsm"
+	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
+	"github.com/remit-io/remit/server"
+)
+
+// A recovery is compared with the continuous backup before it happens. A comparison that fails is only a warning.
+
+// comparisonTimeout is how long storage that is down can delay a recovery from a survivor.
+const comparisonTimeout = 20 * time.Second
+
+// compareSurvivor warns if the continuous backup has writes that the survivor lacks.
+func compareSurvivor(cmd *cobra.Command, dataDir string, source *backupsource.Source) {
+	local, err := continuous.ReadLocalState(dataDir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return
+	}
+	survivor, unreadable := cluster.Inspect(dataDir)
+	if unreadable != nil { // the recovery reports that
+		return
+	}
+	var newest continuous.Range
+	if err == nil {
+		ctx, cancel := context.WithTimeout(cmd.Context(), comparisonTimeout)
+		defer cancel()
+		newest, err = local.Newest(ctx, fsm.ID(survivor.ClusterID))
+	}
+	if err != nil {
+		cmd.PrintErrf("warning: cannot compare this node with the backup: %v\nCheck that the backup has no revision above %d.\n", err, survivor.LastIndex)
+	}
+	if err != nil || newest.Last.Revision <= survivor.LastIndex {
+		return
+	}
+	cmd.PrintErrf("warning: this node ends at revision %d, but the backup has %s. Recovering from the node loses the revocations in between.\n"+
+		"To keep them, start a new cluster from the backup in %s instead, with --epoch %s\n",
+		survivor.LastIndex, newest.Last, cli.ShellWord(local.URL), newest.Epoch)
+	line, err := source.OpenTimeline(cmd, local.URL, newest.Epoch)
+	var state *fsm.State
+	if err == nil {
+		state, err = line.StateAt(cmd.Context(), survivor.LastIndex)
+	}
+	if err == nil {
+		_, err = printRegained(cmd, line, state, nodeconfig.LimitMemory(0, slog.New(slog.DiscardHandler)))
+	}
+	warnIfUncompared(cmd, err)
+}
+
+// compareRestored says who regains access if a cluster starts from a state, and returns that. The location may be empty.
+func (r *restoring) compareRestored(cmd *cobra.Command, location string, state *fsm.State) (regained *clusterv1.LiftedRestrictions) {
+	if location != "" {
+		line, err := r.source.OpenTimeline(cmd, location, state.Epoch)
+		if err == nil {
+			regained, err = printRegained(cmd, line, state, r.node.MemoryLimit)
+		}
+		warnIfUncompared(cmd, err)
+	}
+	printLostTime(cmd, state)
+	return regained
+}
+
+func warnIfUncompared(cmd *cobra.Command, err error) {
+	if err != nil {
+		cmd.PrintErrf("warning: cannot tell who regains access: %v\n", err)
+	}
+}
+
+// printRegained compares a state with the newest of its timeline.
+func printRegained(cmd *cobra.Command, line *backupsource.Timeline, state *fsm.State, memoryLimit uint64) (*clusterv1.LiftedRestrictions, error) {
+	if line.IsCut {
+		cmd.PrintErrf("warning: the backup has writes after %s, but cannot restore them, because an object is missing\n", line.Newest)
+	}
+	if line.Newest.Revision <= state.Revision {
+		return nil, nil
+	}
+	if memoryLimit > 0 && uint64(state.Bytes()+state.HistoryBytes()) > memoryLimit/4 { // running out would end the recovery
+		return nil, errors.New("the backup's newest state may not fit in memory beside this one: run a dry run on a larger machine")
+	}
+	newest, err := line.StateAt(cmd.Context(), line.Newest.Revision)
+	if err != nil {
+		return nil, err
+	}
+	state = state.AfterRestore(state, time.Now().UnixMilli()) // without what has expired
+	regained := server.DescribeLifted(newest, state)
+	addRegained(regained, newest, state)
+	printLifted(cmd.ErrOrStderr(), fmt.Sprintf("Compared with %s in the backup, the recovery gives this access back:", line.Newest),
+		regained, organisationNames(state))
+	return regained, nil
+}
+
+func printLostTime(cmd *cobra.Command, state *fsm.State) {
+	since := fmt.Sprint("revision ", state.Revision)
+	if changed := state.LastChanged(); changed != 0 {
+		since = continuous.Point{Revision: state.Revision, Time: time.UnixMilli(changed)}.String()
+	}
+	cmd.PrintErrf("Any writes after %s are lost, including revocations and stops.\n", since)
+	cmd.PrintErrln("To repeat those before applications return, start the node with --hold, and see remit recover revocations --help")
+}

@@ -1,0 +1,133 @@
+package revocations
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/fsm"
+	historyv1 "github.com/remit-io/remit/proto/history/v1"
+	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
+	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
+	"github.com/remit-io/remit/server/events"
+)
+
+func (r *repair) readSources() (err error) {
+	if r.From == "" && len(r.AuditLogs) == 0 {
+		return r.readHistory()
+	}
+	covered := r.loss.base.Revision
+	if r.From != "" {
+		covered, err = r.readBackup()
+	}
+	if err == nil && len(r.AuditLogs) > 0 {
+		err = r.readAuditLogs(covered)
+	}
+	if r.KnownUntil = r.loss.last.time; r.KnownUntil.IsZero() {
+		r.KnownUntil = time.UnixMilli(r.loss.base.Time).UTC()
+	}
+	return err
+}
+
+func (r *repair) gap(format string, values ...any) {
+	r.Gaps = append(r.Gaps, fmt.Sprintf(format, values...))
+}
+
+// readHistory reads the cluster's own, which a restore keeps.
+func (r *repair) readHistory() error {
+	isComplete, isRestored := false, false
+	err := api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
+		found, err := historyv1.NewHistoryServiceClient(r.c.Node()).ListEvents(r.cmd.Context(), &historyv1.ListEventsRequest{
+			Pagination: page, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
+		})
+		for _, e := range found.GetEvents() {
+			at, _ := api.ParsePosition(e.Token)
+			if isComplete = r.loss.isBefore(place{Position: at, time: e.Time.AsTime()}); isComplete {
+				return nil, nil
+			}
+			isOwn := cmp.Or(r.loss.base.Cluster, at.Cluster) == at.Cluster
+			isRestored = isRestored || isOwn && e.Changes[0].Action == historyv1.Action_RESTORED
+			r.loss.addEvent(at, e)
+		}
+		isComplete = found.GetBegins() == nil
+		return found.GetPagination(), err
+	})
+	switch {
+	case err != nil:
+		return err
+	case !isRestored:
+		return cli.Usagef("this cluster's history does not have the lost changes: name an audit log, or a backup in --from")
+	case !slices.Contains(r.me.Rights, "audit.get") || r.me.ProjectName != api.AdminProject:
+		r.gap("this key may not read the organisation's whole history")
+	case !isComplete:
+		r.gap("the history no longer goes back to revision %d", r.LostAfter)
+	}
+	r.Notes = append(r.Notes, "the history shows only the organisation "+cli.Name(r.me.Organisation.GetName()))
+	return nil
+}
+
+// readBackup reads the history of the backup's newest state, and of earlier ones as far as that has been trimmed. It returns the revision up
+// to which nothing is missing.
+func (r *repair) readBackup() (covered uint64, _ error) {
+	if isContinuous, err := r.Backup.IsContinuous(r.From); err != nil {
+		return 0, err
+	} else if !isContinuous {
+		return r.readSnapshot()
+	}
+	line, err := r.Backup.OpenTimeline(r.cmd, r.From, r.loss.base.Epoch)
+	if err != nil {
+		return 0, err
+	}
+	if line.IsCut {
+		r.gap("the backup lacks an object after %s", line.Newest)
+	}
+	for revision := line.Newest.Revision; revision > r.LostAfter; {
+		state, err := line.StateAt(r.cmd.Context(), revision)
+		if err == nil {
+			if begins := r.readState(state); begins < revision {
+				revision = begins
+				continue
+			}
+			err = errors.New("its history is empty")
+		}
+		r.gap("revisions %d to %d cannot be read from the backup: %v", r.LostAfter+1, revision, err)
+		return r.LostAfter, r.cmd.Context().Err()
+	}
+	return max(r.LostAfter, line.Newest.Revision), nil
+}
+
+func (r *repair) readSnapshot() (covered uint64, _ error) {
+	loaded, err := r.Backup.Load(r.cmd, r.From, fsm.ID{})
+	if err != nil {
+		return 0, err
+	}
+	if state, base := loaded.State, r.loss.base; state.Epoch != base.Epoch && (state.Cluster != base.Cluster || state.Epoch == r.loss.current) {
+		return 0, &cli.Failure{Message: fmt.Sprintf("%s is not from epoch %s, whose end was lost", loaded, base.Epoch), Hint: "use a snapshot from before the recovery"}
+	}
+	if begins := r.readState(loaded.State); begins > r.LostAfter {
+		r.gap("the snapshot's history lacks revisions %d to %d", r.LostAfter+1, begins)
+		return r.LostAfter, nil
+	}
+	return max(r.LostAfter, loaded.State.Revision), nil
+}
+
+// readState adds the lost events in a state's history. It returns the revision after which that has them all.
+func (r *repair) readState(state *fsm.State) (begins uint64) {
+	if !state.HasHistory() {
+		return state.Revision
+	}
+	entries, isComplete := state.HistoryAfter(r.loss.base.Epoch, r.LostAfter)
+	if !isComplete {
+		_, begins = state.HistoryStart()
+		entries = state.HistoryBefore(fsm.Epoch{}, 0, 0)
+	}
+	for entry := range entries {
+		e := entry.Read()
+		r.loss.addEvent(api.Position{Cluster: state.Cluster, Epoch: e.Epoch, Revision: e.Revision}, events.Message(e))
+	}
+	return begins
+}
