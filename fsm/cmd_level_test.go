@@ -221,7 +221,7 @@ func TestRecovering(t *testing.T) {
 		if got.Epoch != (ID{0xee}) || got.Revision != m.index || got.Level != level {
 			t.Errorf("recovered to %+v", got)
 		}
-		got.Epoch = m.store.State().Epoch
+		got.Epoch, got.ancestors = m.store.State().Epoch, nil
 		if got.Digest() != m.store.State().Digest() {
 			t.Error("recovered to another state")
 		}

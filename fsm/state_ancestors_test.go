@@ -12,7 +12,7 @@ func TestGoldenAncestors(t *testing.T) {
 		t.Fatal(err)
 	}
 	start := func(from *State, level uint32) *State {
-		n := byte(len(from.ancestors))
+		n := byte(len(from.ancestors)) // for another ID
 		s, err := from.StartCluster(NewCluster{Cluster: ID{1, n}, FirstEpoch: ID{2, n}, Epoch: ID{3, n}, Key: ID{4}, KeyHash: [32]byte{5}, Time: 6, Level: level})
 		if err != nil {
 			t.Fatal(err)
@@ -35,6 +35,7 @@ func TestGoldenAncestors(t *testing.T) {
 		t.Fatalf("got %v, want %v: %v", recovered.Ancestors(), want, err)
 	}
 	for range maxAncestors {
+		read.Revision++
 		read = start(read, 31)
 	}
 	if len(read.ancestors) != maxAncestors {

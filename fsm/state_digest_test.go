@@ -110,7 +110,8 @@ func TestDigestCoversSnapshots(t *testing.T) {
 	m.index = m.store.Revision()
 	m.must(&BeginRestore{backupID, 10})
 	m.must(&RestoreChunk{backupID, 0, []byte("abc")})
-	state := m.store.State()
+	m.must(&RaiseLevel{MaxLevel})
+	state, _ := m.store.State().InEpoch(ID{0xee}) // which has an ancestor
 	records, digest := recordsOf(t, state), state.Digest()
 	if next := slices.Max(slices.Collect(maps.Keys(snapshotRecords))) + 1; !errors.Is(new(snapshotLoader).add(next, nil), ErrUpgrade) {
 		t.Fatalf("snapshotRecords lacks kind %d", next)

@@ -55,7 +55,7 @@ func (p *lawProject) replayViolation(h *lawHistory, selected lawSteps, hasConfli
 	var uncertain lawSteps
 	isLatest := true
 	for n, s := range h.steps {
-		if isLatest = isLatest && (n < selected.first() || selected.has(n) || s.expires); s.asked != 0 && !selected.has(n) && n > selected.first() {
+		if isLatest = isLatest && (n < selected.first() || selected.has(n) || s.expires); s.asked != 0 && (hasConflicts || !selected.has(n)) {
 			uncertain |= (s.asked | 1<<n) &^ selected
 		}
 	}
@@ -67,18 +67,20 @@ func (p *lawProject) replayViolation(h *lawHistory, selected lawSteps, hasConfli
 		return "law 1: the latest changes are not undone exactly", p.difference(want, got)
 	}
 	result, have, isExplained := p.inEffect(got, got), p.inEffect(h.now(), got), make([]bool, len(got))
-	isChanged := make([]bool, len(got))
 	for toggled := range uncertain + 1 {
-		if toggled&^uncertain == 0 {
-			for i, v := range p.inEffect(p.replay(h, selected^toggled), got) {
-				isExplained[i] = isExplained[i] || v == result[i]
-			}
+		if toggled&^uncertain != 0 {
+			continue
 		}
-	}
-	for n, s := range h.steps { // a record that has its earlier value already is skipped, whatever came between
-		for i, v := range p.inEffect(s.before, got) {
-			isFirst := selected.has(n) && s.before[i] != s.after[i] && !isChanged[i]
-			isChanged[i], isExplained[i] = isChanged[i] || isFirst, isExplained[i] || isFirst && result[i] == have[i] && have[i] == h.live(v)
+		for i, v := range p.inEffect(p.replay(h, selected^toggled), got) {
+			isExplained[i] = isExplained[i] || v == result[i]
+		}
+		for n := range h.steps { // a record that has its earlier value already is skipped, whatever came between
+			later := lawSteps(0xff).after(n)
+			for _, skipped := range []lawSteps{later, later &^ h.moving()} {
+				for i, v := range p.inEffect(p.replay(h, selected^toggled|skipped), got) {
+					isExplained[i] = isExplained[i] || selected.has(n) && v == result[i] && v == have[i]
+				}
+			}
 		}
 	}
 	for i := range result {

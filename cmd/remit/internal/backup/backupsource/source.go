@@ -223,8 +223,10 @@ type Timeline struct {
 	// Newest is its last point that can be restored. IsCut says that it has objects beyond a missing one.
 	Newest backup.Point
 	IsCut  bool
-	line   *backup.Timeline
-	reader *backup.Reader
+	// HasOthers says that the backup has further timelines, which a recovery or another cluster has begun.
+	HasOthers bool
+	line      *backup.Timeline
+	reader    *backup.Reader
 }
 
 // OpenTimeline returns the timeline that has an epoch.
@@ -245,7 +247,7 @@ func (s *Source) OpenTimeline(cmd *cobra.Command, location string, epoch fsm.Epo
 		if err != nil {
 			return nil, fmt.Errorf("cannot list the backup in %s: %w", cli.Name(store.String()), err)
 		} else if len(ranges) > 0 {
-			return &Timeline{ranges[len(ranges)-1].Last, len(gaps) > 0 && gaps[len(gaps)-1].Before.Revision == 0, line, reader}, nil
+			return &Timeline{ranges[len(ranges)-1].Last, len(gaps) > 0 && gaps[len(gaps)-1].Before.Revision == 0, len(timelines) > 1, line, reader}, nil
 		}
 	}
 	return nil, &cli.Failure{Message: fmt.Sprintf("the backup in %s has no epoch %s", cli.Name(store.String()), epoch), Hint: "remit backup list shows what it has"}

@@ -24,8 +24,19 @@ import (
 
 // A recovery is compared with the continuous backup before it happens. A comparison that fails is only a warning.
 
-// comparisonTimeout is how long storage that is down can delay a recovery from a survivor.
-const comparisonTimeout = 20 * time.Second
+// listingTimeout and comparisonTimeout are how long storage that is down, or slow, can delay a recovery.
+const listingTimeout, comparisonTimeout = 20 * time.Second, 2 * time.Minute
+
+// compareWithin runs a comparison with a deadline, and warns if it fails.
+func compareWithin(cmd *cobra.Command, compare func() error) {
+	defer cmd.SetContext(cmd.Context())
+	ctx, cancel := context.WithTimeout(cmd.Context(), comparisonTimeout)
+	defer cancel()
+	cmd.SetContext(ctx)
+	if err := compare(); err != nil {
+		cmd.PrintErrf("warning: cannot tell who regains access: %v\n", err)
+	}
+}
 
 // compareSurvivor warns if the continuous backup has writes that the survivor lacks.
 func compareSurvivor(cmd *cobra.Command, dataDir string, source *backupsource.Source) {
@@ -39,7 +50,7 @@ func compareSurvivor(cmd *cobra.Command, dataDir string, source *backupsource.So
 	}
 	var newest continuous.Range
 	if err == nil {
-		ctx, cancel := context.WithTimeout(cmd.Context(), comparisonTimeout)
+		ctx, cancel := context.WithTimeout(cmd.Context(), listingTimeout)
 		defer cancel()
 		newest, err = local.Newest(ctx, fsm.ID(survivor.ClusterID))
 	}
@@ -52,40 +63,41 @@ func compareSurvivor(cmd *cobra.Command, dataDir string, source *backupsource.So
 	cmd.PrintErrf("warning: this node ends at revision %d, but the backup has %s. Recovering from the node loses the revocations in between.\n"+
 		"To keep them, start a new cluster from the backup in %s instead, with --epoch %s\n",
 		survivor.LastIndex, newest.Last, cli.ShellWord(local.URL), newest.Epoch)
-	line, err := source.OpenTimeline(cmd, local.URL, newest.Epoch)
-	var state *fsm.State
-	if err == nil {
-		state, err = line.StateAt(cmd.Context(), survivor.LastIndex)
-	}
-	if err == nil {
-		_, err = printRegained(cmd, line, state, nodeconfig.LimitMemory(0, slog.New(slog.DiscardHandler)))
-	}
-	warnIfUncompared(cmd, err)
+	compareWithin(cmd, func() error {
+		line, err := source.OpenTimeline(cmd, local.URL, newest.Epoch)
+		var state *fsm.State
+		if err == nil {
+			state, err = line.StateAt(cmd.Context(), survivor.LastIndex)
+		}
+		if err == nil {
+			_, err = printRegained(cmd, line, state, nodeconfig.LimitMemory(0, slog.New(slog.DiscardHandler)))
+		}
+		return err
+	})
 }
 
 // compareRestored says who regains access if a cluster starts from a state, and returns that. The location may be empty.
 func (r *restoring) compareRestored(cmd *cobra.Command, location string, state *fsm.State) (regained *clusterv1.LiftedRestrictions) {
 	if location != "" {
-		line, err := r.source.OpenTimeline(cmd, location, state.Epoch)
-		if err == nil {
-			regained, err = printRegained(cmd, line, state, r.node.MemoryLimit)
-		}
-		warnIfUncompared(cmd, err)
+		compareWithin(cmd, func() error {
+			line, err := r.source.OpenTimeline(cmd, location, state.Epoch)
+			if err == nil {
+				regained, err = printRegained(cmd, line, state, r.node.MemoryLimit)
+			}
+			return err
+		})
 	}
 	printLostTime(cmd, state)
 	return regained
-}
-
-func warnIfUncompared(cmd *cobra.Command, err error) {
-	if err != nil {
-		cmd.PrintErrf("warning: cannot tell who regains access: %v\n", err)
-	}
 }
 
 // printRegained compares a state with the newest of its timeline.
 func printRegained(cmd *cobra.Command, line *backupsource.Timeline, state *fsm.State, memoryLimit uint64) (*clusterv1.LiftedRestrictions, error) {
 	if line.IsCut {
 		cmd.PrintErrf("warning: the backup has writes after %s, but cannot restore them, because an object is missing\n", line.Newest)
+	}
+	if line.HasOthers {
+		cmd.PrintErrln("warning: the comparison leaves out the backup's other timelines, which may have later revocations: see remit backup list")
 	}
 	if line.Newest.Revision <= state.Revision {
 		return nil, nil

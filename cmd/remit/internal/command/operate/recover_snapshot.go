@@ -73,7 +73,7 @@ If the snapshot is corrupt or does not fit in memory, nothing is written.`,
 	flags.BoolVar(&r.node.NoRateLimits, "no-rate-limits", false, "start the cluster without the snapshot's cluster-wide rate limits")
 	flags.Uint64Var(&r.memoryLimit, "memory-limit", 0, "memory limit in `MiB`; defaults to what the machine, the cgroup and GOMEMLIMIT allow")
 	flags.Var((*nodeconfig.MaxLevel)(&r.node.MaxLevel), "max-level", "start the cluster at this `level` instead of the highest; set it for remit serve too")
-	flags.StringVar(&r.backupURL, "backup-url", "", "`URL` or directory of the continuous backup to compare a snapshot file with")
+	flags.StringVar(&r.backupURL, "backup-url", "", "compare a snapshot file with the continuous backup at this `URL` or directory")
 	flags.BoolVar(&r.dryRun, "dry-run", false, "show who would regain access, without writing anything")
 	cli.OfferEnv(flags, "backup-url", "tls-cert", "root-key", "no-rate-limits", "memory-limit", "max-level")
 	cli.MarkFiles(flags, "tls-cert")

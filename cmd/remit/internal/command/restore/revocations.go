@@ -21,8 +21,8 @@ requirements, narrowed roles, deleted roles, permissions and groups, and key inv
 the users whom an identity provider had deactivated or deleted. It never gives access.
 
 The changes come from audit logs, which may be compressed with gzip, overlap and be in any order, and
-from the backup in --from. Without either, they come from the cluster's history, which has them after
-remit snapshot restore. The command says up to what time they are known.
+from the backup in --from. After remit snapshot restore, the cluster's own history has them too.
+The command says up to what time they are known.
 
 If you restored to undo a mistake, name its revisions in --except. Access that you have granted again
 since the recovery is removed too.

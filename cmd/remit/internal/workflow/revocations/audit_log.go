@@ -39,6 +39,7 @@ type auditLine struct {
 	Organisation                                          string `json:"organisation_id"`
 	Cause                                                 string
 	CauseFrom                                             string `json:"cause_from"`
+	CauseTo                                               string `json:"cause_to"`
 	Change, Of, Part, Parts                               int
 	Everyone                                              bool
 
@@ -93,7 +94,7 @@ func (l *auditLine) change() *historyv1.Change {
 		ProjectName: l.Project, Id: l.ID, Record: l.message(), Before: l.Before.message(), PrincipalId: l.Principal, Everyone: l.Everyone, ResourceUri: l.Resource,
 		Permissions: named(l.Permissions, l.PermissionIDs), RemovedPermissions: named(l.RemovedPermissions, l.RemovedPermissionIDs),
 		Roles: named(l.Roles, l.RoleIDs), RemovedRoles: named(l.RemovedRoles, l.RemovedRoleIDs),
-		Cause: &historyv1.Cause{Type: historyv1.CauseType(historyv1.CauseType_value[strings.ToUpper(l.Cause)]), From: l.CauseFrom},
+		Cause: &historyv1.Cause{Type: historyv1.CauseType(historyv1.CauseType_value[strings.ToUpper(l.Cause)]), From: l.CauseFrom, To: l.CauseTo},
 	}
 	if !isValid || c.Action == 0 || c.Type == 0 {
 		return nil

@@ -50,6 +50,7 @@ func (r *removal) String() string {
 }
 
 func (r *repair) plan() error {
+	r.loss.followMoves()
 	if err := r.stopProviderUsers(); err != nil {
 		return err
 	}
@@ -68,7 +69,7 @@ func (r *repair) plan() error {
 	if len(r.Except) > 0 {
 		r.Notes = append(r.Notes, "a later revocation that found nothing because of the excepted changes has no event, and is not repeated")
 	}
-	for _, name := range planner.SetOf(r.loss.splits) {
+	for _, name := range slices.Sorted(maps.Keys(r.loss.splits)) {
 		r.Notes = append(r.Notes, "the split that created "+cli.Name(name)+" was lost too: after you repeat it, run this command again")
 	}
 	return nil
@@ -111,7 +112,7 @@ func (p *projectPlan) plan() error {
 	case p.organisation == p.me.Organisation.GetId():
 		err := p.compare(subjects)
 		if reason.Of(err) == "PROJECT_NOT_FOUND" && p.me.ProjectName == api.AdminProject { // so it gives nothing
-			p.Removals = p.Removals[:listed]
+			p.Removals, p.Notes = p.Removals[:listed], append(p.Notes, "there is no project "+cli.Name(p.project)+": if you create it, run this command again")
 			return nil
 		} else if !api.IsDenied(err) && status.Code(err) != codes.NotFound {
 			return err
@@ -141,7 +142,7 @@ func (p *projectPlan) describe(s subject) string {
 		}
 		return "remove or shorten " + plantext.RecordOf(s.Record, 0).String()
 	case allAccess:
-		return "remove all grants and memberships of " + cli.Name(s.part)
+		return "remove all grants and memberships of " + cli.Name(s.Principal) + " on " + cli.Name(cmp.Or(s.Resource, "/"))
 	case apiKey:
 		return "invalidate key " + cli.Name(p.loss.names[s.part]) + " (" + cli.Name(s.part) + ")"
 	case unrepeatable:
@@ -191,12 +192,27 @@ func (p *projectPlan) compare(subjects []subject) error {
 		}
 	}
 	for _, d := range c.Order(c.Differences()).All() {
-		r := p.add(p.causes[d.Record], plantext.ChangeOf(d).String(), "")
+		r := p.add(p.causes[d.Record], plantext.ChangeOf(d).String(), p.obstacle(d))
 		if r.changes, _ = planner.Changes([]*planner.Difference{d}, nil); d.Action == planner.Narrow {
-			r.role = p.getRole(d.Name)
+			if r.role = p.getRole(d.Name); len(d.StoredDefinition.Conditions) > 0 && !slices.Equal(d.StoredDefinition.Conditions, d.Definition.Conditions) {
+				p.Notes = append(p.Notes, "the role "+cli.Name(d.Name)+" keeps its old conditions too: remove any that the new ones had replaced")
+			}
 		}
 	}
 	return cmp.Or(p.err, p.compareKeys(keys))
+}
+
+// obstacle says which lost change must be repeated first, because the removal would destroy what that needs.
+func (p *projectPlan) obstacle(d *planner.Difference) string {
+	if to := p.causes[d.Record].movedTo; to != "" {
+		return "it went with a move or rename to " + cli.Name(to) + ": repeat that first"
+	}
+	for created, like := range p.loss.splits {
+		if d.Kind == planner.Permission && like == d.Name && p.getPermission(created) == nil {
+			return "repeat the split that created " + cli.Name(created) + " first"
+		}
+	}
+	return ""
 }
 
 // resolve returns a subject's record under its current name.
@@ -223,14 +239,19 @@ func (p *projectPlan) isDeleted(permission string) bool {
 
 // nameOf finds a role or permission by its ID or, since a relay or a policy file may have created a lost one again, by its name.
 func (p *projectPlan) nameOf(id string, isRole bool) (name string, isSame bool) {
-	find := func(text string) string { return p.getPermission(text).GetName() }
-	if isRole {
-		find = func(text string) string { return p.getRole(text).GetName() }
+	find := func(text string) (id, name string) {
+		if isRole {
+			return p.getRole(text).GetId(), p.getRole(text).GetName()
+		}
+		return p.getPermission(text).GetId(), p.getPermission(text).GetName()
 	}
-	if name = find(id); name != "" || p.loss.names[id] == "" {
+	if _, name = find(id); name != "" || p.loss.names[id] == "" {
 		return name, true
 	}
-	return find(p.loss.names[id]), false
+	if other, name := find(p.loss.names[id]); p.loss.names[other] == "" { // otherwise it only had the name before
+		return name, false
+	}
+	return "", false
 }
 
 // narrow returns a copy of a role with the restrictions of its parts.

@@ -6,15 +6,17 @@ import (
 	"strings"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 )
 
 // Revisions is a flag with single revisions and ranges.
 type Revisions []*span
 
 type span struct {
-	text     string
-	from, to uint64
-	isUsed   bool
+	text        string
+	from, to    uint64
+	matched     api.Position // zero if nothing has
+	isAmbiguous bool
 }
 
 // Set implements pflag.Value.
@@ -40,10 +42,11 @@ func (r *Revisions) String() string { return "" }
 func (r *Revisions) Type() string { return "revisions" }
 
 // use reports whether a revision is among them, and remembers that.
-func (r *Revisions) use(revision uint64) (has bool) {
+func (r *Revisions) use(at api.Position) (has bool) {
 	for _, s := range *r {
-		if s.from <= revision && revision <= s.to {
-			s.isUsed, has = true, true
+		if s.from <= at.Revision && at.Revision <= s.to {
+			s.isAmbiguous = s.isAmbiguous || s.matched.Revision != 0 && s.matched.Epoch != at.Epoch
+			s.matched, has = at, true
 		}
 	}
 	return has
@@ -52,7 +55,9 @@ func (r *Revisions) use(revision uint64) (has bool) {
 // requireUsed rejects a typo, which would repeat the mistake that it was meant to leave out.
 func (r *Revisions) requireUsed() error {
 	for _, s := range *r {
-		if !s.isUsed {
+		if s.isAmbiguous {
+			return &cli.Failure{Message: "nothing changed: --except " + s.text + " matches changes in several epochs", Hint: "select each with --epoch and --after"}
+		} else if s.matched.Revision == 0 {
 			return &cli.Failure{Message: "nothing changed: --except " + s.text + " matches no lost change", Hint: "a dry run without it lists the revisions"}
 		}
 	}

@@ -46,7 +46,7 @@ type repair struct {
 type report struct {
 	LostEpoch string `json:"epoch"`
 	LostAfter uint64 `json:"after_revision"`
-	// KnownUntil is the time of the last change that the sources have.
+	// KnownUntil is the time of the last change of that epoch that the sources have.
 	KnownUntil time.Time               `json:"known_until,omitzero"`
 	Removals   plantext.List[*removal] `json:"removals"`
 	Gaps       plantext.List[string]   `json:"gaps"`
@@ -91,16 +91,18 @@ func (r *repair) findLoss() error {
 		return cli.Usagef("invalid --epoch %s: expected the ID of an earlier epoch, from remit backup list or the audit log", cli.ShellWord(r.Epoch))
 	case r.Epoch == "" && r.After != 0:
 		return cli.Usagef("--after requires --epoch")
-	case r.After != 0:
+	case r.After != 0: // without a time, no other epoch counts as lost
 	case i < 0:
 		return &cli.Failure{
 			Message: "the cluster has no record of such a recovery or restore",
 			Hint:    "if there was one below level 31, name the state that it restored with --epoch and --after",
 		}
 	default:
-		base = ancestors[i]
+		if base = ancestors[i]; i+1 < len(ancestors) {
+			r.Notes = append(r.Notes, "unless you have done so, also repair the recovery before this one, with --epoch "+ancestors[i+1].Epoch.String())
+		}
 	}
-	r.loss, r.LostEpoch, r.LostAfter = newLoss(base, here.Epoch, r.Except), base.Epoch.String(), base.Revision
+	r.loss, r.LostEpoch, r.LostAfter = newLoss(base, here, r.Except), base.Epoch.String(), base.Revision
 	return nil
 }
 
@@ -112,6 +114,8 @@ func (r *repair) lines() []string {
 	lines := []string{fmt.Sprintf("lost: the changes after revision %d of epoch %s", r.LostAfter, r.LostEpoch)}
 	if !r.KnownUntil.IsZero() {
 		lines = append(lines, "unknown: any of them after "+backup.FormatTime(r.KnownUntil))
+	} else {
+		lines = append(lines, "unknown: all of them")
 	}
 	pending := r.removals((*removal).isPending)
 	if len(pending) == 0 {
@@ -146,7 +150,7 @@ func (r *repair) execute() error {
 			Hint:    "handle each as listed; --except then leaves its revision out",
 		}
 	} else if len(r.Gaps) > 0 {
-		return &cli.Failure{Message: "access may remain: " + r.Gaps[0], Hint: "run the command with another node's audit log, older files, or the backup"}
+		return &cli.Failure{Message: "access may remain: " + r.Gaps[0], Hint: "add older files or the backup, or use another node's audit log instead"}
 	}
 	return nil
 }

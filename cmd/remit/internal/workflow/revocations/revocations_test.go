@@ -90,7 +90,8 @@ func TestEachKindFromEachSource(t *testing.T) {
 			"restrict paid as reserved; restrict read with the requirement (mfa = true); restrict read with the requirement paid"},
 		"roles": {"", "role update viewer --remove-permission read --add-permission write --add-if n<5 --yes; role delete reviewer@/ws/2 --yes",
 			"narrow role viewer (- read, + if 'n < 5'); remove role reviewer@/ws/2"},
-		"permission": {"", "permission delete write --yes", "remove permission write"},
+		"name reused": {"", "role update viewer --rename old; role create viewer --permission read; role update viewer --remove-permission read --yes", ""},
+		"permission":  {"", "permission delete write --yes", "remove permission write"},
 		"group created again": {"", "group delete eng@/ws/1 --yes; group create eng --scope /ws/1; group add eng@/ws/1 anna",
 			"remove grant of role viewer to group:eng@/ws/1 on /ws/1"},
 		"tenant": {"", "resource remove /ws/1 --yes", "remove grant of role reviewer@/ws/1 to ben on /ws/1/doc; remove grant of role viewer to group:eng@/ws/1 on /ws/1; " +
@@ -100,7 +101,10 @@ func TestEachKindFromEachSource(t *testing.T) {
 			t.Parallel()
 			i := newIncident(t, c.before)
 			stage(t, c.lost)
-			i.settle()
+			audit, backup := clitest.Saved(t, "audit", i.settle()), t.TempDir()
+			if err := os.CopyFS(backup, os.DirFS(i.backup.Dir)); err != nil {
+				t.Fatal(err)
+			}
 			stage(t, "snapshot save "+i.snapshot+".later; snapshot restore --yes "+i.snapshot)
 			stage(t, "start ben; start --everyone --on /ws/1") // a restore keeps stops, unlike a recovery
 			expect := func(flags, want string) {
@@ -117,11 +121,14 @@ func TestEachKindFromEachSource(t *testing.T) {
 					t.Errorf("with %s: got %q, want %s", flags, out.Gaps, want)
 				}
 			}
-			for _, source := range []string{"", i.audit, "--from " + i.backup.Dir, "--from " + i.snapshot + ".later"} {
+			expect("--dry-run", c.want)
+			stage(t, "recover snapshot "+i.snapshot+" --data-dir "+i.data)
+			clitest.StartEmptyNode(t, func(c *node.Config) { c.DataDir = i.data })
+			for _, source := range []string{audit, "--from " + backup, "--from " + i.snapshot + ".later"} {
 				expect("--dry-run "+source, c.want)
 			}
-			expect("--yes "+i.audit, c.want)
-			expect("--yes", "")
+			expect("--yes "+audit, c.want)
+			expect("--yes "+audit, "")
 		})
 	}
 }
@@ -233,4 +240,34 @@ func TestBackupBeyondItsHistory(t *testing.T) {
 	i.recover()
 	says(t, cli.ExitError, "--yes --from "+i.snapshot+".later", "history lacks revisions")
 	says(t, cli.ExitOK, "--yes --from "+i.backup.Dir, "stop ben")
+}
+
+func TestLostMoves(t *testing.T) {
+	t.Parallel()
+	for _, isRepeated := range []bool{false, true} {
+		i := newIncident(t, "grant cleo --role viewer --on /a; grant dora --role viewer --on /a; grant eve --role viewer --on /a")
+		stage(t, "revoke cleo --role viewer --on /a; stop eve --on /a/x; resource move /a /b --yes")
+		move := clitest.LastRevision(t)
+		stage(t, "revoke dora --role viewer --on /b")
+		i.recover()
+		says(t, cli.ExitOK, i.audit+" --dry-run", "to eve on /a (project production): it went with a move")
+		want, flags := "!cleo read /a; !dora read /a; eve read /a; !eve read /a/x", " --yes --except "+move
+		if isRepeated {
+			stage(t, "resource move /a /b --yes")
+			want, flags = strings.ReplaceAll(want, "/a", "/b"), " --yes"
+		}
+		says(t, cli.ExitOK, i.audit+flags)
+		clitest.ExpectAccess(t, want)
+	}
+}
+
+func TestRestoreAfterARecovery(t *testing.T) {
+	t.Parallel()
+	i := newIncident(t, "")
+	stage(t, "permission create view --like read; permission delete read --yes")
+	i.recover()
+	stage(t, "principal remove ben --on /ws/1 --yes; snapshot restore --yes "+i.snapshot)
+	says(t, cli.ExitError, "--yes --from "+i.backup.Dir, "repeat the split that created view first")
+	clitest.ExpectAccess(t, "!ben read /ws/1/doc; ben read /ws/2/doc")
+	says(t, cli.ExitError, "--after 1 --epoch 6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11", "does not have the lost changes")
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -16,19 +17,29 @@ import (
 	"github.com/remit-io/remit/server/events"
 )
 
-func (r *repair) readSources() (err error) {
-	if r.From == "" && len(r.AuditLogs) == 0 {
-		return r.readHistory()
+func (r *repair) readSources() error {
+	base, hasOthers := r.loss.base, r.From != "" || len(r.AuditLogs) > 0
+	gap, isRestored, err := r.readHistory()
+	others := maps.Clone(r.loss.last) // the epochs of later recoveries, which are other timelines in a backup
+	switch delete(others, base.Epoch); {
+	case err != nil && !api.IsDenied(err):
+		return err
+	case !hasOthers && !isRestored && len(r.loss.last) == 0:
+		return cmp.Or(err, cli.Usagef("this cluster's history does not have the lost changes: name an audit log, or a backup in --from"))
+	case !hasOthers || len(others) > 0 && len(r.AuditLogs) == 0:
+		if r.Notes = append(r.Notes, "the cluster's history shows only the organisation "+cli.Name(r.me.Organisation.GetName())); gap != "" {
+			r.gap("%s", gap)
+		}
 	}
-	covered := r.loss.base.Revision
+	covered, err := base.Revision, error(nil)
 	if r.From != "" {
 		covered, err = r.readBackup()
 	}
 	if err == nil && len(r.AuditLogs) > 0 {
 		err = r.readAuditLogs(covered)
 	}
-	if r.KnownUntil = r.loss.last.time; r.KnownUntil.IsZero() {
-		r.KnownUntil = time.UnixMilli(r.loss.base.Time).UTC()
+	if r.KnownUntil = r.loss.last[base.Epoch].time; r.KnownUntil.IsZero() && base.Time != 0 {
+		r.KnownUntil = time.UnixMilli(base.Time).UTC()
 	}
 	return err
 }
@@ -37,10 +48,10 @@ func (r *repair) gap(format string, values ...any) {
 	r.Gaps = append(r.Gaps, fmt.Sprintf(format, values...))
 }
 
-// readHistory reads the cluster's own, which a restore keeps.
-func (r *repair) readHistory() error {
-	isComplete, isRestored := false, false
-	err := api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
+// readHistory reads the cluster's own, which a restore keeps. isRestored says that it had the base before a restore.
+func (r *repair) readHistory() (gap string, isRestored bool, err error) {
+	isComplete := false
+	err = api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
 		found, err := historyv1.NewHistoryServiceClient(r.c.Node()).ListEvents(r.cmd.Context(), &historyv1.ListEventsRequest{
 			Pagination: page, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
 		})
@@ -49,25 +60,18 @@ func (r *repair) readHistory() error {
 			if isComplete = r.loss.isBefore(place{Position: at, time: e.Time.AsTime()}); isComplete {
 				return nil, nil
 			}
-			isOwn := cmp.Or(r.loss.base.Cluster, at.Cluster) == at.Cluster
-			isRestored = isRestored || isOwn && e.Changes[0].Action == historyv1.Action_RESTORED
+			isRestored = isRestored || r.loss.base.Cluster == at.Cluster && e.Changes[0].Action == historyv1.Action_RESTORED
 			r.loss.addEvent(at, e)
 		}
 		isComplete = found.GetBegins() == nil
 		return found.GetPagination(), err
 	})
-	switch {
-	case err != nil:
-		return err
-	case !isRestored:
-		return cli.Usagef("this cluster's history does not have the lost changes: name an audit log, or a backup in --from")
-	case !slices.Contains(r.me.Rights, "audit.get") || r.me.ProjectName != api.AdminProject:
-		r.gap("this key may not read the organisation's whole history")
-	case !isComplete:
-		r.gap("the history no longer goes back to revision %d", r.LostAfter)
+	if !slices.Contains(r.me.Rights, "audit.get") || r.me.ProjectName != api.AdminProject {
+		gap = "this key may not read the organisation's whole history"
+	} else if !isComplete {
+		gap = fmt.Sprint("the history no longer goes back to revision ", r.LostAfter)
 	}
-	r.Notes = append(r.Notes, "the history shows only the organisation "+cli.Name(r.me.Organisation.GetName()))
-	return nil
+	return gap, isRestored, err
 }
 
 // readBackup reads the history of the backup's newest state, and of earlier ones as far as that has been trimmed. It returns the revision up
@@ -105,7 +109,7 @@ func (r *repair) readSnapshot() (covered uint64, _ error) {
 	if err != nil {
 		return 0, err
 	}
-	if state, base := loaded.State, r.loss.base; state.Epoch != base.Epoch && (state.Cluster != base.Cluster || state.Epoch == r.loss.current) {
+	if state, base := loaded.State, r.loss.base; state.Epoch != base.Epoch && (state.Cluster != base.Cluster || state.Epoch == r.loss.here.Epoch) {
 		return 0, &cli.Failure{Message: fmt.Sprintf("%s is not from epoch %s, whose end was lost", loaded, base.Epoch), Hint: "use a snapshot from before the recovery"}
 	}
 	if begins := r.readState(loaded.State); begins > r.LostAfter {

@@ -47,14 +47,17 @@ func (p *projectPlan) readStored() (*stored.Project, error) {
 
 // addRemovalOfOwner gives a grant or membership the removal of its principal or group as a cause, unless it came back later.
 func (p *projectPlan) addRemovalOfOwner(r planner.Record) {
-	groups := []string{r.Principal}
+	owners, path := []subject{allAccessOf(r.Principal, "")}, r.Resource
 	if r.Kind == planner.Membership {
-		groups = append(groups, r.Name)
+		owners, path = append(owners, allAccessOf(r.Name, "")), api.ScopeInName(r.Name)
 	} else if r.Kind != planner.Grant {
 		return
 	}
-	for _, group := range groups {
-		deletion, isDeleted := p.decisions[subject{aspect: allAccess, part: group}]
+	for ; path != ""; path = path[:strings.LastIndexByte(path, '/')] {
+		owners = append(owners, allAccessOf(r.Principal, path))
+	}
+	for _, owner := range owners {
+		deletion, isDeleted := p.decisions[owner]
 		if !isDeleted {
 			continue
 		}

@@ -47,6 +47,8 @@ var stillStored = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 // A stopTrail follows stops back through the history, to where they would be in the source. Like undo, it uses fsm.Cause.Carry.
 type stopTrail struct {
 	fates map[fsm.Record]fate
+	// names are those that permissions had.
+	names map[fsm.ID]string
 	// paths are the tenant, and where its resources have moved to.
 	paths []string
 }
@@ -68,7 +70,7 @@ func (b *builder) stopKey(r planner.Record) fsm.Record {
 }
 
 func (b *builder) traceStops() *stopTrail {
-	t := &stopTrail{fates: map[fsm.Record]fate{}, paths: []string{b.Tenant}}
+	t := &stopTrail{fates: map[fsm.Record]fate{}, names: map[fsm.ID]string{}, paths: []string{b.Tenant}}
 	for r := range b.now.Records {
 		if r.Kind == planner.StoppedOn {
 			t.fates[b.stopKey(r)] = fate{standing, stillStored}
@@ -139,6 +141,7 @@ func (t *stopTrail) revert(e stopEdit) {
 	if stop := keys[0]; len(e.Permissions) > 0 {
 		keys = cli.Map(e.Permissions, func(p *historyv1.NamedRecord) fsm.Record {
 			stop.ID, _ = fsm.ParseID(p.Id)
+			t.names[stop.ID] = p.Name
 			return stop
 		})
 	}

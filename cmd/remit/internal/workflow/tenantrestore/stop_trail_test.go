@@ -36,6 +36,10 @@ func TestStopsThatNobodyLifted(t *testing.T) {
 			freeze + "/ws/1/doc", "permission create list --like read; start --everyone --permission list --on /ws/1/doc;" + remove,
 			"anna list /ws/1/doc; !anna read /ws/1/doc",
 		},
+		"permission created again": {
+			"", freeze + "/ws/1/doc;" + remove + "; permission delete read --yes; permission create read; role update viewer --add-permission read --yes",
+			"!anna read /ws/1/doc; anna read /ws/1",
+		},
 		"permission renamed": {"", freeze + "/ws/1/doc;" + remove + "; permission update read --rename see", "!anna see /ws/1/doc; anna see /ws/1"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -50,7 +50,10 @@ func (b *builder) addStops() {
 		}
 		r := planner.Record{Kind: planner.StoppedOn, Principal: key.Who, Resource: key.On}
 		if key.ID != (fsm.ID{}) {
-			if r.Name = b.getPermission(key.ID.String()).GetName(); r.Name == "" { // a deleted permission gives nothing
+			if r.Name = b.getPermission(key.ID.String()).GetName(); r.Name == "" && trail.names[key.ID] != "" {
+				r.Name = b.getPermission(trail.names[key.ID]).GetName()
+			}
+			if r.Name == "" { // a deleted permission gives nothing
 				continue
 			}
 		}
