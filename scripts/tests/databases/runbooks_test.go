@@ -249,7 +249,7 @@ func (d *drill) read(command, out string) {
 		d.words["48300"], d.isHolding = m[1], true
 	} else if command == "undo" {
 		d.isHolding = false
-	} else if m := regexp.MustCompile(`unknown: any of them after (\S+)`).FindStringSubmatch(out); m != nil {
+	} else if m := regexp.MustCompile(`the sources end at (\S+),`).FindStringSubmatch(out); m != nil {
 		must(d.t, d.unknownAfter.UnmarshalText([]byte(m[1])))
 	}
 }

@@ -33,7 +33,8 @@ permanently lost, so that the cluster cannot accept writes or repair itself.
 1. Stop all remaining nodes.
 2. Run this command with --dry-run on each of them, which changes nothing. Choose the node with the
    highest term and, if there is a tie, the highest index.
-3. Run this command without --dry-run on that node, then start the node.
+3. Run this command without --dry-run on that node, then start the node with --hold. Run remit
+   recover revocations, and restart it without --hold.
 4. Delete the data directories of all other nodes, start them, and add them with remit join.
 
 If the node had a --backup-url, the command warns when the backup has a higher revision. With

@@ -47,7 +47,7 @@ snapshot is read from standard input. FILE can also be the URL or directory of a
 which is restored to its newest state, or to the time or revision in --at.
 
 1. Run this command on the new node's machine, with an empty data directory.
-2. Start the node with remit serve.
+2. Start the node with remit serve --hold, run remit recover revocations, and restart it without --hold.
 3. Start the other nodes with empty data directories, and add them with remit join.
 
 The cluster gets a new ID, so earlier revision tokens are invalid. The API keys in the snapshot

@@ -45,7 +45,7 @@ repeated, such as the deletion of a project, the command makes the others, lists
 	flags.StringVar(&o.From, "from", "", "`source` with the lost changes: the URL or directory of a continuous backup, or a later snapshot file")
 	flags.Var(&o.Except, "except", "comma-separated `revisions` or ranges to leave out")
 	flags.StringVar(&o.Epoch, "epoch", "", "`id` of the epoch whose end was lost; defaults to that of the last recovery or restore")
-	flags.Uint64Var(&o.After, "after", 0, "last `revision` of that epoch that was kept; needed if the recovery was below level 31")
+	flags.Uint64Var(&o.After, "after", 0, "last `revision` of that epoch that was kept; needed if an earlier release made the recovery")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "list the removals, without changing anything")
 	return cmd
 }

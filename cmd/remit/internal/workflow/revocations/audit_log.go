@@ -27,6 +27,8 @@ import (
 const (
 	// maxLineBytes is above the largest entry of the history.
 	maxLineBytes = 64 << 20
+	// maxQuietRevisions is how many in a row are taken for writes without an event, such as those of an idle relay.
+	maxQuietRevisions = 20
 	// maxListedGaps is how many of each kind are described.
 	maxListedGaps = 10
 )
@@ -154,7 +156,7 @@ func (a *auditReader) read(name string, file io.Reader) (err error) {
 		}
 	}
 	if valid == 0 && (invalid > 0 || lines.Err() != nil) {
-		return &cli.Failure{Message: name + " is not an audit log: expected the JSON lines of remit serve --audit-log", Hint: "a backup belongs in --from"}
+		return &cli.Failure{Message: name + " is not an audit log: expected the JSON lines of remit serve --audit-log", Hint: "pass the file as the node wrote it; a backup belongs in --from"}
 	}
 	if invalid > 0 {
 		a.gap("%s has %s, starting with line %d", name, cli.Count(invalid, "unreadable line"), firstInvalid)
@@ -203,23 +205,27 @@ func (a *auditReader) findGaps() {
 	if !a.isJoined {
 		a.gap("no audit log goes back to revision %d of epoch %s", a.covered, a.LostEpoch)
 	}
-	var partial, skipped []string
+	var partial, skipped, holes []string
 	previous := a.covered
 	for _, at := range slices.SortedFunc(maps.Keys(a.missing), func(x, y api.Position) int { return cmp.Compare(x.Revision, y.Revision) }) {
 		if a.missing[at] > 0 {
 			partial = append(partial, fmt.Sprint(at.Revision))
 		}
-		if at.Revision > previous+1 {
+		if at.Revision > previous+1+maxQuietRevisions {
+			holes = append(holes, fmt.Sprint(previous+1, "-", at.Revision-1))
+		} else if at.Revision > previous+1 {
 			skipped = append(skipped, strings.TrimSuffix(fmt.Sprint(previous+1, "-", at.Revision-1), fmt.Sprint("-", previous+1)))
 		}
 		previous = max(previous, at.Revision)
+	}
+	if len(holes) > 0 {
+		a.gap("the audit logs have no record of revisions %s: a file may be missing", firstOf(holes))
 	}
 	if len(partial) > 0 {
 		a.gap("the audit logs have only some changes of these revisions: %s", firstOf(partial))
 	}
 	if len(skipped) > 0 {
-		a.Notes = append(a.Notes, fmt.Sprintf("the audit logs have %d of the %d revisions up to their end, and none for %s: "+
-			"that is normal for writes that changed nothing, but check that no file is missing", len(a.missing), previous-a.covered, firstOf(skipped)))
+		a.Notes = append(a.Notes, "the audit logs have no record of these revisions, as for writes that change nothing: "+firstOf(skipped))
 	}
 }
 

@@ -66,8 +66,8 @@ func (r *repair) plan() error {
 			return err
 		}
 	}
-	if len(r.Except) > 0 {
-		r.Notes = append(r.Notes, "a later revocation that found nothing because of the excepted changes has no event, and is not repeated")
+	if len(r.Except) > 0 && r.From == "" {
+		r.Notes = append(r.Notes, "only a backup in --from has the later revocations that found nothing because of the excepted changes")
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.loss.splits)) {
 		r.Notes = append(r.Notes, "the split that created "+cli.Name(name)+" was lost too: after you repeat it, run this command again")
@@ -105,11 +105,11 @@ func (p *projectPlan) plan() error {
 	slices.SortFunc(subjects, func(a, b subject) int {
 		return cmp.Or(p.decisions[a].at.compare(p.decisions[b].at), a.Compare(b.Record), cmp.Compare(a.part, b.part))
 	})
-	listed, problem := len(p.Removals), "run the command with an owner's key of the organisation "+p.organisation
+	listed, problem := len(p.Removals), "only a run with an owner's key of the organisation "+p.organisation+" can check and repeat this"
 	switch {
 	case len(subjects) == 0:
 		return nil
-	case p.organisation == p.me.Organisation.GetId():
+	case p.organisation == p.me.Organisation.GetId(), p.project == "" && p.me.Operator: // the deletion of an organisation
 		err := p.compare(subjects)
 		if reason.Of(err) == "PROJECT_NOT_FOUND" && p.me.ProjectName == api.AdminProject { // so it gives nothing
 			p.Removals, p.Notes = p.Removals[:listed], append(p.Notes, "there is no project "+cli.Name(p.project)+": if you create it, run this command again")

@@ -95,7 +95,7 @@ func (r *repair) findLoss() error {
 	case i < 0:
 		return &cli.Failure{
 			Message: "the cluster has no record of such a recovery or restore",
-			Hint:    "if there was one below level 31, name the state that it restored with --epoch and --after",
+			Hint:    "if an earlier release made one, name the state that it restored with --epoch and --after",
 		}
 	default:
 		if base = ancestors[i]; i+1 < len(ancestors) {
@@ -113,9 +113,9 @@ func (r *repair) removals(wanted func(*removal) bool) []*removal {
 func (r *repair) lines() []string {
 	lines := []string{fmt.Sprintf("lost: the changes after revision %d of epoch %s", r.LostAfter, r.LostEpoch)}
 	if !r.KnownUntil.IsZero() {
-		lines = append(lines, "unknown: any of them after "+backup.FormatTime(r.KnownUntil))
+		lines = append(lines, "the sources end at "+backup.FormatTime(r.KnownUntil)+", so repeat any later revocations yourself")
 	} else {
-		lines = append(lines, "unknown: all of them")
+		lines = append(lines, "the sources have none of them")
 	}
 	pending := r.removals((*removal).isPending)
 	if len(pending) == 0 {

@@ -148,7 +148,7 @@ func TestRecoveryOnHold(t *testing.T) {
 	}
 	says(t, cli.ExitError, "--yes", "name an audit log")
 	says(t, cli.ExitError, i.audit, "--yes")
-	says(t, cli.ExitOK, "--yes "+i.audit, "invalidate key app", "unknown: any of them after")
+	says(t, cli.ExitOK, "--yes "+i.audit, "invalidate key app", "the sources end at")
 	clitest.Mentions(t, cli.ExitError, "not valid", "whoami --key "+secret)
 	clitest.Mentions(t, cli.ExitError, "Permission denied", "permission create x --key "+other)
 	says(t, cli.ExitOK, "--yes --from "+i.backup.Dir, "nothing to repeat")
@@ -215,7 +215,7 @@ func TestGapsInAuditLogs(t *testing.T) {
 	}
 	overlapping := clitest.Saved(t, "new", "\ufeff"+strings.ReplaceAll(part(n+1, n+5), "\n", "\r\n")) + " " + clitest.Saved(t, "old.gz", compressed.String())
 	says(t, cli.ExitOK, "--yes "+overlapping, "repeated 4 of 4")
-	says(t, cli.ExitOK, clitest.Saved(t, "log", part(0, n+1)+part(n+2, n+5)), "check that no file is missing")
+	says(t, cli.ExitOK, clitest.Saved(t, "log", part(0, n+1)+part(n+2, n+5)), "no record of these revisions")
 	for want, content := range map[string]string{
 		"no audit log goes back":   part(n+1, n+5),
 		"only some changes":        part(0, n+3),
@@ -270,4 +270,16 @@ func TestRestoreAfterARecovery(t *testing.T) {
 	says(t, cli.ExitError, "--yes --from "+i.backup.Dir, "repeat the split that created view first")
 	clitest.ExpectAccess(t, "!ben read /ws/1/doc; ben read /ws/2/doc")
 	says(t, cli.ExitError, "--after 1 --epoch 6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11", "does not have the lost changes")
+}
+
+func TestRevocationsThatFoundNothing(t *testing.T) {
+	t.Parallel()
+	i := newIncident(t, "grant cleo --permission read --permission write --on /ws/1; grant dora --role viewer --on /ws/1")
+	stage(t, "resource remove /ws/1 --yes")
+	mistake := clitest.LastRevision(t)
+	stage(t, "revoke cleo --permission write --on /ws/1; principal remove dora --yes"+strings.Repeat("; revoke eve --role viewer --on /a", 20))
+	i.recover()
+	says(t, cli.ExitError, i.audit+" --except "+mistake, "a file may be missing", "only a backup")
+	says(t, cli.ExitOK, "--yes --from "+i.backup.Dir+" --except "+mistake, "repeated 2 of 2")
+	clitest.ExpectAccess(t, "cleo read /ws/1; !cleo write /ws/1; !dora read /ws/1; anna read /ws/1")
 }

@@ -107,7 +107,7 @@ func (r *repair) readBackup() (covered uint64, _ error) {
 func (r *repair) readSnapshot() (covered uint64, _ error) {
 	loaded, err := r.Backup.Load(r.cmd, r.From, fsm.ID{})
 	if err != nil {
-		return 0, err
+		return 0, cli.Hinted(err, "an audit log is an argument, without --from")
 	}
 	if state, base := loaded.State, r.loss.base; state.Epoch != base.Epoch && (state.Cluster != base.Cluster || state.Epoch == r.loss.here.Epoch) {
 		return 0, &cli.Failure{Message: fmt.Sprintf("%s is not from epoch %s, whose end was lost", loaded, base.Epoch), Hint: "use a snapshot from before the recovery"}
@@ -127,11 +127,18 @@ func (r *repair) readState(state *fsm.State) (begins uint64) {
 	entries, isComplete := state.HistoryAfter(r.loss.base.Epoch, r.LostAfter)
 	if !isComplete {
 		_, begins = state.HistoryStart()
-		entries = state.HistoryBefore(fsm.Epoch{}, 0, 0)
+		entries, _ = state.HistoryAfter(state.HistoryStart())
 	}
+	masked := maskedRecords{}
 	for entry := range entries {
 		e := entry.Read()
-		r.loss.addEvent(api.Position{Cluster: state.Cluster, Epoch: e.Epoch, Revision: e.Revision}, events.Message(e))
+		at, event := api.Position{Cluster: state.Cluster, Epoch: e.Epoch, Revision: e.Revision}, events.Message(e)
+		if r.loss.has(place{Position: at, time: event.Time.AsTime()}) && len(e.Changes) > 0 && r.Except.use(at) {
+			masked.add(e)
+		} else if len(e.Undoes) == 0 {
+			event.Changes = append(masked.removedAgain(e), event.Changes...)
+		}
+		r.loss.addEvent(at, event)
 	}
 	return begins
 }

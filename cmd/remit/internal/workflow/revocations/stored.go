@@ -2,6 +2,7 @@ package revocations
 
 import (
 	"maps"
+	"slices"
 	"strings"
 
 	"google.golang.org/grpc/codes"
@@ -120,6 +121,7 @@ func (p *projectPlan) compareKeys(subjects []subject) error {
 			continue
 		}
 		r := p.add(d, p.describe(s), "")
+		p.Notes = slices.Compact(append(p.Notes, "the listed keys have worked since the recovery: remit undo --by reverts what they have done"))
 		r.changes = []*changesv1.Change{{Change: &changesv1.Change_InvalidateKey{InvalidateKey: &organisationv1.InvalidateAPIKeyRequest{
 			OrganisationId: p.organisation, Id: key.Id,
 		}}}}

@@ -112,7 +112,7 @@ func (r *restore) execute(p *plan) error {
 			Hint:    "--readmit lets the listed principals back in",
 		}
 	}
-	if len(p.steps) == 0 {
+	if len(p.steps) == 0 && !r.Hold {
 		return nil
 	}
 	changes := cli.Count(len(p.steps), "change")
@@ -149,7 +149,7 @@ func (r *restore) execute(p *plan) error {
 func (r *restore) hold(p *plan) (release string, _ error) {
 	stop := &planner.Difference{Action: planner.Stop, Record: planner.Record{Kind: planner.StoppedOn, Principal: fsm.Everyone, Resource: p.Tenant}}
 	if p.desired.Has(stop.Record) {
-		return "--hold has added no stop, because everyone is stopped on " + cli.Name(p.Tenant) + " anyway", nil
+		return "--hold has added no stop, because everyone is stopped on " + cli.Name(p.Tenant) + " anyway; if an earlier run did that, use its command", nil
 	}
 	applied, err := r.changes.Apply(r.cmd.Context(), &changesv1.ApplyRequest{ProjectName: r.c.Project, Changes: []*changesv1.Change{stop.Change()}})
 	if err != nil {

@@ -2,6 +2,7 @@ package tenantrestore_test
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -87,6 +88,7 @@ func TestHold(t *testing.T) {
 	stage(t, hold())
 	expectAccess(t, "ben read /ws/1/doc; !ben write /ws/1/doc")
 
+	stage(t, "undo --yes "+regexp.MustCompile(`remit undo (\d+)`).FindStringSubmatch(clitest.Succeeds(t, strings.Fields(restore)...).Stderr)[1]) // without changes
 	release := hold()
 	stage(t, "stop --everyone --on /ws/1 --yes") // a legal hold
 	says(t, cli.ExitError, release, "was changed again")

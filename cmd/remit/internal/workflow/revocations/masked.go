@@ -1,0 +1,54 @@
+package revocations
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/fsm"
+	historyv1 "github.com/remit-io/remit/proto/history/v1"
+	"github.com/remit-io/remit/server/events"
+)
+
+// maskedRecords are the revocations of excepted entries, by the hash of each record. A later revocation of the same record found nothing, so
+// it has no event. The stored history has it as a no-op, for undo.
+type maskedRecords map[uint64]*fsm.Change
+
+func (m maskedRecords) add(e *fsm.Entry) {
+	for _, c := range e.Changes {
+		if c.Action != fsm.Revoked && c.Action != fsm.Unlinked {
+			continue
+		}
+		for r := range c.Records() {
+			one := c
+			one.Grant.Roles = slices.DeleteFunc(slices.Clone(c.Grant.Roles), func(x *fsm.Role) bool { return x.ID != r.ID })
+			one.Grant.Permissions = slices.DeleteFunc(slices.Clone(c.Grant.Permissions), func(x *fsm.Permission) bool { return x.ID != r.ID })
+			m[r.Hash(c.Project)] = &one
+		}
+	}
+}
+
+// removedAgain returns the revocations that a later entry would have made.
+func (m maskedRecords) removedAgain(e *fsm.Entry) (all []*historyv1.Change) {
+	for i := 0; i < len(e.Changes) && len(m) > 0; i++ { // once a record is back, a no-op can be a repeated grant
+		for r := range e.Changes[i].Records() {
+			delete(m, r.Hash(e.Changes[i].Project))
+		}
+	}
+	for hash := range e.NoOps() {
+		if c := m[hash]; c != nil {
+			all = append(all, events.ChangeMessage(c, nil))
+		}
+	}
+	for _, cause := range e.Causes {
+		for _, c := range m {
+			path, isOfPrincipal := cmp.Or(c.Grant.URI, api.ScopeInName(c.Name)), c.Grant.Principal == cause.From
+			if c.Project == cause.Project && (cause.Kind == fsm.PrincipalRemoved && isOfPrincipal ||
+				cause.Kind == fsm.PrincipalRemovedFrom && isOfPrincipal && api.IsBelow(path, cause.To) ||
+				cause.Kind == fsm.ResourceRemoved && api.IsBelow(path, cause.From)) {
+				all = append(all, events.ChangeMessage(c, nil))
+			}
+		}
+	}
+	return all
+}
