@@ -93,6 +93,7 @@ var routes = map[string]struct{ verb, path string }{
 	"RemoveResource":       {"DELETE", "/resources"},
 	"MoveResource":         {"POST", "/resources/move"},
 	"GetListFilter":        {"POST", "/list-filter"},
+	"ListPeople":           {"GET", "/people"},
 	"ListLinks":            {"GET", "/links"},
 	"DescribeResources":    {"POST", "/resource-descriptions"},
 	"LinkResource":         {"POST", "/resources/link"},

@@ -127,6 +127,19 @@ func TestListsWithRequirements(t *testing.T) {
 	})
 }
 
+func TestHoldersDespiteEmptyGroupsAndManyStops(t *testing.T) {
+	k := newIssueTracker(newNode(t).ready().client(serviceName))
+	k.change(&accessv1.CreateGroupRequest{Name: "group:empty"}, grantRequest(project, "group:empty", "/ws/1", nil, "member"))
+	for half := range 2 {
+		var stops []proto.Message
+		for i := range 501 {
+			stops = append(stops, &accessv1.StopOnResourceRequest{Everyone: true, ResourceUri: fmt.Sprint("/ws/1/issue/", 2*i+half)})
+		}
+		k.change(stops...)
+	}
+	wantText(t, "the tenant", k.who(&accessv1.ListHoldersRequest{Permission: "issue.read", ResourceUri: "/ws/1", AcceptStops: true, OmitStopsBelow: true}), "bob /ws/1")
+}
+
 func TestListsWithStops(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, api *apiClient) {
 		k := newIssueTracker(api)

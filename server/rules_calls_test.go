@@ -140,6 +140,14 @@ func TestAStopReportsRemainingAccess(t *testing.T) {
 	})
 }
 
+func TestAFreezeReportsRemainingAccess(t *testing.T) {
+	w := newRulesWorld(newNode(t).ready().client(serviceName))
+	w.setUpIn(project, "", `{"linkResource": {"resourceUri": "/other/child", "parentUri": "/ws/1/folder"}},
+		{"linkResource": {"resourceUri": "/ws/1/grandchild", "parentUri": "/other/child"}}`)
+	w.shows(w.ctx, "AccessService/StopOnResource", `"everyone": true, "resourceUri": "/ws/1/folder", "permissions": ["write"]`,
+		`"remaining":[{"resourceUri":"/ws/1/grandchild","permissions":["write"]}]`, "!moreRemaining")
+}
+
 func TestStartedOnAResourceWhileStopping(t *testing.T) {
 	n := newNode(t).ready()
 	w := newRulesWorld(n.client(serviceName))

@@ -222,6 +222,7 @@ var tenantCalls = map[string][]tenantCall{
 		probe(`"principalId": "anna", "permission": "write", "below": "/ws/1", "resourceTemplate": "/ws/1/{id}", "parentTemplates": [{"parentUri": "{ws}/{f}"}]`),
 		{forbidden, `"principalId": "anna", "permission": "write", "resourceTemplate": "{path}"`, ""},
 	},
+	"AccessService/ListPeople":           {own(`"resourceUri": "{ws}"`, "anna"), {forbidden, `"resourceUri": "/"`, ""}},
 	"AccessService/ListLinks":            {own(`"resourceUri": "{ws}/f/2"`, "/ws/1/f/1"), own(`"resourceUri": "{ws}", "children": true, "includeBelow": true`, "/ws/1/f/2")},
 	"AccessService/DescribePrincipals":   denied(`"principalIds": ["anna"]`),
 	"AccessService/ParseConditions":      {own(`"conditions": ["mfa = true"]`, "conditions")},

@@ -60,6 +60,18 @@ func (w *tenantWorld) mustUndo() {
 	w.setUp("ChangesService/Undo", fmt.Sprintf(`"revisions": [%d]`, w.store.State().Revision))
 }
 
+func TestAnswersNameTheRowsThatTheyDependOn(t *testing.T) {
+	w := newTracker(t)
+	const who, below = "AccessService/ListHolders", `"permission": "read", "resourceUri": "/ws/1", "includeBelow": true`
+	w.shows(w.ctx, who, below, `"rowTypes":["issue"]`)
+	w.shows(w.ctx, who, below+`, "includeConditional": true`, "dana", "!rowTypes")
+	w.setUpIn(project, "", `{"createPermission": {"name": "visible"}},
+		{"updatePermissionRules": {"permission": "read", "addRequirements": [{"permission": "visible"}]}}`)
+	w.shows(w.ctx, who, below+`, "includeConditional": true`, `"rowTypes":["issue"]`)
+	w.shows(w.ctx, "AccessService/StopOnResource", `"everyone": true, "resourceUri": "/ws/1/team/3"`, "moreRemaining")
+	w.shows(w.ctx, "AccessService/StopOnResource", `"everyone": true, "resourceUri": "/ws/1"`, "changed", "!moreRemaining")
+}
+
 func TestMistakesAreReportedAndThenRejected(t *testing.T) {
 	t.Parallel()
 	const grant = `{"grant": {"userId": "eve", "resourceUri": "%s", "permissions": ["read"]}}`

@@ -63,6 +63,14 @@ func (p *lawProject) replayViolation(h *lawHistory, selected lawSteps, hasConfli
 		uncertain |= selected & h.moving()
 	}
 	want := p.replay(h, selected)
+	for i, r := range p.records { // as in ignoreDisplacedRoles: including a deleted role gives nothing
+		had := h.now()[i]
+		if r.kind == fsm.TypeRole && had.exists() && !got[i].exists() && slices.ContainsFunc(got, func(v lawValue) bool { return v.name == had.name }) {
+			for j := range want {
+				want[j].includes ^= (want[j].includes ^ got[j].includes) & (1 << r.role)
+			}
+		}
+	}
 	if isLatest && (hasConflicts || !slices.Equal(want, got)) {
 		return "law 1: the latest changes are not undone exactly", p.difference(want, got)
 	}

@@ -182,6 +182,12 @@ func TestUndoLawsOfRareHistories(t *testing.T) {
 		t.Errorf("the undo of a rename wrote nothing, or broke a law: %v", w.violations)
 	}
 
+	// A role displaces its successor, which another one includes.
+	w, h = play("roles", lawPutRole("s", "write", "r"), lawDeleteRole("r"), lawPutRole("r", "read"), lawPutRole("s", "write", "r"))
+	if w.check(h, 0b1110) == nil {
+		t.Errorf("the undo of a replacement wrote nothing, or broke a law: %v", w.violations)
+	}
+
 	// A role returns, and one that includes it is deleted. No part may end in between.
 	w, h = play("scopes", lawDeleteRole("r"), lawDeleteRole("s@/a"))
 	if w.check(w.check(h, 0b10), 0b101) == nil {

@@ -117,7 +117,7 @@ func (c *Client) Who(ctx context.Context, resource, permission string, options .
 	o := questionOptionsOf(options)
 	request := &accessv1.ListHoldersRequest{
 		ProjectName: c.project, ResourceUri: resource, Permission: permission, Values: o.values, Parents: linkMessages(o.parents),
-		ExpandGroups: o.expandGroups, IncludeConditional: o.conditional, ActorId: o.actor, AcceptStops: true,
+		ExpandGroups: o.expandGroups, IncludeConditional: o.conditional, ActorId: o.actor, AcceptStops: true, OmitStopsBelow: true,
 	}
 	pages, err := c.holderPages(ctx, request, o)
 	if err != nil {

@@ -115,6 +115,7 @@ func accessRoutes(conn grpc.ClientConnInterface) []route {
 	s.handle("GET /resource-types", unary(client.GetResourceTypes))
 	s.handle("POST /resource-types", unary(client.SetResourceTypes))
 	s.handle("POST /stored-type-errors", unary(client.ListStoredTypeErrors))
+	s.handle("GET /people", unary(client.ListPeople))
 	s.handle("GET /links", unary(client.ListLinks))
 	s.handle("GET /endings", unary(client.ListEndings))
 	s.handle("POST /reviews", unary(client.SignReview))

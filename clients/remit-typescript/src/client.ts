@@ -24,6 +24,7 @@ import type {
   WhereOptions,
   WriteOptions,
 } from './options.js';
+import { people, type PeopleOptions, type PeoplePage } from './people.js';
 import { getPages, postPages, recordsOf, stringsOf } from './pages.js';
 import { Queries } from './queries.js';
 import { batchCheck, check, filter, type QuestionFields } from './questions.js';
@@ -407,6 +408,14 @@ export class Remit extends Queries {
    */
   tenantHistory(tenant: string, options: TenantHistoryOptions = {}): Promise<TenantHistoryPage> {
     return tenantHistory(this.#session, tenant, options);
+  }
+
+  /**
+   * Returns a page of the principals that have a stored grant in a tenant, or are in a group that is scoped or has a
+   * grant there. It includes suspended members, so it is for display, not for decisions.
+   */
+  people(tenant: string, options: PeopleOptions = {}): Promise<PeoplePage> {
+    return people(this.#session, tenant, options);
   }
 
   /**

@@ -44,6 +44,7 @@ export type {
   WriteOptions,
 } from './options.js';
 export type { Listing } from './pages.js';
+export type { PeopleOptions, PeoplePage, Person, PersonAccess } from './people.js';
 export type { RequestOptions } from './raw.js';
 export type { Requirement, RulesUpdate } from './requirements.js';
 export {

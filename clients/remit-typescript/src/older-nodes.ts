@@ -16,6 +16,7 @@ const features = {
   requirements: ['update_permission_rules'],
   splits: ['split'],
   'resource stops': ['stop_on_resource', 'start_on_resource', 'remove_stops', 'resources/stop', 'resource-stops'],
+  people: ['people'],
   'tenant history': ['tenant-events', 'tenant-events/next'],
 };
 

@@ -64,8 +64,12 @@ export abstract class Queries {
     };
     const pages = await this.#holders(resource, fields, options).catch((error: unknown) => {
       if (!hasReason(error, 'STOPPED_RESOURCES')) throw error;
-      // An older node rejects this field, so it is sent only when it is needed.
-      return this.#holders(resource, { ...fields, accept_stops: true }, options);
+      // Older nodes reject these fields, so they are sent only when they are needed.
+      const accepting = { ...fields, accept_stops: true };
+      return this.#holders(resource, { ...accepting, omit_stops_below: true }, options).catch((error: unknown) => {
+        if (!(error instanceof RemitError) || error.code !== 'INVALID_ARGUMENT') throw error;
+        return this.#holders(resource, accepting, options);
+      });
     });
     const holders = listingOf(pages, 'holders', parseHolder);
     if (!options.acceptStops && holders.items.some((holder) => holder.exceptions.length > 0 || holder.moreExceptions)) {

@@ -24,7 +24,9 @@ type HolderList struct {
 	Wanted  *Permission // nil stands for any
 	Below   bool
 	Expand  bool // replaces the groups that have members with those
-	found   *candidates
+	// OmitsStopsBelow limits the exceptions to the URI itself. It must not be set with Below.
+	OmitsStopsBelow bool
+	found           *candidates
 }
 
 // A HolderStep is a place at which a page can end, with what was found there.
@@ -104,6 +106,12 @@ func (l *holderPage) hasRequirements() bool {
 
 func (l *holderPage) hasMembers(group string) bool { return hasAny(l.project.Members(group, "")) }
 
+// KnowsMembers reports whether the members of a group can be listed, even if it has none. Those of other groups are sent with checks.
+func (p *Project) KnowsMembers(group string) bool {
+	_, exists := p.Group(group)
+	return !p.HidesMembers(group) && (exists || hasAny(p.Members(group, "")))
+}
+
 // stepsOf yields the steps of one principal from a part on, starting after a place in that, and reports whether to continue.
 func (l *holderPage) stepsOf(principal, from, after string, yield func(HolderStep) bool) bool {
 	isKnownGroup := IsGroup(principal) && l.hasMembers(principal)
@@ -125,7 +133,7 @@ func (l *holderPage) stepsOf(principal, from, after string, yield func(HolderSte
 		after = ""
 	}
 	step := HolderStep{Place: principal + "\n" + lastPart}
-	if IsGroup(principal) && principal != base.Everyone && !isKnownGroup && l.isPartial(principal) {
+	if IsGroup(principal) && principal != base.Everyone && !l.project.KnowsMembers(principal) && l.isPartial(principal) {
 		step.Partial = principal
 	}
 	return yield(step)
@@ -156,7 +164,7 @@ func (l *holderPage) mayHaveMore(principal string) bool {
 func (l *holderPage) isCovered(access *Intersection, h *Holding) bool {
 	left := slices.Clone(h.By)
 	isCoveredBy := func(who Subject, cover *Holding) bool {
-		if cover == nil || (l.Wanted == nil || access.hasChoices()) && keepsMore(access, l.accessOf(who), h.URI) {
+		if cover == nil || !l.OmitsStopsBelow && (l.Wanted == nil || access.hasChoices()) && keepsMore(access, l.accessOf(who), h.URI) {
 			return false
 		}
 		if len(cover.RequiredBy) == len(h.RequiredBy) { // so it needs no more conditions than the holding does
@@ -249,7 +257,13 @@ func (l *holderPage) exceptions(access *Intersection, h *Holding) (all []Excepti
 		place, _ := index.Meet(h.URI, uri)
 		all = append(all, Exception{principal, place})
 	}
-	shared := access.StoppedIn(h.URI)
+	stoppedIn := func(access *Intersection) []string {
+		if l.OmitsStopsBelow {
+			return nil
+		}
+		return access.StoppedIn(h.URI)
+	}
+	shared := stoppedIn(access)
 	for _, uri := range shared {
 		add("", uri)
 	}
@@ -271,7 +285,7 @@ func (l *holderPage) exceptions(access *Intersection, h *Holding) (all []Excepti
 			}
 			continue
 		}
-		for _, uri := range own.StoppedIn(h.URI) {
+		for _, uri := range stoppedIn(own) {
 			if _, isShared := slices.BinarySearch(shared, uri); !isShared && (l.Wanted != nil || !hasAnyAt(own, h.URI, uri)) {
 				add(member, uri)
 			}
@@ -294,14 +308,20 @@ func (l *holderPage) mayBeExcepted(h *Holding) []string {
 		return nil
 	}
 	all := slices.Clone(l.users)
-	if p.resourceStops != nil {
+	if p.resourceStops != nil && l.OmitsStopsBelow {
+		for _, place := range l.checkedPlaces(h.URI) {
+			for stop := range p.ResourceStopsAbove(strings.TrimSuffix(place, "/") + "/-") { // any child, so that the place counts too
+				all = append(all, stop.Principal)
+			}
+		}
+	} else if p.resourceStops != nil {
 		for stop := range p.stopsAround(h.URI, l.checkedPlaces(h.URI)) {
 			all = append(all, stop.Principal)
 		}
 	}
 	p.budget.Spend(SortSteps * len(all))
 	slices.Sort(all)
-	isKnown := l.hasMembers(h.Principal)
+	isKnown := p.KnowsMembers(h.Principal)
 	return slices.DeleteFunc(slices.Compact(all), func(member string) bool {
 		who := Subject{Principal: member}
 		return IsGroup(member) || who.validate() != nil || p.IsStopped(member) || isKnown && !p.whole().isHolder(who, h.Principal)

@@ -288,6 +288,24 @@ func (p *Project) RolesGiving(uri string, wanted *Permission) iter.Seq[*Role] {
 	}
 }
 
+// GranteesIn yields the principal of each grant on the canonical URI or below it that holds anything.
+func (p *Project) GranteesIn(uri string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		holds := map[string]bool{} // by value, of which a tenant has few
+		for g := range p.grantsWithin(uri) {
+			if IsGroup(g.Principal) && p.isDeletedGroup(g.Principal) {
+				continue
+			}
+			if !holds[g.Value] {
+				holds[g.Value] = p.StoredGrant(g.Principal, g.Pattern, nil).HoldsAnything()
+			}
+			if holds[g.Value] && !yield(g.Principal) {
+				return
+			}
+		}
+	}
+}
+
 // PrincipalsIn yields the principals with a grant on the canonical URI or below it, and the members of the groups that are scoped there.
 // Some come more than once.
 func (p *Project) PrincipalsIn(uri string) iter.Seq[string] {

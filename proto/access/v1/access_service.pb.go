@@ -1699,9 +1699,12 @@ type ListHoldersRequest struct {
 	Parents []*v1.Link `protobuf:"bytes,17,rep,name=parents,proto3" json:"parents,omitempty"`
 	// Accept holders that have exceptions because of stops on resources. The client must then apply
 	// them. Without this option, such a list is an error.
-	AcceptStops   bool `protobuf:"varint,18,opt,name=accept_stops,json=acceptStops,proto3" json:"accept_stops,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	AcceptStops bool `protobuf:"varint,18,opt,name=accept_stops,json=acceptStops,proto3" json:"accept_stops,omitempty"`
+	// Without include_below, omit the exceptions below the resource. The holders are then exact only
+	// for the resource itself.
+	OmitStopsBelow bool `protobuf:"varint,19,opt,name=omit_stops_below,json=omitStopsBelow,proto3" json:"omit_stops_below,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ListHoldersRequest) Reset() {
@@ -1860,6 +1863,13 @@ func (x *ListHoldersRequest) GetAcceptStops() bool {
 	return false
 }
 
+func (x *ListHoldersRequest) GetOmitStopsBelow() bool {
+	if x != nil {
+		return x.OmitStopsBelow
+	}
+	return false
+}
+
 // ListHoldersResponse is one page of holders.
 type ListHoldersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1893,13 +1903,16 @@ type ListHoldersResponse struct {
 	// for stored memberships.
 	Incomplete *bool `protobuf:"varint,11,opt,name=incomplete,proto3,oneof" json:"incomplete,omitempty"`
 	// The groups on this page that have only some of the permission and its requirements, and whose
-	// members cannot be listed: they have none in remit, or the caller is not allowed to see them.
+	// members cannot be listed: they do not exist in remit, or the caller is not allowed to see them.
 	PartialGroups []string `protobuf:"bytes,12,rep,name=partial_groups,json=partialGroups,proto3" json:"partial_groups,omitempty"`
 	// What the resource's type declares and the request omitted. If it is set, other principals may have
 	// access. Unset for stored grants.
 	Omitted *v1.Omitted `protobuf:"bytes,13,opt,name=omitted,proto3,oneof" json:"omitted,omitempty"`
 	// What does not fit the project's resource types. If they are enforced, a check would be rejected.
-	TypeError     *TypeError `protobuf:"bytes,14,opt,name=type_error,json=typeError,proto3,oneof" json:"type_error,omitempty"`
+	TypeError *TypeError `protobuf:"bytes,14,opt,name=type_error,json=typeError,proto3,oneof" json:"type_error,omitempty"`
+	// With include_below, the resource types below whose parents or values can give other principals
+	// access. Only their rows have those. Empty for stored grants.
+	RowTypes      []string `protobuf:"bytes,15,rep,name=row_types,json=rowTypes,proto3" json:"row_types,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2028,6 +2041,13 @@ func (x *ListHoldersResponse) GetOmitted() *v1.Omitted {
 func (x *ListHoldersResponse) GetTypeError() *TypeError {
 	if x != nil {
 		return x.TypeError
+	}
+	return nil
+}
+
+func (x *ListHoldersResponse) GetRowTypes() []string {
+	if x != nil {
+		return x.RowTypes
 	}
 	return nil
 }
@@ -2917,7 +2937,9 @@ type GrantDescription struct {
 	// known, and for memberships.
 	LastNeeded string `protobuf:"bytes,2,opt,name=last_needed,json=lastNeeded,proto3" json:"last_needed,omitempty"`
 	// The earliest expiry time of any part of the grant. Unset if nothing expires.
-	Until         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=until,proto3,oneof" json:"until,omitempty"`
+	Until *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=until,proto3,oneof" json:"until,omitempty"`
+	// True if a mapping owns it, or would, so that its relay reverts any change made here.
+	Mapped        *bool `protobuf:"varint,4,opt,name=mapped,proto3,oneof" json:"mapped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2973,6 +2995,13 @@ func (x *GrantDescription) GetUntil() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *GrantDescription) GetMapped() bool {
+	if x != nil && x.Mapped != nil {
+		return *x.Mapped
+	}
+	return false
+}
+
 // SearchRequest contains the string to search for.
 type SearchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2984,7 +3013,12 @@ type SearchRequest struct {
 	// The consistency level of the read.
 	Consistency v1.Consistency `protobuf:"varint,3,opt,name=consistency,proto3,enum=permissions.v1.Consistency" json:"consistency,omitempty"`
 	// A revision token from an earlier response. The data read is at least as fresh.
-	Token         string `protobuf:"bytes,4,opt,name=token,proto3" json:"token,omitempty"`
+	Token string `protobuf:"bytes,4,opt,name=token,proto3" json:"token,omitempty"`
+	// Search only the people, groups, roles and resources of this tenant, and what all tenants share.
+	// A node of an earlier release ignores this field and the next.
+	Tenant string `protobuf:"bytes,5,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// Return only named_resources: the outermost ones whose whole display name is the search string.
+	TenantsOnly   bool `protobuf:"varint,6,opt,name=tenants_only,json=tenantsOnly,proto3" json:"tenants_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3045,6 +3079,20 @@ func (x *SearchRequest) GetToken() string {
 		return x.Token
 	}
 	return ""
+}
+
+func (x *SearchRequest) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *SearchRequest) GetTenantsOnly() bool {
+	if x != nil {
+		return x.TenantsOnly
+	}
+	return false
 }
 
 // SearchResponse contains up to 10 names of each kind, with prefix matches first.
@@ -7493,7 +7541,9 @@ type ResourceStop struct {
 	ResourceUri string `protobuf:"bytes,3,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
 	// The names of the permissions to which the stop is limited. Empty if it stops all. A principal can
 	// have a stop of each kind on one resource.
-	Permissions   []string `protobuf:"bytes,4,rep,name=permissions,proto3" json:"permissions,omitempty"`
+	Permissions []string `protobuf:"bytes,4,rep,name=permissions,proto3" json:"permissions,omitempty"`
+	// In ListResourceStops, true if a mapping has placed it, and places it again if it is lifted.
+	Mapped        *bool `protobuf:"varint,5,opt,name=mapped,proto3,oneof" json:"mapped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7554,6 +7604,13 @@ func (x *ResourceStop) GetPermissions() []string {
 		return x.Permissions
 	}
 	return nil
+}
+
+func (x *ResourceStop) GetMapped() bool {
+	if x != nil && x.Mapped != nil {
+		return *x.Mapped
+	}
+	return false
 }
 
 // HolderException is a place where a stop takes a listed permission away.
@@ -7727,10 +7784,12 @@ type StopOnResourceResponse struct {
 	// The minimum time for which an out-of-touch node has been unreachable, as in
 	// StopPrincipalResponse.
 	StalenessBoundMs int64 `protobuf:"varint,5,opt,name=staleness_bound_ms,json=stalenessBoundMs,proto3" json:"staleness_bound_ms,omitempty"`
-	// Up to 100 resources outside of the stopped one that are linked to something in it, and on which
-	// the principal still has some of the stopped permissions by another route.
+	// Up to 100 resources outside of the stopped one that are linked to something in it, directly or
+	// not, and on which the principal still has some of the stopped permissions by another route. For a
+	// stop of everyone, any principal counts.
 	Remaining []*RemainingAccess `protobuf:"bytes,6,rep,name=remaining,proto3" json:"remaining,omitempty"`
-	// True if there may be more, because there are too many or the caller cannot read the grants there.
+	// True if there may be more, because there are too many, the caller cannot read the grants there, or
+	// a resource type has the stopped resource as a parent.
 	MoreRemaining bool `protobuf:"varint,7,opt,name=more_remaining,json=moreRemaining,proto3" json:"more_remaining,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9327,6 +9386,389 @@ func (x *ParseConditionsResponse) GetWarnings() []string {
 	return nil
 }
 
+// ListPeopleRequest selects a page of a tenant's people.
+type ListPeopleRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The tenant's path, such as /ws/1.
+	ResourceUri string `protobuf:"bytes,2,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// List only those whose ID or display name contains this text, in any case.
+	Search string `protobuf:"bytes,3,opt,name=search,proto3" json:"search,omitempty"`
+	// The page to return.
+	Pagination *v12.PaginationRequest `protobuf:"bytes,4,opt,name=pagination,proto3,oneof" json:"pagination,omitempty"`
+	// The consistency level of the read. Each page is read at the revision of its own call.
+	Consistency v1.Consistency `protobuf:"varint,5,opt,name=consistency,proto3,enum=permissions.v1.Consistency" json:"consistency,omitempty"`
+	// A revision token from an earlier response. The data read is at least as fresh.
+	Token         string `protobuf:"bytes,6,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListPeopleRequest) Reset() {
+	*x = ListPeopleRequest{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[106]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListPeopleRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListPeopleRequest) ProtoMessage() {}
+
+func (x *ListPeopleRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[106]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListPeopleRequest.ProtoReflect.Descriptor instead.
+func (*ListPeopleRequest) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{106}
+}
+
+func (x *ListPeopleRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *ListPeopleRequest) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *ListPeopleRequest) GetSearch() string {
+	if x != nil {
+		return x.Search
+	}
+	return ""
+}
+
+func (x *ListPeopleRequest) GetPagination() *v12.PaginationRequest {
+	if x != nil {
+		return x.Pagination
+	}
+	return nil
+}
+
+func (x *ListPeopleRequest) GetConsistency() v1.Consistency {
+	if x != nil {
+		return x.Consistency
+	}
+	return v1.Consistency(0)
+}
+
+func (x *ListPeopleRequest) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// ListPeopleResponse is one page of a tenant's people.
+type ListPeopleResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The people.
+	People []*TenantPerson `protobuf:"bytes,1,rep,name=people,proto3" json:"people,omitempty"`
+	// The cursor for the next page.
+	Pagination *v12.PaginationResponse `protobuf:"bytes,2,opt,name=pagination,proto3,oneof" json:"pagination,omitempty"`
+	// The revision token at which the page was read.
+	Token string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
+	// True if the caller may not read the display names of principals, as with a tenant's key.
+	NamesHidden bool `protobuf:"varint,4,opt,name=names_hidden,json=namesHidden,proto3" json:"names_hidden,omitempty"`
+	// Up to 100 groups with access whose members the caller may not see.
+	HiddenGroups []string `protobuf:"bytes,5,rep,name=hidden_groups,json=hiddenGroups,proto3" json:"hidden_groups,omitempty"`
+	// Up to 100 groups with access that do not exist in remit. Checks supply their members.
+	UnresolvedGroups []string `protobuf:"bytes,6,rep,name=unresolved_groups,json=unresolvedGroups,proto3" json:"unresolved_groups,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *ListPeopleResponse) Reset() {
+	*x = ListPeopleResponse{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[107]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListPeopleResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListPeopleResponse) ProtoMessage() {}
+
+func (x *ListPeopleResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[107]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListPeopleResponse.ProtoReflect.Descriptor instead.
+func (*ListPeopleResponse) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{107}
+}
+
+func (x *ListPeopleResponse) GetPeople() []*TenantPerson {
+	if x != nil {
+		return x.People
+	}
+	return nil
+}
+
+func (x *ListPeopleResponse) GetPagination() *v12.PaginationResponse {
+	if x != nil {
+		return x.Pagination
+	}
+	return nil
+}
+
+func (x *ListPeopleResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+func (x *ListPeopleResponse) GetNamesHidden() bool {
+	if x != nil {
+		return x.NamesHidden
+	}
+	return false
+}
+
+func (x *ListPeopleResponse) GetHiddenGroups() []string {
+	if x != nil {
+		return x.HiddenGroups
+	}
+	return nil
+}
+
+func (x *ListPeopleResponse) GetUnresolvedGroups() []string {
+	if x != nil {
+		return x.UnresolvedGroups
+	}
+	return nil
+}
+
+// TenantPerson is what is stored for a principal in a tenant.
+type TenantPerson struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The principal.
+	PrincipalId string `protobuf:"bytes,1,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
+	// Its display name, if any.
+	DisplayName string `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	// Its roles and permissions, first its own and then those of its groups.
+	Access []*TenantAccess `protobuf:"bytes,3,rep,name=access,proto3" json:"access,omitempty"`
+	// The groups that it is in, directly or not, and that are scoped or have a grant in the tenant.
+	Groups []string `protobuf:"bytes,4,rep,name=groups,proto3" json:"groups,omitempty"`
+	// Its own stops on, above and below the tenant.
+	Stops []*ResourceStop `protobuf:"bytes,5,rep,name=stops,proto3" json:"stops,omitempty"`
+	// Whether all its checks in the tenant are denied: it is deactivated, or stopped for all permissions
+	// on the tenant, above it or in the project.
+	Suspended bool `protobuf:"varint,6,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	// True if a list was cut at 50 entries, or a holder has more than the 1,000 grants that are counted.
+	Truncated bool `protobuf:"varint,7,opt,name=truncated,proto3" json:"truncated,omitempty"`
+	// True if a mapping owns one of its grants or memberships here.
+	Mapped        bool `protobuf:"varint,8,opt,name=mapped,proto3" json:"mapped,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantPerson) Reset() {
+	*x = TenantPerson{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[108]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantPerson) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantPerson) ProtoMessage() {}
+
+func (x *TenantPerson) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[108]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantPerson.ProtoReflect.Descriptor instead.
+func (*TenantPerson) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{108}
+}
+
+func (x *TenantPerson) GetPrincipalId() string {
+	if x != nil {
+		return x.PrincipalId
+	}
+	return ""
+}
+
+func (x *TenantPerson) GetDisplayName() string {
+	if x != nil {
+		return x.DisplayName
+	}
+	return ""
+}
+
+func (x *TenantPerson) GetAccess() []*TenantAccess {
+	if x != nil {
+		return x.Access
+	}
+	return nil
+}
+
+func (x *TenantPerson) GetGroups() []string {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *TenantPerson) GetStops() []*ResourceStop {
+	if x != nil {
+		return x.Stops
+	}
+	return nil
+}
+
+func (x *TenantPerson) GetSuspended() bool {
+	if x != nil {
+		return x.Suspended
+	}
+	return false
+}
+
+func (x *TenantPerson) GetTruncated() bool {
+	if x != nil {
+		return x.Truncated
+	}
+	return false
+}
+
+func (x *TenantPerson) GetMapped() bool {
+	if x != nil {
+		return x.Mapped
+	}
+	return false
+}
+
+// TenantAccess summarizes one holder's grants of one role or permission.
+type TenantAccess struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the role. Empty for a permission.
+	Role string `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
+	// The name of the permission. Empty for a role.
+	Permission string `protobuf:"bytes,2,opt,name=permission,proto3" json:"permission,omitempty"`
+	// The group that has the grants. Empty for the principal's own.
+	Group string `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"`
+	// The resource of the grant with the shortest path.
+	ResourceUri string `protobuf:"bytes,4,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// The number of resources on which it is granted.
+	Resources int32 `protobuf:"varint,5,opt,name=resources,proto3" json:"resources,omitempty"`
+	// The expiry of the grant on resource_uri. Unset if it does not expire.
+	Until         *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=until,proto3,oneof" json:"until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantAccess) Reset() {
+	*x = TenantAccess{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[109]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantAccess) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantAccess) ProtoMessage() {}
+
+func (x *TenantAccess) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[109]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantAccess.ProtoReflect.Descriptor instead.
+func (*TenantAccess) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{109}
+}
+
+func (x *TenantAccess) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *TenantAccess) GetPermission() string {
+	if x != nil {
+		return x.Permission
+	}
+	return ""
+}
+
+func (x *TenantAccess) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *TenantAccess) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *TenantAccess) GetResources() int32 {
+	if x != nil {
+		return x.Resources
+	}
+	return 0
+}
+
+func (x *TenantAccess) GetUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Until
+	}
+	return nil
+}
+
 var File_proto_access_v1_access_service_proto protoreflect.FileDescriptor
 
 const file_proto_access_v1_access_service_proto_rawDesc = "" +
@@ -9477,7 +9919,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\tcondition\x18\x03 \x01(\tR\tcondition\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x19\n" +
 	"\x05value\x18\x05 \x01(\tH\x00R\x05value\x88\x01\x01B\b\n" +
-	"\x06_value\"\xe5\x06\n" +
+	"\x06_value\"\x8f\a\n" +
 	"\x12ListHoldersRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x1e\n" +
 	"\n" +
@@ -9501,11 +9943,12 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x1daccept_paged_closed_resources\x18\x0f \x01(\bR\x1aacceptPagedClosedResources\x120\n" +
 	"\x14max_closed_resources\x18\x10 \x01(\x05R\x12maxClosedResources\x12.\n" +
 	"\aparents\x18\x11 \x03(\v2\x14.permissions.v1.LinkR\aparents\x12!\n" +
-	"\faccept_stops\x18\x12 \x01(\bR\vacceptStops\x1a9\n" +
+	"\faccept_stops\x18\x12 \x01(\bR\vacceptStops\x12(\n" +
+	"\x10omit_stops_below\x18\x13 \x01(\bR\x0eomitStopsBelow\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\r\n" +
-	"\v_pagination\"\xdc\x05\n" +
+	"\v_pagination\"\xf9\x05\n" +
 	"\x13ListHoldersResponse\x12+\n" +
 	"\aholders\x18\x01 \x03(\v2\x11.access.v1.HolderR\aholders\x12F\n" +
 	"\n" +
@@ -9526,7 +9969,8 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x0epartial_groups\x18\f \x03(\tR\rpartialGroups\x126\n" +
 	"\aomitted\x18\r \x01(\v2\x17.permissions.v1.OmittedH\x05R\aomitted\x88\x01\x01\x128\n" +
 	"\n" +
-	"type_error\x18\x0e \x01(\v2\x14.access.v1.TypeErrorH\x06R\ttypeError\x88\x01\x01B\r\n" +
+	"type_error\x18\x0e \x01(\v2\x14.access.v1.TypeErrorH\x06R\ttypeError\x88\x01\x01\x12\x1b\n" +
+	"\trow_types\x18\x0f \x03(\tR\browTypesB\r\n" +
 	"\v_paginationB\t\n" +
 	"\a_storedB\x18\n" +
 	"\x16_more_closed_resourcesB\v\n" +
@@ -9633,18 +10077,22 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x0esearched_since\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\rsearchedSince\x12#\n" +
 	"\rwatched_since\x18\x03 \x01(\tR\fwatchedSince\x12#\n" +
 	"\rmissing_nodes\x18\x04 \x03(\tR\fmissingNodes\x12\x14\n" +
-	"\x05token\x18\x05 \x01(\tR\x05token\"\xa1\x01\n" +
+	"\x05token\x18\x05 \x01(\tR\x05token\"\xc9\x01\n" +
 	"\x10GrantDescription\x12+\n" +
 	"\agranted\x18\x01 \x01(\v2\x11.history.v1.EventR\agranted\x12\x1f\n" +
 	"\vlast_needed\x18\x02 \x01(\tR\n" +
 	"lastNeeded\x125\n" +
-	"\x05until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampH\x00R\x05until\x88\x01\x01B\b\n" +
-	"\x06_until\"\x9f\x01\n" +
+	"\x05until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampH\x00R\x05until\x88\x01\x01\x12\x1b\n" +
+	"\x06mapped\x18\x04 \x01(\bH\x01R\x06mapped\x88\x01\x01B\b\n" +
+	"\x06_untilB\t\n" +
+	"\a_mapped\"\xda\x01\n" +
 	"\rSearchRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x16\n" +
 	"\x06search\x18\x02 \x01(\tR\x06search\x12=\n" +
 	"\vconsistency\x18\x03 \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
-	"\x05token\x18\x04 \x01(\tR\x05token\"\x99\x03\n" +
+	"\x05token\x18\x04 \x01(\tR\x05token\x12\x16\n" +
+	"\x06tenant\x18\x05 \x01(\tR\x06tenant\x12!\n" +
+	"\ftenants_only\x18\x06 \x01(\bR\vtenantsOnly\"\x99\x03\n" +
 	"\x0eSearchResponse\x12\x1e\n" +
 	"\n" +
 	"principals\x18\x01 \x03(\tR\n" +
@@ -10084,12 +10532,14 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"conditions\x18\b \x03(\tR\n" +
 	"conditions\x12@\n" +
 	"\falternatives\x18\t \x03(\v2\x1c.access.v1.RequirementResultR\falternativesB\t\n" +
-	"\a_denial\"\x92\x01\n" +
+	"\a_denial\"\xba\x01\n" +
 	"\fResourceStop\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12\x1a\n" +
 	"\beveryone\x18\x02 \x01(\bR\beveryone\x12!\n" +
 	"\fresource_uri\x18\x03 \x01(\tR\vresourceUri\x12 \n" +
-	"\vpermissions\x18\x04 \x03(\tR\vpermissions\"W\n" +
+	"\vpermissions\x18\x04 \x03(\tR\vpermissions\x12\x1b\n" +
+	"\x06mapped\x18\x05 \x01(\bH\x00R\x06mapped\x88\x01\x01B\t\n" +
+	"\a_mapped\"W\n" +
 	"\x0fHolderException\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\"\xf8\x01\n" +
@@ -10251,7 +10701,46 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\n" +
 	"conditions\x18\x01 \x03(\tR\n" +
 	"conditions\x12\x1a\n" +
-	"\bwarnings\x18\x02 \x03(\tR\bwarnings*\xd0\x01\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"\x9c\x02\n" +
+	"\x11ListPeopleRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
+	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x16\n" +
+	"\x06search\x18\x03 \x01(\tR\x06search\x12E\n" +
+	"\n" +
+	"pagination\x18\x04 \x01(\v2 .pagination.v1.PaginationRequestH\x00R\n" +
+	"pagination\x88\x01\x01\x12=\n" +
+	"\vconsistency\x18\x05 \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
+	"\x05token\x18\x06 \x01(\tR\x05tokenB\r\n" +
+	"\v_pagination\"\xa7\x02\n" +
+	"\x12ListPeopleResponse\x12/\n" +
+	"\x06people\x18\x01 \x03(\v2\x17.access.v1.TenantPersonR\x06people\x12F\n" +
+	"\n" +
+	"pagination\x18\x02 \x01(\v2!.pagination.v1.PaginationResponseH\x00R\n" +
+	"pagination\x88\x01\x01\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\tR\x05token\x12!\n" +
+	"\fnames_hidden\x18\x04 \x01(\bR\vnamesHidden\x12#\n" +
+	"\rhidden_groups\x18\x05 \x03(\tR\fhiddenGroups\x12+\n" +
+	"\x11unresolved_groups\x18\x06 \x03(\tR\x10unresolvedGroupsB\r\n" +
+	"\v_pagination\"\xa0\x02\n" +
+	"\fTenantPerson\x12!\n" +
+	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12!\n" +
+	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12/\n" +
+	"\x06access\x18\x03 \x03(\v2\x17.access.v1.TenantAccessR\x06access\x12\x16\n" +
+	"\x06groups\x18\x04 \x03(\tR\x06groups\x12-\n" +
+	"\x05stops\x18\x05 \x03(\v2\x17.access.v1.ResourceStopR\x05stops\x12\x1c\n" +
+	"\tsuspended\x18\x06 \x01(\bR\tsuspended\x12\x1c\n" +
+	"\ttruncated\x18\a \x01(\bR\ttruncated\x12\x16\n" +
+	"\x06mapped\x18\b \x01(\bR\x06mapped\"\xda\x01\n" +
+	"\fTenantAccess\x12\x12\n" +
+	"\x04role\x18\x01 \x01(\tR\x04role\x12\x1e\n" +
+	"\n" +
+	"permission\x18\x02 \x01(\tR\n" +
+	"permission\x12\x14\n" +
+	"\x05group\x18\x03 \x01(\tR\x05group\x12!\n" +
+	"\fresource_uri\x18\x04 \x01(\tR\vresourceUri\x12\x1c\n" +
+	"\tresources\x18\x05 \x01(\x05R\tresources\x125\n" +
+	"\x05until\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampH\x00R\x05until\x88\x01\x01B\b\n" +
+	"\x06_until*\xd0\x01\n" +
 	"\fDenialReason\x12\x1d\n" +
 	"\x19DENIAL_REASON_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12NO_SUCH_PERMISSION\x10\x01\x12\x11\n" +
@@ -10298,13 +10787,15 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\n" +
 	"WRONG_LINK\x10\x02\x12\x13\n" +
 	"\x0fWRONG_CONDITION\x10\x03\x12\x0f\n" +
-	"\vWRONG_VALUE\x10\x042\xd9\x1a\n" +
+	"\vWRONG_VALUE\x10\x042\xa4\x1b\n" +
 	"\rAccessService\x12I\n" +
 	"\n" +
 	"BatchCheck\x12\x1c.access.v1.BatchCheckRequest\x1a\x1d.access.v1.BatchCheckResponse\x12=\n" +
 	"\x06Filter\x12\x18.access.v1.FilterRequest\x1a\x19.access.v1.FilterResponse\x12@\n" +
 	"\aExplain\x12\x19.access.v1.ExplainRequest\x1a\x1a.access.v1.ExplainResponse\x12L\n" +
-	"\vListHolders\x12\x1d.access.v1.ListHoldersRequest\x1a\x1e.access.v1.ListHoldersResponse\x12R\n" +
+	"\vListHolders\x12\x1d.access.v1.ListHoldersRequest\x1a\x1e.access.v1.ListHoldersResponse\x12I\n" +
+	"\n" +
+	"ListPeople\x12\x1c.access.v1.ListPeopleRequest\x1a\x1d.access.v1.ListPeopleResponse\x12R\n" +
 	"\rListResources\x12\x1f.access.v1.ListResourcesRequest\x1a .access.v1.ListResourcesResponse\x12d\n" +
 	"\x13ListHeldPermissions\x12%.access.v1.ListHeldPermissionsRequest\x1a&.access.v1.ListHeldPermissionsResponse\x12U\n" +
 	"\x0eDescribeGrants\x12 .access.v1.DescribeGrantsRequest\x1a!.access.v1.DescribeGrantsResponse\x12=\n" +
@@ -10356,7 +10847,7 @@ func file_proto_access_v1_access_service_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_access_v1_access_service_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 118)
+var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 122)
 var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(DenialReason)(0),                     // 0: access.v1.DenialReason
 	(Operator)(0),                         // 1: access.v1.Operator
@@ -10468,65 +10959,69 @@ var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(*NamedPrincipal)(nil),                // 107: access.v1.NamedPrincipal
 	(*ParseConditionsRequest)(nil),        // 108: access.v1.ParseConditionsRequest
 	(*ParseConditionsResponse)(nil),       // 109: access.v1.ParseConditionsResponse
-	nil,                                   // 110: access.v1.Question.ValuesEntry
-	nil,                                   // 111: access.v1.Problem.MetadataEntry
-	nil,                                   // 112: access.v1.FilterRequest.ValuesEntry
-	nil,                                   // 113: access.v1.ExplainRequest.ValuesEntry
-	nil,                                   // 114: access.v1.ListHoldersRequest.ValuesEntry
-	nil,                                   // 115: access.v1.ListResourcesRequest.ValuesEntry
-	nil,                                   // 116: access.v1.ListHeldPermissionsRequest.ValuesEntry
-	nil,                                   // 117: access.v1.GetListFilterRequest.ValueTemplatesEntry
-	nil,                                   // 118: access.v1.GetListFilterRequest.ValuesEntry
-	nil,                                   // 119: access.v1.GetListFilterRequest.FixedColumnsEntry
-	nil,                                   // 120: access.v1.ResourceTypes.RequestValuesEntry
-	nil,                                   // 121: access.v1.ResourceType.ValuesEntry
-	(v1.Consistency)(0),                   // 122: permissions.v1.Consistency
-	(*v1.Acting)(nil),                     // 123: permissions.v1.Acting
-	(*v1.Link)(nil),                       // 124: permissions.v1.Link
-	(*v1.Omitted)(nil),                    // 125: permissions.v1.Omitted
-	(*v11.NamedRecord)(nil),               // 126: history.v1.NamedRecord
-	(*v11.Event)(nil),                     // 127: history.v1.Event
-	(*timestamppb.Timestamp)(nil),         // 128: google.protobuf.Timestamp
-	(*v12.PaginationRequest)(nil),         // 129: pagination.v1.PaginationRequest
-	(*v12.PaginationResponse)(nil),        // 130: pagination.v1.PaginationResponse
-	(*v1.Role)(nil),                       // 131: permissions.v1.Role
-	(*v1.IncludedRoles)(nil),              // 132: permissions.v1.IncludedRoles
-	(*v1.Requirement)(nil),                // 133: permissions.v1.Requirement
-	(*v1.Permission)(nil),                 // 134: permissions.v1.Permission
-	(v11.RecordType)(0),                   // 135: history.v1.RecordType
+	(*ListPeopleRequest)(nil),             // 110: access.v1.ListPeopleRequest
+	(*ListPeopleResponse)(nil),            // 111: access.v1.ListPeopleResponse
+	(*TenantPerson)(nil),                  // 112: access.v1.TenantPerson
+	(*TenantAccess)(nil),                  // 113: access.v1.TenantAccess
+	nil,                                   // 114: access.v1.Question.ValuesEntry
+	nil,                                   // 115: access.v1.Problem.MetadataEntry
+	nil,                                   // 116: access.v1.FilterRequest.ValuesEntry
+	nil,                                   // 117: access.v1.ExplainRequest.ValuesEntry
+	nil,                                   // 118: access.v1.ListHoldersRequest.ValuesEntry
+	nil,                                   // 119: access.v1.ListResourcesRequest.ValuesEntry
+	nil,                                   // 120: access.v1.ListHeldPermissionsRequest.ValuesEntry
+	nil,                                   // 121: access.v1.GetListFilterRequest.ValueTemplatesEntry
+	nil,                                   // 122: access.v1.GetListFilterRequest.ValuesEntry
+	nil,                                   // 123: access.v1.GetListFilterRequest.FixedColumnsEntry
+	nil,                                   // 124: access.v1.ResourceTypes.RequestValuesEntry
+	nil,                                   // 125: access.v1.ResourceType.ValuesEntry
+	(v1.Consistency)(0),                   // 126: permissions.v1.Consistency
+	(*v1.Acting)(nil),                     // 127: permissions.v1.Acting
+	(*v1.Link)(nil),                       // 128: permissions.v1.Link
+	(*v1.Omitted)(nil),                    // 129: permissions.v1.Omitted
+	(*v11.NamedRecord)(nil),               // 130: history.v1.NamedRecord
+	(*v11.Event)(nil),                     // 131: history.v1.Event
+	(*timestamppb.Timestamp)(nil),         // 132: google.protobuf.Timestamp
+	(*v12.PaginationRequest)(nil),         // 133: pagination.v1.PaginationRequest
+	(*v12.PaginationResponse)(nil),        // 134: pagination.v1.PaginationResponse
+	(*v1.Role)(nil),                       // 135: permissions.v1.Role
+	(*v1.IncludedRoles)(nil),              // 136: permissions.v1.IncludedRoles
+	(*v1.Requirement)(nil),                // 137: permissions.v1.Requirement
+	(*v1.Permission)(nil),                 // 138: permissions.v1.Permission
+	(v11.RecordType)(0),                   // 139: history.v1.RecordType
 }
 var file_proto_access_v1_access_service_proto_depIdxs = []int32{
 	5,   // 0: access.v1.BatchCheckRequest.checks:type_name -> access.v1.Question
-	122, // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
-	123, // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
-	110, // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
-	124, // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
+	126, // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
+	127, // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
+	114, // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
+	128, // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
 	7,   // 5: access.v1.BatchCheckResponse.results:type_name -> access.v1.Answer
 	8,   // 6: access.v1.Answer.error:type_name -> access.v1.Problem
-	111, // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
-	122, // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
-	123, // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
-	112, // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
-	124, // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
-	122, // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
-	123, // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
-	113, // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
-	124, // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
+	115, // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
+	126, // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
+	127, // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
+	116, // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
+	128, // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
+	126, // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
+	127, // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
+	117, // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
+	128, // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
 	13,  // 16: access.v1.ExplainResponse.sources:type_name -> access.v1.Source
 	14,  // 17: access.v1.ExplainResponse.denial:type_name -> access.v1.Denial
 	12,  // 18: access.v1.ExplainResponse.actor:type_name -> access.v1.ExplainResponse
 	84,  // 19: access.v1.ExplainResponse.requirements:type_name -> access.v1.RequirementResult
-	125, // 20: access.v1.ExplainResponse.omitted:type_name -> permissions.v1.Omitted
+	129, // 20: access.v1.ExplainResponse.omitted:type_name -> permissions.v1.Omitted
 	96,  // 21: access.v1.ExplainResponse.type_error:type_name -> access.v1.TypeError
-	126, // 22: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
-	126, // 23: access.v1.Source.roles:type_name -> history.v1.NamedRecord
-	127, // 24: access.v1.Source.granted:type_name -> history.v1.Event
-	126, // 25: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
-	128, // 26: access.v1.Source.until:type_name -> google.protobuf.Timestamp
-	124, // 27: access.v1.Source.links:type_name -> permissions.v1.Link
+	130, // 22: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
+	130, // 23: access.v1.Source.roles:type_name -> history.v1.NamedRecord
+	131, // 24: access.v1.Source.granted:type_name -> history.v1.Event
+	130, // 25: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
+	132, // 26: access.v1.Source.until:type_name -> google.protobuf.Timestamp
+	128, // 27: access.v1.Source.links:type_name -> permissions.v1.Link
 	0,   // 28: access.v1.Denial.reason:type_name -> access.v1.DenialReason
-	126, // 29: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
-	127, // 30: access.v1.Denial.revoked:type_name -> history.v1.Event
+	130, // 29: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
+	131, // 30: access.v1.Denial.revoked:type_name -> history.v1.Event
 	13,  // 31: access.v1.Denial.closed_off:type_name -> access.v1.Source
 	16,  // 32: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
 	15,  // 33: access.v1.Denial.closed_parent:type_name -> access.v1.ClosedParent
@@ -10534,214 +11029,223 @@ var file_proto_access_v1_access_service_proto_depIdxs = []int32{
 	13,  // 35: access.v1.Denial.blocked:type_name -> access.v1.Source
 	97,  // 36: access.v1.Denial.chain_ends:type_name -> access.v1.ChainEnd
 	13,  // 37: access.v1.ClosedParent.source:type_name -> access.v1.Source
-	126, // 38: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
-	129, // 39: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	122, // 40: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
-	114, // 41: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
-	124, // 42: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
+	130, // 38: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
+	133, // 39: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	126, // 40: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
+	118, // 41: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
+	128, // 42: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
 	19,  // 43: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
-	130, // 44: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	125, // 45: access.v1.ListHoldersResponse.omitted:type_name -> permissions.v1.Omitted
+	134, // 44: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	129, // 45: access.v1.ListHoldersResponse.omitted:type_name -> permissions.v1.Omitted
 	96,  // 46: access.v1.ListHoldersResponse.type_error:type_name -> access.v1.TypeError
 	13,  // 47: access.v1.Holder.sources:type_name -> access.v1.Source
 	86,  // 48: access.v1.Holder.exceptions:type_name -> access.v1.HolderException
-	129, // 49: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	122, // 50: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	123, // 51: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
-	115, // 52: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
-	124, // 53: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
-	130, // 54: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	133, // 49: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	126, // 50: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	127, // 51: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
+	119, // 52: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
+	128, // 53: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
+	134, // 54: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	19,  // 55: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
-	129, // 56: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	122, // 57: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
-	123, // 58: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
-	116, // 59: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
-	124, // 60: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
-	130, // 61: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	133, // 56: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	126, // 57: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
+	127, // 58: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
+	120, // 59: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
+	128, // 60: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
+	134, // 61: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	25,  // 62: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
-	122, // 63: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
+	126, // 63: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
 	27,  // 64: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
-	128, // 65: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
-	127, // 66: access.v1.GrantDescription.granted:type_name -> history.v1.Event
-	128, // 67: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
-	122, // 68: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
+	132, // 65: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
+	131, // 66: access.v1.GrantDescription.granted:type_name -> history.v1.Event
+	132, // 67: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
+	126, // 68: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
 	72,  // 69: access.v1.SearchResponse.named_resources:type_name -> access.v1.Resource
 	107, // 70: access.v1.SearchResponse.named_principals:type_name -> access.v1.NamedPrincipal
-	129, // 71: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	122, // 72: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	130, // 73: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	129, // 74: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	122, // 75: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
+	133, // 71: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	126, // 72: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	134, // 73: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	133, // 74: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	126, // 75: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
 	34,  // 76: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
-	130, // 77: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	128, // 78: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
-	126, // 79: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
-	126, // 80: access.v1.Ending.role:type_name -> history.v1.NamedRecord
-	128, // 81: access.v1.Group.until:type_name -> google.protobuf.Timestamp
+	134, // 77: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	132, // 78: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
+	130, // 79: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
+	130, // 80: access.v1.Ending.role:type_name -> history.v1.NamedRecord
+	132, // 81: access.v1.Group.until:type_name -> google.protobuf.Timestamp
 	37,  // 82: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
-	122, // 83: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
+	126, // 83: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
 	37,  // 84: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
-	129, // 85: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	122, // 86: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	133, // 85: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	126, // 86: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
 	37,  // 87: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
-	130, // 88: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	128, // 89: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	128, // 90: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	129, // 91: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	122, // 92: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
+	134, // 88: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	132, // 89: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	132, // 90: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	133, // 91: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	126, // 92: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
 	52,  // 93: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
-	130, // 94: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	128, // 95: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
-	131, // 96: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
+	134, // 94: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	132, // 95: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
+	135, // 96: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
 	57,  // 97: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
-	128, // 98: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
-	129, // 99: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	122, // 100: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	130, // 101: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	132, // 102: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
-	131, // 103: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
-	129, // 104: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	122, // 105: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
-	131, // 106: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
-	130, // 107: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	132, // 98: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
+	133, // 99: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	126, // 100: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	134, // 101: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	136, // 102: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
+	135, // 103: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
+	133, // 104: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	126, // 105: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
+	135, // 106: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
+	134, // 107: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	37,  // 108: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
-	129, // 109: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	122, // 110: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	133, // 109: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	126, // 110: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
 	37,  // 111: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
-	130, // 112: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	122, // 113: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	134, // 112: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	126, // 113: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
 	72,  // 114: access.v1.DescribeResourcesResponse.resources:type_name -> access.v1.Resource
-	129, // 115: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	122, // 116: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
-	124, // 117: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
-	130, // 118: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	124, // 119: access.v1.GetListFilterRequest.parent_templates:type_name -> permissions.v1.Link
-	117, // 120: access.v1.GetListFilterRequest.value_templates:type_name -> access.v1.GetListFilterRequest.ValueTemplatesEntry
-	118, // 121: access.v1.GetListFilterRequest.values:type_name -> access.v1.GetListFilterRequest.ValuesEntry
-	123, // 122: access.v1.GetListFilterRequest.acting:type_name -> permissions.v1.Acting
-	122, // 123: access.v1.GetListFilterRequest.consistency:type_name -> permissions.v1.Consistency
-	119, // 124: access.v1.GetListFilterRequest.fixed_columns:type_name -> access.v1.GetListFilterRequest.FixedColumnsEntry
+	133, // 115: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	126, // 116: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
+	128, // 117: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
+	134, // 118: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	128, // 119: access.v1.GetListFilterRequest.parent_templates:type_name -> permissions.v1.Link
+	121, // 120: access.v1.GetListFilterRequest.value_templates:type_name -> access.v1.GetListFilterRequest.ValueTemplatesEntry
+	122, // 121: access.v1.GetListFilterRequest.values:type_name -> access.v1.GetListFilterRequest.ValuesEntry
+	127, // 122: access.v1.GetListFilterRequest.acting:type_name -> permissions.v1.Acting
+	126, // 123: access.v1.GetListFilterRequest.consistency:type_name -> permissions.v1.Consistency
+	123, // 124: access.v1.GetListFilterRequest.fixed_columns:type_name -> access.v1.GetListFilterRequest.FixedColumnsEntry
 	77,  // 125: access.v1.GetListFilterResponse.filter:type_name -> access.v1.Expression
 	77,  // 126: access.v1.GetListFilterResponse.candidates:type_name -> access.v1.Expression
 	1,   // 127: access.v1.Expression.operator:type_name -> access.v1.Operator
 	77,  // 128: access.v1.Expression.operands:type_name -> access.v1.Expression
 	78,  // 129: access.v1.Expression.columns:type_name -> access.v1.Column
 	2,   // 130: access.v1.Column.type:type_name -> access.v1.ColumnType
-	133, // 131: access.v1.UpdatePermissionRulesRequest.add_requirements:type_name -> permissions.v1.Requirement
-	133, // 132: access.v1.UpdatePermissionRulesRequest.remove_requirements:type_name -> permissions.v1.Requirement
+	137, // 131: access.v1.UpdatePermissionRulesRequest.add_requirements:type_name -> permissions.v1.Requirement
+	137, // 132: access.v1.UpdatePermissionRulesRequest.remove_requirements:type_name -> permissions.v1.Requirement
 	82,  // 133: access.v1.SplitPermissionResponse.counts:type_name -> access.v1.SplitCounts
-	134, // 134: access.v1.SplitPermissionResponse.permission:type_name -> permissions.v1.Permission
-	134, // 135: access.v1.UpdatePermissionRulesResponse.permission:type_name -> permissions.v1.Permission
+	138, // 134: access.v1.SplitPermissionResponse.permission:type_name -> permissions.v1.Permission
+	138, // 135: access.v1.UpdatePermissionRulesResponse.permission:type_name -> permissions.v1.Permission
 	13,  // 136: access.v1.RequirementResult.sources:type_name -> access.v1.Source
 	14,  // 137: access.v1.RequirementResult.denial:type_name -> access.v1.Denial
 	84,  // 138: access.v1.RequirementResult.alternatives:type_name -> access.v1.RequirementResult
 	57,  // 139: access.v1.StopOnResourceResponse.nodes:type_name -> access.v1.StopReceipt
 	89,  // 140: access.v1.StopOnResourceResponse.remaining:type_name -> access.v1.RemainingAccess
-	129, // 141: access.v1.ListResourceStopsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	122, // 142: access.v1.ListResourceStopsRequest.consistency:type_name -> permissions.v1.Consistency
+	133, // 141: access.v1.ListResourceStopsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	126, // 142: access.v1.ListResourceStopsRequest.consistency:type_name -> permissions.v1.Consistency
 	85,  // 143: access.v1.ListResourceStopsResponse.stops:type_name -> access.v1.ResourceStop
-	130, // 144: access.v1.ListResourceStopsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	134, // 144: access.v1.ListResourceStopsResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	95,  // 145: access.v1.ResourceTypes.types:type_name -> access.v1.ResourceType
-	120, // 146: access.v1.ResourceTypes.request_values:type_name -> access.v1.ResourceTypes.RequestValuesEntry
-	124, // 147: access.v1.ResourceType.parents:type_name -> permissions.v1.Link
-	121, // 148: access.v1.ResourceType.values:type_name -> access.v1.ResourceType.ValuesEntry
+	124, // 146: access.v1.ResourceTypes.request_values:type_name -> access.v1.ResourceTypes.RequestValuesEntry
+	128, // 147: access.v1.ResourceType.parents:type_name -> permissions.v1.Link
+	125, // 148: access.v1.ResourceType.values:type_name -> access.v1.ResourceType.ValuesEntry
 	3,   // 149: access.v1.TypeError.kind:type_name -> access.v1.TypeErrorKind
-	124, // 150: access.v1.ChainEnd.links:type_name -> permissions.v1.Link
-	122, // 151: access.v1.GetResourceTypesRequest.consistency:type_name -> permissions.v1.Consistency
+	128, // 150: access.v1.ChainEnd.links:type_name -> permissions.v1.Link
+	126, // 151: access.v1.GetResourceTypesRequest.consistency:type_name -> permissions.v1.Consistency
 	94,  // 152: access.v1.GetResourceTypesResponse.resource_types:type_name -> access.v1.ResourceTypes
 	94,  // 153: access.v1.SetResourceTypesRequest.resource_types:type_name -> access.v1.ResourceTypes
 	94,  // 154: access.v1.ListStoredTypeErrorsRequest.resource_types:type_name -> access.v1.ResourceTypes
-	129, // 155: access.v1.ListStoredTypeErrorsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	122, // 156: access.v1.ListStoredTypeErrorsRequest.consistency:type_name -> permissions.v1.Consistency
+	133, // 155: access.v1.ListStoredTypeErrorsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	126, // 156: access.v1.ListStoredTypeErrorsRequest.consistency:type_name -> permissions.v1.Consistency
 	104, // 157: access.v1.ListStoredTypeErrorsResponse.errors:type_name -> access.v1.StoredTypeError
-	130, // 158: access.v1.ListStoredTypeErrorsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	134, // 158: access.v1.ListStoredTypeErrorsResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	96,  // 159: access.v1.StoredTypeError.error:type_name -> access.v1.TypeError
-	135, // 160: access.v1.StoredTypeError.record_type:type_name -> history.v1.RecordType
-	122, // 161: access.v1.DescribePrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	139, // 160: access.v1.StoredTypeError.record_type:type_name -> history.v1.RecordType
+	126, // 161: access.v1.DescribePrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
 	107, // 162: access.v1.DescribePrincipalsResponse.principals:type_name -> access.v1.NamedPrincipal
-	4,   // 163: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
-	9,   // 164: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
-	11,  // 165: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
-	17,  // 166: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
-	20,  // 167: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
-	22,  // 168: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
-	24,  // 169: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
-	28,  // 170: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
-	30,  // 171: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
-	32,  // 172: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
-	35,  // 173: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
-	38,  // 174: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
-	40,  // 175: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
-	42,  // 176: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
-	44,  // 177: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
-	46,  // 178: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
-	48,  // 179: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
-	50,  // 180: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
-	53,  // 181: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
-	55,  // 182: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
-	58,  // 183: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
-	60,  // 184: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
-	62,  // 185: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
-	64,  // 186: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
-	66,  // 187: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
-	68,  // 188: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
-	70,  // 189: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
-	73,  // 190: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
-	75,  // 191: access.v1.AccessService.GetListFilter:input_type -> access.v1.GetListFilterRequest
-	79,  // 192: access.v1.AccessService.UpdatePermissionRules:input_type -> access.v1.UpdatePermissionRulesRequest
-	108, // 193: access.v1.AccessService.ParseConditions:input_type -> access.v1.ParseConditionsRequest
-	80,  // 194: access.v1.AccessService.SplitPermission:input_type -> access.v1.SplitPermissionRequest
-	87,  // 195: access.v1.AccessService.StopOnResource:input_type -> access.v1.StopOnResourceRequest
-	90,  // 196: access.v1.AccessService.StartOnResource:input_type -> access.v1.StartOnResourceRequest
-	92,  // 197: access.v1.AccessService.ListResourceStops:input_type -> access.v1.ListResourceStopsRequest
-	98,  // 198: access.v1.AccessService.GetResourceTypes:input_type -> access.v1.GetResourceTypesRequest
-	100, // 199: access.v1.AccessService.SetResourceTypes:input_type -> access.v1.SetResourceTypesRequest
-	102, // 200: access.v1.AccessService.ListStoredTypeErrors:input_type -> access.v1.ListStoredTypeErrorsRequest
-	105, // 201: access.v1.AccessService.DescribePrincipals:input_type -> access.v1.DescribePrincipalsRequest
-	6,   // 202: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
-	10,  // 203: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
-	12,  // 204: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
-	18,  // 205: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
-	21,  // 206: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
-	23,  // 207: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
-	26,  // 208: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
-	29,  // 209: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
-	31,  // 210: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
-	33,  // 211: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
-	36,  // 212: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
-	39,  // 213: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
-	41,  // 214: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
-	43,  // 215: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
-	45,  // 216: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
-	47,  // 217: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
-	49,  // 218: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
-	51,  // 219: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
-	54,  // 220: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
-	56,  // 221: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
-	59,  // 222: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
-	61,  // 223: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
-	63,  // 224: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
-	65,  // 225: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
-	67,  // 226: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
-	69,  // 227: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
-	71,  // 228: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
-	74,  // 229: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
-	76,  // 230: access.v1.AccessService.GetListFilter:output_type -> access.v1.GetListFilterResponse
-	83,  // 231: access.v1.AccessService.UpdatePermissionRules:output_type -> access.v1.UpdatePermissionRulesResponse
-	109, // 232: access.v1.AccessService.ParseConditions:output_type -> access.v1.ParseConditionsResponse
-	81,  // 233: access.v1.AccessService.SplitPermission:output_type -> access.v1.SplitPermissionResponse
-	88,  // 234: access.v1.AccessService.StopOnResource:output_type -> access.v1.StopOnResourceResponse
-	91,  // 235: access.v1.AccessService.StartOnResource:output_type -> access.v1.StartOnResourceResponse
-	93,  // 236: access.v1.AccessService.ListResourceStops:output_type -> access.v1.ListResourceStopsResponse
-	99,  // 237: access.v1.AccessService.GetResourceTypes:output_type -> access.v1.GetResourceTypesResponse
-	101, // 238: access.v1.AccessService.SetResourceTypes:output_type -> access.v1.SetResourceTypesResponse
-	103, // 239: access.v1.AccessService.ListStoredTypeErrors:output_type -> access.v1.ListStoredTypeErrorsResponse
-	106, // 240: access.v1.AccessService.DescribePrincipals:output_type -> access.v1.DescribePrincipalsResponse
-	202, // [202:241] is the sub-list for method output_type
-	163, // [163:202] is the sub-list for method input_type
-	163, // [163:163] is the sub-list for extension type_name
-	163, // [163:163] is the sub-list for extension extendee
-	0,   // [0:163] is the sub-list for field type_name
+	133, // 163: access.v1.ListPeopleRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	126, // 164: access.v1.ListPeopleRequest.consistency:type_name -> permissions.v1.Consistency
+	112, // 165: access.v1.ListPeopleResponse.people:type_name -> access.v1.TenantPerson
+	134, // 166: access.v1.ListPeopleResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	113, // 167: access.v1.TenantPerson.access:type_name -> access.v1.TenantAccess
+	85,  // 168: access.v1.TenantPerson.stops:type_name -> access.v1.ResourceStop
+	132, // 169: access.v1.TenantAccess.until:type_name -> google.protobuf.Timestamp
+	4,   // 170: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
+	9,   // 171: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
+	11,  // 172: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
+	17,  // 173: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
+	110, // 174: access.v1.AccessService.ListPeople:input_type -> access.v1.ListPeopleRequest
+	20,  // 175: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
+	22,  // 176: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
+	24,  // 177: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
+	28,  // 178: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
+	30,  // 179: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
+	32,  // 180: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
+	35,  // 181: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
+	38,  // 182: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
+	40,  // 183: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
+	42,  // 184: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
+	44,  // 185: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
+	46,  // 186: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
+	48,  // 187: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
+	50,  // 188: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
+	53,  // 189: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
+	55,  // 190: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
+	58,  // 191: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
+	60,  // 192: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
+	62,  // 193: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
+	64,  // 194: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
+	66,  // 195: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
+	68,  // 196: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
+	70,  // 197: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
+	73,  // 198: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
+	75,  // 199: access.v1.AccessService.GetListFilter:input_type -> access.v1.GetListFilterRequest
+	79,  // 200: access.v1.AccessService.UpdatePermissionRules:input_type -> access.v1.UpdatePermissionRulesRequest
+	108, // 201: access.v1.AccessService.ParseConditions:input_type -> access.v1.ParseConditionsRequest
+	80,  // 202: access.v1.AccessService.SplitPermission:input_type -> access.v1.SplitPermissionRequest
+	87,  // 203: access.v1.AccessService.StopOnResource:input_type -> access.v1.StopOnResourceRequest
+	90,  // 204: access.v1.AccessService.StartOnResource:input_type -> access.v1.StartOnResourceRequest
+	92,  // 205: access.v1.AccessService.ListResourceStops:input_type -> access.v1.ListResourceStopsRequest
+	98,  // 206: access.v1.AccessService.GetResourceTypes:input_type -> access.v1.GetResourceTypesRequest
+	100, // 207: access.v1.AccessService.SetResourceTypes:input_type -> access.v1.SetResourceTypesRequest
+	102, // 208: access.v1.AccessService.ListStoredTypeErrors:input_type -> access.v1.ListStoredTypeErrorsRequest
+	105, // 209: access.v1.AccessService.DescribePrincipals:input_type -> access.v1.DescribePrincipalsRequest
+	6,   // 210: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
+	10,  // 211: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
+	12,  // 212: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
+	18,  // 213: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
+	111, // 214: access.v1.AccessService.ListPeople:output_type -> access.v1.ListPeopleResponse
+	21,  // 215: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
+	23,  // 216: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
+	26,  // 217: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
+	29,  // 218: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
+	31,  // 219: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
+	33,  // 220: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
+	36,  // 221: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
+	39,  // 222: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
+	41,  // 223: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
+	43,  // 224: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
+	45,  // 225: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
+	47,  // 226: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
+	49,  // 227: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
+	51,  // 228: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
+	54,  // 229: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
+	56,  // 230: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
+	59,  // 231: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
+	61,  // 232: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
+	63,  // 233: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
+	65,  // 234: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
+	67,  // 235: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
+	69,  // 236: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
+	71,  // 237: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
+	74,  // 238: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
+	76,  // 239: access.v1.AccessService.GetListFilter:output_type -> access.v1.GetListFilterResponse
+	83,  // 240: access.v1.AccessService.UpdatePermissionRules:output_type -> access.v1.UpdatePermissionRulesResponse
+	109, // 241: access.v1.AccessService.ParseConditions:output_type -> access.v1.ParseConditionsResponse
+	81,  // 242: access.v1.AccessService.SplitPermission:output_type -> access.v1.SplitPermissionResponse
+	88,  // 243: access.v1.AccessService.StopOnResource:output_type -> access.v1.StopOnResourceResponse
+	91,  // 244: access.v1.AccessService.StartOnResource:output_type -> access.v1.StartOnResourceResponse
+	93,  // 245: access.v1.AccessService.ListResourceStops:output_type -> access.v1.ListResourceStopsResponse
+	99,  // 246: access.v1.AccessService.GetResourceTypes:output_type -> access.v1.GetResourceTypesResponse
+	101, // 247: access.v1.AccessService.SetResourceTypes:output_type -> access.v1.SetResourceTypesResponse
+	103, // 248: access.v1.AccessService.ListStoredTypeErrors:output_type -> access.v1.ListStoredTypeErrorsResponse
+	106, // 249: access.v1.AccessService.DescribePrincipals:output_type -> access.v1.DescribePrincipalsResponse
+	210, // [210:250] is the sub-list for method output_type
+	170, // [170:210] is the sub-list for method input_type
+	170, // [170:170] is the sub-list for extension type_name
+	170, // [170:170] is the sub-list for extension extendee
+	0,   // [0:170] is the sub-list for field type_name
 }
 
 func init() { file_proto_access_v1_access_service_proto_init() }
@@ -10794,6 +11298,7 @@ func file_proto_access_v1_access_service_proto_init() {
 	file_proto_access_v1_access_service_proto_msgTypes[75].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[79].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[80].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[81].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[84].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[87].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[88].OneofWrappers = []any{}
@@ -10802,13 +11307,16 @@ func file_proto_access_v1_access_service_proto_init() {
 	file_proto_access_v1_access_service_proto_msgTypes[97].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[98].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[99].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[106].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[107].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[109].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_access_v1_access_service_proto_rawDesc), len(file_proto_access_v1_access_service_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   118,
+			NumMessages:   122,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -25,6 +25,7 @@ const (
 	AccessService_Filter_FullMethodName                = "/access.v1.AccessService/Filter"
 	AccessService_Explain_FullMethodName               = "/access.v1.AccessService/Explain"
 	AccessService_ListHolders_FullMethodName           = "/access.v1.AccessService/ListHolders"
+	AccessService_ListPeople_FullMethodName            = "/access.v1.AccessService/ListPeople"
 	AccessService_ListResources_FullMethodName         = "/access.v1.AccessService/ListResources"
 	AccessService_ListHeldPermissions_FullMethodName   = "/access.v1.AccessService/ListHeldPermissions"
 	AccessService_DescribeGrants_FullMethodName        = "/access.v1.AccessService/DescribeGrants"
@@ -79,6 +80,9 @@ type AccessServiceClient interface {
 	// ListHolders lists the principals that have a permission on a resource. A short or empty page is
 	// not necessarily the last. All pages are read at the revision of the first page.
 	ListHolders(ctx context.Context, in *ListHoldersRequest, opts ...grpc.CallOption) (*ListHoldersResponse, error)
+	// ListPeople lists each principal once that has a stored grant in a tenant, or is in a group that is
+	// scoped or has a grant there, in order of ID. Grants above the tenant and links do not count.
+	ListPeople(ctx context.Context, in *ListPeopleRequest, opts ...grpc.CallOption) (*ListPeopleResponse, error)
 	// ListResources lists the resources on which a principal has a permission, as the smallest set of
 	// paths that describes the access exactly. A short or empty page is not necessarily the last. All
 	// pages are read at the revision of the first page.
@@ -231,6 +235,16 @@ func (c *accessServiceClient) ListHolders(ctx context.Context, in *ListHoldersRe
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListHoldersResponse)
 	err := c.cc.Invoke(ctx, AccessService_ListHolders_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *accessServiceClient) ListPeople(ctx context.Context, in *ListPeopleRequest, opts ...grpc.CallOption) (*ListPeopleResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListPeopleResponse)
+	err := c.cc.Invoke(ctx, AccessService_ListPeople_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -604,6 +618,9 @@ type AccessServiceServer interface {
 	// ListHolders lists the principals that have a permission on a resource. A short or empty page is
 	// not necessarily the last. All pages are read at the revision of the first page.
 	ListHolders(context.Context, *ListHoldersRequest) (*ListHoldersResponse, error)
+	// ListPeople lists each principal once that has a stored grant in a tenant, or is in a group that is
+	// scoped or has a grant there, in order of ID. Grants above the tenant and links do not count.
+	ListPeople(context.Context, *ListPeopleRequest) (*ListPeopleResponse, error)
 	// ListResources lists the resources on which a principal has a permission, as the smallest set of
 	// paths that describes the access exactly. A short or empty page is not necessarily the last. All
 	// pages are read at the revision of the first page.
@@ -732,6 +749,9 @@ func (UnimplementedAccessServiceServer) Explain(context.Context, *ExplainRequest
 }
 func (UnimplementedAccessServiceServer) ListHolders(context.Context, *ListHoldersRequest) (*ListHoldersResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListHolders not implemented")
+}
+func (UnimplementedAccessServiceServer) ListPeople(context.Context, *ListPeopleRequest) (*ListPeopleResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListPeople not implemented")
 }
 func (UnimplementedAccessServiceServer) ListResources(context.Context, *ListResourcesRequest) (*ListResourcesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListResources not implemented")
@@ -926,6 +946,24 @@ func _AccessService_ListHolders_Handler(srv interface{}, ctx context.Context, de
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(AccessServiceServer).ListHolders(ctx, req.(*ListHoldersRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AccessService_ListPeople_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListPeopleRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServiceServer).ListPeople(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccessService_ListPeople_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServiceServer).ListPeople(ctx, req.(*ListPeopleRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1582,6 +1620,10 @@ var AccessService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListHolders",
 			Handler:    _AccessService_ListHolders_Handler,
+		},
+		{
+			MethodName: "ListPeople",
+			Handler:    _AccessService_ListPeople_Handler,
 		},
 		{
 			MethodName: "ListResources",

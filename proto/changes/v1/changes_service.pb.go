@@ -1209,7 +1209,10 @@ type Effect struct {
 	RoleDifferences []*RoleDifference `protobuf:"bytes,19,rep,name=role_differences,json=roleDifferences,proto3" json:"role_differences,omitempty"`
 	// True if role_differences is incomplete, because it is too large or the caller may not read a role
 	// or a permission. Its counts are then lower bounds.
-	MoreRoles     *bool `protobuf:"varint,20,opt,name=more_roles,json=moreRoles,proto3,oneof" json:"more_roles,omitempty"`
+	MoreRoles *bool `protobuf:"varint,20,opt,name=more_roles,json=moreRoles,proto3,oneof" json:"more_roles,omitempty"`
+	// True if a mapping owns one of the first 1,000 records that change. Its relay reverts that, unless
+	// the tables say the same.
+	Mapped        *bool `protobuf:"varint,21,opt,name=mapped,proto3,oneof" json:"mapped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1380,6 +1383,13 @@ func (x *Effect) GetRoleDifferences() []*RoleDifference {
 func (x *Effect) GetMoreRoles() bool {
 	if x != nil && x.MoreRoles != nil {
 		return *x.MoreRoles
+	}
+	return false
+}
+
+func (x *Effect) GetMapped() bool {
+	if x != nil && x.Mapped != nil {
+		return *x.Mapped
 	}
 	return false
 }
@@ -6043,7 +6053,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12/\n" +
 	"\x06effect\x18\x03 \x01(\v2\x12.changes.v1.EffectH\x00R\x06effect\x88\x01\x01\x12\x1a\n" +
 	"\bwarnings\x18\x04 \x03(\tR\bwarningsB\t\n" +
-	"\a_effect\"\xa7\b\n" +
+	"\a_effect\"\xcf\b\n" +
 	"\x06Effect\x12\x18\n" +
 	"\againing\x18\x01 \x01(\x03R\againing\x12\x16\n" +
 	"\x06losing\x18\x02 \x01(\x03R\x06losing\x12\x12\n" +
@@ -6068,7 +6078,8 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\fonly_removes\x18\x12 \x01(\bH\x05R\vonlyRemoves\x88\x01\x01\x12E\n" +
 	"\x10role_differences\x18\x13 \x03(\v2\x1a.changes.v1.RoleDifferenceR\x0froleDifferences\x12\"\n" +
 	"\n" +
-	"more_roles\x18\x14 \x01(\bH\x06R\tmoreRoles\x88\x01\x01B\r\n" +
+	"more_roles\x18\x14 \x01(\bH\x06R\tmoreRoles\x88\x01\x01\x12\x1b\n" +
+	"\x06mapped\x18\x15 \x01(\bH\aR\x06mapped\x88\x01\x01B\r\n" +
 	"\v_paginationB\v\n" +
 	"\t_redactedB\x14\n" +
 	"\x12_too_large_to_undoB\x14\n" +
@@ -6076,7 +6087,8 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\n" +
 	"_only_addsB\x0f\n" +
 	"\r_only_removesB\r\n" +
-	"\v_more_roles\"\xf8\x01\n" +
+	"\v_more_rolesB\t\n" +
+	"\a_mapped\"\xf8\x01\n" +
 	"\x0eRoleDifference\x12\x12\n" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x03R\x05count\x12\x16\n" +

@@ -140,7 +140,7 @@ func (APIKeyAccess) EnumDescriptor() ([]byte, []int) {
 	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{1}
 }
 
-// Organisation is a tenant. Its projects and keys are invisible to other organisations.
+// Organisation is an isolated user of the cluster. Its projects and keys are invisible to other organisations.
 type Organisation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The organisation's ID, an immutable UUID.

@@ -309,6 +309,10 @@ func (s *mappingRig) testOtherFeatures() {
 	s.exec(`SET LOCAL remit.on_behalf_of = 'anna'; UPDATE members SET suspended = true WHERE ws = 1`)
 	want := []string{annaViews, benViews, link, "stop user:1 /ws/1"}
 	s.has(want...)
+	for _, change := range []string{"revoke user:2 --role viewer --on /ws/2/root", "start user:1 --on /ws/1", "resource unlink /ws/1/folder/1 --from /ws/1/root"} {
+		s.prints("mapping owns", change+" --dry-run")
+	}
+	s.prints(`"mapped": true`, "people /ws/1 -o json")
 	page, err := historyv1.NewHistoryServiceClient(s.node).ListEvents(s.t.Context(), &historyv1.ListEventsRequest{ProjectName: s.node.Project, OnBehalfOf: "anna"})
 	must(s.t, err)
 	s.prints("", fmt.Sprint("undo --yes ", page.Events[0].Revision)) // which is drift, since the row still says otherwise

@@ -175,6 +175,9 @@ var Rules = map[string]Rule{
 		{"permission.get", permissionAsked}, {"role.get", roleAsked}, {"principal.list", allOrAsked},
 		{"principal.assignment.get", resource}, {"principal.assignment.list", allMembers.or(askedResource)},
 	}},
+	"AccessService/ListPeople": {Reach: InProject, Rights: []Right{
+		{"principal.list", allOrAsked}, {"principal.assignment.get", resource}, {"principal.assignment.list", allOrAsked},
+	}},
 	"AccessService/ListResources": {Reach: InProject, Question: true, Rights: []Right{{"permission.get", permissionAsked}, {"principal.assignment.list", principalAndGroups}}},
 	"AccessService/GetListFilter": {Reach: InProject, Question: true, Rights: []Right{{"permission.get", permissionAsked}, {"principal.assignment.list", principalAndGroups}},
 		Note: "with parents, also `principal.assignment.get` on all that the templates can match"},

@@ -87,6 +87,7 @@ from ._records import (
 from ._resources import resource
 from ._scopes import ScopedGroup, ScopedRole, scoped_name
 from ._stops import RemainingAccess, ResourceStop, StopResult
+from ._people import PeoplePage, Person, PersonAccess
 from ._tenant_history import AsyncTenantWatch, TenantBatch, TenantEvent, TenantHistoryPage, TenantWatch
 from ._watch import AsyncWatch, Event, EventChange, Watch
 from ._where import Where
@@ -181,6 +182,9 @@ __all__ = [
     "TenantBatch",
     "TenantEvent",
     "TenantHistoryPage",
+    "PeoplePage",
+    "Person",
+    "PersonAccess",
     "TenantWatch",
     "TypeMismatch",
     "UnauthenticatedError",

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, overload
 
 import httpx
 
-from . import _queries, _tenant_history
+from . import _people, _queries, _tenant_history
 from ._cache import Cache
 from ._changes import (
     Change,
@@ -327,6 +327,7 @@ class Remit:
     scoped_roles = _method(_queries.scoped_roles)
     scoped_groups = _method(_queries.scoped_groups)
     linked_children = _method(_queries.linked_children)
+    people = _method(_people.people)
     tenant_history = _method(_tenant_history.tenant_history)
     dry_run = _method(_queries.dry_run)
     request = _method(_queries.request)

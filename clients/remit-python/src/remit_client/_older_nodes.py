@@ -24,6 +24,7 @@ _FEATURES = {
         "resources/stop",
         "resource-stops",
     ),
+    "people": ("people",),
     "tenant history": ("tenant-events", "tenant-events/next"),
 }
 

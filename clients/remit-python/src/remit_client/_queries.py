@@ -92,8 +92,12 @@ def _holder_pages(core: Core, fields: Json, options: ReadOptions) -> Steps[list[
     except FailedPreconditionError as error:
         if error.reason != "STOPPED_RESOURCES":
             raise
-    # An older node rejects this field, so it is sent only when it is needed.
-    return (yield from core.read_pages("POST", HOLDERS, fields | {"accept_stops": True}, options))
+    # Older nodes reject these fields, so they are sent only when they are needed.
+    fields = fields | {"accept_stops": True}
+    try:
+        return (yield from core.read_pages("POST", HOLDERS, fields | {"omit_stops_below": True}, options))
+    except InvalidArgumentError:
+        return (yield from core.read_pages("POST", HOLDERS, fields, options))
 
 
 def _partial_groups(page: Json) -> list[str]:

@@ -32,6 +32,21 @@ test('stops in events, explanations and holders', async () => {
   assert.deepEqual((await remit.who('/public', 'read')).items[0]?.exceptions, []);
 });
 
+test('people with their suspensions', async () => {
+  await remit.apply([reader('anna', '/ws/9'), reader('ben', '/ws/9')]);
+  await remit.stopOnResource({ principal: 'ben', resource: '/ws/9' });
+  const first = await remit.people('/ws/9', { limit: 1 });
+  const { people } = await remit.people('/ws/9', { cursor: first.nextCursor });
+  assert.deepEqual(
+    [...first.people, ...people].map((one) => [one.principal, one.access[0]?.resource, one.suspended]),
+    [
+      ['anna', '/ws/9', false],
+      ['ben', '/ws/9', true],
+    ],
+  );
+  assert.deepEqual((await remit.people('/ws/9', { search: 'BE' })).people, people);
+});
+
 test('a split copies grants and stops', async () => {
   await remit.grant(reader('sam', '/split'));
   await remit.stopOnResource({ principal: 'sam', resource: '/split/2', permissions: ['read'] });

@@ -35,12 +35,14 @@ import { ReviewView } from './views/review';
 import { Search } from './views/search';
 import { TypesView } from './views/types';
 import { UsageView } from './views/usage';
+import { TenantView } from './views/tenant';
 
 /** The views by their address. What a view is about stands in one value of the address. */
 const views = new Map<string, [title: string, view: ComponentType, about?: string]>(
   Object.entries({
     '': ['Overview', HomeView],
     resource: ['Resources', ResourceView, 'uri'],
+    tenant: ['Tenants', TenantView],
     principals: ['Principals', PrincipalsView],
     principal: ['Principal', PrincipalView, 'id'],
     everyone: ['Public access', EveryoneView],
@@ -214,7 +216,11 @@ function Frame({ api, me, projects, changes, isReached, problem, signOut }: Fram
               <ul>
                 {pages.map((page) => (
                   <li key={page.view}>
-                    <Link to={page.view} aria-current={page.view === entryOf(view, subject) ? 'page' : undefined}>
+                    <Link
+                      to={page.view}
+                      with={page.view === 'resource' ? { tenant: undefined } : {}}
+                      aria-current={page.view === entryOf(view, subject) ? 'page' : undefined}
+                    >
                       <Icon of={page.icon} />
                       {page.title}
                     </Link>

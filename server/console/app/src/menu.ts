@@ -1,6 +1,7 @@
 // The pages of the navigation. The search finds them, too.
 import {
   Activity,
+  Building2,
   CircleCheck,
   FolderTree,
   Gauge,
@@ -37,6 +38,7 @@ export function menuOf({ me, tenants }: Session): [heading: string, pages: Page[
       'Access',
       [
         page('', 'Overview', LayoutDashboard),
+        page('tenant', 'Tenants', Building2),
         page('resource', 'Resources', FolderTree),
         ...ofProject(page('principals', 'Principals', User)),
         page('groups', 'Groups', Users),

@@ -29,6 +29,8 @@ export interface Event {
   person?: string;
   /** The revisions that it undoes, if it is an undo. Earlier releases have none. */
   undoes?: string[];
+  /** How many more changes it has than the request asked for. */
+  omitted_changes?: number;
 }
 
 /** A Cause is a request that changes many records at once. Its names are empty if the caller may not see them. */
@@ -221,6 +223,7 @@ export interface Holder {
 
 /** A ResourceStop suspends a principal, or everyone, on and below a resource. Without permissions, it stops all. */
 export interface ResourceStop {
+  mapped?: boolean | null;
   principal_id: string;
   resource_uri: string;
   permissions: string[];
@@ -309,6 +312,7 @@ export interface RoleDifference {
 
 /** An Effect says who would gain and who would lose access. */
 export interface Effect {
+  mapped?: boolean | null;
   gaining: string;
   losing: string;
   /** Whether there may be more. */
@@ -388,7 +392,7 @@ export interface GrantName {
 }
 
 export interface GrantDescriptions {
-  grants: { granted: Event | null; last_needed: string }[];
+  grants: { granted: Event | null; last_needed: string; mapped?: boolean | null }[];
   searched_since: string | null;
   watched_since: string;
   missing_nodes: string[];
@@ -562,4 +566,32 @@ export interface RateLimits {
   checks: number;
   management: number;
   bulk: number;
+}
+
+export interface TenantAccess {
+  role: string;
+  permission: string;
+  group: string;
+  resource_uri: string;
+  resources: number;
+  until?: string | null;
+}
+
+export interface TenantPerson {
+  principal_id: string;
+  display_name: string;
+  access: TenantAccess[];
+  groups: string[];
+  stops: ResourceStop[];
+  suspended: boolean;
+  truncated: boolean;
+  mapped: boolean;
+}
+
+export interface PeoplePage {
+  people: TenantPerson[];
+  pagination: { next_cursor: string };
+  names_hidden: boolean;
+  hidden_groups: string[];
+  unresolved_groups: string[];
 }

@@ -69,3 +69,15 @@ export function subjectIn(text: string): string | undefined {
     ) ?? [];
   return name && unquoted(name);
 }
+
+/** tenantIn splits the tenant off a question: what can Dana do in Acme? Its name is empty for "there". */
+export function tenantIn(text: string) {
+  const [, start = '', day] = /^(.*?)(?: +(yesterday|today))? *\??$/is.exec(text) ?? [];
+  const [, rest, name = ''] = /^(.*?\S) +(?:t?here|(?:in|at) +(.+))$/is.exec(start) ?? [];
+  if (!rest) return undefined;
+  const [isHistory, earlierDay] = /^what (?:has )?(?:changed|happened)(?: +(yesterday|today))?$/i.exec(rest) ?? [];
+  const view = isHistory ? 'history' : /^(?:who(?: is| are|['’]s)|people|members)$/i.test(rest) ? 'tenant' : undefined;
+  // In a check, a path is the resource.
+  if (name.startsWith('/') && !view && !subjectIn(rest)) return undefined;
+  return { rest, name: unquoted(name), view, day: (day ?? earlierDay)?.toLowerCase() };
+}

@@ -1,7 +1,7 @@
 // What limits grants besides conditions: the requirements of permissions, and stops on resources.
-import { isTooOld, type Api, type Values } from './api';
+import { isTooOld, rolePath, type Api, type Values } from './api';
 import { everyone } from './everyone';
-import type { Alternative, Permission, Requirement, ResourceStop, Role } from './messages';
+import type { Alternative, Permission, Requirement, ResourceStop, Role, Source } from './messages';
 import { listOf, readAll, useRead, type ReadPage } from './reading';
 import { isInReach, noneIf, unlessDenied } from './scopes';
 import { useSession } from './session';
@@ -71,3 +71,27 @@ export const stopKey = (stop: ResourceStop) => [stop.resource_uri, stop.principa
 /** isOwnStop says whether a caller's tenants, if it has any, leave it to the caller to place or lift a stop. */
 export const isOwnStop = (tenants: string[], stop: Omit<ResourceStop, 'permissions'>) =>
   isInReach(tenants, stop.principal_id === everyone ? '/' : stop.resource_uri);
+
+type Gift = Pick<Source, 'roles' | 'permissions'>;
+
+/** useOnlyRequired returns a test for whether one of some grants only meets requirements. It is undefined until that is known. */
+export function useOnlyRequired(grants: Gift[]) {
+  const { api, project } = useSession();
+  const { data: all, error } = usePermissions(grants.length > 0);
+  const required = all?.filter((one) => isOnlyRequired(all, one)).map((one) => one.name) ?? [];
+  const ids = required.length > 0 ? [...new Set(grants.flatMap((grant) => grant.roles.map((role) => role.id)))] : [];
+  const { data: roles } = useRead(`roles ${ids}`, (signal) =>
+    // What cannot be read counts as public.
+    Promise.all(
+      ids.map((id) => api.get<Role>(rolePath(id), { project_name: project }, signal).then(permissionsOf, () => [''])),
+    ),
+  );
+  if (!(all || error) || !roles) return undefined;
+  return (grant: Gift) => {
+    const given = [
+      ...grant.permissions.map((one) => one.name),
+      ...grant.roles.flatMap((role) => roles[ids.indexOf(role.id)] ?? ['']),
+    ];
+    return given.length > 0 && given.every((name) => required.includes(name));
+  };
+}

@@ -91,6 +91,9 @@ function match(template: Part[], segments: string[]): Row | undefined {
   return row;
 }
 
+/** rowAbove returns the columns in a path that resources of the type can be below. */
+export const rowAbove = ({ resource }: Type, uri: string) => match(resource, segmentsOf(uri));
+
 /** rowOf returns the columns in a path, if that is on or below a resource of the type. */
 export function rowOf({ resource }: Type, uri: string) {
   const segments = segmentsOf(uri);

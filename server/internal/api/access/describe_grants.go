@@ -14,6 +14,7 @@ import (
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/ownership"
 	"github.com/remit-io/remit/server/usage"
 )
 
@@ -33,6 +34,7 @@ func (s *Service) DescribeGrants(ctx context.Context, req *accessv1.DescribeGran
 	}
 	resp := &accessv1.DescribeGrantsResponse{Token: s.TokenOf(v.State)}
 	wanted, principals := map[grantKey][]*accessv1.GrantDescription{}, map[string]bool{}
+	mapped := ownership.Of(v.Project)
 	var grants []*usagev1.UnusedGrant
 	for _, g := range req.Grants {
 		on, err := g.GetGroup(), error(nil)
@@ -44,6 +46,11 @@ func (s *Service) DescribeGrants(ctx context.Context, req *accessv1.DescribeGran
 			return nil, err
 		}
 		description, k := &accessv1.GrantDescription{Until: convert.Until(expiryOf(v, g, on))}, grantKey{g.GetPrincipalId(), on}
+		if g.GetGroup() != "" {
+			description.Mapped = convert.OnlyTrue(mapped.Has(fsm.TypeMembership, k.principal, "", on))
+		} else {
+			description.Mapped = convert.OnlyTrue(mapped.HasGrant(v.Project.Grant(k.principal, on)))
+		}
 		if g.GetGroup() == "" && wanted[k] == nil {
 			grants = append(grants, convert.UnusedGrant(k.principal, on))
 		}

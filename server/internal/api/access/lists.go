@@ -121,6 +121,7 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 			wanted = role.AsPermission() // which takes less work than to look at all grants
 		}
 		restricted := &fsm.HolderList{Subject: of, URI: uri, Wanted: wanted, Below: req.IncludeBelow, Expand: req.ExpandGroups}
+		restricted.OmitsStopsBelow = req.OmitStopsBelow && !req.IncludeBelow
 		if err == nil && (of.Actor != "" && req.IncludeBelow || v.Project.NeedsHolderList(restricted)) {
 			v.Project = withVisibleMembers(c, v.Project)
 			from := holderRows(v, restricted, redaction)
@@ -158,6 +159,7 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 	resp.MoreClosedResources, resp.Redacted = moreClosed(holders), convert.OnlyTrue(redaction.Applied)
 	if resp.TypeError = convert.TypeErrorMessage(v.Project.Schema(), v.Project.CheckTypes(&of, uri)); !req.Stored && v.Project.Schema() != nil {
 		resp.Omitted = convert.Omitted(v.Project.Schema(), uri, &of, v.Project.TestedValues())
+		resp.RowTypes = rowTypes(v.Project, uri, req)
 	}
 	if resp.ClosedResources, err = closedIn(holders, req.AcceptClosedResources); err != nil {
 		return nil, err

@@ -16,6 +16,7 @@ import (
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/ownership"
 )
 
 // StopOnResource stops a principal, or everyone, on and below a resource.
@@ -74,43 +75,6 @@ func (s *Service) confirmResourceStop(ctx context.Context, c *rpc.Call, response
 	return nil
 }
 
-// maxRemaining limits the resources in a report of remaining access, and the permissions of each.
-const maxRemaining = 100
-
-// remainingAccess returns where the principal of a stop still has a stopped permission, among the resources outside that are linked to
-// something under the stop. For a stop of everyone, that is what anonymous users have. The stop stands whatever this finds, so it never fails.
-func remainingAccess(c *rpc.Call, w *rpc.Work, p *fsm.Project, stop fsm.ResourceStop) (all []*accessv1.RemainingAccess, more bool) {
-	stopped := slices.Values(stop.Permissions)
-	if stop.All {
-		stopped = p.Permissions("")
-	}
-	who, isUsable, seen := fsm.Subject{Principal: stop.Principal, OnConditions: true}, c.UsablePermissions(), map[string]bool{}
-	for link := range p.LinksTo(stop.URI, fsm.Link{}) {
-		if len(all) == maxRemaining || w.Used() > rpc.PageSteps {
-			return all, true
-		}
-		if seen[link.Child] || index.Covers(stop.URI, link.Child) {
-			continue
-		}
-		if seen[link.Child] = true; !c.Caller.ReadsGrantsOn(p, link.Child) {
-			more = true
-			continue
-		}
-		found := &accessv1.RemainingAccess{ResourceUri: link.Child}
-		for permission := range checkAll(p, who, link.Child, stopped, nil) {
-			if permission.isHeld && len(found.Permissions) < maxRemaining && isUsable(permission.name) {
-				found.Permissions = append(found.Permissions, permission.name)
-			} else if permission.isHeld {
-				more = true
-			}
-		}
-		if len(found.Permissions) > 0 {
-			all = append(all, found)
-		}
-	}
-	return all, more || w.Err() != nil
-}
-
 // ListResourceStops returns a page of the stops on and below a resource.
 func (s *Service) ListResourceStops(ctx context.Context, req *accessv1.ListResourceStopsRequest) (*accessv1.ListResourceStopsResponse, error) {
 	c, v := rpc.InProject(ctx)
@@ -152,7 +116,10 @@ func (s *Service) ListResourceStops(ctx context.Context, req *accessv1.ListResou
 	})
 	resp := &accessv1.ListResourceStopsResponse{Pagination: next, Token: token}
 	for _, stop := range stops {
-		resp.Stops = append(resp.Stops, convert.StopMessages(stop)...)
+		for _, m := range convert.StopMessages(stop) {
+			m.Mapped = convert.OnlyTrue(ownership.HasRestriction(v.Project, stop.Principal, stop.URI, m.Permissions...))
+			resp.Stops = append(resp.Stops, m)
+		}
 	}
 	return resp, err
 }

@@ -88,8 +88,8 @@ func (s *Service) ListLinks(ctx context.Context, req *accessv1.ListLinksRequest)
 const displayNameSteps = 4 * searchSteps
 
 // findNamed returns readable resources whose display name matches. A text such as "Salaries@/ws/1" searches one subtree.
-func (f *finder) findNamed(p *fsm.Project, text string) (found []*accessv1.Resource) {
-	within, match, before := "/", f.match, f.Used()
+func (f *finder) findNamed(p *fsm.Project, within, text string) (found []*accessv1.Resource) {
+	match, before := f.match, f.Used()
 	if name, scope := index.SplitScopedName(text); scope != "" {
 		within, match = scope, f.Search(name)
 	} else if text[0] == '/' {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/rpc"
@@ -22,12 +23,35 @@ const (
 
 // Search finds names of all kinds that the caller may list.
 func (s *Service) Search(ctx context.Context, req *accessv1.SearchRequest) (*accessv1.SearchResponse, error) {
-	c, v, w := rpc.Reading(ctx)
+	_, v, w := rpc.Reading(ctx)
 	resp := &accessv1.SearchResponse{Token: s.TokenOf(v.State)}
 	if req.Search == "" {
 		return resp, nil
 	}
 	f := finder{Work: w, match: w.Search(req.Search)}
+	switch {
+	case req.TenantsOnly:
+		resp.NamedResources = f.findTenants(v.Project, req.Search)
+	case req.Tenant != "":
+		tenant, err := index.ParseURI(req.Tenant)
+		if err != nil {
+			return nil, err
+		}
+		f.findInTenant(v, tenant, req.Search, resp)
+	default:
+		f.findInProject(v, req, resp)
+	}
+	resp.More = f.more
+	names := slices.Concat(resp.Principals, resp.Groups, resp.Roles, resp.Permissions, resp.ResourceUris)
+	resp.LookAlikes = slices.DeleteFunc(names, func(name string) bool { return !lookalike.Are(name, req.Search) })
+	if plain := lookalike.Plain(req.Search); plain != req.Search {
+		resp.Plain = &plain
+	}
+	return resp, w.Err()
+}
+
+func (f *finder) findInProject(v convert.View, req *accessv1.SearchRequest, resp *accessv1.SearchResponse) {
+	c, w := f.Call, f.Work
 	var scope string
 	f.path, scope = pathInScope(v.Project, req.Search)
 	f.onlyPrefix = scope != ""
@@ -62,14 +86,7 @@ func (s *Service) Search(ctx context.Context, req *accessv1.SearchRequest) (*acc
 	} else if !isPath && c.MayAskAbout(v.Project.Name, "/") {
 		resp.ResourceUris = f.find(req.Search, func(after string) iter.Seq[string] { return resourcesNamed(v, f.match, after) }, v.Project.IsGranted)
 	}
-	resp.NamedResources = f.findNamed(v.Project, req.Search)
-	resp.More = f.more
-	names := slices.Concat(resp.Principals, resp.Groups, resp.Roles, resp.Permissions, resp.ResourceUris)
-	resp.LookAlikes = slices.DeleteFunc(names, func(name string) bool { return !lookalike.Are(name, req.Search) })
-	if plain := lookalike.Plain(req.Search); plain != req.Search {
-		resp.Plain = &plain
-	}
-	return resp, w.Err()
+	resp.NamedResources = f.findNamed(v.Project, "/", req.Search)
 }
 
 // parentOf returns the resource whose children a text begins to name, if it is the beginning of a path.

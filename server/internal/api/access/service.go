@@ -29,6 +29,7 @@ func (s *Service) Operations() rpc.Operations {
 		"Explain":               {Needs: rpc.ProjectWork, Decides: true},
 		"GetListFilter":         {Needs: rpc.ProjectWork, Pairs: rpc.OnePair, Class: rpc.AsManagement},
 		"ListHolders":           {Needs: rpc.Project, Decides: true},
+		"ListPeople":            {Needs: rpc.ProjectWork},
 		"ListResources":         {Needs: rpc.Project, Pairs: rpc.OnePair, Class: rpc.AsManagement},
 		"ListHeldPermissions":   {Needs: rpc.Project, Pairs: rpc.OnePair, Class: rpc.AsManagement},
 		"DescribeGrants":        {Needs: rpc.ProjectWork, Prepare: prepareDescribe},

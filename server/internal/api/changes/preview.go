@@ -10,7 +10,9 @@ import (
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
+	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/ownership"
 )
 
 // previewMargin is how long before its deadline a preview stops, at most, to return what it has found.
@@ -40,6 +42,7 @@ func (s *Service) effect(ctx context.Context, c *rpc.Call, t *transaction, page 
 	}
 	w := s.reader.Work(ctx, c)
 	defer w.Done()
+	told.Mapped = convert.OnlyTrue(changesMapped(c, t.dryRun.Changes()))
 	p := newEffectPage(c, mayList, told, limit, behind)
 	t.addImpacts(w, c, p)
 	if p.hasNext {
@@ -135,4 +138,17 @@ func (t *transaction) moves(project fsm.ID) (all []*fsm.MoveResource) {
 		}
 	}
 	return all
+}
+
+// changesMapped reports whether a mapping owns one of the first records that change, in the project of the first.
+func changesMapped(c *rpc.Call, changes []fsm.Change) bool {
+	if len(changes) == 0 {
+		return false
+	}
+	p, exists := c.Caller.Organisation.ProjectByID(changes[0].Project)
+	if !exists {
+		return false
+	}
+	mapped := ownership.Of(p)
+	return slices.ContainsFunc(changes[:min(len(changes), 1000)], func(one fsm.Change) bool { return one.Project == p.ID && mapped.Reverts(&one) })
 }

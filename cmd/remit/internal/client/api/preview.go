@@ -72,6 +72,7 @@ func (p *Preview) Try(c *Connection, cmd *cobra.Command, changes ...*changesv1.C
 	if len(first) < len(changes) && tried.GetEffect() != nil {
 		MarkUntried(tried.Effect, p.OnlyAdds)
 	}
+	WarnIfMapped(cmd, tried.GetEffect())
 	if !p.Warned {
 		WarnOfUndoSize(cmd, tried.GetEffect().GetTooLargeToUndo())
 	}
@@ -158,4 +159,11 @@ func (p *Preview) Agree(cmd *cobra.Command, confirm *cli.Confirmation) error {
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "confirmation skipped (no terminal): %s\n", loss)
 	return nil
+}
+
+// WarnIfMapped warns of a change that a relay reverts.
+func WarnIfMapped(cmd *cobra.Command, e *changesv1.Effect) {
+	if e.GetMapped() {
+		cmd.PrintErrln("warning: a mapping owns what this changes, and its relay reverts that: change your tables instead, or use remit stop")
+	}
 }

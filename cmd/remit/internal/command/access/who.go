@@ -89,6 +89,11 @@ Requires permission to read grants, which the viewer admin role has.` + parentTe
 				}
 				cmd.PrintErrf("note: others may have access. The list %s\n", d)
 			}
+			if all.RowTypes = cli.Distinct(all.RowTypes); len(all.RowTypes) > 0 {
+				nobody = "Nobody that remit knows of"
+				cmd.PrintErrf("note: others may have access to resources of type %s, which depends on their rows: "+
+					"ask about one with --row, or list a tenant's members with remit people.\n", sources.FirstNames(all.RowTypes))
+			}
 			return c.Print(cmd, all, func() error {
 				names := c.PeekAtPrincipalNames(cmd.Context(), cli.Map(all.GetHolders(), (*accessv1.Holder).GetPrincipalId)...)
 				nothing := fmt.Sprintf("%s has %s on %s.", nobody, anyIfNone(request.Permission), cli.Name(string(on)))

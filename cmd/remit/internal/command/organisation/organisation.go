@@ -19,8 +19,8 @@ func NewCommand(c *api.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "organisation",
 		Aliases: []string{"organization"},
-		Short:   "Manage organisations (tenants)",
-		Long: `An organisation is a tenant with its own projects and API keys, which no other organisation can see.
+		Short:   "Manage organisations",
+		Long: `An organisation has its own projects and API keys, which no other organisation can see.
 
 Creating, listing and deleting organisations requires a cluster key. The other commands apply to the
 organisation that your key belongs to.`,

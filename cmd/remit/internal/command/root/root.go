@@ -65,6 +65,7 @@ func sections() []section {
 		}},
 		{"Checks and queries:", commands{
 			"check": with(access.NewCheckCommand), "who": with(access.NewWhoCommand), "where": with(access.NewWhereCommand),
+			"people": with(access.NewPeopleCommand),
 			"filter": with(access.NewFilterCommand), "grants": with(access.NewGrantsCommand), "principals": with(access.NewPrincipalsCommand),
 			"history": history.NewCommand, "usage": with(organisation.NewUsageCommand), "mismatches": with(access.NewMismatchesCommand),
 			"whoami": with(organisation.NewWhoAmICommand),

@@ -107,13 +107,16 @@ func warnOfMistakes(c *api.Connection, cmd *cobra.Command, s *accessv1.ResourceS
 
 // warnOfRemaining names the resources that are linked into a stopped one, and that its principal still reaches another way.
 func warnOfRemaining(cmd *cobra.Command, s *accessv1.ResourceStop, receipt *accessv1.StopOnResourceResponse) {
-	remaining := receipt.GetRemaining()
+	remaining, who := receipt.GetRemaining(), cli.Name(s.PrincipalId)
+	if s.Everyone {
+		who = "somebody"
+	}
 	for _, r := range remaining[:min(len(remaining), sources.MaxShown)] {
 		permissions := cli.NameList(r.Permissions[:min(len(r.Permissions), sources.MaxShown)])
 		if more := len(r.Permissions) - sources.MaxShown; more > 0 {
 			permissions += fmt.Sprintf(" and %d more", more)
 		}
-		cmd.PrintErrf("warning: %s still has %s on %s by another route\n", cli.Principal(s, cli.Name), permissions, cli.Name(r.GetResourceUri()))
+		cmd.PrintErrf("warning: %s still has %s on %s by another route\n", who, permissions, cli.Name(r.GetResourceUri()))
 	}
 	if receipt.GetMoreRemaining() || len(remaining) > sources.MaxShown {
 		cmd.PrintErrf("note: more access may remain on resources that are linked into %s: remit where lists all of a principal's access\n", cli.Name(s.ResourceUri))

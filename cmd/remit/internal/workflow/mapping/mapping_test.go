@@ -8,6 +8,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/ownership"
 )
 
 // scripts/tests/databases has the tests with PostgreSQL.
@@ -113,7 +114,12 @@ func TestOwns(t *testing.T) {
 		{Kind: planner.Membership, Principal: "user:1", Name: "group:eng@/ws/1"}:        true,
 		{Kind: planner.Membership, Principal: "user:1", Name: "group:okta/eng"}:         false,
 	} {
-		if bindSample(t).mapping.Owns(r) != want {
+		m, name := bindSample(t).mapping, r.Name
+		if r.Kind == planner.Grant {
+			name = map[bool]string{true: "role:", false: "permission:"}[r.IsRole] + name
+		}
+		published := regexp.MustCompile("^(?:" + m.OwnedExpression() + ")$")
+		if m.Owns(r) != want || published.MatchString(ownership.Line(publishedKinds[r.Kind], r.Principal, r.Resource, name)) != want {
 			t.Errorf("%+v: want %t", r, want)
 		}
 	}

@@ -30,6 +30,7 @@ import {
   Time,
   withNames,
 } from './names';
+import { Mapped } from './mapped';
 
 /** pathOf returns how somebody has a source: their memberships in order, and the grant of the last group. */
 export function pathOf(principal: string, source: Source): GrantName[] {
@@ -248,6 +249,7 @@ export function SourceCells({
     <>
       <td data-label="Access">
         <Given source={source} />
+        {path.some((grant) => described.of(grant)?.mapped) && [' ', <Mapped />]}
         <Ends source={source} />
       </td>
       <td data-label="Source">
@@ -289,6 +291,8 @@ export interface AccessTableProps {
   caption: string;
   /** The resource of the page: grants on others say so. */
   uri?: string;
+  /** Whether its grants only meet requirements. */
+  isOnlyRequired?: boolean;
 }
 
 /** merged makes one holder of those with the same principal and resource: a list of stored grants has one for each grant. */
@@ -332,7 +336,7 @@ function Exceptions({ holder: { exceptions = [], more_exceptions: isCut } }: { h
 }
 
 /** AccessTable lists holders, with a row for each source. */
-export function AccessTable({ holders, of, caption, uri }: AccessTableProps) {
+export function AccessTable({ holders, of, caption, uri, isOnlyRequired }: AccessTableProps) {
   const { can } = useSession();
   const described = useDescriptions(holders);
   const [revoked, setRevoked] = useState<{ principal: string; source: Source }>();
@@ -353,7 +357,7 @@ export function AccessTable({ holders, of, caption, uri }: AccessTableProps) {
                     ) : (
                       <ResourceEntry uri={holder.resource_uri} />
                     )}
-                    {holder.principal_id === everyone && of === 'principals' && (
+                    {holder.principal_id === everyone && of === 'principals' && !isOnlyRequired && (
                       <small>including anonymous users</small>
                     )}
                     {holder.stopped && of === 'principals' && <Stopped />}

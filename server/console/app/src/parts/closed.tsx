@@ -24,6 +24,7 @@ interface HolderPage {
   /** Whether others may have access through these groups, which have only some of a permission and its requirements. */
   incomplete?: boolean | null;
   partial_groups?: string[];
+  row_types?: string[];
   omitted?: Omitted | null;
   type_error?: TypeMismatch | null;
 }
@@ -80,7 +81,7 @@ export function useHolders(key: string, path: string, values: Values, sent?: Sen
   const [closed, setClosed] = useState({ above: '', below: [] as string[], hasMore: false });
   const [isRedacted, setRedacted] = useState(false);
   const [partial, setPartial] = useState<string[]>(); // set if the list is incomplete
-  const [typing, setTyping] = useState<Pick<HolderPage, 'omitted' | 'type_error'>>({});
+  const [typing, setTyping] = useState<Pick<HolderPage, 'omitted' | 'type_error' | 'row_types'>>({});
   const pages = usePages<Holder>(key, async (cursor, signal) => {
     const asked = {
       limit: 50,
@@ -89,7 +90,7 @@ export function useHolders(key: string, path: string, values: Values, sent?: Sen
       cursor,
     };
     const page = await readPage(api, path, asked, signal, sent);
-    if (!signal?.aborted) setTyping({ omitted: page.omitted, type_error: page.type_error });
+    if (!signal?.aborted) setTyping({ omitted: page.omitted, type_error: page.type_error, row_types: page.row_types });
     if (!signal?.aborted) setRedacted((before) => (!!cursor && before) || !!page.redacted);
     if (!signal?.aborted)
       setPartial((old) => {
@@ -104,7 +105,15 @@ export function useHolders(key: string, path: string, values: Values, sent?: Sen
     return { items: page.holders, next: page.pagination?.next_cursor ?? '' };
   });
   // Only a principal's effective access names stopped resources among the closed ones.
-  return { pages, closed, isRedacted, partial, ...typing, mayBeStopped: path === 'resources' && !values.stored };
+  return {
+    pages,
+    closed,
+    isRedacted,
+    partial,
+    ...typing,
+    isAboutOne: !!(values.permission || values.role),
+    mayBeStopped: path === 'resources' && !values.stored,
+  };
 }
 
 /** LeftOut says in which resources a list does not hold. */

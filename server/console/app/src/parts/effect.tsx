@@ -20,6 +20,7 @@ import {
   withNames,
 } from './names';
 import { ShowMore } from './states';
+import { RevertWarning } from './mapped';
 
 /**
  * groupsAmong names the groups that gain, or lose, in some differences. The counts leave groups out, but callers can name
@@ -121,6 +122,7 @@ export function Tried({ about, read }: { about: string; read: Try }) {
           <span class="muted">Previewing who gains and loses access…</span>
         )}
       </p>
+      {pages.data && effect?.mapped && <RevertWarning />}
       {pages.data && effect?.redacted && !isNeutral(effect) && (
         <Redacted>{`Other principals may ${others(effect)} access.`}</Redacted>
       )}

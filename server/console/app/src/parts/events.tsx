@@ -17,6 +17,7 @@ import {
   NamedResource,
   PermissionName,
   Principal,
+  PrincipalName,
   Resource,
   RoleName,
   Time,
@@ -469,7 +470,10 @@ export function Who({ event }: { event: Event }) {
       ) : (
         'the cluster'
       )}
-      {event.on_behalf_of && withNames` for ${event.on_behalf_of}`}
+      {event.on_behalf_of && [
+        ' for ',
+        <PrincipalName id={event.on_behalf_of} project={event.changes[0]?.project_name} />,
+      ]}
     </span>
   );
 }
@@ -602,6 +606,7 @@ function Changes({ event, note }: { event: Event; note?: Note }) {
       ) : (
         list()
       )}
+      {!!event.omitted_changes && <p class="muted">and {count(event.omitted_changes, 'more change')}</p>}
     </>
   );
 }
@@ -629,6 +634,7 @@ function joined(events: Event[]): Event[] {
       all[all.length - 1] = {
         ...last,
         changes: [...last.changes, ...event.changes],
+        omitted_changes: (last.omitted_changes ?? 0) + (event.omitted_changes ?? 0),
         undoes: [...new Set([...(last.undoes ?? []), ...(event.undoes ?? [])])],
       };
     else all.push(event);

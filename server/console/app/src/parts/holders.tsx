@@ -5,6 +5,9 @@ import { LeftOut, LeftOutOrStopped, useHolders } from './closed';
 import { Redacted } from './links';
 import { Names, Principal } from './names';
 import { Paged } from './states';
+import { useOnlyRequired } from '../rules';
+import { everyone } from '../everyone';
+import { useMemo } from 'preact/hooks';
 
 interface HoldersProps extends Omit<AccessTableProps, 'holders'> {
   list: ReturnType<typeof useHolders>;
@@ -16,7 +19,20 @@ interface HoldersProps extends Omit<AccessTableProps, 'holders'> {
 const shownGroups = 10;
 
 export function Holders({ list, empty, isExpanded, ...table }: HoldersProps) {
-  const { pages, closed, isRedacted, partial, mayBeStopped } = list;
+  const { pages, closed, isRedacted, partial, mayBeStopped, row_types: rowTypes } = list;
+  const all = pages.data ?? [];
+  // A list that is about one permission or role shows its grants, whatever they are for.
+  const ofEveryone = list.isAboutOne
+    ? []
+    : all.filter(
+        ({ principal_id: id, sources }) =>
+          sources.length > 0 && (id === everyone || sources.every((one) => one.everyone)),
+      );
+  const isOnlyRequired = useOnlyRequired(ofEveryone.flatMap((holder) => holder.sources));
+  const [others, required] = useMemo(() => {
+    const required = ofEveryone.filter((holder) => isOnlyRequired && holder.sources.every(isOnlyRequired));
+    return [all.filter((holder) => !(isOnlyRequired ? required : ofEveryone).includes(holder)), required] as const;
+  }, [pages.data, !isOnlyRequired]);
   const consequence = table.of === 'resources' ? 'The resources that inherit them are still listed.' : undefined;
   return (
     <>
@@ -29,12 +45,23 @@ export function Holders({ list, empty, isExpanded, ...table }: HoldersProps) {
           rest of the permission and its requirements another way.
         </p>
       )}
+      {!!rowTypes?.length && (
+        <p class="banner warn">
+          Other principals may have access to child resources of type <Names all={rowTypes} />, depending on their rows.
+        </p>
+      )}
       <Paged pages={pages} empty={empty}>
         {(items) => (
           <>
             {isExpanded && <Unresolved groups={unresolvedOf(items)} />}
             {mayBeStopped ? <LeftOutOrStopped {...closed} /> : <LeftOut {...closed} />}
-            <AccessTable holders={items} {...table} />
+            {others.length > 0 ? <AccessTable holders={others} {...table} /> : isOnlyRequired && !pages.more && empty}
+            {required.length > 0 && (
+              <details>
+                <summary>Requirements that everyone meets. These grants give no access by themselves.</summary>
+                <AccessTable holders={required} {...table} caption="Requirements that everyone meets" isOnlyRequired />
+              </details>
+            )}
           </>
         )}
       </Paged>

@@ -9,6 +9,8 @@ import { everyone } from '../everyone';
 import { age, fullTime, isOneWord, localTime, partsOf, twinsIn, zonedTime } from '../words';
 import { Entity, Icon } from './icon';
 import { Fact, type Render } from './layout';
+import { keepsTenant, useTenant } from '../tenants';
+import { isWithin } from '../scopes';
 
 const Unlinked = createContext(false);
 
@@ -31,9 +33,12 @@ export function Link({
   'aria-current'?: 'page';
 }) {
   const { project } = useSession();
+  const current = useTenant();
+  const stays = current && keepsTenant(to) && !values?.project && isWithin(String(values?.uri ?? current), current);
+  const tenant = stays ? current : undefined;
   if (useContext(Unlinked)) return <span class={name}>{children}</span>;
   return (
-    <a href={address(to, { project, ...values })} class={name} {...rest}>
+    <a href={address(to, { project, tenant, ...values })} class={name} {...rest}>
       {children}
     </a>
   );

@@ -15,6 +15,7 @@ import { Checkbox, Choice, LookAlikes, NameField, NamesField, Resembles, Resourc
 import { Table } from './layout';
 import { NamedResource, Names, PermissionName, Principal, PrincipalEntry, Unlinking, withNames } from './names';
 import { Paged } from './states';
+import { Mapped } from './mapped';
 
 export const StoppedPermissions = ({ stop }: { stop: ResourceStop }) =>
   stop.permissions.length > 0 ? (
@@ -38,7 +39,7 @@ export const StopsTable = ({ stops, onStart }: { stops: ResourceStop[]; onStart?
       columns={{
         Principal: (stop) => <PrincipalEntry id={stop.principal_id} />,
         Resource: (stop) => <NamedResource uri={stop.resource_uri} />,
-        Denies: (stop) => <StoppedPermissions stop={stop} />,
+        Denies: (stop) => [<StoppedPermissions stop={stop} />, stop.mapped && [' ', <Mapped />]],
       }}
       actions={
         onStart &&
@@ -118,7 +119,7 @@ export function StopDialog({ principal = '', resource = '', onClose }: StopProps
         warn([
           ...receipt.remaining.map(
             (one) =>
-              `${isEveryone ? 'Everyone' : inText(who)} still has ${one.permissions.join(', ')} on the linked resource ${inText(one.resource_uri)}, by another route.`,
+              `${isEveryone ? 'Somebody' : inText(who)} still has ${one.permissions.join(', ')} on the linked resource ${inText(one.resource_uri)}, by another route.`,
           ),
           ...(receipt.more_remaining ? ['Access may remain on linked resources that could not be listed.'] : []),
         ]);

@@ -3,17 +3,22 @@ import type { Found, Scoped } from '../messages';
 import { some, useDebounced, useRead, type ReadPage } from '../reading';
 import { isInReach, scopeIn, scopedList, scopesAbove, unlessDenied, type ScopedKind } from '../scopes';
 import { useSession } from '../session';
+import { useTenant } from '../tenants';
 
 export type Kind = 'principals' | 'groups' | 'roles' | 'permissions' | 'resource_uris';
 
 const mostSuggested = 10;
 
-/** useFound searches for names. */
-export function useFound(text: string): Found | undefined {
+/** useFound searches for names, by default within the tenant in the address. */
+export function useFound(text: string, isEverywhere = false): Found | undefined {
   const { api, project } = useSession();
   const search = useDebounced(text);
-  return useRead(`names ${search}`, async (signal) =>
-    search.trim() ? api.get<Found>('/access-service/v1/search', { project_name: project, search }, signal) : undefined,
+  const current = useTenant();
+  const tenant = isEverywhere ? undefined : current;
+  return useRead(`names ${tenant} ${search}`, async (signal) =>
+    search.trim()
+      ? api.get<Found>('/access-service/v1/search', { project_name: project, search, tenant }, signal)
+      : undefined,
   ).data;
 }
 
@@ -26,7 +31,7 @@ export const ofKinds = (kinds: Kind[], found?: Found) => kinds.flatMap((kind) =>
  */
 export function useNames(text: string, kinds: Kind[], usableOn?: string) {
   const kind = usableOn === undefined ? undefined : kinds.find((one) => one === 'roles' || one === 'groups');
-  const found = useFound(text);
+  const found = useFound(text, usableOn !== undefined); // a grant can be for somebody new
   const unscoped = useUnscoped(kind, kind && found?.[kind]);
   const scoped = useScoped(kind, text, usableOn ?? '');
   const names = kinds.flatMap((one) => (one === kind ? [...scoped, ...unscoped] : (found?.[one] ?? [])));

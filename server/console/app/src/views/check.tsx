@@ -16,6 +16,7 @@ import { useRead } from '../reading';
 import { useAddress, useSession } from '../session';
 import { bind, missingIn, type Schema } from '../types';
 import { Again, Reasons, askedAs, type Asked } from './explanation';
+import { TenantField } from '../parts/tenant';
 
 export function CheckView() {
   const { query, set } = useAddress();
@@ -35,11 +36,19 @@ export function CheckView() {
     value: draft[name] ?? '',
     onInput: (text: string) => edit(name, text),
   });
+  const namesakes = calledIn(
+    useFound(query.tenant && principal && isNameable(principal) ? principal : ''),
+    principal ?? '',
+  );
   const who = query.everyone ? everyone : principal;
+  useEffect(() => void (namesakes.length === 1 && set({ principal: namesakes[0] })), [namesakes.join()]);
   const hasOptions = !!(query.everyone || actor || values || parents);
   return (
     <>
       <Head title="Check access" hint="Run a permission check, and see why it is allowed or denied." />
+      <div class="filters">
+        <TenantField />
+      </div>
       <form
         class="question card"
         onSubmit={(event) => {
@@ -70,7 +79,7 @@ export function CheckView() {
           label="Resource"
           value={draft.uri ?? ''}
           onInput={(uri) => setDraft((old) => ({ ...old, uri, type: undefined, row: undefined }))}
-          placeholder="/project/456"
+          placeholder={`${query.tenant ?? ''}/project/456`}
         />
         {schema.types.length > 0 && (
           <RowFields schema={schema} draft={draft} onChange={(row) => setDraft({ ...draft, ...row })} hasPath />

@@ -1,6 +1,6 @@
 // Who was given something dangerous, and who could give it.
 import { ShieldCheck } from 'lucide';
-import type { Change } from '../messages';
+import type { Change, Event } from '../messages';
 import { Stopped, readGrant } from '../parts/access';
 import { Events } from '../parts/events';
 import { KeyName, readAdmins } from '../parts/keys';
@@ -12,6 +12,8 @@ import { describe } from '../resources';
 import { scopeIn } from '../scopes';
 import { useSession } from '../session';
 import { useEvents } from './history';
+import { count } from '../words';
+import { everyone } from '../everyone';
 
 export function EscalationsView() {
   const { me } = useSession();
@@ -35,21 +37,22 @@ export function EscalationsView() {
               </Empty>
             }
           >
-            {(items) => (
-              <Events
-                events={items.map((event) => ({
-                  ...event,
-                  changes: event.changes.filter((change) => change.escalation),
-                }))}
-                note={(change) =>
-                  change.type === 'LINK' ? (
-                    <StillLinked change={change} />
-                  ) : (
-                    ['GRANT', 'MEMBERSHIP'].includes(change.type) && <Still change={change} />
-                  )
-                }
-              />
-            )}
+            {(items) => {
+              const routine = items.filter(isRoutine);
+              return (
+                <>
+                  <Escalations events={items.filter((event) => !isRoutine(event))} />
+                  {routine.length > 0 && (
+                    <details>
+                      <summary>
+                        {count(routine.length, 'routine escalation')}: links within a tenant, and lifted suspensions
+                      </summary>
+                      <Escalations events={routine} />
+                    </details>
+                  )}
+                </>
+              );
+            }}
           </Paged>
         </section>
         <Givers />
@@ -57,6 +60,32 @@ export function EscalationsView() {
     </>
   );
 }
+
+/** tenantOf assumes the usual form, /ws/1. With any other, a link is not routine, and stays in view. */
+const tenantOf = (uri?: string | null) => /^\/[^/]+\/[^/]+(?=\/|$)/.exec(uri ?? '')?.[0];
+
+/** isRoutine finds what a node flags in every project that has a sensitive permission, whoever gains what. */
+const isRoutine = ({ changes }: Event) =>
+  changes
+    .filter((change) => change.escalation)
+    .every(({ type, principal_id: who, resource_uri: uri, record }) =>
+      type === 'LINK'
+        ? !!tenantOf(uri) && tenantOf(uri) === tenantOf(record?.parent_uri)
+        : type === 'RESOURCE_STOP' && who !== everyone,
+    );
+
+const Escalations = ({ events }: { events: Event[] }) => (
+  <Events
+    events={events.map((event) => ({ ...event, changes: event.changes.filter((change) => change.escalation) }))}
+    note={(change) =>
+      change.type === 'LINK' ? (
+        <StillLinked change={change} />
+      ) : (
+        ['GRANT', 'MEMBERSHIP'].includes(change.type) && <Still change={change} />
+      )
+    }
+  />
+);
 
 /** Still says whether somebody still has what they were given. */
 function Still({ change }: { change: Change }) {

@@ -16,6 +16,7 @@ import { UntilField } from '../parts/until';
 import { listOf, providerOf, usePages, useRead } from '../reading';
 import { fullName, isInReach, localName, scopeIn } from '../scopes';
 import { useAddress, useSession } from '../session';
+import { WarnIfMapped } from '../parts/mapped';
 
 export function GroupsView() {
   const { api, project, tenants, can } = useSession();
@@ -243,6 +244,7 @@ function Members({ name, group, provider }: { name: string; group: Group; provid
           />
           <UntilField value={until} onChange={setUntil} />
           <p class="muted">New members inherit all of the group’s grants.</p>
+          <WarnIfMapped grants={added.map((member) => ({ principal_id: member, group: name }))} />
           <EffectIfAsked changes={added.length > 0 ? [{ add_members: { name, members: added } }] : []} />
         </ChangeDialog>
       )}

@@ -12,6 +12,7 @@ import { Empty, Paged } from '../parts/states';
 import { useDebounced, usePages } from '../reading';
 import { useAddress, useSession } from '../session';
 import { UndoEvent, UndoKey, canUndo } from './undoing';
+import { TenantField } from '../parts/tenant';
 
 interface EventPage {
   events: Event[];
@@ -62,7 +63,7 @@ export function HistoryView() {
   const events = useEvents({
     project_name: query.all ? undefined : project,
     principal_id: principal,
-    resource_uri: uri,
+    resource_uri: uri || query.tenant,
     permission,
     role,
     key,
@@ -86,7 +87,7 @@ export function HistoryView() {
     document.querySelector('main')!.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [undos]);
-  const isFiltered = filters.some((name) => query[name]);
+  const isFiltered = query.tenant || filters.some((name) => query[name]);
   const purpose = seesWho
     ? 'An audit log of who changed what, and why.'
     : 'A log of all changes. Seeing who made them requires the auditor or owner role.';
@@ -103,6 +104,7 @@ export function HistoryView() {
         ) : undefined}
       </Head>
       <div class="filters">
+        <TenantField />
         <NameField label="Principal" kinds={['principals', 'groups']} {...field('principal')} />
         <NameField label="Resource" kinds={['resource_uris']} {...field('uri')} />
         {me.project_name === 'remit' && (

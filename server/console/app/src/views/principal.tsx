@@ -8,7 +8,8 @@ import { Checkbox, Choice, Resembles } from '../parts/fields';
 import { GrantDialog } from '../parts/grant';
 import { Holders } from '../parts/holders';
 import { Icon } from '../parts/icon';
-import { Expires, Link, Listed, Name, Principal, Resource, withNames } from '../parts/names';
+import { Expires, Link, Listed, Name, NamedResource, Names, Principal, withNames } from '../parts/names';
+import { useSchema } from '../parts/row';
 import { Empty } from '../parts/states';
 import { StopDialog, Stops } from '../parts/stops';
 import { providerOf, readGroups, some, useRead } from '../reading';
@@ -29,12 +30,14 @@ export function PrincipalView() {
   const id = query.id ?? '';
   const scope = isGroup(id) ? scopeIn(id) : undefined;
   // A caller that is confined sees the principal within one of its tenants.
-  const tenant = tenants.find((uri) => isWithin(query.tenant ?? scope ?? '', uri)) ?? tenants[0];
+  const tenant = tenants.find((uri) => isWithin(query.tenant ?? scope ?? '', uri)) ?? tenants[0] ?? query.tenant;
+  const rowTypes = useSchema().types.filter((type) => type.columns.some((one) => !one.isInPath));
   const [dialog, setDialog] = useState<'grant' | 'remove' | 'leave' | 'stop' | 'name'>();
   const close = () => setDialog(undefined);
   const [proof, setProof] = useKept<Proof | undefined>(`proof ${id}`, undefined);
   // Stored grants are listed where they are stored. Effective access also has each resource that inherits them through links.
   const stored = !query.effective;
+  const isOpen = !stored && rowTypes.length > 0;
   const asked = { project_name: project, principal_id: id, below: tenant, include_sources: true, stored };
   const access = useHolders(`access ${stored} ${id}\n${tenant}`, 'resources', asked);
   const shownGroups = 100; // a consultant can be in a team of every tenant
@@ -53,7 +56,7 @@ export function PrincipalView() {
             {isGroup(id) ? (
               <Link to="groups">Groups</Link>
             ) : tenant ? (
-              <Resource uri={tenant} />
+              <NamedResource uri={tenant} />
             ) : (
               <Link to="principals">Principals</Link>
             )}
@@ -146,13 +149,32 @@ export function PrincipalView() {
             onChange={(effective) => set({ effective })}
           />
         </div>
+        {query.tenant && tenants.length === 0 && (
+          <p class="muted">
+            <Link to="tenant">Back to the tenant</Link> ·{' '}
+            <Link to="principal" with={{ id, tenant: undefined }}>
+              Show all tenants
+            </Link>
+          </p>
+        )}
+        {isOpen && (
+          <p class="muted">
+            Access to resources of type <Names all={rowTypes.map((type) => type.name)} /> also depends on their rows.
+          </p>
+        )}
         <Holders
           list={access}
           of="resources"
           caption={`Access of ${inText(id)}`}
           empty={
             <Empty
-              title={tenant ? withNames`${id} has no access here` : withNames`${id} has no access in this project`}
+              title={
+                isOpen
+                  ? withNames`${id} has no known access`
+                  : tenant
+                    ? withNames`${id} has no access here`
+                    : withNames`${id} has no access in this project`
+              }
             >
               {can('principal.assignment.create') && <Button label="Grant access" onClick={() => setDialog('grant')} />}
             </Empty>

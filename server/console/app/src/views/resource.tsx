@@ -30,7 +30,7 @@ import { Empty, Failure, Paged } from '../parts/states';
 import { StopDialog, Stops } from '../parts/stops';
 import type { Event } from '../messages';
 import { listOf, some, useDebounced, usePages, useRead } from '../reading';
-import { useResource } from '../resources';
+import { isLinkable, useResource } from '../resources';
 import { stopsOf, withoutBelow } from '../rules';
 import { isInReach } from '../scopes';
 import { useAddress, useSession } from '../session';
@@ -109,7 +109,7 @@ function OneResource({ uri }: { uri: string }) {
   const mayRevoke = can('principal.assignment.delete');
   const nobody = isRedacted
     ? 'No grants that you can read'
-    : partial || isIncomplete
+    : partial || isIncomplete || outside || holders.row_types?.length
       ? 'No known principal has access'
       : isRoot
         ? 'No grants on the root resource'
@@ -193,6 +193,15 @@ function OneResource({ uri }: { uri: string }) {
       <Stops about={`${below} ${uri}`} read={below ? stops : withoutBelow(stops, uri)} />
       <section aria-labelledby="holders">
         <h2 id="holders">{isRoot ? 'Who has access to all resources' : 'Who has access'}</h2>
+        {isLinkable(uri) && uri.split('/').length <= 3 && (
+          <p class="muted">
+            If this is a tenant,{' '}
+            <Link to="tenant" with={{ tenant: uri }}>
+              its page
+            </Link>{' '}
+            lists all its people, including those with access only further down.
+          </p>
+        )}
         {!isRoot && <RowForm schema={schema} uri={uri} />}
         <div class="filters">
           <PermissionFilter />

@@ -1,8 +1,19 @@
 // One search for everything that has a name. It also takes a whole question.
-import { CircleCheck, Folder, LockKeyhole, Search as SearchIcon, Shield, User, Users, type IconNode } from 'lucide';
+import {
+  Building2,
+  CircleCheck,
+  Folder,
+  History,
+  LockKeyhole,
+  Search as SearchIcon,
+  Shield,
+  User,
+  Users,
+  type IconNode,
+} from 'lucide';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { calledIn } from '../display';
+import { calledIn, useDisplayName } from '../display';
 import { menuOf, type Page } from '../menu';
 import type { Found } from '../messages';
 import type { Api, Values } from '../api';
@@ -12,9 +23,11 @@ import { List } from '../parts/layout';
 import { Name, PathName, PrincipalName, withNames } from '../parts/names';
 import { useSchema } from '../parts/row';
 import { useDebounced, useRead } from '../reading';
-import { isAnyAccess, readingsOf, subjectIn, typedIn, unquoted, type Question } from '../question';
-import { useAddress, useSession } from '../session';
-import { accepts, fill, formatRow, type Schema } from '../types';
+import { isAnyAccess, readingsOf, subjectIn, tenantIn, typedIn, unquoted, type Question } from '../question';
+import { useAddress, useSession, type Session } from '../session';
+import { accepts, fill, formatRow, rowAbove, type Schema } from '../types';
+import { findTenants, keepsTenant, useTenant, type Tenant } from '../tenants';
+import { Checkbox } from '../parts/fields';
 
 interface Hit {
   kind: string;
@@ -39,7 +52,7 @@ interface Target {
   permissions: string[];
 }
 
-function targetIn({ types }: Schema, text: string): Target | undefined {
+function targetIn({ types }: Schema, text: string, tenant?: string): Target | undefined {
   const typed = typedIn(
     text,
     types.map((type) => type.name),
@@ -47,7 +60,7 @@ function targetIn({ types }: Schema, text: string): Target | undefined {
   const type = types.find(({ name }) => name === typed?.type);
   const column = type?.columns.findLast((one) => one.isInPath);
   if (!typed || !type || !column || !accepts(column.kind, typed.id)) return undefined;
-  const row = new Map([[column.name, typed.id]]);
+  const row = new Map([...((tenant && rowAbove(type, tenant)) || []), [column.name, typed.id]]);
   const uri = fill(type.resource, row);
   const values = uri ? { uri } : { type: type.name, row: formatRow(row) };
   return { label: `${type.name} ${typed.id}`, start: typed.start, values, permissions: type.permissions };
@@ -56,10 +69,17 @@ function targetIn({ types }: Schema, text: string): Target | undefined {
 /** People say "see" for the permissions that applications call read or view. */
 const verbsFor = (verb: string) => (['see', 'view', 'open'].includes(verb) ? [verb, 'read', 'view'] : [verb]);
 
-async function search(api: Api, project: string, schema: Schema, text: string, signal: AbortSignal): Promise<Answer> {
+async function search(
+  api: Api,
+  project: string,
+  schema: Schema,
+  text: string,
+  tenant: string | undefined,
+  signal: AbortSignal,
+): Promise<Answer> {
   const answers = new Map<string, Promise<Found>>();
   const find = (search: string) => {
-    const asked = { project_name: project, search };
+    const asked = { project_name: project, search, tenant };
     const answer = answers.get(search) ?? api.get<Found>('/access-service/v1/search', asked, signal);
     answers.set(search, answer);
     return answer;
@@ -81,7 +101,7 @@ async function search(api: Api, project: string, schema: Schema, text: string, s
     return [...new Set([...names.filter((other) => known.look_alikes?.includes(other)), ...called])];
   };
   // Where a text can be several questions, names that exist decide, and then those that look like what was typed.
-  const target = readingsOf(text).length === 0 ? targetIn(schema, text) : undefined;
+  const target = readingsOf(text).length === 0 ? targetIn(schema, text, tenant) : undefined;
   const readings = readingsOf(target ? `${target.start} /` : text);
   const known = await Promise.all(
     readings.map(async (reading) => {
@@ -208,21 +228,68 @@ function hitsOf(text: string, found: Answer, pages: Page[]): Hit[] {
   ];
 }
 
-const examples = ['can usr_123 write /project/456', 'who has access to /project/456', 'what can usr_123 access'];
+const dayIn = (days: number) => new Date(Date.now() + days * 86_400_000).toISOString().slice(0, 10);
+
+/** hitOfTenant leads to the people of a tenant, or to its history. */
+function hitOfTenant({ resource_uri: tenant, display_name: name }: Tenant, view = 'tenant', day?: string): Hit {
+  const label = [name && withNames`${name} `, <PathName uri={tenant} />];
+  if (view === 'tenant') return { kind: 'tenant', icon: Building2, label, view, values: { tenant } };
+  const first = day === 'yesterday' ? -1 : 0;
+  const values = day ? { tenant, since: dayIn(first), until: dayIn(first + 1) } : { tenant };
+  return { kind: 'query', icon: History, label: ['Changes in ', label, day && ` ${day} (UTC)`], view, values };
+}
+
+/** findHits searches the tenant that a text names, or else the current one, if any. */
+async function findHits(
+  session: Session,
+  schema: Schema,
+  text: string,
+  tenant: string | undefined,
+  signal: AbortSignal,
+) {
+  const { api, project } = session;
+  const asked = tenantIn(text);
+  const named = asked && (await findTenants(api, project, asked.name || (tenant ?? ''), signal));
+  if (asked && named?.all.length) {
+    if (asked.view || !named.isUnique) return { hits: named.all.map((one) => hitOfTenant(one, asked.view, asked.day)) };
+    [text, tenant] = [asked.rest, named.all[0]!.resource_uri];
+  }
+  const found = await search(api, project, schema, text, tenant, signal);
+  const hits = hitsOf(
+    text,
+    found,
+    menuOf(session).flatMap(([, section]) => section),
+  ).map((hit) => (keepsTenant(hit.view) ? { ...hit, values: { tenant, ...hit.values } } : hit));
+  // Folders can fill the results before the tenant of the same name, and another tenant is not among them.
+  const mayBeTenant = !text.startsWith('/') && (tenant || found.more || found.named_resources?.length);
+  const { all } = await findTenants(api, project, mayBeTenant ? text : '', signal);
+  return {
+    hits: [...hits, ...all.filter((one) => one.resource_uri.split('/').length <= 3).map((one) => hitOfTenant(one))],
+    more: found.more,
+  };
+}
+
+const examples = [
+  'can usr_123 write /project/456',
+  'who has access to /project/456',
+  'what can usr_123 access',
+  'who is in Acme',
+];
 
 export function Search({ onClose }: { onClose: () => void }) {
   const session = useSession();
-  const { api, project } = session;
   const { go } = useAddress();
   const [text, setText] = useState('');
   const [at, setAt] = useState(0);
   const wanted = useDebounced(text.trim(), 200);
   const schema = useSchema();
-  const found = useRead(`search ${schema.isRead} ${wanted}`, async (signal) =>
-    wanted && schema.isRead ? search(api, project, schema, wanted, signal) : undefined,
+  const current = useTenant();
+  const name = useDisplayName('resource', current ?? '');
+  const [isLimited, setLimited] = useState(true);
+  const found = useRead(`search ${schema.isRead} ${isLimited} ${wanted}`, async (signal) =>
+    wanted && schema.isRead ? findHits(session, schema, wanted, isLimited ? current : undefined, signal) : undefined,
   );
-  const pages = menuOf(session).flatMap(([, section]) => section);
-  const hits = found.data ? hitsOf(wanted, found.data, pages) : [];
+  const hits = found.data?.hits ?? [];
   const chosen = Math.min(at, hits.length - 1);
   // Who types fast presses Enter before the search has ended: then its first hit opens.
   const isFresh = wanted === text.trim() && !!found.data;
@@ -271,6 +338,7 @@ export function Search({ onClose }: { onClose: () => void }) {
           onKeyDown={move}
         />
       </div>
+      {current && <Checkbox label={`Only in ${name || current}`} checked={isLimited} onChange={setLimited} />}
       <ul id="hits" role="listbox" aria-label="Results">
         {hits.map((hit, i) => (
           <li

@@ -96,6 +96,9 @@ func (r *Relay) begin(ctx context.Context) (*term, error) {
 		return nil, err
 	}
 	s.term, s.round, s.cursor, s.token = id, s.round+1, cursor.Value, cursor.Token
+	if err := t.publishOwnership(ctx); err != nil {
+		r.Logger.Warn("previews and the console cannot tell which records are mapped", "error", err)
+	}
 	return t, t.fence(ctx) // before the ledger changes, so that no delayed request of an earlier term can apply afterwards
 }
 

@@ -1,0 +1,198 @@
+package access
+
+import (
+	"context"
+	"maps"
+	"path"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
+	"github.com/remit-io/remit/server/internal/convert"
+	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/ownership"
+)
+
+const (
+	// maxPersonEntries limits each list of a person, maxCountedGrants the grants that are read of one holder, and maxUnlisted the groups
+	// that a response names for their missing members.
+	maxPersonEntries, maxCountedGrants, maxUnlisted = 50, 1000, 100
+	// nameSteps is the cost of looking up a display name.
+	nameSteps = 16
+)
+
+// A roster finds the people of a tenant. Its work depends only on the size of that tenant.
+type roster struct {
+	work    *rpc.Work
+	project *fsm.Project
+	tenant  string
+	// groups are those that are scoped or have a grant in the tenant, and the groups in them. A scan fills them in.
+	groups     map[string]bool
+	showsNames bool
+	summaries  map[string]summary // of groups
+	mapped     *ownership.Mapped
+}
+
+// A summary is what one holder was granted in the tenant.
+type summary struct {
+	access      []*accessv1.TenantAccess
+	isTruncated bool
+}
+
+func newRoster(w *rpc.Work, p *fsm.Project, tenant string) *roster {
+	return &roster{
+		work: w, project: withVisibleMembers(w.Call, p), tenant: tenant, showsNames: w.Call.MaySee("principal.list"), summaries: map[string]summary{},
+	}
+}
+
+// ListPeople returns a page of the principals that have something in a tenant.
+func (s *Service) ListPeople(ctx context.Context, req *accessv1.ListPeopleRequest) (*accessv1.ListPeopleResponse, error) {
+	c, v, w := rpc.Reading(ctx)
+	tenant, err := index.ParseURI(req.ResourceUri)
+	if err != nil {
+		return nil, err
+	}
+	list := rpc.ListingOf(v, "people", tenant+"\n"+req.Search)
+	limit, after, err := list.Page(c.State, req.Pagination, rpc.MaxPage)
+	if err != nil {
+		return nil, err
+	}
+	r := newRoster(w, v.Project, tenant)
+	resp := &accessv1.ListPeopleResponse{Pagination: &paginationv1.PaginationResponse{}, Token: s.TokenOf(c.State), NamesHidden: !r.showsNames}
+	found := r.find(req.Search, after)
+	bytes, scanned := 0, w.Used() // a large tenant's scan must not end the page, since the next one repeats it
+	r.mapped = ownership.Of(v.Project)
+	for i, principal := range found {
+		if i == limit || bytes > convert.MaxPageBytes/2 || w.Used()-scanned > rpc.PageSteps {
+			resp.Pagination.NextCursor = list.Cursor(c.State, found[i-1])
+			break
+		}
+		resp.People = append(resp.People, r.describe(principal))
+		bytes += proto.Size(resp.People[i])
+	}
+	for _, group := range slices.Sorted(maps.Keys(r.groups)) {
+		if isHidden := r.project.HidesMembers(group); isHidden && len(resp.HiddenGroups) < maxUnlisted {
+			resp.HiddenGroups = append(resp.HiddenGroups, group)
+		} else if !isHidden && !r.project.KnowsMembers(group) && len(resp.UnresolvedGroups) < maxUnlisted {
+			resp.UnresolvedGroups = append(resp.UnresolvedGroups, group)
+		}
+	}
+	return resp, w.Err()
+}
+
+func (r *roster) nameOf(principal string) string {
+	if !r.showsNames || !r.work.Spend(nameSteps) {
+		return ""
+	}
+	return r.project.PrincipalName(principal)
+}
+
+// find returns a window of the people after one whose ID or display name contains a text.
+func (r *roster) find(text, after string) []string {
+	w, match, isRejected := &window[struct{}]{work: r.work, after: after}, r.work.Search(text), map[string]bool{}
+	var queue []string
+	r.groups = map[string]bool{}
+	add := func(principal string) bool {
+		switch {
+		case principal == fsm.Everyone, r.groups[principal]:
+		case fsm.IsGroup(principal):
+			r.groups[principal], queue = true, append(queue, principal)
+		case principal <= after || w.endsBefore(principal) || isRejected[principal]:
+		case text == "" || match(principal) || match(r.nameOf(principal)):
+			return w.offer(principal, struct{}{})
+		default:
+			isRejected[principal] = true
+		}
+		return r.work.Spend(1)
+	}
+	r.project.GranteesIn(r.tenant)(add)
+	rpc.Map(r.project.GroupsIn(r.tenant, ""), convert.GroupName)(add)
+	for i := 0; i < len(queue) && r.work.Spend(nameSteps); i++ { // members are sorted, so only a part of each group is read
+		r.project.Members(queue[i], fsm.GroupPrefix)(func(member string) bool { return fsm.IsGroup(member) && add(member) })
+		r.project.Members(queue[i], after)(func(member string) bool { return !w.endsBefore(member) && add(member) })
+	}
+	return w.keys
+}
+
+func (r *roster) describe(principal string) *accessv1.TenantPerson {
+	p, own := r.project, r.summarize(principal)
+	person := &accessv1.TenantPerson{
+		PrincipalId: principal, DisplayName: r.nameOf(principal), Access: own.access, Truncated: own.isTruncated, Suspended: p.IsStopped(principal),
+		Mapped: slices.ContainsFunc(own.access, func(a *accessv1.TenantAccess) bool { return r.mapped.HasGrant(p.Grant(principal, a.ResourceUri)) }),
+	}
+	for i, members := 0, []string{principal}; i < len(members); i++ {
+		for group := range p.GroupsNear(members[i], r.tenant) {
+			if !r.work.Spend(1) || len(members) > maxPersonEntries+1 {
+				break
+			} else if r.groups[group] && !p.HidesMembers(group) && !slices.Contains(members, group) {
+				members, person.Mapped = append(members, group), person.Mapped || i == 0 && r.mapped.Has(fsm.TypeMembership, principal, "", group)
+			}
+		}
+		person.Groups = members[1:]
+	}
+	slices.Sort(person.Groups)
+	for _, group := range person.Groups {
+		if _, isKnown := r.summaries[group]; !isKnown {
+			r.summaries[group] = r.summarize(group)
+		}
+		person.Access, person.Truncated = append(person.Access, r.summaries[group].access...), person.Truncated || r.summaries[group].isTruncated
+	}
+	r.addStops(person)
+	if max(len(person.Access), len(person.Groups), len(person.Stops)) > maxPersonEntries {
+		person.Access, person.Groups, person.Stops, person.Truncated = firstEntries(person.Access), firstEntries(person.Groups), firstEntries(person.Stops), true
+	}
+	return person
+}
+
+func firstEntries[T any](all []T) []T { return all[:min(len(all), maxPersonEntries)] }
+
+func (r *roster) addStops(person *accessv1.TenantPerson) {
+	add := func(stop fsm.ResourceStop) bool {
+		person.Suspended = person.Suspended || stop.All && index.Covers(stop.URI, r.tenant)
+		person.Stops = append(person.Stops, convert.StopMessages(stop)...)
+		return r.work.Spend(1) && len(person.Stops) <= maxPersonEntries
+	}
+	for above := path.Dir(r.tenant); above != "/"; above = path.Dir(above) {
+		add(r.project.ResourceStop(person.PrincipalId, above))
+	}
+	r.project.ResourceStopsOf(person.PrincipalId, r.tenant, "")(add)
+}
+
+func (r *roster) summarize(holder string) (s summary) {
+	byID, counted := map[fsm.ID]*accessv1.TenantAccess{}, 0
+	add := func(g fsm.Grant, id fsm.ID, role, permission string) {
+		a := byID[id]
+		if r.work.Spend(1); a == nil && len(s.access) > maxPersonEntries {
+			return
+		} else if a == nil {
+			if a = (&accessv1.TenantAccess{Role: role, Permission: permission}); fsm.IsGroup(holder) {
+				a.Group = holder
+			}
+			byID[id], s.access = a, append(s.access, a)
+		}
+		if a.Resources++; a.Resources == 1 || len(g.URI) < len(a.ResourceUri) {
+			_, until := r.project.GrantItem(holder, g.URI, id)
+			a.ResourceUri, a.Until = g.URI, convert.Until(until)
+		}
+	}
+	for g := range r.project.GrantsWithin(holder, r.tenant, "") {
+		if counted++; counted > maxCountedGrants {
+			s.isTruncated = true
+			break
+		} else if !index.Covers(r.tenant, g.URI) { // a pattern from above
+			continue
+		}
+		for _, role := range g.Roles {
+			add(g, role.ID, role.Name, "")
+		}
+		for _, permission := range g.Permissions {
+			add(g, permission.ID, "", permission.Name)
+		}
+	}
+	slices.SortStableFunc(s.access, func(a, b *accessv1.TenantAccess) int { return len(a.ResourceUri) - len(b.ResourceUri) })
+	return s
+}
