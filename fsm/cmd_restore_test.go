@@ -83,6 +83,7 @@ func TestRestoreOfBackup_Long(t *testing.T) {
 				}
 				want := *backup.Backup()
 				want.Cluster, want.Level, want.Epoch = s.Cluster, s.Level, s.Epoch
+				want.ancestors = []Ancestor{{backup.Cluster, backup.Epoch, backup.Revision, backup.LastChanged()}}
 				if !bytes.Equal(content(t, s), content(t, &want)) || !slices.Equal(slices.Collect(s.Sweeping()), slices.Collect(want.Sweeping())) {
 					t.Error("the content is not the backup's")
 				}

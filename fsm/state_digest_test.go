@@ -111,7 +111,8 @@ func TestDigestCoversSnapshots(t *testing.T) {
 	m.must(&BeginRestore{backupID, 10})
 	m.must(&RestoreChunk{backupID, 0, []byte("abc")})
 	m.must(&RaiseLevel{MaxLevel})
-	state, _ := m.store.State().InEpoch(ID{0xee}) // which has an ancestor
+	state := new(*m.store.State())
+	state.ancestors = state.lineage(MaxLevel)
 	records, digest := recordsOf(t, state), state.Digest()
 	if next := slices.Max(slices.Collect(maps.Keys(snapshotRecords))) + 1; !errors.Is(new(snapshotLoader).add(next, nil), ErrUpgrade) {
 		t.Fatalf("snapshotRecords lacks kind %d", next)

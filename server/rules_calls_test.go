@@ -146,6 +146,10 @@ func TestAFreezeReportsRemainingAccess(t *testing.T) {
 		{"linkResource": {"resourceUri": "/ws/1/grandchild", "parentUri": "/other/child"}}`)
 	w.shows(w.ctx, "AccessService/StopOnResource", `"everyone": true, "resourceUri": "/ws/1/folder", "permissions": ["write"]`,
 		`"remaining":[{"resourceUri":"/ws/1/grandchild","permissions":["write"]}]`, "!moreRemaining")
+	w.setUpIn(project, "", `{"linkResource": {"resourceUri": "/other/child/doc", "parentUri": "/ws/10"}}`)
+	for _, who := range []string{`"everyone": true`, `"principalId": "anna"`} {
+		w.shows(w.ctx, "AccessService/StopOnResource", who+`, "resourceUri": "/ws/1/folder"`, `"/other/child"`)
+	}
 }
 
 func TestStartedOnAResourceWhileStopping(t *testing.T) {

@@ -22,7 +22,7 @@ func (w *tenantWorld) people(ctx context.Context, search string, pageSize int32)
 	req := &accessv1.ListPeopleRequest{ResourceUri: ownTenant, Search: search, Pagination: &paginationv1.PaginationRequest{Limit: &pageSize}}
 	for {
 		page := sendAs[*accessv1.ListPeopleResponse](w, ctx, req)
-		if all, req.Pagination.Cursor = append(all, page.People...), page.Pagination.NextCursor; page.Pagination.GetNextCursor() == "" {
+		if all, req.Pagination.Cursor = append(all, page.People...), &page.Pagination.NextCursor; page.Pagination.GetNextCursor() == "" {
 			return all
 		}
 	}
@@ -39,6 +39,11 @@ func TestPeopleForATenantsKey(t *testing.T) {
 	w.shows(w.key, listPeople, tenant+`, "search": "Zoë"`, "namesHidden", "!anna")
 	w.shows(w.key, "AccessService/Search", `"tenant": "/ws/1", "search": "a"`, "anna", "!Zoë", "!secret", "!dora")
 	w.shows(w.key, "AccessService/Search", `"tenant": "/ws/10", "search": "e"`, "!secret", "!/ws/10")
+
+	w.setUpIn(project, ownTenant, `{"addMembers": {"name": "group:staff", "members": ["temp"]}, "until": "1h"}`)
+	w.shows(w.ctx, listPeople, tenant+`, "search": "temp"`, "viewer", "until")
+	w.setUpIn(project, ownTenant, `{"addMembers": {"name": "group:eng@{ws}", "members": ["temp"]}}`)
+	w.shows(w.ctx, listPeople, tenant+`, "search": "temp"`, "viewer", "!until")
 }
 
 // Each history has more people than one scan keeps, so that pages end within groups.
@@ -129,7 +134,7 @@ func TestPeopleAgreeWithAModel(t *testing.T) {
 
 func TestTenantsByDisplayName(t *testing.T) {
 	w := newTenantWorld(t, project)
-	for uri, name := range map[string]string{"/ws": "All", "/ws/1": "Acme", "/ws/1-x": "Twin", "/ws/10": "Twin", "/ws/10/folder": "Acme", "/ws/2": "Acme Labs"} {
+	for uri, name := range map[string]string{"/ws": "All", "/ws/1": "Acme", "/ws/1-x": "Twin", "/ws/10": "Twin", "/ws/10/folder": "Acme", "/ws/2": "Acme Labs", "/ws/3/f": "Acme"} {
 		w.setUpIn(project, uri, `{"setDisplayName": {"resourceUri": "{ws}", "displayName": "`+name+`"}}`)
 	}
 	for name, want := range map[string][2]string{" ACME": {"[/ws/1]", "[/ws/1]"}, "Twin": {"[/ws/1-x /ws/10]", "[]"}, "Plans": {"[]", "[]"}, "Acm": {"[]", "[]"}} {

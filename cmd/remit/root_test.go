@@ -255,7 +255,7 @@ func TestEveryCommandIsDocumented(t *testing.T) {
 			variable := "(env REMIT_" + strings.ToUpper(strings.ReplaceAll(flag.Name, "-", "_")) + ")"
 			offered := flag.Name != "help" && (cmd.Name() == "serve" || slices.Contains(connectionFlags, flag.Name))
 			if path == "remit recover snapshot" { // it has some settings of the node that it prepares
-				offered = slices.Contains([]string{"tls-cert", "root-key", "no-rate-limits", "memory-limit", "max-level", "output"}, flag.Name)
+				offered = slices.Contains([]string{"tls-cert", "root-key", "no-rate-limits", "memory-limit", "max-level", "output", "backup-url"}, flag.Name)
 			}
 			if flag.Name == "private-key" { // REMIT_PRIVATE_KEY would be taken for the key itself, or for that of TLS
 				offered, variable = true, "(env REMIT_BACKUP_PRIVATE_KEY_FILE)"

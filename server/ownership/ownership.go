@@ -27,6 +27,8 @@ const (
 func Line(kind fsm.RecordType, principal, resource, name string) string {
 	class := "user"
 	switch {
+	case (kind == fsm.TypeGroup || kind == fsm.TypeMembership) && (isProvided(principal) || isProvided(name)):
+		class = "provided"
 	case principal == fsm.Everyone:
 		class, principal = "everyone", ""
 	case fsm.IsGroup(principal):
@@ -35,6 +37,12 @@ func Line(kind fsm.RecordType, principal, resource, name string) string {
 		class = "key"
 	}
 	return strings.Join([]string{string(kind), class, principal, resource, name}, "\n")
+}
+
+// isProvided reports whether a name is that of an identity provider's group, which no mapping owns.
+func isProvided(name string) bool {
+	local, _, _ := strings.Cut(name, "@/")
+	return fsm.IsGroup(name) && strings.Contains(local, "/")
 }
 
 // CursorName returns the name of the cursor with a part of the text.

@@ -1912,9 +1912,12 @@ type ListHoldersResponse struct {
 	TypeError *TypeError `protobuf:"bytes,14,opt,name=type_error,json=typeError,proto3,oneof" json:"type_error,omitempty"`
 	// With include_below, the resource types below whose parents or values can give other principals
 	// access. Only their rows have those. Empty for stored grants.
-	RowTypes      []string `protobuf:"bytes,15,rep,name=row_types,json=rowTypes,proto3" json:"row_types,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	RowTypes []string `protobuf:"bytes,15,rep,name=row_types,json=rowTypes,proto3" json:"row_types,omitempty"`
+	// The same without resource types: the permission has requirements, which a principal that is not
+	// listed can meet through the parents that a check sends.
+	DependsOnParents *bool `protobuf:"varint,16,opt,name=depends_on_parents,json=dependsOnParents,proto3,oneof" json:"depends_on_parents,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ListHoldersResponse) Reset() {
@@ -2050,6 +2053,13 @@ func (x *ListHoldersResponse) GetRowTypes() []string {
 		return x.RowTypes
 	}
 	return nil
+}
+
+func (x *ListHoldersResponse) GetDependsOnParents() bool {
+	if x != nil && x.DependsOnParents != nil {
+		return *x.DependsOnParents
+	}
+	return false
 }
 
 // Holder is a principal that has the permission on a resource.
@@ -9691,7 +9701,7 @@ type TenantAccess struct {
 	ResourceUri string `protobuf:"bytes,4,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
 	// The number of resources on which it is granted.
 	Resources int32 `protobuf:"varint,5,opt,name=resources,proto3" json:"resources,omitempty"`
-	// The expiry of the grant on resource_uri. Unset if it does not expire.
+	// When the grant on resource_uri or the membership expires. Unset if neither does.
 	Until         *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=until,proto3,oneof" json:"until,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9948,7 +9958,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\r\n" +
-	"\v_pagination\"\xf9\x05\n" +
+	"\v_pagination\"\xc3\x06\n" +
 	"\x13ListHoldersResponse\x12+\n" +
 	"\aholders\x18\x01 \x03(\v2\x11.access.v1.HolderR\aholders\x12F\n" +
 	"\n" +
@@ -9970,7 +9980,8 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\aomitted\x18\r \x01(\v2\x17.permissions.v1.OmittedH\x05R\aomitted\x88\x01\x01\x128\n" +
 	"\n" +
 	"type_error\x18\x0e \x01(\v2\x14.access.v1.TypeErrorH\x06R\ttypeError\x88\x01\x01\x12\x1b\n" +
-	"\trow_types\x18\x0f \x03(\tR\browTypesB\r\n" +
+	"\trow_types\x18\x0f \x03(\tR\browTypes\x121\n" +
+	"\x12depends_on_parents\x18\x10 \x01(\bH\aR\x10dependsOnParents\x88\x01\x01B\r\n" +
 	"\v_paginationB\t\n" +
 	"\a_storedB\x18\n" +
 	"\x16_more_closed_resourcesB\v\n" +
@@ -9978,7 +9989,8 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\v_incompleteB\n" +
 	"\n" +
 	"\b_omittedB\r\n" +
-	"\v_type_error\"\xd2\x02\n" +
+	"\v_type_errorB\x15\n" +
+	"\x13_depends_on_parents\"\xd2\x02\n" +
 	"\x06Holder\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12+\n" +

@@ -1,10 +1,10 @@
 // Takes the pictures for the documentation from the nodes of make run:
 // node screenshots.mjs http://127.0.0.1:7600 KEY
+// tenant.png is from tenant.spec, which saves it in the directory SCREENSHOTS.
 import { chromium } from '@playwright/test';
 
 const [url, key] = process.argv.slice(2);
 const pictures = {
-  resource: 'resource?project=production&uri=/finance/payroll',
   check: 'check?project=production&principal=emil&permission=payroll.read&uri=/finance/payroll/2026',
 };
 const browser = await chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium' });

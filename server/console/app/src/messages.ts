@@ -542,6 +542,7 @@ export interface Member {
   name: string;
   leader: boolean;
   suffrage: string;
+  disposable?: boolean | null;
   http_address: string;
   version: string;
   lag: string;

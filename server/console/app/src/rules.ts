@@ -78,7 +78,8 @@ type Gift = Pick<Source, 'roles' | 'permissions'>;
 export function useOnlyRequired(grants: Gift[]) {
   const { api, project } = useSession();
   const { data: all, error } = usePermissions(grants.length > 0);
-  const required = all?.filter((one) => isOnlyRequired(all, one)).map((one) => one.name) ?? [];
+  // One that is not reserved may be checked by itself, as read is if edit requires it.
+  const required = all?.filter((one) => one.reserved && isOnlyRequired(all, one)).map((one) => one.name) ?? [];
   const ids = required.length > 0 ? [...new Set(grants.flatMap((grant) => grant.roles.map((role) => role.id)))] : [];
   const { data: roles } = useRead(`roles ${ids}`, (signal) =>
     // What cannot be read counts as public.

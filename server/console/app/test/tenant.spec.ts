@@ -25,6 +25,7 @@ const name = (id: string, display_name: string) =>
     ? { set_display_name: { resource_uri: id, display_name } }
     : { set_principal_name: { principal_id: id, display_name } };
 
+test.use({ viewport: { width: 1280, height: 940 } });
 test.describe.configure({ mode: 'serial' });
 test.afterAll(() => end());
 test.beforeAll(async () => {
@@ -93,8 +94,7 @@ async function ask(page: Page, question: string) {
 }
 
 async function shoot(page: Page, file: string) {
-  if (process.env.SCREENSHOTS)
-    await page.screenshot({ path: `${process.env.SCREENSHOTS}/${file}.png`, fullPage: true });
+  if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/${file}.png` });
 }
 
 test('who is in Acme, what can Dana do there, and what changed there yesterday', async ({ page }) => {
@@ -122,6 +122,7 @@ test('who is in Acme, what can Dana do there, and what changed there yesterday',
   await ask(page, 'what can Dana do there?');
   await expect(page.locator('h1')).toHaveText('Dana Novak user:4711');
   await expect(page.locator('.access tbody tr:visible')).toHaveText([/Platform.*member/, /Mobile.*triager/]);
+  await expect(page.locator('.banner')).toHaveText(/Frozen.*issue.edit/);
   await shoot(page, 'tenant-person');
 
   const { events } = await node.call('GET', '/history-service/v1/events', { project_name: project, limit: 1 });
@@ -165,6 +166,13 @@ test("a tenant's key is told what is hidden", async ({ page }) => {
   await expect(page.getByRole('region', { name: 'Recent changes' })).toContainText('user:9004');
   await expect(page.locator('main')).not.toContainText(/Dana|9006|Globex/);
   await shoot(page, 'tenant-key');
+});
+
+test('a permission that is not reserved is public, although another requires it', async ({ page }) => {
+  run('permission update issue.edit --add-requirement issue.read --yes');
+  run('grant --everyone --permission issue.read --on /ws/9');
+  await signIn(page, node, `/console/tenant?project=${project}&tenant=/ws/9`);
+  await expect(page.getByRole('region', { name: 'Overview' })).toHaveText(/Plan.*None.*Public access.*issue.read/);
 });
 
 test('a mapped grant says so, and warns before a change', async ({ page }) => {

@@ -1,8 +1,10 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"maps"
+	"math"
 	"path"
 	"slices"
 
@@ -124,28 +126,46 @@ func (r *roster) describe(principal string) *accessv1.TenantPerson {
 		PrincipalId: principal, DisplayName: r.nameOf(principal), Access: own.access, Truncated: own.isTruncated, Suspended: p.IsStopped(principal),
 		Mapped: slices.ContainsFunc(own.access, func(a *accessv1.TenantAccess) bool { return r.mapped.HasGrant(p.Grant(principal, a.ResourceUri)) }),
 	}
-	for i, members := 0, []string{principal}; i < len(members); i++ {
-		for group := range p.GroupsNear(members[i], r.tenant) {
-			if !r.work.Spend(1) || len(members) > maxPersonEntries+1 {
-				break
-			} else if r.groups[group] && !p.HidesMembers(group) && !slices.Contains(members, group) {
-				members, person.Mapped = append(members, group), person.Mapped || i == 0 && r.mapped.Has(fsm.TypeMembership, principal, "", group)
-			}
-		}
-		person.Groups = members[1:]
-	}
-	slices.Sort(person.Groups)
+	ends := r.groupsOf(principal)
+	person.Groups = slices.Sorted(maps.Keys(ends))
 	for _, group := range person.Groups {
 		if _, isKnown := r.summaries[group]; !isKnown {
 			r.summaries[group] = r.summarize(group)
 		}
-		person.Access, person.Truncated = append(person.Access, r.summaries[group].access...), person.Truncated || r.summaries[group].isTruncated
+		for _, a := range r.summaries[group].access {
+			if end := ends[group]; end != permanent && (a.Until == nil || a.Until.AsTime().UnixMilli() > end) {
+				a = proto.CloneOf(a)
+				a.Until = convert.Until(end)
+			}
+			person.Access = append(person.Access, a)
+		}
+		person.Truncated = person.Truncated || r.summaries[group].isTruncated
+		person.Mapped = person.Mapped || r.mapped.Has(fsm.TypeMembership, principal, "", group)
 	}
 	r.addStops(person)
 	if max(len(person.Access), len(person.Groups), len(person.Stops)) > maxPersonEntries {
 		person.Access, person.Groups, person.Stops, person.Truncated = firstEntries(person.Access), firstEntries(person.Groups), firstEntries(person.Stops), true
 	}
 	return person
+}
+
+const permanent = math.MaxInt64
+
+// groupsOf returns until when a principal is in each of the tenant's groups, by the chain of memberships that lasts longest.
+func (r *roster) groupsOf(principal string) map[string]int64 {
+	ends := map[string]int64{}
+	for queue := []string{principal}; len(queue) > 0; queue = queue[1:] {
+		for group := range r.project.GroupsNear(queue[0], r.tenant) {
+			if !r.work.Spend(1) || len(ends) > maxPersonEntries {
+				return ends
+			}
+			end := min(cmp.Or(ends[queue[0]], permanent), cmp.Or(r.project.MembershipEnd(queue[0], group), permanent))
+			if r.groups[group] && !r.project.HidesMembers(group) && end > ends[group] {
+				ends[group], queue = end, append(queue, group)
+			}
+		}
+	}
+	return ends
 }
 
 func firstEntries[T any](all []T) []T { return all[:min(len(all), maxPersonEntries)] }

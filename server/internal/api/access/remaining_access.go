@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/remit-io/remit/fsm"
@@ -50,8 +51,12 @@ func heldDespite(p *fsm.Project, stop fsm.ResourceStop, uri string) (held []stri
 	grants := rpc.Map(p.GrantsOf(who, uri, nil, index.Grant{}), func(g index.Grant) index.Grant { return index.Grant{Principal: stop.Principal, Pattern: g.Pattern} })
 	if stop.Principal == fsm.Everyone { // a member of a group can meet requirements that the group does not
 		p = p.WithoutRequirements()
-		grants = rpc.Map(rpc.Concat(p.GranteesNear(uri, true, false, nil, fsm.Grantee{}), p.InheritedGrantees(fsm.Inheritance{URI: uri}, fsm.Grantee{})),
-			func(g fsm.Grantee) index.Grant { return g.Grant })
+		grants = rpc.Map(rpc.Concat(p.GranteesNear(uri, true, false, nil, fsm.Grantee{}), p.InheritedGrantees(fsm.Inheritance{URI: uri, Below: true}, fsm.Grantee{})),
+			func(g fsm.Grantee) index.Grant {
+				return index.Grant{Principal: cmp.Or(g.Grant.Principal, stop.Principal), Pattern: cmp.Or(g.InheritedOn, g.Grant.Pattern)}
+			})
+	} else {
+		grants = rpc.Concat(grants, rpc.Map(p.LinksFrom(uri, fsm.Link{}), func(l fsm.Link) index.Grant { return index.Grant{Principal: stop.Principal, Pattern: l.Child} }))
 	}
 	tried := 0
 	defer func() { slices.Sort(held) }()

@@ -90,7 +90,7 @@ const displayNameSteps = 4 * searchSteps
 // findNamed returns readable resources whose display name matches. A text such as "Salaries@/ws/1" searches one subtree.
 func (f *finder) findNamed(p *fsm.Project, within, text string) (found []*accessv1.Resource) {
 	match, before := f.match, f.Used()
-	if name, scope := index.SplitScopedName(text); scope != "" {
+	if name, scope := index.SplitScopedName(text); scope != "" && index.Covers(within, scope) {
 		within, match = scope, f.Search(name)
 	} else if text[0] == '/' {
 		return nil

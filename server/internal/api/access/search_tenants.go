@@ -58,8 +58,10 @@ func (f *finder) findTenants(p *fsm.Project, name string) (found []*accessv1.Res
 				}
 			}
 		}
-		if len(found) > 0 {
-			break
+		if len(found) > 0 { // a deeper one is in a tenant without a name
+			depth := func(r *accessv1.Resource) int { return strings.Count(r.ResourceUri, "/") }
+			least := slices.Min(convert.All(found, depth))
+			return slices.DeleteFunc(found, func(r *accessv1.Resource) bool { return depth(r) > least })
 		}
 		level, isTop = slices.DeleteFunc(next, func(uri string) bool { return strings.Count(uri, "/") > 1 }), false
 	}

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"math"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
@@ -75,7 +76,7 @@ func setField(m proto.Message, name protoreflect.Name, value protoreflect.Value)
 func appendPage(all, page protoreflect.Message) int {
 	page.Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {
 		if field.Name() == "token" || field.Name() == "omitted" || field.Name() == "type_error" ||
-			(field.Name() == "redacted" || field.Name() == "incomplete") && value.Interface() == true {
+			slices.Contains([]protoreflect.Name{"redacted", "incomplete", "names_hidden", "depends_on_parents"}, field.Name()) && value.Interface() == true {
 			all.Set(field, value)
 		}
 		for i := 0; field.IsList() && i < value.List().Len(); i++ {

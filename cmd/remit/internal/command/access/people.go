@@ -42,12 +42,16 @@ remit who lists. A tenant's key sees neither display names nor the members of sh
 				cmd.PrintErrln("note: you are not allowed to see or search display names.")
 			}
 			if all.HiddenGroups = cli.Distinct(all.HiddenGroups); len(all.HiddenGroups) > 0 {
-				cmd.PrintErrln("note: you are not allowed to see the members of " + cli.NameList(all.HiddenGroups) + ", who also have access.")
+				cmd.PrintErrln("note: you are not allowed to see the members of " + cli.NameList(all.HiddenGroups) + ", who may have access too.")
 			}
 			all.UnresolvedGroups = cli.Distinct(all.UnresolvedGroups)
 			noteUnresolved(c, cmd, all.UnresolvedGroups)
+			nothing := "Found no people in "
+			if request.Search != "" {
+				nothing = "Found no match among the people in "
+			}
 			return api.Table[*accessv1.TenantPerson]{
-				Header: []string{"PRINCIPAL", "[NAME]", "ACCESS", "[GROUPS]", "[STOPPED]"}, Nothing: "Found no people in " + cli.Name(request.ResourceUri) + ".",
+				Header: []string{"PRINCIPAL", "[NAME]", "ACCESS", "[GROUPS]", "[STOPPED]"}, Nothing: nothing + cli.Name(request.ResourceUri) + ".",
 				Row: personRow,
 			}.Show(c, cmd, &list, all, all.People)
 		}),
@@ -71,6 +75,7 @@ func findTenant(c *api.Connection, cmd *cobra.Command, text string) (path string
 	case len(paths) > 1 || found.More:
 		return "", &cli.Failure{Message: "several tenants may have the display name " + cli.ShellWord(text), Hint: "use a path: " + cli.NameList(paths)}
 	default:
+		cmd.PrintErrf("note: %s is %s.\n", cli.ShellWord(text), cli.Name(paths[0]))
 		return paths[0], nil
 	}
 }

@@ -93,6 +93,9 @@ Requires permission to read grants, which the viewer admin role has.` + parentTe
 				nobody = "Nobody that remit knows of"
 				cmd.PrintErrf("note: others may have access to resources of type %s, which depends on their rows: "+
 					"ask about one with --row, or list a tenant's members with remit people.\n", sources.FirstNames(all.RowTypes))
+			} else if all.GetDependsOnParents() {
+				nobody = "Nobody that remit knows of"
+				cmd.PrintErrln("note: if your checks send parents, others may meet the requirements through those.")
 			}
 			return c.Print(cmd, all, func() error {
 				names := c.PeekAtPrincipalNames(cmd.Context(), cli.Map(all.GetHolders(), (*accessv1.Holder).GetPrincipalId)...)

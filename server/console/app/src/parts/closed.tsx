@@ -25,6 +25,7 @@ interface HolderPage {
   incomplete?: boolean | null;
   partial_groups?: string[];
   row_types?: string[];
+  depends_on_parents?: boolean | null;
   omitted?: Omitted | null;
   type_error?: TypeMismatch | null;
 }
@@ -81,7 +82,9 @@ export function useHolders(key: string, path: string, values: Values, sent?: Sen
   const [closed, setClosed] = useState({ above: '', below: [] as string[], hasMore: false });
   const [isRedacted, setRedacted] = useState(false);
   const [partial, setPartial] = useState<string[]>(); // set if the list is incomplete
-  const [typing, setTyping] = useState<Pick<HolderPage, 'omitted' | 'type_error' | 'row_types'>>({});
+  const [typing, setTyping] = useState<Pick<HolderPage, 'omitted' | 'type_error' | 'row_types' | 'depends_on_parents'>>(
+    {},
+  );
   const pages = usePages<Holder>(key, async (cursor, signal) => {
     const asked = {
       limit: 50,
@@ -90,7 +93,8 @@ export function useHolders(key: string, path: string, values: Values, sent?: Sen
       cursor,
     };
     const page = await readPage(api, path, asked, signal, sent);
-    if (!signal?.aborted) setTyping({ omitted: page.omitted, type_error: page.type_error, row_types: page.row_types });
+    const { omitted, type_error, row_types, depends_on_parents } = page;
+    if (!signal?.aborted) setTyping({ omitted, type_error, row_types, depends_on_parents });
     if (!signal?.aborted) setRedacted((before) => (!!cursor && before) || !!page.redacted);
     if (!signal?.aborted)
       setPartial((old) => {

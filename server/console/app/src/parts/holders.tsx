@@ -50,6 +50,9 @@ export function Holders({ list, empty, isExpanded, ...table }: HoldersProps) {
           Other principals may have access to child resources of type <Names all={rowTypes} />, depending on their rows.
         </p>
       )}
+      {list.depends_on_parents && (
+        <p class="muted">If your checks send parents, others may meet the requirements through those.</p>
+      )}
       <Paged pages={pages} empty={empty}>
         {(items) => (
           <>

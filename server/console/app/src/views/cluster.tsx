@@ -32,7 +32,14 @@ export const hasDirectLinks = (members: Member[]) =>
 
 export const consoleOf = (member: Member) => `${location.protocol}//${member.http_address}/console/`;
 
-const place = (member: Member) => (member.leader ? 'leader' : member.suffrage === 'voter' ? 'voter' : 'replica');
+const place = (member: Member) =>
+  member.leader
+    ? 'leader'
+    : member.suffrage === 'voter'
+      ? 'voter'
+      : member.disposable
+        ? 'disposable replica'
+        : 'replica';
 
 export function ClusterView() {
   const members = useMembers();

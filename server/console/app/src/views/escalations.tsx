@@ -61,8 +61,8 @@ export function EscalationsView() {
   );
 }
 
-/** tenantOf assumes the usual form, /ws/1. With any other, a link is not routine, and stays in view. */
-const tenantOf = (uri?: string | null) => /^\/[^/]+\/[^/]+(?=\/|$)/.exec(uri ?? '')?.[0];
+/** tenantOf assumes that a path of pairs, such as /ws/1/team/2, begins with its tenant. Other paths stay in view. */
+const tenantOf = (uri?: string | null) => /^(\/[^/]+\/[^/]+)(\/[^/]+\/[^/]+)*$/.exec(uri ?? '')?.[1];
 
 /** isRoutine finds what a node flags in every project that has a sensitive permission, whoever gains what. */
 const isRoutine = ({ changes }: Event) =>

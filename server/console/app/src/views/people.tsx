@@ -136,10 +136,10 @@ function Access({ role, permission, group, resource_uri: uri, resources, until }
       )}
       <span class="muted">
         {uri !== useTenant() && [' on ', <Place uri={uri} />]}
+        {until && [' ', <Expires at={until} />]}
         {resources > 1 && ` and on ${number(resources - 1)} more`}
         {group && [' through ', <Local name={group} />]}
-      </span>{' '}
-      <Expires at={until} />
+      </span>
     </div>
   );
 }

@@ -21,6 +21,7 @@ import { GroupParts } from './groups';
 import { RemoveFromResource } from './leaving';
 import { SetDisplayName } from './naming';
 import { ProofOf, RemoveAll, type Proof } from './removal';
+import { Freeze } from './tenant';
 
 const isGroup = (name: string) => name.startsWith('group:');
 
@@ -125,6 +126,7 @@ export function PrincipalView() {
           apply again when it is started or reactivated.
         </p>
       )}
+      {query.tenant && <Freeze tenant={tenant!} />}
       {proof && <ProofOf proof={proof} />}
       {isGroup(id) && <GroupParts name={id} />}
       {isPerson && (

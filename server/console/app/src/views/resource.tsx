@@ -109,7 +109,7 @@ function OneResource({ uri }: { uri: string }) {
   const mayRevoke = can('principal.assignment.delete');
   const nobody = isRedacted
     ? 'No grants that you can read'
-    : partial || isIncomplete || outside || holders.row_types?.length
+    : partial || isIncomplete || outside || holders.row_types?.length || holders.depends_on_parents
       ? 'No known principal has access'
       : isRoot
         ? 'No grants on the root resource'

@@ -82,7 +82,7 @@ export function TenantView() {
   );
 }
 
-function Freeze({ tenant }: Props) {
+export function Freeze({ tenant }: Props) {
   const { api, project } = useSession();
   const stops = useRead(`freeze ${tenant}`, () =>
     readAll(withoutBelow(stopsOf(api, project, tenant, { principal_id: everyone }), tenant)),
