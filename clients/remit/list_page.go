@@ -149,6 +149,10 @@ func (p *pager[R]) scan(ctx context.Context, c *Client, filter ListFilter, isCan
 		if !isCandidates && len(rows) < limit && p.hidden == hidden {
 			return true, nil
 		}
+		// At the rate of the first batch, a larger filter is cheaper.
+		if isFirst && isCandidates && p.hidden > 0 && p.Size-len(p.rows) > 2*maxHidden*(len(p.rows)+1)/p.hidden {
+			break
+		}
 	}
 	return false, nil
 }

@@ -17,7 +17,7 @@ func TestPeople(t *testing.T) {
 			access := &accessv1.TenantAccess{Role: "member", Group: "group:eng", ResourceUri: req.ResourceUri, Resources: req.Pagination.GetLimit()}
 			return &accessv1.ListPeopleResponse{
 				People:     []*accessv1.TenantPerson{{PrincipalId: req.Search, Suspended: true, Access: []*accessv1.TenantAccess{access}}},
-				Pagination: &paginationv1.PaginationResponse{NextCursor: req.Pagination.Cursor}, NamesHidden: true, Token: tokenAt(0, 5),
+				Pagination: &paginationv1.PaginationResponse{NextCursor: req.Pagination.GetCursor()}, NamesHidden: true, Token: tokenAt(0, 5),
 			}, nil
 		})
 		page, err := w.client(Config{}).People(t.Context(), "/ws/1", PeopleQuery{Search: "dana", Limit: 7, Cursor: "c"})

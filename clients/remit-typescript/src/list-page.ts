@@ -91,7 +91,8 @@ export class Pager<Row> {
       const before = this.#after;
       const rows = await query(before, limit);
       if (rows.length === 0) return true;
-      if (isCandidates && this.#first === undefined) {
+      const isSample = isCandidates && this.#first === undefined;
+      if (isSample) {
         this.#hasNoCursor = isSameRow((await query(rows[0], limit))[0], rows[0]);
         if (this.#hasNoCursor) return false;
       }
@@ -107,6 +108,8 @@ export class Pager<Row> {
       if (!isCandidates && allowed.length === rows.length && rows.length < limit) return true;
       await requireExactCursor(query, before, rows, last === undefined ? rows.length - 1 : rows.indexOf(last));
       if (allowed.length >= missing) return true;
+      // At the rate of the first batch, a larger filter is cheaper.
+      if (isSample && (missing - allowed.length) * this.#hidden > 2 * maxHidden * (allowed.length + 1)) break;
     }
     return false;
   }

@@ -70,10 +70,11 @@ type Classifier func(alternatives [][]Condition) int
 // values and parents. It evaluates one term, so it fails unless the caller takes care of requirements (WithoutRequirements) and of stops
 // (WithStopsOf, IsBlocked, BlockedBelow).
 func (p *Project) Reach(who Subject, uris []string, wanted *Permission, classify Classifier) ([][]string, error) {
-	return p.ReachUsing(who, uris, wanted, classify, func(string) bool { return false }, func(string, string) {})
+	return p.ReachUsing(who, uris, wanted, classify, nil, nil)
 }
 
-// ReachUsing is Reach, and calls used, maybe repeatedly, for each grant that leads to a pattern that matters to the caller.
+// ReachUsing is Reach, and calls used, maybe repeatedly, for each grant that leads to a pattern that matters to the caller. Without
+// used, it saves that work.
 func (p *Project) ReachUsing(
 	who Subject, uris []string, wanted *Permission, classify Classifier, matters func(pattern string) bool, used func(holder, uri string),
 ) ([][]string, error) {
@@ -82,7 +83,7 @@ func (p *Project) ReachUsing(
 	}
 	r := reach{project: p, holders: slices.Collect(p.holdersIn(who, uris...).names), wanted: wanted, classify: classify, classes: map[string]int{}, used: used}
 	r.matters = func(pattern string) bool {
-		return slices.ContainsFunc(uris, func(uri string) bool { return eval.Overlaps(pattern, uri) }) && matters(pattern)
+		return used != nil && slices.ContainsFunc(uris, func(uri string) bool { return eval.Overlaps(pattern, uri) }) && matters(pattern)
 	}
 	var linked, others []string // a descent for one of the first can serve for all
 	for _, uri := range uris {
@@ -198,7 +199,7 @@ func (r *reach) addGrants(uri string, goesOn func() bool) (ok bool) {
 				return false
 			}
 			switch {
-			case !r.add(pattern, value):
+			case !r.add(pattern, value), r.used == nil:
 			case r.matters(pattern):
 				r.used(holder, pattern)
 			case p.links != nil:

@@ -112,12 +112,8 @@ func (x *translation) allowed() *expression {
 	return x.limited(or(all...))
 }
 
-// appliesToRows reports whether a grant on a pattern can apply where the term is checked, or to a parent of a row. It saves the work
-// if nobody records uses.
+// appliesToRows reports whether a grant on a pattern can apply where the term is checked, or to a parent of a row.
 func (x *translation) appliesToRows(pattern string) bool {
-	if x.used == nil {
-		return false
-	}
 	_, ok := x.matching(x.at, pattern, &x.matches[len(x.followed)])
 	for i := 0; !ok && i < len(x.followed); i++ {
 		_, ok = x.matching(x.followed[i].parent, pattern, &x.matches[i])
@@ -135,6 +131,28 @@ func (x *translation) applying(t *template, patterns []string, regions map[strin
 	var open cover
 	var m, ofClosed match
 	layers, excluded, region := map[int]*layer{}, map[string]bool{}, ""
+	hasClosed := false
+	for range x.project.ClosedBelow("/", "") {
+		hasClosed = true
+		break
+	}
+	var own *layer // of the current pattern
+	var current string
+	exclude := func(closed string) bool { // the body of a loop would be allocated for each pattern
+		if !t.mayBeUnder(closed, &ofClosed) {
+			return true
+		}
+		if own == nil {
+			n := x.closedAbove(current)
+			own = cmp.Or(layers[n], &layer{})
+			layers[n] = own
+		}
+		if !excluded[closed] {
+			excluded[closed] = true
+			own.closed.add(t, closed, &ofClosed)
+		}
+		return true
+	}
 	for _, pattern := range patterns {
 		if !x.budget.Spend(matchSteps) {
 			return never
@@ -151,20 +169,8 @@ func (x *translation) applying(t *template, patterns []string, regions map[strin
 			open.add(t, pattern, &m)
 			continue
 		}
-		var own *layer
-		for closed := range x.project.LeftOut(pattern) {
-			if !t.mayBeUnder(closed, &ofClosed) {
-				continue
-			}
-			if own == nil {
-				n := x.closedAbove(pattern)
-				own = cmp.Or(layers[n], &layer{})
-				layers[n] = own
-			}
-			if !excluded[closed] {
-				excluded[closed] = true
-				own.closed.add(t, closed, &ofClosed)
-			}
+		if own, current = nil, pattern; hasClosed {
+			x.project.LeftOut(pattern)(exclude)
 		}
 		if own == nil {
 			open.add(t, pattern, &m)

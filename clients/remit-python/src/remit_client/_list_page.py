@@ -74,7 +74,7 @@ class Pager(Generic[R]):
             rows = yield from self._read(where, self._after, limit)
             if not rows:
                 return True
-            if is_candidates and not self._first:
+            if is_sample := is_candidates and not self._first:
                 following = yield from self._read(where, rows[0], limit)
                 self._has_no_cursor = _content(rows[0]) in map(_content, following)
                 if self._has_no_cursor:
@@ -89,6 +89,9 @@ class Pager(Generic[R]):
             # Otherwise, a short batch does not prove the end: the query can have a limit of its own.
             if len(allowed) >= missing or (not is_candidates and len(allowed) == len(rows) < limit):
                 return True
+            # At the rate of the first batch, a larger filter is cheaper.
+            if is_sample and (missing - len(allowed)) * self._hidden > 2 * max_hidden * (len(allowed) + 1):
+                break
         return False
 
     def _read(self, where: ListFilter, after: R | None, limit: int) -> Steps[list[R]]:
