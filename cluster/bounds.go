@@ -41,6 +41,7 @@ type boundsRegister struct {
 	sequence   uint64               // of the last record that was sent
 	endSending context.CancelFunc   // of that record
 	storedFor  []uuid.UUID          // the members and then the voters that committed was sent to; nil after a failed attempt
+	banned     []string             // of the next record
 	removedAt  map[string]time.Time // when this leader first saw that a node is no member
 }
 
@@ -113,6 +114,18 @@ func (b *boundsRegister) release(ctx context.Context, node uuid.UUID) error {
 	return b.update(ctx, func(bounds boundsByNode) { delete(bounds, node.String()) })
 }
 
+// maxBanned is how many removed disposable replicas the record remembers.
+const maxBanned = 1000
+
+// ban records whether an operator has removed a disposable replica.
+func (b *boundsRegister) ban(ctx context.Context, node uuid.UUID, isBanned bool) error {
+	return b.update(ctx, func(boundsByNode) {
+		if b.banned = slices.DeleteFunc(slices.Clone(b.banned), func(id string) bool { return id == node.String() }); isBanned {
+			b.banned = append(b.banned[max(len(b.banned)+1-maxBanned, 0):], node.String())
+		}
+	})
+}
+
 // update changes the record on the leader. It also adds members that are missing, and drops removed nodes whose leases have expired.
 func (b *boundsRegister) update(ctx context.Context, change func(boundsByNode)) error {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
@@ -135,15 +148,16 @@ func (b *boundsRegister) update(ctx context.Context, change func(boundsByNode)) 
 		return err
 	}
 	members, voters := memberIDs(servers), voterIDs(servers)
-	old := b.committed.Load().GetBounds()
-	if b.committed.Load().GetTerm() != term {
+	old := b.committed.Load()
+	if old.GetTerm() != term {
 		if old, err = b.load(ctx, term, voters); err != nil {
 			return because(errNotLeader, fmt.Errorf("load the staleness bounds: %w", err))
 		}
 		b.storedFor, b.removedAt = nil, map[string]time.Time{}
 	}
 	bounds := boundsByNode{}
-	maps.Copy(bounds, old)
+	maps.Copy(bounds, old.GetBounds())
+	b.banned = old.GetBanned()
 	for _, id := range members {
 		if bounds[id.String()] == nil {
 			bounds[id.String()] = &nodev1.StalenessBound{}
@@ -151,13 +165,14 @@ func (b *boundsRegister) update(ctx context.Context, change func(boundsByNode)) 
 	}
 	b.expire(bounds, members)
 	change(bounds)
+	members = memberIDs(permanentOf(servers)) // the others never vote
 	recipients := slices.Concat(members, voters)
-	if maps.Equal(bounds, old) && slices.Equal(recipients, b.storedFor) {
+	if maps.Equal(bounds, old.GetBounds()) && slices.Equal(b.banned, old.GetBanned()) && slices.Equal(recipients, b.storedFor) {
 		return nil
 	}
 	b.sequence++
 	b.storedFor = nil
-	record := &nodev1.BoundsRecord{Term: term, Sequence: b.sequence, Bounds: bounds}
+	record := &nodev1.BoundsRecord{Term: term, Sequence: b.sequence, Bounds: bounds, Banned: b.banned}
 	if err := b.store(ctx, record, members, voters); err != nil {
 		return because(errNotLeader, fmt.Errorf("store the staleness bounds: %w", err))
 	}
@@ -192,7 +207,7 @@ func withDrift(bound *nodev1.StalenessBound) time.Duration {
 
 // load returns the newest bounds. A voter without a record may have missed a write while it ran an earlier release, so the bounds are
 // unknown unless a majority has a record.
-func (b *boundsRegister) load(ctx context.Context, term uint64, voters []uuid.UUID) (boundsByNode, error) {
+func (b *boundsRegister) load(ctx context.Context, term uint64, voters []uuid.UUID) (*nodev1.BoundsRecord, error) {
 	type response struct {
 		record *nodev1.BoundsRecord
 		err    error
@@ -218,7 +233,7 @@ func (b *boundsRegister) load(ctx context.Context, term uint64, voters []uuid.UU
 		select {
 		case r = <-responses:
 		case <-patience:
-			return unknownBounds(newest), nil
+			return unknownBounds(newest, term), nil
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
@@ -236,13 +251,13 @@ func (b *boundsRegister) load(ctx context.Context, term uint64, voters []uuid.UU
 			records++
 		}
 		if records == majority {
-			return newest.GetBounds(), nil
+			return newest, nil
 		}
 	}
 	if responded < majority {
 		return nil, errors.Join(errs...)
 	}
-	return unknownBounds(newest), nil
+	return unknownBounds(newest, term), nil
 }
 
 func (b *boundsRegister) loadFrom(ctx context.Context, id uuid.UUID, term uint64) (*nodev1.BoundsRecord, error) {

@@ -86,16 +86,16 @@ func (s *boundsStore) invalidate(term uint64) error {
 	if old == nil || old.GetTerm() >= term {
 		return nil
 	}
-	return s.store(&nodev1.BoundsRecord{Term: term, Bounds: unknownBounds(old)})
+	return s.store(unknownBounds(old, term))
 }
 
 // unknownBounds keeps the nodes of a record, and forgets their bounds.
-func unknownBounds(record *nodev1.BoundsRecord) boundsByNode {
+func unknownBounds(record *nodev1.BoundsRecord, term uint64) *nodev1.BoundsRecord {
 	bounds := boundsByNode{}
 	for id := range record.GetBounds() {
 		bounds[id] = &nodev1.StalenessBound{}
 	}
-	return bounds
+	return &nodev1.BoundsRecord{Term: term, Bounds: bounds, Banned: record.GetBanned()}
 }
 
 // LoadBounds returns the node's record.

@@ -139,7 +139,8 @@ func (n *Node) RequireMember(ctx context.Context) error {
 }
 
 // membersOnly rejects calls to the node service unless this node is running and the caller is a member. It checks each call, so a removal
-// also applies to open connections. A removed node may still ask for its own removal, until it learns that this is done.
+// also applies to open connections. A removed node may still ask for its own removal, until it learns that this is done, and Admit
+// has a key of its own.
 func (n *Node) membersOnly() []grpc.ServerOption {
 	judge := func(ctx context.Context) error {
 		if err := n.running(); err != nil {
@@ -152,7 +153,7 @@ func (n *Node) membersOnly() []grpc.ServerOption {
 	}
 	return []grpc.ServerOption{
 		grpc.UnaryInterceptor(func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
-			if info.FullMethod != nodev1.NodeService_Remove_FullMethodName {
+			if info.FullMethod != nodev1.NodeService_Remove_FullMethodName && info.FullMethod != nodev1.NodeService_Admit_FullMethodName {
 				if err := judge(ctx); err != nil {
 					return nil, answerable(err)
 				}
@@ -261,7 +262,7 @@ func (n *Node) watchMembers() {
 		case leader != "":
 			heard = time.Now()
 			n.removed.Store(false)
-		case time.Since(heard) >= n.scaled(leaderlessTimeout) && n.HasState() && !n.leaving.Load():
+		case time.Since(heard) >= n.scaled(leaderlessTimeout) && n.HasState() && !n.leaving.Load() && !n.cfg.Disposable:
 			heard = time.Now() // as long again until others are asked again
 			if removed, known := n.callers.askMembership(members); known {
 				n.removed.Store(removed)

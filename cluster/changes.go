@@ -71,6 +71,9 @@ func (c *memberChanges) add(ctx context.Context, node *clusterv1.AddMemberReques
 		c.addresses.Put(known)
 	}
 	server, isMember := find(servers, id)
+	if isDisposable(server) {
+		return nil, uuid.Nil, disposableMember.With(id)
+	}
 	// An earlier call may have failed, before the address was known.
 	is, err := c.statusOf(ctx, id, grpc.WaitForReady(true))
 	if err != nil {
@@ -80,7 +83,7 @@ func (c *memberChanges) add(ctx context.Context, node *clusterv1.AddMemberReques
 	if is.GetLeaving() { // the request may have been delayed past the node's removal; it retries if the leave fails
 		return nil, uuid.Nil, reason.NotApplied.With(fmt.Sprintf("node %s is leaving the cluster", id))
 	}
-	replaced, err = c.replace(ctx, servers, id, is, node)
+	replaced, err = c.replace(ctx, permanentOf(servers), id, is, node)
 	if err != nil {
 		return nil, uuid.Nil, err
 	}
@@ -154,6 +157,9 @@ func (c *memberChanges) promote(ctx context.Context, id string) error {
 	}
 	if server.Suffrage == raft.Voter {
 		return nil
+	}
+	if isDisposable(server) {
+		return disposableMember.With(id)
 	}
 	is, err := c.statusOf(ctx, target)
 	switch {

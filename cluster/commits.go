@@ -18,6 +18,7 @@ type commitNews struct {
 	store   *disk.Log
 	network appender
 	applied chan struct{} // has a value when this node has applied a command as the leader
+	waiting leaderWatch   // those in await
 
 	mu        sync.Mutex
 	term      uint64 // in which the followers were as below
@@ -67,9 +68,32 @@ func (c *commitNews) run() {
 
 // hasApplied says that there may be news.
 func (c *commitNews) hasApplied() {
+	c.waiting.notify()
 	select {
 	case c.applied <- struct{}{}:
 	default:
+	}
+}
+
+// maxCommitWait bounds await, which only commands wake.
+const maxCommitWait = 20 * time.Millisecond
+
+// await delays a request to a replica until its entries are committed, and adds that news. The replica could not apply them any earlier,
+// and this saves a second request.
+func (c *commitNews) await(request *raft.AppendEntriesRequest) {
+	for late := time.After(maxCommitWait); c.awaitStart(); {
+		applied, committed := c.waiting.changed(), c.raft.CommitIndex()
+		if term, leads := c.leaderTerm(); !leads || term != request.Term { // the index may be of another leader's entries
+			return
+		}
+		if request.LeaderCommitIndex = committed; committed >= request.Entries[len(request.Entries)-1].Index {
+			return
+		}
+		select {
+		case <-applied:
+		case <-late:
+			return
+		}
 	}
 }
 

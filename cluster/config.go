@@ -70,6 +70,14 @@ type Config struct {
 	Network wire.Network
 	// Replica makes the node one that will never vote.
 	Replica bool
+	// Disposable makes the node a replica that joins with StayJoined, and leaves with Withdraw. The cluster removes it
+	// once it has been unreachable for DisposableTimeout, a minute by default.
+	Disposable        bool
+	DisposableTimeout time.Duration
+	// ReplicaKeys are the secrets with which a leader admits disposable replicas. Such a replica sends the first.
+	ReplicaKeys []string
+	// Admit, unless nil, can reject a disposable replica for its level or its memory limit. The leader calls done once it has decided.
+	Admit func(id string, level uint32, memory uint64) (done func(), err error)
 	// Version is the release the node runs, and Level the newest level of formats
 	// and semantics it supports; members are told.
 	Version string
@@ -171,10 +179,13 @@ func (c *Config) complete() error {
 		return errors.New("cluster: a listen address for other nodes is required")
 	case c.FSM == nil:
 		return errors.New("cluster: a state machine is required")
+	case c.Disposable && (len(c.ReplicaKeys) == 0 || len(c.Seeds) == 0 || c.GossipAddr == ""):
+		return errors.New("cluster: a disposable replica needs a replica key, seeds and a gossip address")
 	case c.RaftMultiplier < 0 || c.RaftMultiplier > MaxRaftMultiplier:
 		return fmt.Errorf("cluster: invalid Raft multiplier %d: expected 1 to %d", c.RaftMultiplier, MaxRaftMultiplier)
 	}
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	c.Replica, c.DisposableTimeout = c.Replica || c.Disposable, cmp.Or(c.DisposableTimeout, DefaultDisposableTimeout)
 	c.setStorageDefaults()
 	return c.checkAddresses()
 }

@@ -55,6 +55,9 @@ var (
 // until then its votes would count. If Join ends before that, the node belongs to no
 // cluster again; afterwards joining the same cluster again goes on where it was.
 func (n *Node) Join(ctx context.Context, address string, add func(ctx context.Context, conn grpc.ClientConnInterface, node *clusterv1.AddMemberRequest) (done bool, err error), step func(string)) error {
+	if n.cfg.Disposable {
+		return disposableMember.With(n.id)
+	}
 	return withReason(n.joiner.join(ctx, address, add, step))
 }
 

@@ -141,12 +141,15 @@ func (n *Node) openFolder(opts options) (err error) {
 	if err = n.openStorage(opts); err != nil {
 		return err
 	}
+	if err = n.markDisposable(); err != nil {
+		return err
+	}
 	if err = n.openMismatch(); err != nil {
 		return err
 	}
 
 	switch own := n.cluster.Load(); {
-	case n.cfg.ClusterID == uuid.Nil:
+	case n.cfg.ClusterID == uuid.Nil, own == nil && n.cfg.Disposable:
 	case own == nil:
 		n.log.Warn("the data directory is empty; if the node had data before, its disk is not mounted", "data_dir", n.cfg.DataDir, "cluster_id", n.cfg.ClusterID.String())
 	case *own != n.cfg.ClusterID:
@@ -251,6 +254,7 @@ func (n *Node) start(opts options) error {
 	go n.snapshots.run()
 	go n.stalls.run()
 	go n.watchMembers()
+	go (&reaper{n.changes, &n.transport.responded, map[raft.ServerID]time.Duration{}}).run()
 	go n.mismatch.Run(n.ctx)
 	go n.space.run(cmp.Or(opts.diskInterval, diskInterval))
 	if n.IsSoleVoter() {

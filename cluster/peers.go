@@ -92,6 +92,8 @@ func (p *peers) member(ctx context.Context, server raft.Server) *clusterv1.Membe
 	m := &clusterv1.Member{Id: string(server.ID), Leader: server.ID == leader, Suffrage: suffrageNonvoter, AgeMs: -1}
 	if server.Suffrage == raft.Voter {
 		m.Suffrage = suffrageVoter
+	} else if isDisposable(server) {
+		m.Disposable = new(true)
 	}
 	id, err := uuid.Parse(m.Id)
 	if err != nil {

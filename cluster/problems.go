@@ -20,6 +20,14 @@ var (
 	notAVoter  = reason.New(codes.FailedPrecondition, "NOT_A_VOTER", "node %s is not a voter", "member")
 	isReplica  = reason.New(codes.FailedPrecondition, "MEMBER_IS_REPLICA",
 		"node %s runs as a replica, which never votes: restart it without --replica, then promote it", "member")
+	disposableMember = reason.New(codes.FailedPrecondition, "MEMBER_IS_REPLICA",
+		"node %s is a disposable replica, which joins by itself and never votes: for a permanent member, start a new node without --disposable", "member")
+	permanentMember = reason.New(codes.FailedPrecondition, "NODE_ID_IN_USE",
+		"node %s is a permanent member, which a disposable replica cannot replace: give each node its own certificate", "member")
+	wrongReplicaKey = reason.New(codes.FailedPrecondition, "REPLICA_KEY_INVALID",
+		"the leader %q does not have this --replica-key: set the same one on all voters and disposable replicas", "member")
+	replicaBanned = reason.New(codes.FailedPrecondition, "REPLICA_REMOVED",
+		"an operator has removed node %s: delete its data directory to join again", "member")
 	notCaughtUp = reason.New(codes.FailedPrecondition, "NOT_CAUGHT_UP",
 		"node %s has not caught up: it is at log index %s and revision %s, and the leader is at %s and %s: try again later", "member", "", "revision", "", "leader_revision")
 	lastVoter = reason.New(codes.FailedPrecondition, "LAST_VOTER", "node %s is the last voter, and the cluster needs at least one", "member")

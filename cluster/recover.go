@@ -132,7 +132,7 @@ func (n *Node) recoverAlone(fsm raft.FSM, step func(recoverStep) error) error {
 		return err
 	}
 	// Where the others were says nothing of where those will be that join again.
-	if err := n.folder.Remove(disk.AddressesFile, disk.FormationFile, disk.MismatchFile); err != nil {
+	if err := n.folder.Remove(disk.AddressesFile, disk.FormationFile, disk.MismatchFile, disk.DisposableFile); err != nil {
 		return err
 	}
 	if err := n.folder.Remove(disk.RecoveringFile); err != nil {

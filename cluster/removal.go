@@ -106,6 +106,10 @@ func (c *memberChanges) remove(ctx context.Context, request *nodev1.RemoveReques
 		return nil
 	case server.Suffrage != raft.Voter && request.GetVoteOnly():
 		return nil
+	case isDisposable(server) && !request.GetMayReturn():
+		if err := c.bounds.ban(ctx, id, true); err != nil {
+			return err
+		}
 	case server.Suffrage == raft.Voter:
 		if err := c.checkQuorum(ctx, id, voterIDs(servers), request.GetForce()); err != nil {
 			return err

@@ -35,7 +35,7 @@ func (n *Node) status() *nodev1.StatusResponse {
 		AppliedRevision: n.cfg.FSM.Revision(), LastIndex: n.raft.LastIndex(),
 		Ready: d.NotReady == "", NotReadyReason: d.NotReady, AgeMs: -1, Replica: n.cfg.Replica, ReadIndexRounds: n.reads.rounds.Load(),
 		MemoryLimitBytes: n.cfg.MemoryLimit, StateBytes: d.StateBytes, Problem: d.Problem, ClockMs: time.Now().UnixMilli(),
-		Backup: d.Backup,
+		Backup: d.Backup, Installing: n.transport.installing.Load(),
 	}
 	if n.cfg.MaxLevel != 0 {
 		s.SupportedLevel, s.LevelHold = max(n.cfg.heldLevel(), d.Level), &nodev1.LevelHold{MaxLevel: n.cfg.MaxLevel, SupportedLevel: n.cfg.Level}

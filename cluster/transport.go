@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -43,12 +43,15 @@ type raftTransport struct {
 	network
 	*raftNode
 	storage  *disk.Storage
+	peers    *peers
 	commits  *commitNews
 	consumer chan raft.RPC // what came in and is for Raft
 
 	heartbeats chan *raft.AppendEntriesRequest // acknowledged, but not yet seen by Raft
 
-	installing atomic.Bool // until the entries that a snapshot supersedes are discarded
+	responded  sync.Map      // see reaper
+	sending    chan struct{} // see maxSending
+	installing atomic.Bool   // until the entries that a snapshot supersedes are discarded
 }
 
 var (
@@ -67,7 +70,7 @@ func newRaftTransport(n *Node) *raftTransport {
 		Timeout:               transportTimeout,
 	})}
 	t := &raftTransport{
-		network: overNetwork, raftNode: n.raftNode, storage: n.storage,
+		network: overNetwork, raftNode: n.raftNode, storage: n.storage, peers: n.peers, sending: make(chan struct{}, maxSending),
 		commits:  newCommitNews(n.raftNode, n.storage.Log, overNetwork),
 		consumer: make(chan raft.RPC), heartbeats: make(chan *raft.AppendEntriesRequest, 1),
 	}
@@ -122,7 +125,14 @@ func (t *raftTransport) AppendEntries(id raft.ServerID, target raft.ServerAddres
 		return errWrongState
 	}
 	if request.PrevLogEntry == 0 && len(request.Entries) == 0 { // a heartbeat, by which Raft judges whether it leads on
-		return t.network.AppendEntries(id, target, request, response)
+		err := t.network.AppendEntries(id, target, request, response)
+		if err == nil {
+			t.responded.LoadOrStore(id, true)
+		}
+		return err
+	}
+	if len(request.Entries) > 0 && isDisposable(raft.Server{Address: target, Suffrage: raft.Nonvoter}) {
+		t.commits.await(request)
 	}
 	err := t.appendInParts(id, target, request, response)
 	if err != nil {
@@ -178,29 +188,6 @@ func countWithin(entries []*raft.Log, limit int) int {
 		}
 	}
 	return len(entries)
-}
-
-// InstallSnapshot sends a snapshot and waits until the follower has loaded it. Like
-// AppendEntries it waits for a follower that is away. No node sends a snapshot while another
-// one contradicts its state.
-func (t *raftTransport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, request *raft.InstallSnapshotRequest,
-	response *raft.InstallSnapshotResponse, data io.Reader) error {
-	if difference, _ := t.mismatch.Difference(); difference != "" {
-		return errors.New(difference)
-	}
-	err := t.network.InstallSnapshot(id+snapshotConn, target, request, response, data)
-	reader, ok := data.(*disk.SnapshotReader)
-	switch {
-	case !ok:
-	case err != nil:
-		_ = reader.Close() // or the log would be kept for it; Raft opens the newest snapshot next time
-		var answer raft.AppendEntriesResponse
-		err = t.await(id, target, &raft.AppendEntriesRequest{RPCHeader: request.RPCHeader, Term: request.Term}, &answer, err)
-		response.Term, response.Success = answer.Term, false // Raft sends a snapshot again
-	case response.Success:
-		reader.CatchUp(id)
-	}
-	return err
 }
 
 // await sends a follower heartbeats until it takes one, or is not waited for any more: then it returns

@@ -102,3 +102,18 @@ func testLevelRisesLater(t *testing.T) {
 		t.Errorf("logged %s", lines)
 	}
 }
+
+func TestAdmitReplica(t *testing.T) {
+	current, older := newNode(t).ready().server, newNodeAt(t, 30).server
+	_, err := older.AdmitReplica("a", fsm.MaxLevel, 0)
+	wantReason(t, err, "LEVEL_TOO_LOW")
+	_, err = current.AdmitReplica("a", fsm.MaxLevel-1, 0)
+	wantReason(t, err, "LEVEL_TOO_LOW")
+	_, err = current.AdmitReplica("a", fsm.MaxLevel, 1000)
+	wantReason(t, err, "NODE_TOO_SMALL")
+	done, err := current.AdmitReplica("a", fsm.MaxLevel, 1<<30)
+	if err != nil {
+		t.Fatal(err)
+	}
+	done()
+}

@@ -211,3 +211,8 @@ func (s *Server) setHealth() {
 func (s *Server) Touch(ctx context.Context) error {
 	return s.pipeline.Writer.Propose(ctx, &fsm.RaiseLevel{Level: s.pipeline.States.Store.State().Level})
 }
+
+// AdmitReplica fails unless a disposable replica with this level and memory limit can hold the data. The level does not rise until done.
+func (s *Server) AdmitReplica(id string, level uint32, memory uint64) (done func(), err error) {
+	return s.jobs.Levels.AdmitReplica(id, level, memory)
+}

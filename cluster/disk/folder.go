@@ -24,6 +24,7 @@ const (
 	LeftFile       = "left"
 	JoiningFile    = "joining"
 	CatchingUpFile = "catching-up" // a node that joins by itself is taken in, and has no vote yet
+	DisposableFile = "disposable"
 	RecoveringFile = "recovering"
 	MismatchFile   = "wrong-state"
 	AddressesFile  = "peers.json" // the last known addresses of other nodes

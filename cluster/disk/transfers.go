@@ -14,8 +14,8 @@ import (
 
 const (
 	// transferTimeout is how long a follower may make no progress before the log is
-	// no longer kept for it, and restorePatience how long it may take to load a
-	// snapshot that it has received, of which nothing is seen here.
+	// no longer kept for it, and loadTimeout the same while it loads a snapshot.
+	// An earlier release reports no progress then.
 	transferTimeout = time.Minute
 	loadTimeout     = 10 * time.Minute
 	// catchUpRounds bounds how often a follower that has what it lacked is given the
@@ -214,6 +214,9 @@ func (r *SnapshotReader) Read(p []byte) (int, error) {
 	r.transfer.read(err == io.EOF)
 	return n, err
 }
+
+// KeepAlive counts as progress, while the follower waits for its turn or loads the snapshot.
+func (r *SnapshotReader) KeepAlive() { r.transfer.read(false) }
 
 // CatchUp says that the follower has loaded the snapshot. The log is kept until the follower
 // has what came after it.

@@ -202,3 +202,20 @@ func TestOpenSnapshotBeforeTheLog(t *testing.T) {
 		t.Error("the log is kept for a snapshot that is not read")
 	}
 }
+
+func TestLoadOfOverTenMinutes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		transfers := newTransfers(slog.New(slog.DiscardHandler), 10, 0, nil)
+		reader := &SnapshotReader{transfer: transfers.begin()}
+		reader.transfer.read(true)
+		for range 60 {
+			time.Sleep(time.Minute)
+			if reader.KeepAlive(); !transfers.Active() {
+				t.Fatal("the log is no longer kept")
+			}
+		}
+		if time.Sleep(loadTimeout + time.Second); transfers.Active() {
+			t.Error("the log is kept for a silent follower")
+		}
+	})
+}

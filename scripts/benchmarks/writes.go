@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/remit-io/remit/scripts/framework/harness"
@@ -90,4 +91,31 @@ func measureIdle(ctx context.Context, s settings) error {
 		}})
 	}
 	return compare(ctx, 1, max(s.rounds/3, 1), rows)
+}
+
+// measureForwarding compares builds on clusters that keep running, so that rounds can be short.
+func measureForwarding(ctx context.Context, s settings) error {
+	var rows []*row
+	for _, binary := range slices.Backward(s.binaries()) {
+		c, err := s.startCluster(ctx, layout{binary: binary, voters: 3, flags: withoutSnapshots})
+		if err != nil {
+			return err
+		}
+		defer c.stop()
+		follower := c.follower()
+		rows = append(rows, &row{name: binary, measure: func(ctx context.Context) (times metrics, err error) {
+			for _, writers := range []int{1, 64, 256} {
+				result, err := harness.Load{Callers: writers, During: s.slice / 8}.Run(ctx, func(ctx context.Context, caller, _ int) error {
+					_, err := grant(ctx, follower, caller, newNumber())
+					return err
+				})
+				if err != nil {
+					return nil, err
+				}
+				times = append(times, metric{fmt.Sprint("µs per write, ", writers, " at a time"), 1e6 / result.Rate})
+			}
+			return times, nil
+		}})
+	}
+	return compare(ctx, 1, 3*s.rounds, comparedWithFirst(rows))
 }

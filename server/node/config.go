@@ -53,6 +53,12 @@ type Config struct {
 
 	// Replica makes a node that never votes.
 	Replica bool
+	// Disposable makes the node a replica that joins the cluster at Seeds by itself, and leaves when it shuts down. The cluster removes it
+	// once it has been unreachable for DisposableTimeout, a minute by default.
+	Disposable        bool
+	DisposableTimeout time.Duration
+	// ReplicaKeys are the secrets with which a leader admits disposable replicas. Such a replica sends the first.
+	ReplicaKeys []string
 	// Expect is the number of nodes of the cluster that the node starts if its data folder is
 	// empty. With 0 it waits until somebody makes it join a cluster.
 	Expect int

@@ -65,3 +65,16 @@ func (n *Node) stepDown() {
 	defer cancel()
 	n.warnIf(n.cluster.StepDown(ctx), "could not transfer leadership before shutdown")
 }
+
+// withdrawTimeout is how long a disposable replica that closes tries to leave.
+const withdrawTimeout = 4 * time.Second
+
+// withdraw comes after the last call, since only a member can forward writes.
+func (n *Node) withdraw() {
+	if !n.cfg.Disposable {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), withdrawTimeout)
+	defer cancel()
+	n.warnIf(n.cluster.Withdraw(ctx), "could not leave the cluster, which removes this replica after --disposable-timeout")
+}

@@ -59,7 +59,7 @@ func (n *Node) Form(ctx context.Context) error {
 		if n.cfg.RootKey != "" {
 			n.logger.Warn("ignoring the root key: it is only used for bootstrap, and the cluster already has data")
 		}
-	} else if _, err := n.cluster.Form(ctx, cluster.Formation{Expect: n.cfg.Expect, Joins: n.cfg.JoinKey != "", RootKeyProof: rootKeyProof(n.cfg.RootKey)}); err != nil {
+	} else if _, err := n.cluster.Form(ctx, cluster.Formation{Expect: n.cfg.Expect, Joins: n.cfg.JoinKey != "" || n.cfg.Disposable, RootKeyProof: rootKeyProof(n.cfg.RootKey)}); err != nil {
 		return fmt.Errorf("bootstrap the cluster: %w", err)
 	}
 	for told := ctx; n.store.State().Cluster == (fsm.ID{}); {
@@ -100,7 +100,9 @@ func (n *Node) joinByItself(ctx context.Context) {
 	tell := func(step string) {
 		said.Log(n.logger, slog.LevelInfo, step, "joining a cluster automatically", "step", step)
 	}
-	if err := n.cluster.JoinSeeds(ctx, server.AskWithKey(n.cfg.JoinKey, tell), tell); err != nil && ctx.Err() == nil {
+	if n.cfg.Disposable {
+		n.cluster.StayJoined(ctx, tell)
+	} else if err := n.cluster.JoinSeeds(ctx, server.AskWithKey(n.cfg.JoinKey, tell), tell); err != nil && ctx.Err() == nil {
 		n.logger.Error("the node has stopped trying to join a cluster", "error", err)
 	}
 }

@@ -135,7 +135,7 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 	if cfg.Backup != nil {
 		n.running.Go(func() { cfg.Backup.Run(background, backupSource{n}) })
 	}
-	if cfg.JoinKey != "" {
+	if cfg.JoinKey != "" || cfg.Disposable {
 		n.running.Go(func() { n.joinByItself(background) })
 	}
 	if cfg.Expect == 1 && cfg.JoinKey == "" || n.cluster.IsSoleVoter() {
@@ -160,6 +160,7 @@ func (n *Node) openCluster() (err error) {
 		TrailingLogs: cfg.TrailingLogs, MinFreeDisk: cfg.MinFreeDisk, HungStoreTimeout: cfg.HungStoreTimeout, MemoryLimit: cfg.MemoryLimit,
 		Describe: n.describe, Digest: n.digest, Await: n.await, Sums: n.sums, ApplyNoop: n.applyNoop, OnLeave: n.onLeave,
 		OnCommit: n.metrics.Committed, OnApply: n.metrics.Applied, RaftMultiplier: cfg.RaftMultiplier,
+		Disposable: cfg.Disposable, DisposableTimeout: cfg.DisposableTimeout, ReplicaKeys: cfg.ReplicaKeys, Admit: n.admit,
 	}
 	if cfg.JoinKey != "" {
 		own.Expect = cfg.Expect
@@ -274,6 +275,7 @@ func (n *Node) Close() error {
 	}
 	n.running.Wait()
 	if n.cluster != nil {
+		n.withdraw()
 		n.releaseLease()
 		errs = append(errs, n.cluster.Close())
 	}

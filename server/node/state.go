@@ -88,3 +88,14 @@ func (n *Node) onLeave(leaving bool) {
 		n.comeBack()
 	}
 }
+
+func (n *Node) admit(id string, level uint32, memory uint64) (done func(), err error) {
+	s := n.server.Load()
+	if s == nil {
+		return nil, errStarting
+	}
+	if n.cfg.Hold { // the replica would serve the access that is being repaired
+		return nil, errors.New("the leader runs with --hold")
+	}
+	return s.AdmitReplica(id, level, memory)
+}

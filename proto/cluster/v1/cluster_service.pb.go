@@ -90,7 +90,9 @@ type Member struct {
 	Backup *BackupStatus `protobuf:"bytes,30,opt,name=backup,proto3" json:"backup,omitempty"`
 	// The level above which the node does not let the cluster rise, as set with --max-level. Unset
 	// without that setting.
-	MaxLevel      *uint32 `protobuf:"varint,31,opt,name=max_level,json=maxLevel,proto3,oneof" json:"max_level,omitempty"`
+	MaxLevel *uint32 `protobuf:"varint,31,opt,name=max_level,json=maxLevel,proto3,oneof" json:"max_level,omitempty"`
+	// Whether it is a disposable replica. Unset if it is not.
+	Disposable    *bool `protobuf:"varint,32,opt,name=disposable,proto3,oneof" json:"disposable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -326,6 +328,13 @@ func (x *Member) GetMaxLevel() uint32 {
 		return *x.MaxLevel
 	}
 	return 0
+}
+
+func (x *Member) GetDisposable() bool {
+	if x != nil && x.Disposable != nil {
+		return *x.Disposable
+	}
+	return false
 }
 
 // BackupStatus describes the continuous backup. The leader uploads it, and reports its progress to
@@ -2633,7 +2642,7 @@ var File_proto_cluster_v1_cluster_service_proto protoreflect.FileDescriptor
 const file_proto_cluster_v1_cluster_service_proto_rawDesc = "" +
 	"\n" +
 	"&proto/cluster/v1/cluster_service.proto\x12\n" +
-	"cluster.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc0\a\n" +
+	"cluster.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf4\a\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -2666,10 +2675,14 @@ const file_proto_cluster_v1_cluster_service_proto_rawDesc = "" +
 	"\x05notes\x18\x1a \x03(\tR\x05notes\x12+\n" +
 	"\x0fclock_offset_ms\x18\x1b \x01(\x03H\x00R\rclockOffsetMs\x88\x01\x01\x120\n" +
 	"\x06backup\x18\x1e \x01(\v2\x18.cluster.v1.BackupStatusR\x06backup\x12 \n" +
-	"\tmax_level\x18\x1f \x01(\rH\x01R\bmaxLevel\x88\x01\x01B\x12\n" +
+	"\tmax_level\x18\x1f \x01(\rH\x01R\bmaxLevel\x88\x01\x01\x12#\n" +
+	"\n" +
+	"disposable\x18  \x01(\bH\x02R\n" +
+	"disposable\x88\x01\x01B\x12\n" +
 	"\x10_clock_offset_msB\f\n" +
 	"\n" +
-	"_max_level\"\xc5\x02\n" +
+	"_max_levelB\r\n" +
+	"\v_disposable\"\xc5\x02\n" +
 	"\fBackupStatus\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12.\n" +

@@ -433,7 +433,9 @@ type StatusResponse struct {
 	// The continuous backup. Unset if the node has none.
 	Backup *v1.BackupStatus `protobuf:"bytes,37,opt,name=backup,proto3" json:"backup,omitempty"`
 	// Set if the node has --max-level.
-	LevelHold     *LevelHold `protobuf:"bytes,38,opt,name=level_hold,json=levelHold,proto3" json:"level_hold,omitempty"`
+	LevelHold *LevelHold `protobuf:"bytes,38,opt,name=level_hold,json=levelHold,proto3" json:"level_hold,omitempty"`
+	// Whether it is receiving or loading a snapshot.
+	Installing    bool `protobuf:"varint,39,opt,name=installing,proto3" json:"installing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -718,6 +720,13 @@ func (x *StatusResponse) GetLevelHold() *LevelHold {
 		return x.LevelHold
 	}
 	return nil
+}
+
+func (x *StatusResponse) GetInstalling() bool {
+	if x != nil {
+		return x.Installing
+	}
+	return false
 }
 
 // LevelHold keeps the cluster's level from rising, so that an upgrade can be rolled back.
@@ -1356,7 +1365,9 @@ type RemoveRequest struct {
 	// Whether it only becomes a replica, and stays a member.
 	VoteOnly bool `protobuf:"varint,3,opt,name=vote_only,json=voteOnly,proto3" json:"vote_only,omitempty"`
 	// Whether it has stopped serving for good, so that its staleness bound no longer matters.
-	ShutDown      bool `protobuf:"varint,4,opt,name=shut_down,json=shutDown,proto3" json:"shut_down,omitempty"`
+	ShutDown bool `protobuf:"varint,4,opt,name=shut_down,json=shutDown,proto3" json:"shut_down,omitempty"`
+	// Whether a disposable replica may join again with its data.
+	MayReturn     bool `protobuf:"varint,5,opt,name=may_return,json=mayReturn,proto3" json:"may_return,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1415,6 +1426,13 @@ func (x *RemoveRequest) GetVoteOnly() bool {
 func (x *RemoveRequest) GetShutDown() bool {
 	if x != nil {
 		return x.ShutDown
+	}
+	return false
+}
+
+func (x *RemoveRequest) GetMayReturn() bool {
+	if x != nil {
+		return x.MayReturn
 	}
 	return false
 }
@@ -1520,7 +1538,9 @@ type BoundsRecord struct {
 	// Orders the records of one term.
 	Sequence uint64 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	// The bounds, by node id.
-	Bounds        map[string]*StalenessBound `protobuf:"bytes,3,rep,name=bounds,proto3" json:"bounds,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Bounds map[string]*StalenessBound `protobuf:"bytes,3,rep,name=bounds,proto3" json:"bounds,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The IDs of the disposable replicas that operators have removed, oldest first.
+	Banned        []string `protobuf:"bytes,4,rep,name=banned,proto3" json:"banned,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1572,6 +1592,13 @@ func (x *BoundsRecord) GetSequence() uint64 {
 func (x *BoundsRecord) GetBounds() map[string]*StalenessBound {
 	if x != nil {
 		return x.Bounds
+	}
+	return nil
+}
+
+func (x *BoundsRecord) GetBanned() []string {
+	if x != nil {
+		return x.Banned
 	}
 	return nil
 }
@@ -1907,6 +1934,125 @@ func (x *Lease) GetRemoved() bool {
 	return false
 }
 
+// AdmitRequest describes a disposable replica.
+type AdmitRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The replica key.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// Its status, with its staleness bound.
+	Status *StatusResponse `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
+	// Whether it has never been admitted with its data directory.
+	New bool `protobuf:"varint,3,opt,name=new,proto3" json:"new,omitempty"`
+	// For how long it may be unreachable, in nanoseconds.
+	TimeoutNs     int64 `protobuf:"varint,4,opt,name=timeout_ns,json=timeoutNs,proto3" json:"timeout_ns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AdmitRequest) Reset() {
+	*x = AdmitRequest{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AdmitRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AdmitRequest) ProtoMessage() {}
+
+func (x *AdmitRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AdmitRequest.ProtoReflect.Descriptor instead.
+func (*AdmitRequest) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *AdmitRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *AdmitRequest) GetStatus() *StatusResponse {
+	if x != nil {
+		return x.Status
+	}
+	return nil
+}
+
+func (x *AdmitRequest) GetNew() bool {
+	if x != nil {
+		return x.New
+	}
+	return false
+}
+
+func (x *AdmitRequest) GetTimeoutNs() int64 {
+	if x != nil {
+		return x.TimeoutNs
+	}
+	return 0
+}
+
+// AdmitResponse says that the caller is a member, or whom to ask.
+type AdmitResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The leader, if that is another node. The caller has then not been admitted.
+	LeaderId      string `protobuf:"bytes,1,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AdmitResponse) Reset() {
+	*x = AdmitResponse{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AdmitResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AdmitResponse) ProtoMessage() {}
+
+func (x *AdmitResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AdmitResponse.ProtoReflect.Descriptor instead.
+func (*AdmitResponse) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *AdmitResponse) GetLeaderId() string {
+	if x != nil {
+		return x.LeaderId
+	}
+	return ""
+}
+
 var File_proto_node_v1_node_service_proto protoreflect.FileDescriptor
 
 const file_proto_node_v1_node_service_proto_rawDesc = "" +
@@ -1927,7 +2073,7 @@ const file_proto_node_v1_node_service_proto_rawDesc = "" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\".\n" +
 	"\rStatusRequest\x12\x1d\n" +
 	"\n" +
-	"probe_disk\x18\x01 \x01(\bR\tprobeDisk\"\xc9\t\n" +
+	"probe_disk\x18\x01 \x01(\bR\tprobeDisk\"\xe9\t\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -1971,7 +2117,10 @@ const file_proto_node_v1_node_service_proto_rawDesc = "" +
 	"\x0fstaleness_bound\x18\" \x01(\v2\x17.node.v1.StalenessBoundR\x0estalenessBound\x120\n" +
 	"\x06backup\x18% \x01(\v2\x18.cluster.v1.BackupStatusR\x06backup\x121\n" +
 	"\n" +
-	"level_hold\x18& \x01(\v2\x12.node.v1.LevelHoldR\tlevelHold\"Q\n" +
+	"level_hold\x18& \x01(\v2\x12.node.v1.LevelHoldR\tlevelHold\x12\x1e\n" +
+	"\n" +
+	"installing\x18' \x01(\bR\n" +
+	"installing\"Q\n" +
 	"\tLevelHold\x12\x1b\n" +
 	"\tmax_level\x18\x01 \x01(\rR\bmaxLevel\x12'\n" +
 	"\x0fsupported_level\x18\x02 \x01(\rR\x0esupportedLevel\"\xa5\x01\n" +
@@ -2005,21 +2154,24 @@ const file_proto_node_v1_node_service_proto_rawDesc = "" +
 	"\fLeaveRequest\x12\x14\n" +
 	"\x05force\x18\x01 \x01(\bR\x05force\"#\n" +
 	"\rLeaveResponse\x12\x12\n" +
-	"\x04step\x18\x01 \x01(\tR\x04step\"o\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\"\x8e\x01\n" +
 	"\rRemoveRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x1b\n" +
 	"\tvote_only\x18\x03 \x01(\bR\bvoteOnly\x12\x1b\n" +
-	"\tshut_down\x18\x04 \x01(\bR\bshutDown\"\x10\n" +
+	"\tshut_down\x18\x04 \x01(\bR\bshutDown\x12\x1d\n" +
+	"\n" +
+	"may_return\x18\x05 \x01(\bR\tmayReturn\"\x10\n" +
 	"\x0eRemoveResponse\"L\n" +
 	"\x0eStalenessBound\x12\x19\n" +
 	"\bbound_ns\x18\x01 \x01(\x03R\aboundNs\x12\x1f\n" +
 	"\vdeclared_ns\x18\x02 \x01(\x03R\n" +
-	"declaredNs\"\xcd\x01\n" +
+	"declaredNs\"\xe5\x01\n" +
 	"\fBoundsRecord\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x129\n" +
-	"\x06bounds\x18\x03 \x03(\v2!.node.v1.BoundsRecord.BoundsEntryR\x06bounds\x1aR\n" +
+	"\x06bounds\x18\x03 \x03(\v2!.node.v1.BoundsRecord.BoundsEntryR\x06bounds\x12\x16\n" +
+	"\x06banned\x18\x04 \x03(\tR\x06banned\x1aR\n" +
 	"\vBoundsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12-\n" +
 	"\x05value\x18\x02 \x01(\v2\x17.node.v1.StalenessBoundR\x05value:\x028\x01\"'\n" +
@@ -2037,7 +2189,15 @@ const file_proto_node_v1_node_service_proto_rawDesc = "" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x19\n" +
 	"\bbound_ns\x18\x02 \x01(\x03R\aboundNs\x12!\n" +
 	"\fremaining_ns\x18\x03 \x01(\x03R\vremainingNs\x12\x18\n" +
-	"\aremoved\x18\x04 \x01(\bR\aremoved2\xc1\x06\n" +
+	"\aremoved\x18\x04 \x01(\bR\aremoved\"\x82\x01\n" +
+	"\fAdmitRequest\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
+	"\x06status\x18\x02 \x01(\v2\x17.node.v1.StatusResponseR\x06status\x12\x10\n" +
+	"\x03new\x18\x03 \x01(\bR\x03new\x12\x1d\n" +
+	"\n" +
+	"timeout_ns\x18\x04 \x01(\x03R\ttimeoutNs\",\n" +
+	"\rAdmitResponse\x12\x1b\n" +
+	"\tleader_id\x18\x01 \x01(\tR\bleaderId2\xf9\x06\n" +
 	"\vNodeService\x123\n" +
 	"\x04Term\x12\x14.node.v1.TermRequest\x1a\x15.node.v1.TermResponse\x12B\n" +
 	"\tReadIndex\x12\x19.node.v1.ReadIndexRequest\x1a\x1a.node.v1.ReadIndexResponse\x12<\n" +
@@ -2052,7 +2212,8 @@ const file_proto_node_v1_node_service_proto_rawDesc = "" +
 	"\n" +
 	"LoadBounds\x12\x1a.node.v1.LoadBoundsRequest\x1a\x1b.node.v1.LoadBoundsResponse\x12H\n" +
 	"\vStoreBounds\x12\x1b.node.v1.StoreBoundsRequest\x1a\x1c.node.v1.StoreBoundsResponse\x129\n" +
-	"\x06Leases\x12\x16.node.v1.LeasesRequest\x1a\x17.node.v1.LeasesResponseB0Z.github.com/remit-io/remit/proto/node/v1;nodev1b\x06proto3"
+	"\x06Leases\x12\x16.node.v1.LeasesRequest\x1a\x17.node.v1.LeasesResponse\x126\n" +
+	"\x05Admit\x12\x15.node.v1.AdmitRequest\x1a\x16.node.v1.AdmitResponseB0Z.github.com/remit-io/remit/proto/node/v1;nodev1b\x06proto3"
 
 var (
 	file_proto_node_v1_node_service_proto_rawDescOnce sync.Once
@@ -2066,7 +2227,7 @@ func file_proto_node_v1_node_service_proto_rawDescGZIP() []byte {
 	return file_proto_node_v1_node_service_proto_rawDescData
 }
 
-var file_proto_node_v1_node_service_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_proto_node_v1_node_service_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_proto_node_v1_node_service_proto_goTypes = []any{
 	(*TermRequest)(nil),              // 0: node.v1.TermRequest
 	(*TermResponse)(nil),             // 1: node.v1.TermResponse
@@ -2099,51 +2260,56 @@ var file_proto_node_v1_node_service_proto_goTypes = []any{
 	(*LeasesRequest)(nil),            // 28: node.v1.LeasesRequest
 	(*LeasesResponse)(nil),           // 29: node.v1.LeasesResponse
 	(*Lease)(nil),                    // 30: node.v1.Lease
-	nil,                              // 31: node.v1.BoundsRecord.BoundsEntry
-	(*v1.BackupStatus)(nil),          // 32: cluster.v1.BackupStatus
+	(*AdmitRequest)(nil),             // 31: node.v1.AdmitRequest
+	(*AdmitResponse)(nil),            // 32: node.v1.AdmitResponse
+	nil,                              // 33: node.v1.BoundsRecord.BoundsEntry
+	(*v1.BackupStatus)(nil),          // 34: cluster.v1.BackupStatus
 }
 var file_proto_node_v1_node_service_proto_depIdxs = []int32{
 	22, // 0: node.v1.ReadIndexRequest.staleness_bound:type_name -> node.v1.StalenessBound
 	22, // 1: node.v1.StatusResponse.staleness_bound:type_name -> node.v1.StalenessBound
-	32, // 2: node.v1.StatusResponse.backup:type_name -> cluster.v1.BackupStatus
+	34, // 2: node.v1.StatusResponse.backup:type_name -> cluster.v1.BackupStatus
 	8,  // 3: node.v1.StatusResponse.level_hold:type_name -> node.v1.LevelHold
 	17, // 4: node.v1.SumsResponse.sums:type_name -> node.v1.Sum
-	31, // 5: node.v1.BoundsRecord.bounds:type_name -> node.v1.BoundsRecord.BoundsEntry
+	33, // 5: node.v1.BoundsRecord.bounds:type_name -> node.v1.BoundsRecord.BoundsEntry
 	23, // 6: node.v1.LoadBoundsResponse.record:type_name -> node.v1.BoundsRecord
 	23, // 7: node.v1.StoreBoundsRequest.record:type_name -> node.v1.BoundsRecord
 	30, // 8: node.v1.LeasesResponse.leases:type_name -> node.v1.Lease
-	22, // 9: node.v1.BoundsRecord.BoundsEntry.value:type_name -> node.v1.StalenessBound
-	0,  // 10: node.v1.NodeService.Term:input_type -> node.v1.TermRequest
-	2,  // 11: node.v1.NodeService.ReadIndex:input_type -> node.v1.ReadIndexRequest
-	4,  // 12: node.v1.NodeService.Propose:input_type -> node.v1.ProposeRequest
-	6,  // 13: node.v1.NodeService.Status:input_type -> node.v1.StatusRequest
-	9,  // 14: node.v1.NodeService.ConfirmBootstrap:input_type -> node.v1.ConfirmBootstrapRequest
-	11, // 15: node.v1.NodeService.Digest:input_type -> node.v1.DigestRequest
-	13, // 16: node.v1.NodeService.Await:input_type -> node.v1.AwaitRequest
-	15, // 17: node.v1.NodeService.Sums:input_type -> node.v1.SumsRequest
-	18, // 18: node.v1.NodeService.Leave:input_type -> node.v1.LeaveRequest
-	20, // 19: node.v1.NodeService.Remove:input_type -> node.v1.RemoveRequest
-	24, // 20: node.v1.NodeService.LoadBounds:input_type -> node.v1.LoadBoundsRequest
-	26, // 21: node.v1.NodeService.StoreBounds:input_type -> node.v1.StoreBoundsRequest
-	28, // 22: node.v1.NodeService.Leases:input_type -> node.v1.LeasesRequest
-	1,  // 23: node.v1.NodeService.Term:output_type -> node.v1.TermResponse
-	3,  // 24: node.v1.NodeService.ReadIndex:output_type -> node.v1.ReadIndexResponse
-	5,  // 25: node.v1.NodeService.Propose:output_type -> node.v1.ProposeResponse
-	7,  // 26: node.v1.NodeService.Status:output_type -> node.v1.StatusResponse
-	10, // 27: node.v1.NodeService.ConfirmBootstrap:output_type -> node.v1.ConfirmBootstrapResponse
-	12, // 28: node.v1.NodeService.Digest:output_type -> node.v1.DigestResponse
-	14, // 29: node.v1.NodeService.Await:output_type -> node.v1.AwaitResponse
-	16, // 30: node.v1.NodeService.Sums:output_type -> node.v1.SumsResponse
-	19, // 31: node.v1.NodeService.Leave:output_type -> node.v1.LeaveResponse
-	21, // 32: node.v1.NodeService.Remove:output_type -> node.v1.RemoveResponse
-	25, // 33: node.v1.NodeService.LoadBounds:output_type -> node.v1.LoadBoundsResponse
-	27, // 34: node.v1.NodeService.StoreBounds:output_type -> node.v1.StoreBoundsResponse
-	29, // 35: node.v1.NodeService.Leases:output_type -> node.v1.LeasesResponse
-	23, // [23:36] is the sub-list for method output_type
-	10, // [10:23] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	7,  // 9: node.v1.AdmitRequest.status:type_name -> node.v1.StatusResponse
+	22, // 10: node.v1.BoundsRecord.BoundsEntry.value:type_name -> node.v1.StalenessBound
+	0,  // 11: node.v1.NodeService.Term:input_type -> node.v1.TermRequest
+	2,  // 12: node.v1.NodeService.ReadIndex:input_type -> node.v1.ReadIndexRequest
+	4,  // 13: node.v1.NodeService.Propose:input_type -> node.v1.ProposeRequest
+	6,  // 14: node.v1.NodeService.Status:input_type -> node.v1.StatusRequest
+	9,  // 15: node.v1.NodeService.ConfirmBootstrap:input_type -> node.v1.ConfirmBootstrapRequest
+	11, // 16: node.v1.NodeService.Digest:input_type -> node.v1.DigestRequest
+	13, // 17: node.v1.NodeService.Await:input_type -> node.v1.AwaitRequest
+	15, // 18: node.v1.NodeService.Sums:input_type -> node.v1.SumsRequest
+	18, // 19: node.v1.NodeService.Leave:input_type -> node.v1.LeaveRequest
+	20, // 20: node.v1.NodeService.Remove:input_type -> node.v1.RemoveRequest
+	24, // 21: node.v1.NodeService.LoadBounds:input_type -> node.v1.LoadBoundsRequest
+	26, // 22: node.v1.NodeService.StoreBounds:input_type -> node.v1.StoreBoundsRequest
+	28, // 23: node.v1.NodeService.Leases:input_type -> node.v1.LeasesRequest
+	31, // 24: node.v1.NodeService.Admit:input_type -> node.v1.AdmitRequest
+	1,  // 25: node.v1.NodeService.Term:output_type -> node.v1.TermResponse
+	3,  // 26: node.v1.NodeService.ReadIndex:output_type -> node.v1.ReadIndexResponse
+	5,  // 27: node.v1.NodeService.Propose:output_type -> node.v1.ProposeResponse
+	7,  // 28: node.v1.NodeService.Status:output_type -> node.v1.StatusResponse
+	10, // 29: node.v1.NodeService.ConfirmBootstrap:output_type -> node.v1.ConfirmBootstrapResponse
+	12, // 30: node.v1.NodeService.Digest:output_type -> node.v1.DigestResponse
+	14, // 31: node.v1.NodeService.Await:output_type -> node.v1.AwaitResponse
+	16, // 32: node.v1.NodeService.Sums:output_type -> node.v1.SumsResponse
+	19, // 33: node.v1.NodeService.Leave:output_type -> node.v1.LeaveResponse
+	21, // 34: node.v1.NodeService.Remove:output_type -> node.v1.RemoveResponse
+	25, // 35: node.v1.NodeService.LoadBounds:output_type -> node.v1.LoadBoundsResponse
+	27, // 36: node.v1.NodeService.StoreBounds:output_type -> node.v1.StoreBoundsResponse
+	29, // 37: node.v1.NodeService.Leases:output_type -> node.v1.LeasesResponse
+	32, // 38: node.v1.NodeService.Admit:output_type -> node.v1.AdmitResponse
+	25, // [25:39] is the sub-list for method output_type
+	11, // [11:25] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_proto_node_v1_node_service_proto_init() }
@@ -2157,7 +2323,7 @@ func file_proto_node_v1_node_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_node_v1_node_service_proto_rawDesc), len(file_proto_node_v1_node_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   32,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

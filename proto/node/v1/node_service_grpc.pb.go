@@ -35,6 +35,7 @@ const (
 	NodeService_LoadBounds_FullMethodName       = "/node.v1.NodeService/LoadBounds"
 	NodeService_StoreBounds_FullMethodName      = "/node.v1.NodeService/StoreBounds"
 	NodeService_Leases_FullMethodName           = "/node.v1.NodeService/Leases"
+	NodeService_Admit_FullMethodName            = "/node.v1.NodeService/Admit"
 )
 
 // NodeServiceClient is the client API for NodeService service.
@@ -79,6 +80,8 @@ type NodeServiceClient interface {
 	// Leases returns the nodes that may be serving stale reads. Only the leader knows them.
 	// Other nodes return UNAVAILABLE.
 	Leases(ctx context.Context, in *LeasesRequest, opts ...grpc.CallOption) (*LeasesResponse, error)
+	// Admit makes the caller a disposable replica. It need not be a member yet.
+	Admit(ctx context.Context, in *AdmitRequest, opts ...grpc.CallOption) (*AdmitResponse, error)
 }
 
 type nodeServiceClient struct {
@@ -228,6 +231,16 @@ func (c *nodeServiceClient) Leases(ctx context.Context, in *LeasesRequest, opts 
 	return out, nil
 }
 
+func (c *nodeServiceClient) Admit(ctx context.Context, in *AdmitRequest, opts ...grpc.CallOption) (*AdmitResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AdmitResponse)
+	err := c.cc.Invoke(ctx, NodeService_Admit_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // NodeServiceServer is the server API for NodeService service.
 // All implementations should embed UnimplementedNodeServiceServer
 // for forward compatibility.
@@ -270,6 +283,8 @@ type NodeServiceServer interface {
 	// Leases returns the nodes that may be serving stale reads. Only the leader knows them.
 	// Other nodes return UNAVAILABLE.
 	Leases(context.Context, *LeasesRequest) (*LeasesResponse, error)
+	// Admit makes the caller a disposable replica. It need not be a member yet.
+	Admit(context.Context, *AdmitRequest) (*AdmitResponse, error)
 }
 
 // UnimplementedNodeServiceServer should be embedded to have
@@ -317,6 +332,9 @@ func (UnimplementedNodeServiceServer) StoreBounds(context.Context, *StoreBoundsR
 }
 func (UnimplementedNodeServiceServer) Leases(context.Context, *LeasesRequest) (*LeasesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Leases not implemented")
+}
+func (UnimplementedNodeServiceServer) Admit(context.Context, *AdmitRequest) (*AdmitResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Admit not implemented")
 }
 func (UnimplementedNodeServiceServer) testEmbeddedByValue() {}
 
@@ -565,6 +583,24 @@ func _NodeService_Leases_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _NodeService_Admit_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AdmitRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NodeServiceServer).Admit(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: NodeService_Admit_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NodeServiceServer).Admit(ctx, req.(*AdmitRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // NodeService_ServiceDesc is the grpc.ServiceDesc for NodeService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -619,6 +655,10 @@ var NodeService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Leases",
 			Handler:    _NodeService_Leases_Handler,
+		},
+		{
+			MethodName: "Admit",
+			Handler:    _NodeService_Admit_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -3,6 +3,10 @@
 # Number of nodes: 1, 3 or 5. When helm upgrade changes it, nodes join or leave the cluster automatically.
 replicas: 3
 
+# Number of disposable replicas, which serve reads and have no vote or volume. With auto, Helm leaves the number to kubectl scale or a
+# HorizontalPodAutoscaler. With null, their StatefulSet does not exist.
+readReplicas: null
+
 image:
   repository: ghcr.io/remit-io/remit
   tag: "" # defaults to the chart's appVersion
@@ -32,7 +36,7 @@ resources:
 
 # Flags of remit serve, without the leading dashes.
 settings:
-  max-connection-age: 10m # rebalances clients onto new nodes
+  max-connection-age: 10m # rebalances clients onto new nodes; with readReplicas, this default becomes 45s
 
 # Continuous backups. Set publicKeys, and either url or volume.
 backup:

@@ -124,7 +124,7 @@ func (n *tlsNode) haveOneName(ctx context.Context, dir string, kinds []kind) err
 	if err := os.WriteFile(hosts, []byte("127.0.0.2 "+nodeName+"\n127.0.0.3 "+nodeName+"\n"), 0o644); err != nil {
 		return err
 	}
-	apart := []string{"unshare", "--map-root-user", "--mount", "sh", "-c", `mount --bind "$0" /etc/hosts && no_proxy='*' exec "$@"`, hosts}
+	apart := withHosts(hosts)
 	if _, err := harness.Exec(ctx, "", apart[0], append(apart[1:], "true")...); err != nil {
 		fmt.Printf("clients: SKIPPED one name with several addresses: unshare cannot mount here: %s\n", err)
 		return nil

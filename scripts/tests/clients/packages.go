@@ -11,7 +11,7 @@ import (
 )
 
 // parts are what is tried with the packages.
-var parts = []string{"own", "slow", "cases", "faults", "readme"}
+var parts = []string{"own", "slow", "cases", "faults", "scaling", "readme"}
 
 // puppets are those of each package. Go's is built by goPuppet.
 var puppets = map[string][]kind{
@@ -62,6 +62,11 @@ func (t trial) run(ctx context.Context, dir string) error {
 		}
 		if err := t.playFaults(ctx, filepath.Join(dir, "three"), kinds); err != nil {
 			return fmt.Errorf("three nodes: %w", err)
+		}
+	}
+	if slices.Contains(t.parts, "scaling") {
+		if err := scaleOut(ctx, dir, kinds); err != nil {
+			return fmt.Errorf("disposable replicas: %w", err)
 		}
 	}
 	if slices.Contains(t.parts, "readme") {

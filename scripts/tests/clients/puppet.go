@@ -329,3 +329,8 @@ func (t troupe) play(script func(p *puppet)) error {
 	playing.Wait()
 	return errors.Join(errs...)
 }
+
+// withHosts returns a command that runs another with a file in place of /etc/hosts.
+func withHosts(hosts string) []string {
+	return []string{"unshare", "--map-root-user", "--mount", "sh", "-c", `mount --bind "$0" /etc/hosts && no_proxy='*' exec "$@"`, hosts}
+}

@@ -38,6 +38,10 @@ var scenarios = []scenario{
 	{"rollback", rollBack},
 	{"root-key", rotateRootKey},
 	{"cert-manager", certManager},
+	{"read-replicas", func(ctx context.Context, s *stage) error { return s.scaleReads(ctx) }},
+	{"read-replicas-cert-manager", func(ctx context.Context, s *stage) error {
+		return s.scaleReads(ctx, "certManager.issuerRef.name=remit")
+	}},
 }
 
 // brief are the scenarios of a short run.
@@ -107,7 +111,7 @@ func (s *stage) upgrade(ctx context.Context, values ...string) error {
 	return s.helm(ctx, "upgrade", "remit", s.chart, "--install", "--create-namespace", "--set", strings.Join(values, ","))
 }
 
-// nodes returns the pods of the only StatefulSet.
+// nodes returns the pods of the StatefulSets, voters first.
 func (s *stage) nodes() []*pod {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -157,7 +161,7 @@ func (s *stage) complete(ctx context.Context, count int) error {
 			return err
 		}
 		for _, m := range all {
-			if !m.Healthy || m.Suffrage != "voter" {
+			if !m.Healthy || (m.Suffrage == "voter") == strings.Contains(m.Name, "-read-") {
 				return fmt.Errorf("%s is a %s, healthy: %t %q", m.Name, m.Suffrage, m.Healthy, m.Problems)
 			}
 			members = append(members, m.Name)

@@ -22,6 +22,8 @@ import (
 
 const (
 	minNodes, maxNodes = 3, 5
+	// machines includes those of two disposable replicas, which come last.
+	machines = maxNodes + 2
 	// stalenessBound is shorter than most faults.
 	stalenessBound = 4 * time.Second
 	// callTimeout is how long a client waits for one node.
@@ -44,13 +46,14 @@ type cluster struct {
 	wrongClocks []wrongClock
 	fullDisks   []checker.Span
 
-	mu        sync.Mutex
-	id        string  // "" until it has formed
-	members   []*node // or those that are to become one
-	changing  string  // what the operator is doing to the members; "" if nothing
-	findings  []checker.Finding
-	auditLogs []checker.Feed // of disks that are gone
-	done      map[string]int
+	mu         sync.Mutex
+	id         string  // "" until it has formed
+	members    []*node // or those that are to become one
+	disposable []*node // those that have been started
+	changing   string  // what the operator is doing to the members; "" if nothing
+	findings   []checker.Finding
+	auditLogs  []checker.Feed // of disks that are gone
+	done       map[string]int
 }
 
 // newCluster makes what is allowed here of networks and disks. The first nodes are the members.
@@ -70,7 +73,7 @@ func newCluster(ctx context.Context, r run, fail context.CancelCauseFunc) (*clus
 		Seed: r.Seed, Key: c.key, StalenessBound: stalenessBound, Timeout: callTimeout, LargeImports: true,
 		Writers: 6, Readers: 10, Watchers: 2, Pause: 16 * time.Second / time.Duration(r.Rate),
 	}
-	for host := range maxNodes {
+	for host := range machines {
 		n := &node{cluster: c, host: host, holds: 1}
 		if err := c.setUp(ctx, n); err != nil {
 			return nil, err
@@ -126,11 +129,11 @@ func (c *cluster) settings() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var seeds []string
-	for _, n := range c.nodes {
+	for _, n := range c.nodes[:maxNodes] {
 		seeds = append(seeds, n.serve.Gossip)
 	}
 	all := []string{
-		"REMIT_JOIN=" + strings.Join(seeds, ","), "REMIT_GOSSIP_KEY=" + c.gossipKey,
+		"REMIT_JOIN=" + strings.Join(seeds, ","), "REMIT_GOSSIP_KEY=" + c.gossipKey, "REMIT_REPLICA_KEY=" + c.gossipKey,
 		"REMIT_STALENESS_BOUND=" + stalenessBound.String(), mistakeVariable + "=" + c.Broken,
 	}
 	all = append(all, c.backupSettings()...)
@@ -157,6 +160,7 @@ func (c *cluster) form(ctx context.Context) error {
 	if err := c.awaitWell(ctx); err != nil {
 		return err
 	}
+	c.startDisposable()
 	return c.awaitBackup(ctx)
 }
 

@@ -20,8 +20,8 @@ func init() { runtime.LockOSThread() }
 
 const (
 	// clients is the host of this program, behind those of the nodes.
-	clients = maxNodes
-	hosts   = maxNodes + 1
+	clients = machines
+	hosts   = machines + 1
 	mtu     = 9000
 )
 

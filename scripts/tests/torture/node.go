@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -47,6 +48,7 @@ func (n *node) auditLog() string        { return filepath.Join(n.folder, "audit.
 // them is short, so that nodes which were away need one.
 func (n *node) settings() []string {
 	return append(n.cluster.settings(),
+		fmt.Sprint("REMIT_DISPOSABLE=", n.host >= maxNodes), "REMIT_DISPOSABLE_TIMEOUT=2s", // shorter than the staleness bound
 		"REMIT_AUDIT_LOG="+n.auditLog(), clockFile+"="+n.file("clock"),
 		"REMIT_SNAPSHOT_INTERVAL=2s", "REMIT_SNAPSHOT_THRESHOLD=400", "REMIT_TRAILING_LOGS=100", "REMIT_MIN_FREE_DISK=32", "REMIT_DRAIN=200ms")
 }

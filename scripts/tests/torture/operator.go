@@ -186,11 +186,11 @@ func (c *cluster) isWell(ctx context.Context, api clusterv1.ClusterServiceClient
 	}
 	var got, want []string
 	for _, m := range list.Members {
-		if got = append(got, m.Name); !m.Healthy || m.Suffrage != "voter" {
+		if got = append(got, m.Name); !m.Healthy || (m.Suffrage == "voter") == m.GetDisposable() {
 			return fmt.Errorf("%s is a %s: %s", m.Name, m.Suffrage, strings.Join(m.Problems, "; "))
 		}
 	}
-	for _, n := range c.currentMembers() {
+	for _, n := range slices.Concat(c.currentMembers(), c.disposable) {
 		want = append(want, n.Name)
 	}
 	if slices.Sort(want); !slices.Equal(got, want) {

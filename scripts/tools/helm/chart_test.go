@@ -79,6 +79,7 @@ func variants(t *testing.T) map[string]string {
 		"relay":         relayValues + ",certManager.issuerRef.name=mine",
 		"backup-s3":     s3Values + ",backup.retention=30d,backup.credentialsSecret=aws,serviceAccount.create=true,serviceAccount.annotations.a=b",
 		"backup-volume": volumeValues,
+		"read":          volumeValues + ",readReplicas=2", "read-auto": "readReplicas=auto,certManager.issuerRef.name=mine",
 	} {
 		parsed, err := strvals.Parse(values)
 		if err == nil {

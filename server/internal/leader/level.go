@@ -2,11 +2,13 @@ package leader
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
 	"github.com/remit-io/remit/server/internal/wait"
 )
@@ -90,4 +92,26 @@ func (l *Levels) RaiseOnce(ctx context.Context) (reason string, err error) {
 	}
 	l.Logger.Info("level raised: every node supports it", "level", next)
 	return "", nil
+}
+
+// levelOfDisposable is the first at which every node that could lead removes disposable replicas.
+const levelOfDisposable = 31
+
+// AdmitReplica locks Membership for a disposable replica, unless that is too old or too small.
+func (l *Levels) AdmitReplica(id string, level uint32, memory uint64) (unlock func(), err error) {
+	l.Membership.Lock()
+	switch state, room := l.States.Store.State(), rpc.MaxStateBytes(memory); {
+	case state.Revision == 0:
+		err = errors.New("the cluster is not initialised yet")
+	case state.Level < levelOfDisposable:
+		err = problem.ClusterTooOld.With(levelOfDisposable, state.Level)
+	case level < state.Level:
+		err = problem.NodeTooOld.With(state.Level, id, level)
+	case room > 0 && state.Bytes() > room: // it would also stop writes, which the smallest member limits
+		err = problem.NodeTooSmall.With(id, memory>>20, room>>20, state.Bytes()>>20+1)
+	default:
+		return l.Membership.Unlock, nil
+	}
+	l.Membership.Unlock()
+	return nil, err
 }

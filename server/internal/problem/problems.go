@@ -253,6 +253,10 @@ var (
 		"%s. Restart these nodes: %s. If they are permanently lost, see remit recover --help", "", "members_away")
 	NodeRemoved = reason.New(codes.FailedPrecondition, "NOT_A_MEMBER",
 		"this node, %s, is no longer a member of its cluster: delete its data directory before joining a cluster", "member")
+	ClusterTooOld = reason.New(codes.FailedPrecondition, "LEVEL_TOO_LOW",
+		"disposable replicas need level %s, and the cluster is at level %s: upgrade every node", "required", "level")
+	NodeTooSmall = reason.New(codes.FailedPrecondition, "NODE_TOO_SMALL",
+		"node %q has %s MiB of memory, which holds %s MiB of data, but the cluster has %s MiB: give it as much memory as the voters", "member", "", "", "")
 	NodeTooOld = reason.New(codes.FailedPrecondition, "LEVEL_TOO_LOW",
 		"the cluster is at level %s, but node %q only supports up to level %s: upgrade that node, then join again", "required", "member", "level")
 

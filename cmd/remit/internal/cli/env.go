@@ -23,7 +23,7 @@ const (
 var keyFlags = []string{"key", "root-key", "join-key"}
 
 // secretFlags are those whose values no error shows: logs keep errors. Each can also come from a file.
-var secretFlags = append(keyFlags, "gossip-key", "database")
+var secretFlags = append(keyFlags, "gossip-key", "replica-key", "database")
 
 // OfferEnv gives flags an environment variable, and says so in their usage. Only flags about the
 // connection have one. A forgotten variable must not confirm or grant anything.

@@ -111,3 +111,21 @@ allowPrivilegeEscalation: false
 readOnlyRootFilesystem: true
 capabilities: {drop: [ALL]}
 {{- end }}
+
+{{/* The StatefulSet of the read replicas; empty without one. Its name can have 52 characters. */}}
+{{- define "remit.readName" -}}
+{{ if not (kindIs "invalid" .Values.readReplicas) }}{{ include "remit.name" . | trunc 47 | trimSuffix "-" }}-read{{ end }}
+{{- end }}
+
+{{/* Selects the voters or the read replicas. Both have the labels of remit.selector, so the Services include both. */}}
+{{- define "remit.kindSelector" -}}
+matchLabels:
+  {{- include "remit.selector" .root | nindent 2 }}
+matchExpressions:
+  - {key: remit.io/read-replica, operator: {{ ternary "Exists" "DoesNotExist" .read }}}
+{{- end }}
+
+{{/* How many pods of a StatefulSet get a certificate from cert-manager. The argument says whether they are read replicas. */}}
+{{- define "remit.certified" -}}
+{{ ternary 32 9 . }}
+{{- end }}

@@ -1,7 +1,8 @@
 {{- if .Values.certManager.issuerRef }}
 {{- $name := include "remit.name" . }}
-{{- range $i := until 9 }}
-{{- $pod := printf "%s-%d" $name $i }}
+{{- range $set := compact (list $name (include "remit.readName" .)) }}
+{{- range $i := until (include "remit.certified" (ne $set $name) | int) }}
+{{- $pod := printf "%s-%d" $set $i }}
 {{- $id := sha256sum (printf "%s/%s" $.Release.Namespace $pod) }}
 ---
 apiVersion: cert-manager.io/v1
@@ -28,5 +29,6 @@ spec:
   uris: ["remit://node/{{ substr 0 8 $id }}-{{ substr 8 12 $id }}-8{{ substr 13 16 $id }}-8{{ substr 17 20 $id }}-{{ substr 20 32 $id }}"]
   usages: [digital signature, server auth, client auth]
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
+{{- end }}
 {{- end }}
 {{- end }}

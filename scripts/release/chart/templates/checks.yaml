@@ -5,12 +5,16 @@
 {{- if eq $replicas 2 }}
 {{- fail "replicas is 2: a cluster of two nodes is unavailable as soon as either fails. Use 1 or 3" }}
 {{- end }}
+{{- $certified := include "remit.certified" true | int }}
+{{- if and .Values.certManager.issuerRef (gt (int .Values.readReplicas) $certified) }}
+{{- fail (printf "readReplicas is %v, but with cert-manager, only %d have certificates" .Values.readReplicas $certified) }}
+{{- end }}
 {{- range $flag, $value := .Values.settings }}
 {{- if not (regexMatch "^[a-z][a-z-]*[a-z]$" $flag) }}
 {{- fail (printf "settings.%s is not a flag of remit serve: did you mean settings.%s?" $flag ($flag | kebabcase | trimAll "-" | trimPrefix "remit-")) }}
 {{- else if has (trimSuffix "-file" $flag) (list "key" "root-key" "gossip-key" "join-key") }}
 {{- fail (printf "settings.%s is a secret: store it in a Secret and set existingSecret" $flag) }}
-{{- else if has $flag (list "data-dir" "node-name" "join" "bootstrap-expect" "http-addr" "grpc-addr" "raft-addr" "gossip-addr" "metrics-addr" "advertise-addr" "tls-cert" "tls-key" "tls-ca" "tls-ca-key" "config" "dev" "replica") }}
+{{- else if has $flag (list "data-dir" "node-name" "join" "bootstrap-expect" "http-addr" "grpc-addr" "raft-addr" "gossip-addr" "metrics-addr" "advertise-addr" "tls-cert" "tls-key" "tls-ca" "tls-ca-key" "config" "dev" "replica" "disposable" "replica-key" "replica-key-file") }}
 {{- fail (printf "settings.%s is managed by the chart and cannot be set" $flag) }}
 {{- else if eq $flag "tls-hosts" }}
 {{- fail "settings.tls-hosts cannot be set: use hosts instead" }}

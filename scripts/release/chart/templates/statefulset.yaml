@@ -1,18 +1,30 @@
 {{- $name := include "remit.name" . }}
-{{- $backup := .Values.backup | default dict }}
+{{- $readName := include "remit.readName" . }}
+{{- range $set := compact (list $name $readName) }}
+{{- $read := eq $set $readName }}
+{{- with $ }}
+{{- $backup := and (not $read) .Values.backup | default dict }}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
+  name: {{ $set }}
   labels:
     {{- include "remit.labels" . | nindent 4 }}
 spec:
+  {{- if not $read }}
   replicas: {{ int .Values.replicas }}
+  {{- else if not (kindIs "string" .Values.readReplicas) }}
+  replicas: {{ int .Values.readReplicas }}
+  {{- end }}
   serviceName: {{ $name }}-nodes
   podManagementPolicy: Parallel # a new cluster needs all nodes to bootstrap
   selector:
     matchLabels:
       {{- include "remit.selector" . | nindent 6 }}
+  {{- if $read }}
+      remit.io/read-replica: "true"
+  {{- else }}
   {{- /* Never Delete: a cluster that is scaled to 0 needs all its volumes. volumes.yaml deletes those of nodes that have left. */}}
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
@@ -27,10 +39,14 @@ spec:
         {{- end }}
         resources:
           requests: {storage: {{ .Values.storage.size | quote }}}
+  {{- end }}
   template:
     metadata:
       labels:
         {{- include "remit.selector" . | nindent 8 }}
+        {{- if $read }}
+        remit.io/read-replica: "true"
+        {{- end }}
         {{- with .Values.podLabels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -43,7 +59,7 @@ spec:
       imagePullSecrets:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with include "remit.serviceAccount" . }}
+      {{- with and (not $read) (include "remit.serviceAccount" .) }}
       serviceAccountName: {{ . | quote }}
       {{- /* The API server would fill in this alias, and restore the name from it when an upgrade or a rollback removes the account. */}}
       serviceAccount: {{ . | quote }}
@@ -73,18 +89,24 @@ spec:
             # Not the DNS name, which can still resolve to the previous pod's address.
             - {name: REMIT_ADVERTISE_ADDR, value: $(POD_IP)}
             - {name: REMIT_JOIN, value: "{{ $name }}-nodes.$(POD_NAMESPACE).{{ include "remit.svc" . }}:7603"}
-            - name: REMIT_BOOTSTRAP_EXPECT
-              valueFrom: {configMapKeyRef: {name: {{ $name }}-start, key: bootstrap-expect}}
             - {name: REMIT_DATA_DIR, value: /var/lib/remit/data}
             - {name: REMIT_HTTP_ADDR, value: ":7600"}
             - {name: REMIT_GRPC_ADDR, value: ":7601"}
             - {name: REMIT_RAFT_ADDR, value: ":7602"}
             - {name: REMIT_GOSSIP_ADDR, value: ":7603"}
             - {name: REMIT_METRICS_ADDR, value: ":7604"}
-            - {name: REMIT_ROOT_KEY_FILE, value: /etc/remit/secret/root-key}
             - {name: REMIT_GOSSIP_KEY_FILE, value: /etc/remit/secret/gossip-key}
+            # The same pods need both keys, so a second secret would protect nothing.
+            - {name: REMIT_REPLICA_KEY_FILE, value: /etc/remit/secret/gossip-key}
+            {{- if $read }}
+            - {name: REMIT_DISPOSABLE, value: "true"}
+            {{- else }}
+            - name: REMIT_BOOTSTRAP_EXPECT
+              valueFrom: {configMapKeyRef: {name: {{ $name }}-start, key: bootstrap-expect}}
+            - {name: REMIT_ROOT_KEY_FILE, value: /etc/remit/secret/root-key}
             - {name: REMIT_JOIN_KEY_FILE, value: /etc/remit/secret/root-key}
             - {name: REMIT_KEY_FILE, value: /etc/remit/secret/root-key} # for kubectl exec … remit members
+            {{- end }}
             - {name: REMIT_TLS_CA, value: {{ include "remit.authority" . }}}
             {{- if .Values.certManager.issuerRef }}
             - {name: REMIT_TLS_CERT, value: /etc/remit/tls/$(POD_NAME)/tls.crt}
@@ -101,6 +123,8 @@ spec:
             {{- end }}
             {{- end }}
             {{- range $flag, $value := .Values.settings }}
+            {{- if and $read (hasPrefix "backup-" $flag) }}{{ continue }}{{ end }}
+            {{- if and $readName (eq $flag "max-connection-age") (eq (toString $value) "10m") }}{{ $value = "45s" }}{{ end }}
             {{- if kindIs "slice" $value }}{{ $value = join "," $value }}{{ end }}
             {{- if kindIs "float64" $value }}{{ $value = toJson $value }}{{ end }}
             - {name: REMIT_{{ $flag | replace "-" "_" | upper }}, value: {{ toString $value | quote }}}
@@ -141,19 +165,31 @@ spec:
             {{- end }}
       volumes:
         - name: secret
-          secret: {secretName: {{ include "remit.secret" . | quote }}, defaultMode: 0440}
+          secret:
+            secretName: {{ include "remit.secret" . | quote }}
+            defaultMode: 0440
+        {{- if $read }}
+            items: # not the root key
+              - {key: gossip-key, path: gossip-key}
+              {{- if not .Values.certManager.issuerRef }}
+              - {key: ca.pem, path: ca.pem}
+              - {key: ca-key.pem, path: ca-key.pem}
+              {{- end }}
+        - name: data
+          emptyDir: {}
+        {{- end }}
         {{- if .Values.certManager.issuerRef }}
         # Certificates for every possible node, so that scaling up does not restart pods.
         - name: tls
           projected:
             defaultMode: 0440
             sources:
-              {{- range $i := until 9 }}
+              {{- range $i := until (include "remit.certified" $read | int) }}
               - secret:
-                  name: {{ $name }}-{{ $i }}-tls
+                  name: {{ $set }}-{{ $i }}-tls
                   items:
                     {{- range list "tls.crt" "tls.key" "ca.crt" }}
-                    - {key: {{ . }}, path: {{ $name }}-{{ $i }}/{{ . }}}
+                    - {key: {{ . }}, path: {{ $set }}-{{ $i }}/{{ . }}}
                     {{- end }}
               {{- end }}
         {{- end }}
@@ -172,8 +208,7 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels:
-              {{- include "remit.selector" $ | nindent 14 }}
+            {{- include "remit.kindSelector" (dict "root" $ "read" $read) | nindent 12 }}
         {{- end }}
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ . | quote }}
@@ -194,11 +229,12 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ $name }}
+  name: {{ $set }}
   labels:
     {{- include "remit.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels:
-      {{- include "remit.selector" . | nindent 6 }}
+    {{- include "remit.kindSelector" (dict "root" $ "read" $read) | nindent 4 }}
+{{- end }}
+{{- end }}

@@ -13,6 +13,9 @@ func backupNotes(m *clusterv1.Member, members []*clusterv1.Member) []string {
 	if !m.Reached {
 		return nil
 	}
+	if m.GetDisposable() { // it never leads
+		return nil
+	}
 	if m.Backup == nil && slices.ContainsFunc(members, func(other *clusterv1.Member) bool { return other.Backup != nil }) {
 		return []string{"has no --backup-url, unlike other nodes: nothing is backed up while it is the leader"}
 	}

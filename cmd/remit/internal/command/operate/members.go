@@ -74,6 +74,7 @@ type member struct {
 	Name            string   `json:"name"`
 	Leader          bool     `json:"leader"`
 	Suffrage        string   `json:"suffrage"`
+	Disposable      bool     `json:"disposable,omitempty"`
 	RaftAddress     string   `json:"raft_address"`
 	GossipAddress   string   `json:"gossip_address"`
 	HTTPAddress     *string  `json:"http_address"`
@@ -102,7 +103,7 @@ type member struct {
 
 func memberJSON(m *clusterv1.Member) member {
 	shown := member{
-		ID: m.GetId(), Name: m.GetName(), Leader: m.GetLeader(), Suffrage: m.GetSuffrage(),
+		ID: m.GetId(), Name: m.GetName(), Leader: m.GetLeader(), Suffrage: m.GetSuffrage(), Disposable: m.GetDisposable(),
 		RaftAddress: m.GetRaftAddress(), GossipAddress: m.GetGossipAddress(),
 		Healthy: m.GetHealthy(), Problems: append([]string{}, m.GetProblems()...), Notes: append([]string{}, m.GetNotes()...),
 	}
@@ -143,6 +144,8 @@ func role(m *clusterv1.Member) string {
 		return "leader"
 	case m.GetSuffrage() == "voter":
 		return "voter"
+	case m.GetDisposable():
+		return "disposable"
 	}
 	return "replica"
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/remit-io/remit/cluster"
 	"github.com/remit-io/remit/cluster/disk"
 	"github.com/remit-io/remit/cluster/wire"
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
@@ -29,6 +30,7 @@ type serveOptions struct {
 	node         node.Config
 	tls          wire.TLS
 	gossipKey    string
+	replicaKey   string
 	clusterID    string
 	snapshotSize uint64 // MiB
 	minFreeDisk  uint64 // MiB
@@ -98,6 +100,9 @@ own certificate.`,
 	flags.IntVar(&o.node.Expect, "bootstrap-expect", 0, "bootstrap a new cluster with this `number` of nodes")
 	flags.StringVar(&o.clusterID, "cluster-id", "", "`id` of the cluster that this node belongs to; prevents it from bootstrapping a new one")
 	flags.BoolVar(&o.node.Replica, "replica", false, "run as a non-voting read replica, which writes never wait for")
+	flags.BoolVar(&o.node.Disposable, "disposable", false, "run as a replica that joins the cluster at --join when it starts, and leaves when it shuts down")
+	flags.DurationVar(&o.node.DisposableTimeout, "disposable-timeout", cluster.DefaultDisposableTimeout, "how long this disposable replica may be unreachable before the cluster removes it")
+	flags.StringVar(&o.replicaKey, "replica-key", "", "`secret` that admits disposable replicas, the same on them and on all voters; voters accept several, separated by commas; prefer the environment variable")
 	flags.StringVar(&o.node.BootstrapProject, "bootstrap-project", api.DefaultProject, "`name` of the first project in a new cluster")
 	flags.StringVar(&o.node.RootKey, "root-key", "", "`secret` of the first API key in a new cluster, random by default; prefer the environment variable, because other users can see flags")
 	flags.BoolVar(&o.node.NoRateLimits, "no-rate-limits", false, "bootstrap the cluster without rate limits; you can set them later with remit limits")
@@ -364,7 +369,7 @@ func (o *serveOptions) welcome(n *node.Node) string {
 	fmt.Fprintf(&w, "remit is serving: REST %s://%s, gRPC %s, %sdata in %s\n",
 		scheme, n.HTTPAddr(), n.GRPCAddr(), metrics, cli.Name(o.node.DataDir))
 	switch {
-	case !n.HasState() && o.node.JoinKey != "":
+	case !n.HasState() && (o.node.JoinKey != "" || o.node.Disposable):
 		w.WriteString("\nThis node is not in a cluster yet. It automatically joins the one at --join")
 		if o.node.Expect > 0 {
 			fmt.Fprintf(&w, ", or bootstraps a cluster of %d if there is none", o.node.Expect)

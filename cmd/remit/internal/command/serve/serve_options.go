@@ -1,8 +1,11 @@
 package serve
 
 import (
+	"cmp"
 	"encoding/base64"
 	"net"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -28,6 +31,9 @@ const (
 	// minStalenessBound is more than a healthy node can be behind: it asks the leader at least
 	// twice in that time.
 	minStalenessBound = 2 * time.Second
+	// minDisposableTimeout covers many heartbeats.
+	minDisposableTimeout = 2 * time.Second
+	minReplicaKey        = 32
 	// minConnectionAge keeps clients from opening connections all the time.
 	minConnectionAge = time.Second
 	// minHungStoreTimeout is longer than a slow disk takes.
@@ -72,6 +78,7 @@ func (o *serveOptions) validate() error {
 		{"snapshot-interval", o.node.SnapshotInterval, minSnapshotInterval},
 		{"staleness-bound", o.node.StalenessBound, minStalenessBound},
 		{"hung-store-timeout", o.node.HungStoreTimeout, minHungStoreTimeout},
+		{"disposable-timeout", o.node.DisposableTimeout, minDisposableTimeout},
 		{"drain", o.node.DrainDelay, 0},
 	} {
 		if atLeast.value < atLeast.least {
@@ -125,7 +132,7 @@ func (o *serveOptions) validateForming() error {
 	case expect > 0 && o.node.Replica:
 		return cli.Usagef("--replica cannot be combined with --bootstrap-expect, because a new cluster has only voters: omit --bootstrap-expect, and run remit join")
 	}
-	if err := o.validateJoinKey(); err != nil {
+	if err := cmp.Or(o.validateDisposable(), o.validateJoinKey()); err != nil {
 		return err
 	}
 	if o.clusterID != "" {
@@ -139,6 +146,26 @@ func (o *serveOptions) validateForming() error {
 		if host, port, err := net.SplitHostPort(seed); err != nil || host == "" || port == "" || port == "0" {
 			return cli.Usagef("invalid --join %q: expected HOST:PORT, the gossip address of another node%s", seed, cli.AddressAdvice(seed))
 		}
+	}
+	return nil
+}
+
+// validateDisposable checks the flags of disposable replicas.
+func (o *serveOptions) validateDisposable() error {
+	if o.replicaKey != "" {
+		o.node.ReplicaKeys = cli.Map(strings.Split(o.replicaKey, ","), strings.TrimSpace)
+	}
+	switch {
+	case slices.ContainsFunc(o.node.ReplicaKeys, func(key string) bool { return len(key) < minReplicaKey || !nodeconfig.IsSendable(key) }):
+		return cli.Usagef("invalid --replica-key: expected at least %d random ASCII characters; generate them with openssl rand -hex 32", minReplicaKey)
+	case !o.node.Disposable:
+		return nil
+	case o.node.Expect > 0:
+		return cli.Usagef("--disposable cannot be combined with --bootstrap-expect or --dev, because such a replica never starts a cluster")
+	case o.node.JoinKey != "":
+		return cli.Usagef("--disposable cannot be combined with --join-key, which has full access: use --replica-key")
+	case len(o.node.Seeds) == 0 || o.replicaKey == "":
+		return cli.Usagef("--disposable requires --join with the voters' gossip addresses, and the same --replica-key as they have")
 	}
 	return nil
 }
