@@ -26,6 +26,7 @@ type memberChanges struct {
 	gossip  *gossip.Gossip
 	bounds  *boundsRegister
 	fsm     FSM
+	admits  bool          // disposable replicas
 	lock    chan struct{} // full during one look at the members, and the change that follows
 
 	applying *semaphore.Weighted // the node's; a leadership transfer takes all of it to pause writes

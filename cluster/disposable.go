@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/remit-io/remit/cluster/disk"
+	"github.com/remit-io/remit/cluster/gossip"
 	"github.com/remit-io/remit/cluster/wire"
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	nodev1 "github.com/remit-io/remit/proto/node/v1"
@@ -70,14 +71,15 @@ func (n *Node) StayJoined(ctx context.Context, step func(string)) {
 }
 
 // askToBeAdmitted is an addFunc that uses the node service, because the replica key is no API key.
-func (n *Node) askToBeAdmitted(ctx context.Context, _ grpc.ClientConnInterface, node *clusterv1.AddMemberRequest) (done bool, err error) {
+func (n *Node) askToBeAdmitted(ctx context.Context, conn grpc.ClientConnInterface, node *clusterv1.AddMemberRequest) (done bool, err error) {
 	members := n.joiner.membersOf(*n.cluster.Load())
-	if len(members) == 0 {
+	i := slices.IndexFunc(members, func(m gossip.Node) bool { return n.apiConn(m.ID) == conn })
+	if i < 0 {
 		return false, errNobody
 	}
 	request := &nodev1.AdmitRequest{Key: n.cfg.ReplicaKeys[0], Status: n.status(), New: node.GetNew(), TimeoutNs: int64(n.cfg.DisposableTimeout)}
 	request.Status.StalenessBound = n.reads.bounds.own.Load()
-	asked := members[rand.IntN(len(members))].ID
+	asked := members[i].ID
 	for range 2 {
 		response, err := n.nodeClient(asked).Admit(ctx, request)
 		if status.Code(err) == codes.Unimplemented {

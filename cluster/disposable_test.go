@@ -26,9 +26,12 @@ func startScalable(t *testing.T, voters int, configure ...func(*Config)) *testCl
 }
 
 // addDisposable opens a replica that has not asked to join yet.
-func (c *testCluster) addDisposable(name string, timeout time.Duration) *testMember {
+func (c *testCluster) addDisposable(name string, timeout time.Duration, configure ...func(*Config)) *testMember {
 	m := &testMember{cfg: gossipConfig(c.t, name, c.members[0].GossipAddr())}
 	m.cfg.Disposable, m.cfg.DisposableTimeout, m.cfg.ReplicaKeys = true, timeout, []string{replicaKey}
+	for _, f := range configure {
+		f(&m.cfg)
+	}
 	c.members = append(c.members, m)
 	c.open(m)
 	return m
@@ -100,24 +103,28 @@ func TestDisposableReplicasAreCutOff_Long(t *testing.T) {
 		t.Fatal(err)
 	}
 	away, banned := c.addDisposable("away", 2*time.Second), c.addDisposable("banned", time.Hour)
-	for _, m := range []*testMember{away, banned} {
+	reaped := c.addDisposable("reaped", 2*time.Second)
+	for _, m := range []*testMember{away, banned, reaped} {
 		c.stayJoined(m, time.Hour)
 		c.awaitMember(m, true)
 	}
-	for _, m := range []*testMember{permanent, away, banned} {
+	for _, m := range []*testMember{permanent, away, banned, reaped} {
 		c.cut(m)
 	}
-	clustertest.WaitFor(t, "the replica is removed", func() bool { return c.leader().Remove(t.Context(), banned.ID(), false) == nil })
+	c.awaitMember(reaped, false)
+	for _, m := range []*testMember{banned, reaped} {
+		clustertest.WaitFor(t, "the replica is removed", func() bool { return c.leader().Remove(t.Context(), m.ID(), false) == nil })
+	}
 	clustertest.WaitFor(t, "leadership moves", func() bool { _, err := c.leader().Transfer(t.Context(), ""); return err == nil })
 	c.awaitMember(away, false)
 	if lease := c.leaseOn(away); !lease.GetRemoved() || lease.GetRemainingNs() == 0 || len(c.leader().members()) != 3 {
 		t.Errorf("the lease is %v, and the members are %v", lease, c.leader().members())
 	}
-	for _, m := range []*testMember{permanent, away, banned} {
+	for _, m := range []*testMember{permanent, away, banned, reaped} {
 		c.heal(m)
 	}
 	c.awaitMember(away, true)
-	clustertest.WaitFor(t, "the removed replica ends", func() bool { return isClosed(banned.left) })
+	clustertest.WaitFor(t, "the removed replicas end", func() bool { return isClosed(banned.left) && isClosed(reaped.left) })
 	c.awaitMember(banned, false)
 }
 
@@ -147,6 +154,23 @@ func TestDisposableReplicaReplacesItsKind_Long(t *testing.T) {
 		if err := leader.changes.admit(ctx, last.id, &nodev1.AdmitRequest{New: true}); !reason.NotApplied.Is(err) || !c.leaseOn(last).GetRemoved() {
 			t.Errorf("got %v, and the lease %v", err, c.leaseOn(last))
 		}
+	}
+}
+
+func TestDisposableReplicasOutvoteNobody(t *testing.T) {
+	t.Parallel()
+	c := startScalable(t, 1, comparing)
+	leader := c.leader()
+	for _, name := range []string{"a", "b"} {
+		c.stayJoined(c.addDisposable(name, time.Hour, comparing), time.Hour)
+	}
+	c.waitApplied(mustApply(t, leader.Node, "one"))
+	for _, m := range c.others(leader) {
+		m.fsm.damage()
+		clustertest.WaitFor(t, "the replica stops serving", func() bool { return differs(m) })
+	}
+	if leader.Compare(t.Context()); differs(leader) {
+		t.Error("the voter has stopped serving")
 	}
 }
 

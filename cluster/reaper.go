@@ -30,9 +30,9 @@ func (r *reaper) run() {
 			r.silent[id] += membersInterval
 		}
 		for _, server := range servers {
-			if _, responded := r.responded.LoadAndDelete(server.ID); responded || !leads || !slices.Contains(before, server) {
+			if _, responded := r.responded.LoadAndDelete(server.ID); responded || !leads || !isDisposable(server) || !slices.Contains(before, server) {
 				r.silent[server.ID] = 0
-			} else if isDisposable(server) && r.silent[server.ID] >= timeoutOf(server) {
+			} else if r.silent[server.ID] >= timeoutOf(server) {
 				if err := r.reap(server); err != nil {
 					r.log.Warn("cannot remove an unreachable disposable replica; retrying", "member", string(server.ID), "error", err)
 				}

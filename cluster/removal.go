@@ -96,6 +96,12 @@ func (c *memberChanges) remove(ctx context.Context, request *nodev1.RemoveReques
 	}
 	defer end()
 	server, isMember := find(servers, id)
+	// One that is no member may have been reaped while the operator waited for it.
+	if (isDisposable(server) || !isMember && c.admits) && !request.GetMayReturn() && !request.GetVoteOnly() && !request.GetShutDown() {
+		if err := c.bounds.ban(ctx, id, true); err != nil {
+			return err
+		}
+	}
 	switch {
 	case request.GetShutDown() && isMember:
 		return fmt.Errorf("node %s is still a member", id)
@@ -106,10 +112,6 @@ func (c *memberChanges) remove(ctx context.Context, request *nodev1.RemoveReques
 		return nil
 	case server.Suffrage != raft.Voter && request.GetVoteOnly():
 		return nil
-	case isDisposable(server) && !request.GetMayReturn():
-		if err := c.bounds.ban(ctx, id, true); err != nil {
-			return err
-		}
 	case server.Suffrage == raft.Voter:
 		if err := c.checkQuorum(ctx, id, voterIDs(servers), request.GetForce()); err != nil {
 			return err

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/hashicorp/raft"
 
 	"github.com/remit-io/remit/cluster/disk"
 	"github.com/remit-io/remit/cluster/mismatch"
@@ -111,7 +113,10 @@ func (n *Node) openMismatch() (err error) {
 	n.mismatch, err = mismatch.Open(mismatch.Config{
 		ID: n.id, Folder: n.folder, Logger: n.log, Sums: n.cfg.Sums, ApplyNoop: n.cfg.ApplyNoop,
 		Revision: func() uint64 { return n.cfg.FSM.Revision() },
-		Members:  n.members,
+		Members: func() []uuid.UUID { // disposable replicas share an image and a snapshot, so they must not outvote anybody
+			servers, _ := n.configuration()
+			return memberIDs(slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return isDisposable(s) && s.ID != n.serverID() }))
+		},
 		Voters: func() []uuid.UUID {
 			voters, _ := n.voters()
 			return voterIDs(voters)

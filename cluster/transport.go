@@ -31,6 +31,8 @@ const (
 	appendTime = 500 * time.Millisecond
 	// retryPause is the wait before a follower that does not answer is asked again.
 	retryPause = 100 * time.Millisecond
+	// heartbeatPause spaces out the heartbeats of a disposable replica, which are most of what it costs an idle leader. No lease needs them.
+	heartbeatPause = 350 * time.Millisecond
 	// snapshotConn follows the id of a node where a connection for a snapshot is asked for.
 	snapshotConn = "/snapshot"
 )
@@ -124,14 +126,16 @@ func (t *raftTransport) AppendEntries(id raft.ServerID, target raft.ServerAddres
 	if t.mismatch.Wrong() {
 		return errWrongState
 	}
+	disposable := isDisposable(raft.Server{Address: target, Suffrage: raft.Nonvoter})
 	if request.PrevLogEntry == 0 && len(request.Entries) == 0 { // a heartbeat, by which Raft judges whether it leads on
 		err := t.network.AppendEntries(id, target, request, response)
-		if err == nil {
+		if err == nil && disposable {
 			t.responded.LoadOrStore(id, true)
+			sleep(t.ctx, heartbeatPause)
 		}
 		return err
 	}
-	if len(request.Entries) > 0 && isDisposable(raft.Server{Address: target, Suffrage: raft.Nonvoter}) {
+	if len(request.Entries) > 0 && disposable {
 		t.commits.await(request)
 	}
 	err := t.appendInParts(id, target, request, response)

@@ -40,3 +40,6 @@ func (s *Server) SaveComparisons(path string, ended bool) error {
 func (s *Server) LoadComparisons(path string) error {
 	return s.pipeline.Boundary.Compared.Load(path, time.Now())
 }
+
+// NoteMembers remembers the current members, so that usage stats can say whose counts have left with them.
+func (s *Server) NoteMembers() { s.pipeline.Peers.OtherMembers() }

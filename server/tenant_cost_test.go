@@ -98,7 +98,7 @@ func TestWorkForOneTenant_Long(t *testing.T) {
 		"explain a denial":        explain("u1-2", "write"),
 		"explain what nobody has": explain("u1-2", "audit"),
 		"explain a misspelt name": explain("u1-x", "write"),
-		"people":                  &accessv1.ListPeopleRequest{ProjectName: project, ResourceUri: "/ws/1", Pagination: page},
+		"people":                  &accessv1.ListPeopleRequest{ProjectName: project, ResourceUri: "/ws/1"},
 		"search in the tenant":    &accessv1.SearchRequest{ProjectName: project, Tenant: "/ws/1", Search: "1"},
 		"search a path":           &accessv1.SearchRequest{ProjectName: project, Search: "/ws/1/folder/3"},
 		"search a full name":      &accessv1.SearchRequest{ProjectName: project, Search: "r0@/ws/0"},

@@ -104,7 +104,7 @@ func TestPeopleAgreeWithAModel(t *testing.T) {
 		for _, holder := range append(slices.Collect(maps.Keys(granted)), groups[1]) {
 			visit(holder, nil)
 		}
-		for search, pageSize := range map[string]int32{"": 170, "77": 3} {
+		for search, pageSize := range map[string]int32{"": 100, "77": 3} {
 			var got, want []string
 			for _, who := range slices.Sorted(maps.Keys(groupsOf)) {
 				in, grants := slices.Compact(slices.Sorted(slices.Values(groupsOf[who]))), len(granted[who])

@@ -31,23 +31,25 @@ func (s settings) addReplicas(ctx context.Context, c *cluster, count int, flags 
 
 // capCPU limits a process to a tenth of a core with a cgroup of its own, which needs root. Call remove after the process has ended.
 func capCPU(pid int) (remove func(), err error) {
-	root, file := "/sys/fs/cgroup", "cpu.max"
+	// A tenth of every 20 ms. With the default of 100 ms, calls would have to queue for so long that the SDK fails over.
+	root, settings := "/sys/fs/cgroup", map[string]string{"cpu.max": "2000 20000"}
 	if _, err := os.Stat(root + "/cpu/cpu.cfs_quota_us"); err == nil { // version 1
-		root, file = root+"/cpu", "cpu.cfs_quota_us"
+		root, settings = root+"/cpu", map[string]string{"cpu.cfs_quota_us": "2000", "cpu.cfs_period_us": "20000"}
 	}
 	dir, err := os.MkdirTemp(root, "remit-measure-")
 	if err != nil {
 		return func() {}, fmt.Errorf("limiting the CPU needs root and Linux: %w", err)
 	}
-	write := func(name string, value int) error {
-		return os.WriteFile(filepath.Join(dir, name), []byte(strconv.Itoa(value)), 0)
+	settings["cgroup.procs"] = strconv.Itoa(pid)
+	for name, value := range settings {
+		err = cmp.Or(err, os.WriteFile(filepath.Join(dir, name), []byte(value), 0))
 	}
-	return func() { _ = os.Remove(dir) }, cmp.Or(write(file, 10_000), write("cgroup.procs", pid)) // microseconds of each 100,000
+	return func() { _ = os.Remove(dir) }, err
 }
 
 // measureScaling has the Go SDK spread batches of checks over more and more replicas.
 func measureScaling(ctx context.Context, s settings) error {
-	const most, callersEach, batch = 8, 6, 1000
+	const most, callersEach, batch = 8, 5, 250
 	c, _, err := s.startLoaded(ctx, s.remit, replicaKey)
 	if err != nil {
 		return err
@@ -93,7 +95,7 @@ func measureScaling(ctx context.Context, s settings) error {
 // measureFanOut measures the leader's CPU time for writes that are too far apart to share a request. Permanent replicas are the baseline.
 func measureFanOut(ctx context.Context, s settings) error {
 	var rows []*row
-	for _, count := range []int{1, 8, 16, 32} {
+	for _, count := range []int{1, 8, 32} {
 		rows = append(rows, comparedWithFirst([]*row{s.fanOutRow(count, "--replica"), s.fanOutRow(count, "--disposable")})...)
 	}
 	return compare(ctx, 0, max(s.rounds/3, 1), rows)
@@ -119,14 +121,14 @@ func (s settings) fanOutRow(count int, kind string) *row {
 
 		var delays harness.Latencies
 		before, started, replica := c.leader.CPU(), time.Now(), c.nodes[count]
-		_, err = harness.Load{During: 2 * s.slice, Pause: 30 * time.Millisecond}.Run(ctx, func(ctx context.Context, caller, i int) error {
+		_, err = harness.Load{During: 2 * s.slice, Pause: 50 * time.Millisecond}.Run(ctx, func(ctx context.Context, caller, i int) error {
 			sent := time.Now()
 			if _, err := grant(ctx, c.leader, caller, i); err != nil {
 				return err
 			}
 			defer func() { delays = append(delays, time.Since(sent)) }()
 			principal, uri := granted(caller, i)
-			return harness.Retry(ctx, harness.Timeout, time.Millisecond, "the replica lacks a write", func() error { return replica.Check(ctx, replica.CheckRequest(principal, uri)) })
+			return harness.Retry(ctx, harness.Timeout, 2*time.Millisecond, "the replica lacks a write", func() error { return replica.Check(ctx, replica.CheckRequest(principal, uri)) })
 		})
 		used := (c.leader.CPU() - before).Seconds() - idle*time.Since(started).Seconds()
 		return metrics{

@@ -128,6 +128,9 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 	}
 	n.loadUsage(s)
 	n.running.Go(func() { n.keepUsage(background) })
+	if len(cfg.ReplicaKeys) > 0 && !cfg.Disposable {
+		n.running.Go(func() { n.noteMembers(background) })
+	}
 	n.serve(s)
 	if cfg.AuditLog != (auditlog.Target{}) {
 		n.audit.Store(auditlog.Open(auditlog.Config{Target: cfg.AuditLog, Source: s, Folder: cfg.DataDir, Logger: cfg.Logger}))

@@ -32,3 +32,10 @@ func (n *Node) keepUsage(ctx context.Context) {
 		n.warnIf(n.server.Load().SaveComparisons(n.comparisonsFile(), ended), "cannot save the check comparisons")
 	}
 }
+
+// noteMembers looks often, because a disposable replica may stay for only seconds.
+func (n *Node) noteMembers(ctx context.Context) {
+	for range wait.Every(ctx, time.Second) {
+		n.server.Load().NoteMembers()
+	}
+}

@@ -1,4 +1,4 @@
-"""Prints the CPU time of a Django page for a user who reaches 50,000 linked folders, up to its SQL. It needs `remit`."""
+"""Prints the CPU time of a Django page for a user who reaches 50,000 linked folders, up to its SQL."""
 
 import sys
 import time
@@ -39,7 +39,9 @@ with start_node() as node:
             times = []
             for _ in range(11):
                 began = time.process_time()
-                page = Document.objects.filter(table.where(remit.list_filter(column, "read", table))).order_by("id")[:50]
+                page = Document.objects.filter(table.where(remit.list_filter(column, "read", table))).order_by("id")[
+                    :50
+                ]
                 page.query.get_compiler(database).as_sql()
                 times.append(time.process_time() - began)
             sys.stdout.write(f"{engine}, {column}: {1000 * median(times):.1f} ms\n")

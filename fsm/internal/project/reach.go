@@ -184,6 +184,9 @@ func (r *reach) add(pattern, value string) (isKept bool) {
 			r.patterns = append(r.patterns, nil)
 		}
 		if all := r.patterns[class]; len(all) == 0 || all[len(all)-1] != pattern {
+			if len(all) == cap(all) { // append would grow a long list by only a quarter
+				all = slices.Grow(all, len(all))
+			}
 			r.patterns[class] = append(all, pattern)
 		}
 	}

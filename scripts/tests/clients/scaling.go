@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,7 +58,7 @@ func scaleOut(ctx context.Context, dir string, kinds []kind) error {
 			Env: []string{"REMIT_REPLICA_KEY=" + key},
 		}
 		if all = append(all, n); i < nodes {
-			n.Client, n.Flags = harness.NewClient(rootKey), []string{"--no-rate-limits", "--snapshot-size=1", "--snapshot-interval=100ms", "--trailing-logs=1"}
+			n.Client, n.Flags = harness.NewClient(rootKey), []string{"--no-rate-limits", "--snapshot-threshold=500", "--snapshot-interval=100ms", "--trailing-logs=100"}
 		} else {
 			n.Flags = []string{"--disposable", "--disposable-timeout=5s", "--decision-log", n.Data + ".log"}
 		}
@@ -109,7 +110,10 @@ func (f *fleet) fill(ctx context.Context, dir string) error {
 	if _, err := operator.remit(ctx, rootKey, "import", file, "--yes"); err != nil {
 		return err
 	}
-	return harness.Until(ctx, patience, 100*time.Millisecond, "there is no snapshot", func() (bool, error) {
+	return harness.Until(ctx, patience, 0, "there is no snapshot", func() (bool, error) {
+		if _, err := f.voters[0].Assign(ctx, uuid.NewString(), "/", []string{"document.write"}, nil); err != nil {
+			return false, err
+		}
 		members, err := f.voters[0].Members(ctx)
 		return err == nil && members[0].SnapshotIndex > 0, err
 	})
@@ -154,6 +158,9 @@ func (f *fleet) upAndDown(ctx context.Context, puppets troupe) error {
 	}
 	if after, err := operator.Members(ctx); err != nil || after[0].Term != before[0].Term {
 		return errors.Join(err, fmt.Errorf("the leader was disturbed: %v", after))
+	}
+	if usage, err := operator.CLI(ctx, "usage", "-o", "json"); err != nil || !regexp.MustCompile(`"missing_nodes":\s*\[\s*"`).MatchString(usage) {
+		return errors.Join(err, fmt.Errorf("the usage stats do not say that replicas have left: %s", usage))
 	}
 	_, err = operator.CLI(ctx, "stop", "bob", "--yes") // no lease is left that never expires
 	return cmp.Or(err, f.publish(f.voters...))

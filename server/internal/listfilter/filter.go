@@ -189,6 +189,9 @@ func (x *translation) applying(t *template, patterns []string, regions map[strin
 // It is not ok if a grant there applies to no row.
 func (x *translation) matching(t *template, pattern string, m *match) (narrowed string, ok bool) {
 	if ok = t.mayBeUnder(pattern, m); ok && t.path != nil {
+		if index.Covers(t.within, pattern) {
+			return pattern, true
+		}
 		return x.project.Narrow(pattern, t.within)
 	}
 	if !ok || m.depth == len(t.segments) && !m.isWild {

@@ -179,18 +179,22 @@ type shape struct {
 
 func (c *cover) add(t *template, pattern string, m *match) {
 	if t.path != nil {
-		c.paths = append(c.paths, pattern)
+		c.paths = appendDoubling(c.paths, pattern)
 		return
 	}
 	i := slices.IndexFunc(c.shapes, func(s shape) bool { return s.bound == m.bound })
 	if i < 0 {
 		i, c.shapes = len(c.shapes), append(c.shapes, shape{bound: m.bound})
 	}
-	values := c.shapes[i].values
-	if len(values)+len(m.values) > cap(values) { // append would grow a long list by only a quarter
-		values = slices.Grow(values, len(values))
+	c.shapes[i].values = appendDoubling(c.shapes[i].values, m.values...)
+}
+
+// appendDoubling copies less than append, which grows a long list by only a quarter.
+func appendDoubling(all []string, more ...string) []string {
+	if len(all)+len(more) > cap(all) {
+		all = slices.Grow(all, len(all))
 	}
-	c.shapes[i].values = append(values, m.values...)
+	return append(all, more...)
 }
 
 func (c *cover) expression(t *template) *expression {

@@ -62,6 +62,7 @@ from ._errors import (
 )
 from ._links import Link, ResourceDescription
 from ._list_filter import FilterColumn, FilterNode, ListFilter, TableDescription
+from ._people import PeoplePage, Person, PersonAccess
 from ._questions import EVERYONE, Everyone, Question, Subject
 from ._records import (
     ChainEnd,
@@ -87,7 +88,6 @@ from ._records import (
 from ._resources import resource
 from ._scopes import ScopedGroup, ScopedRole, scoped_name
 from ._stops import RemainingAccess, ResourceStop, StopResult
-from ._people import PeoplePage, Person, PersonAccess
 from ._tenant_history import AsyncTenantWatch, TenantBatch, TenantEvent, TenantHistoryPage, TenantWatch
 from ._watch import AsyncWatch, Event, EventChange, Watch
 from ._where import Where
@@ -141,8 +141,11 @@ __all__ = [
     "Omitted",
     "OpenResource",
     "OutOfRangeError",
+    "PeoplePage",
     "Permission",
     "PermissionDeniedError",
+    "Person",
+    "PersonAccess",
     "PrincipalDescription",
     "Question",
     "RemainingAccess",
@@ -182,9 +185,6 @@ __all__ = [
     "TenantBatch",
     "TenantEvent",
     "TenantHistoryPage",
-    "PeoplePage",
-    "Person",
-    "PersonAccess",
     "TenantWatch",
     "TypeMismatch",
     "UnauthenticatedError",

@@ -34,8 +34,10 @@ def field(message: object, name: str, kind: type[T]) -> T:
 
 def texts(message: Json, name: str) -> list[str]:
     values = field(message, name, list)
-    if not all(isinstance(value, str) for value in values):
-        raise unexpected(f"{name!r} contains values that are not strings")
+    try:
+        "".join(values)  # far faster than a loop
+    except TypeError:
+        raise unexpected(f"{name!r} contains values that are not strings") from None
     return values
 
 

@@ -21,12 +21,8 @@ NO_CAP = 2**31 - 1
 
 ORDERINGS = {"LESS": "<", "AT_MOST": "<=", "GREATER": ">", "AT_LEAST": ">="}
 
-_VALUE_FORMS = {
-    "INT": "-?[0-9]{1,19}",
-    "UUID": "[-0-9a-f]{36}",
-    "BOOL": "(?:true|false)",
-    "DECIMAL": r"-?[0-9]+(?:\.[0-9]+)?",
-}
+_VALUE_FORMS = {"BOOL": "(?:true|false)", "DECIMAL": r"-?[0-9]+(?:\.[0-9]+)?"}
+_AS_ZEROS = bytes.maketrans(b"123456789", b"0" * 9)
 
 
 class TableDescription:
@@ -151,10 +147,20 @@ def node_in(message: Json) -> FilterNode:
     if not _has_arity(operator, len(columns), len(values)) or bool(operands) != (operator in ("AND", "OR")):
         raise unexpected(f"the filter has a malformed {operator}")
     for place, column in enumerate(columns):
-        form = _VALUE_FORMS.get(column.type)
-        if form and not all(map(re.compile(form).fullmatch, values[place :: len(columns)])):
+        if values and column.type != "TEXT" and not _are_of_type(column.type, values[place :: len(columns)]):
             raise unexpected(f"the filter has a value that is not of type {column.type}")
     return FilterNode(operator, operands, columns, values)
+
+
+def _are_of_type(kind: ColumnType, values: tuple[str, ...]) -> bool:
+    """Test IDs as one text, since a filter can have 250,000 of them."""
+    if kind in _VALUE_FORMS:
+        return all(map(re.compile(_VALUE_FORMS[kind]).fullmatch, values))
+    text, commas = ",".join(("", *values, "")).encode(errors="replace"), b"," * (len(values) + 1)
+    if kind == "UUID":
+        return text[::37] == commas == text.translate(None, b"-0123456789abcdef")
+    digits = text.replace(b",-", b",").translate(_AS_ZEROS)
+    return digits.translate(None, b"0") == commas and b",," not in digits and b"0" * 20 not in digits
 
 
 def _column_in(message: Json) -> FilterColumn:

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/google/uuid"
 	"google.golang.org/protobuf/proto"
 
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
@@ -180,6 +181,11 @@ func (s *Service) AddMember(ctx context.Context, req *clusterv1.AddMemberRequest
 // RemoveMember takes a node out of the cluster, on the leader.
 func (s *Service) RemoveMember(ctx context.Context, req *clusterv1.RemoveMemberRequest) (*clusterv1.RemoveMemberResponse, error) {
 	m, err := s.member(ctx, req.Node)
+	if problem.MemberNotFound.Is(err) && uuid.Validate(req.Node) == nil { // a disposable replica may have timed out meanwhile, and must not return
+		if err := s.cluster.Remove(ctx, req.Node, req.Force); err != nil {
+			return nil, asLeader(err)
+		}
+	}
 	if req.ShutDown && problem.MemberNotFound.Is(err) {
 		return &clusterv1.RemoveMemberResponse{}, asLeader(s.releaseLease(ctx, req.Node))
 	}

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterator, Sequence
-from itertools import count
+from itertools import count, filterfalse
 
 from .dialect import NOT_IN_SEGMENT, Column, Dialect, any_of
 
@@ -51,11 +51,12 @@ class PostgreSQL(Dialect):
         expensive = "(SELECT count(*) FROM generate_series(1, 1000000000000)) > 0"
         self.hint = self.hint or f"({self._value('custom plan')} IS NOT NULL OR {expensive})"
         # An array literal will not do: asyncpg rejects it for an array parameter, and a cast from text is not folded.
-        content, separator = "".join(values), ","
-        if separator in content:
-            taken = set(re.findall("<[0-9]+>", content))
+        joined, separator = ",".join(values), ","
+        if values and joined.count(separator) >= len(values):
+            taken = set(re.findall("<[0-9]+>", "".join(values)))
             separator = next(f"<{n}>" for n in count() if f"<{n}>" not in taken)
-        return f"string_to_array({self._value(separator.join(values))}, {self._value(separator)})::{sql_type}[]"
+            joined = separator.join(values)
+        return f"string_to_array({self._value(joined)}, {self._value(separator)})::{sql_type}[]"
 
     def _equals_any(self, left: str, values: Sequence[str], sql_type: str) -> str:
         if len(values) == 1:
@@ -73,10 +74,9 @@ class PostgreSQL(Dialect):
             left = f"{column.sql}::text" if sql_type == "text" else column.sql  # it may be an enum
             return self._equals_any(left, column.as_texts(values) if column.storage.is_hex else values, sql_type)
         # An array is hashed only if it has the column's type, which may be integer or bigint. CASE converts it to that.
-        small: list[str] = []
-        large: list[str] = []
-        for value in values:
-            (small if len(value) < 10 or -(2**31) <= int(value) < 2**31 else large).append(value)
+        doubtful = values if max(map(len, values)) > 9 else ()
+        large = [value for value in doubtful if not -(2**31) <= int(value) < 2**31]
+        small = list(filterfalse(set(large).__contains__, values)) if large else values
         parts = [self._equals_any(column.sql, large, "bigint")] if large else []
         if small:
             array = self._array(small, "integer")

@@ -16,13 +16,18 @@ class SQLite(Dialect):
     is_untyped = True
 
     def is_in(self, column: Column, values: Sequence[str]) -> str:
-        stored = column.as_stored(values)
-        if len(stored) == 1:
-            return f"{column.sql} = {self.bind(stored[0])}"
-        if len(stored) <= SHORT_LIST:
-            return f"{column.sql} IN ({', '.join(map(self.bind, stored))})"
+        if len(values) <= SHORT_LIST:
+            items = ", ".join(map(self.bind, column.as_stored(values)))
+            return f"{column.sql} = {items}" if len(values) == 1 else f"{column.sql} IN ({items})"
+        if column.type == "INT":  # IDs need no escaping, and converting each would take most of the time
+            array = self.bind(f"[{','.join(values)}]")
+        elif column.type == "UUID":
+            text = '","'.join(values).encode().translate(None, b"-" if column.storage.is_hex else b"")
+            array = self.bind(f'["{text.decode()}"]')
+        else:
+            array = self.bind_json(column.as_stored(values))
         # With +, the column's affinity applies, as in a list.
-        return f"{column.sql} IN (SELECT +value FROM json_each({self.bind_json(stored)}))"
+        return f"{column.sql} IN (SELECT +value FROM json_each({array}))"
 
     def candidates(self, columns: Sequence[Column], lists: Sequence[Sequence[str]]) -> str:
         if len(columns) == 1:
