@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
@@ -148,41 +150,45 @@ func TestTenantsByDisplayName(t *testing.T) {
 	}
 }
 
-// BenchmarkListPeople reads the first 100 people of a tenant. Everyone has a UUID, a name, a team and a grant, and a fifth expire.
+// BenchmarkListPeople reads the first 100 people of a tenant, in three projects in turn. Everyone has a UUID, a name, a team and a grant,
+// and a fifth expire.
 func BenchmarkListPeople(b *testing.B) {
+	pages, took := map[string]func() int{}, map[string]time.Duration{}
 	for _, size := range []struct{ tenants, members int }{{100, 100}, {100_000, 100}, {100, 50_000}} {
-		b.Run(fmt.Sprintf("tenants=%d/members=%d", size.tenants, size.members), func(b *testing.B) {
-			n := newNode(b).ready()
-			scope, load, role, tenant := n.scope(), &bulkLoad{node: n}, seed.NewID(), ""
-			load.add(&fsm.PutRole{Scope: scope, ID: role, Name: "member"}, 0)
-			for left := size.tenants; left > 0; left-- {
-				members := 3
-				if tenant = "/ws/" + seed.NewID().String(); left == 1 {
-					members = size.members
-				}
-				for i := range members {
-					user, team := "user:"+seed.NewID().String(), fmt.Sprintf("group:%d@%s", i/50, tenant)
-					if i%50 == 0 {
-						load.add(&fsm.PutScopedGroup{Scope: scope, Name: team}, 0)
-						load.add(&fsm.PutGrant{Scope: scope, Principal: team, URI: tenant + "/team/" + seed.NewID().String(), Roles: []fsm.ID{role}}, 0)
-					}
-					load.add(&fsm.SetPrincipalName{Scope: scope, Principal: user, Name: fmt.Sprint("Dana ", i)}, 0)
-					load.add(&fsm.AddMembers{Scope: scope, Group: team, Members: []string{user}}, everyFifthExpires(i))
-					load.add(&fsm.PutGrant{Scope: scope, Principal: user, URI: tenant, Roles: []fsm.ID{role}}, everyFifthExpires(i))
-				}
+		n := newNode(b).ready()
+		scope, load, role, tenant := n.scope(), &bulkLoad{node: n}, seed.NewID(), ""
+		load.add(&fsm.PutRole{Scope: scope, ID: role, Name: "member"}, 0)
+		for left := size.tenants; left > 0; left-- {
+			members := 3
+			if tenant = "/ws/" + seed.NewID().String(); left == 1 {
+				members = size.members
 			}
-			load.apply()
-			api := n.localClient()
-			for _, search := range []string{"", "Dana 77"} {
-				b.Run("search="+search, func(b *testing.B) {
-					req := &accessv1.ListPeopleRequest{ProjectName: project, ResourceUri: tenant, Search: search, Pagination: &paginationv1.PaginationRequest{Limit: new(int32(100))}}
-					for b.Loop() {
-						if got := len(api.respond(req).(*accessv1.ListPeopleResponse).People); got == 0 || search == "" && got != 100 {
-							b.Fatalf("got %d people", got)
-						}
-					}
-				})
+			for i := range members {
+				user, team := "user:"+seed.NewID().String(), fmt.Sprintf("group:%d@%s", i/50, tenant)
+				if i%50 == 0 {
+					load.add(&fsm.PutScopedGroup{Scope: scope, Name: team}, 0)
+					load.add(&fsm.PutGrant{Scope: scope, Principal: team, URI: tenant + "/team/" + seed.NewID().String(), Roles: []fsm.ID{role}}, 0)
+				}
+				load.add(&fsm.SetPrincipalName{Scope: scope, Principal: user, Name: fmt.Sprint("Dana ", i)}, 0)
+				load.add(&fsm.AddMembers{Scope: scope, Group: team, Members: []string{user}}, everyFifthExpires(i))
+				load.add(&fsm.PutGrant{Scope: scope, Principal: user, URI: tenant, Roles: []fsm.ID{role}}, everyFifthExpires(i))
 			}
-		})
+		}
+		load.apply()
+		api := n.localClient()
+		req := &accessv1.ListPeopleRequest{ProjectName: project, ResourceUri: tenant, Pagination: &paginationv1.PaginationRequest{Limit: new(int32(100))}}
+		pages[fmt.Sprintf("ms/%d-tenants-%d-members", size.tenants, size.members)] = func() int { return len(api.respond(req).(*accessv1.ListPeopleResponse).People) }
+	}
+	for runtime.GC(); b.Loop(); {
+		for unit, page := range pages {
+			began := time.Now()
+			if got := page(); got != 100 {
+				b.Fatalf("got %d people", got)
+			}
+			took[unit] += time.Since(began)
+		}
+	}
+	for unit, total := range took {
+		b.ReportMetric(1000*total.Seconds()/float64(b.N), unit)
 	}
 }

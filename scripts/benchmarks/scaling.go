@@ -49,7 +49,7 @@ func capCPU(pid int) (remove func(), err error) {
 
 // measureScaling has the Go SDK spread batches of checks over more and more replicas.
 func measureScaling(ctx context.Context, s settings) error {
-	const most, callersEach, batch = 8, 5, 250
+	const most, batch = 8, 250
 	c, _, err := s.startLoaded(ctx, s.remit, replicaKey)
 	if err != nil {
 		return err
@@ -64,32 +64,47 @@ func measureScaling(ctx context.Context, s settings) error {
 		batches[i%len(batches)] = append(batches[i%len(batches)], remit.Question{Subject: remit.Principal(principal), Permission: permission, Resource: uri + "/document"})
 	}
 	var rows []*row
-	var addresses []string
 	for i, n := range c.nodes[1:] {
+		// A new heap is slow until its pages are mapped, and one slow replica holds back a client that takes turns.
+		if _, err := checkOn(ctx, c.nodes[i+1:i+2], batches, s.slice*3/2); err != nil {
+			return err
+		}
 		remove, err := capCPU(n.Cmd.Process.Pid)
 		defer func() { n.Kill(); remove() }()
 		if err != nil {
 			return err
 		}
-		addresses = append(addresses, n.GRPC)
-		client, err := remit.New(remit.Config{Addresses: slices.Clone(addresses), Key: n.Key, Project: project})
-		if err != nil {
-			return err
-		}
-		defer client.Close()
+		serving := &cluster{nodes: c.nodes[1 : i+2]}
 		rows = append(rows, &row{name: fmt.Sprint("replicas: ", i+1), measure: func(ctx context.Context) (metrics, error) {
-			before, started := c.leader.CPU(), time.Now()
-			result, err := harness.Load{Callers: callersEach * (i + 1), During: s.slice}.Run(ctx, func(ctx context.Context, caller, i int) error {
-				allowed, err := client.CheckMany(ctx, batches[(caller+i)%len(batches)])
-				if slices.Contains(allowed, false) {
-					return errors.New("a check was denied")
-				}
-				return err
-			})
-			return metrics{{"checks/s", result.Rate * batch}, {"leader, % of a core", 100 * (c.leader.CPU() - before).Seconds() / time.Since(started).Seconds()}}, err
+			leader, replicas, started := c.leader.CPU(), serving.cpu(), time.Now()
+			rate, err := checkOn(ctx, serving.nodes, batches, s.slice)
+			percent := func(used time.Duration) float64 { return 100 * used.Seconds() / time.Since(started).Seconds() }
+			return metrics{{"checks/s", rate}, {"replicas, % of a core", percent(serving.cpu() - replicas)}, {"leader", percent(c.leader.CPU() - leader)}}, err
 		}})
 	}
-	return compare(ctx, 1, s.rounds, comparedWithFirst(rows))
+	return compare(ctx, 0, s.rounds, comparedWithFirst(rows))
+}
+
+// checkOn returns the checks per second of one SDK client that knows these nodes.
+func checkOn(ctx context.Context, nodes []*harness.Node, batches [][]remit.Question, during time.Duration) (float64, error) {
+	const callersEach = 5
+	config := remit.Config{Key: nodes[0].Key, Project: project}
+	for _, n := range nodes {
+		config.Addresses = append(config.Addresses, n.GRPC)
+	}
+	client, err := remit.New(config)
+	if err != nil {
+		return 0, err
+	}
+	defer client.Close()
+	result, err := harness.Load{Callers: callersEach * len(nodes), During: during}.Run(ctx, func(ctx context.Context, caller, i int) error {
+		allowed, err := client.CheckMany(ctx, batches[(caller+i)%len(batches)])
+		if slices.Contains(allowed, false) {
+			return errors.New("a check was denied")
+		}
+		return err
+	})
+	return result.Rate * float64(len(batches[0])), err
 }
 
 // measureFanOut measures the leader's CPU time for writes that are too far apart to share a request. Permanent replicas are the baseline.
@@ -120,8 +135,10 @@ func (s settings) fanOutRow(count int, kind string) *row {
 		idle := (c.leader.CPU() - before).Seconds() / s.slice.Seconds()
 
 		var delays harness.Latencies
+		tick := time.Tick(time.Second / 20)
 		before, started, replica := c.leader.CPU(), time.Now(), c.nodes[count]
-		_, err = harness.Load{During: 2 * s.slice, Pause: 50 * time.Millisecond}.Run(ctx, func(ctx context.Context, caller, i int) error {
+		_, err = harness.Load{During: 2 * s.slice}.Run(ctx, func(ctx context.Context, caller, i int) error {
+			<-tick
 			sent := time.Now()
 			if _, err := grant(ctx, c.leader, caller, i); err != nil {
 				return err
@@ -130,9 +147,9 @@ func (s settings) fanOutRow(count int, kind string) *row {
 			principal, uri := granted(caller, i)
 			return harness.Retry(ctx, harness.Timeout, 2*time.Millisecond, "the replica lacks a write", func() error { return replica.Check(ctx, replica.CheckRequest(principal, uri)) })
 		})
-		used := (c.leader.CPU() - before).Seconds() - idle*time.Since(started).Seconds()
 		return metrics{
-			{"idle, % of a core", 100 * idle}, {"CPU ms per write", 1000 * used / float64(len(delays))},
+			{"idle, % of a core", 100 * idle}, {"with writes", 100 * (c.leader.CPU() - before).Seconds() / time.Since(started).Seconds()},
+			{"writes/s", float64(len(delays)) / time.Since(started).Seconds()},
 			{"ms until a replica has it", milliseconds(delays.Sorted().At(0.5))},
 		}, err
 	}}

@@ -288,18 +288,13 @@ func (p *Project) RolesGiving(uri string, wanted *Permission) iter.Seq[*Role] {
 	}
 }
 
-// GranteesIn yields the principal of each grant on the canonical URI or below it that holds anything.
-func (p *Project) GranteesIn(uri string) iter.Seq[string] {
+// GranteesIn yields the principal of each grant on the canonical URI or below it that holds anything. It reads only the grants of
+// wanted principals.
+func (p *Project) GranteesIn(uri string, isWanted func(principal string) bool) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		holds := map[string]bool{} // by value, of which a tenant has few
-		for g := range p.grantsWithin(uri) {
-			if IsGroup(g.Principal) && p.isDeletedGroup(g.Principal) {
-				continue
-			}
-			if !holds[g.Value] {
-				holds[g.Value] = p.StoredGrant(g.Principal, g.Pattern, nil).HoldsAnything()
-			}
-			if holds[g.Value] && !yield(g.Principal) {
+		for pattern, principal := range p.grants.Within(uri) {
+			holds := isWanted(principal) && !p.isDeletedGroup(principal) && p.budget.Spend(HoldingSteps) && p.StoredGrant(principal, pattern, nil).HoldsAnything()
+			if !p.budget.Spend(1) || holds && !yield(principal) {
 				return
 			}
 		}

@@ -50,12 +50,19 @@ func scaleOut(ctx context.Context, dir string, kinds []kind) error {
 	}
 	at := func(host, address string) string { return strings.Replace(address, "127.0.0.1", host, 1) }
 	f, key := &fleet{hosts: filepath.Join(dir, "fleet-hosts")}, harness.NewKey()
+	if _, err := harness.Exec(ctx, "", remit, "cert", "ca", "--dir", dir); err != nil {
+		return err
+	}
+	ca := filepath.Join(dir, "ca.pem")
 	var all harness.Cluster[*harness.Node]
 	for i := range nodes + disposableReplicas {
 		host := fmt.Sprint("127.0.0.", 10+i)
 		n := &harness.Node{
 			Binary: remit, Name: host, Data: filepath.Join(dir, host), Fixed: true, HTTP: at(host, ports.HTTP), GRPC: at(host, ports.GRPC),
-			Env: []string{"REMIT_REPLICA_KEY=" + key},
+			Env: []string{"REMIT_REPLICA_KEY=" + key, "REMIT_TLS_CA=" + ca, "REMIT_TLS_CA_KEY=" + filepath.Join(dir, "ca-key.pem"), "REMIT_TLS_HOSTS=" + nodeName},
+		}
+		if err := n.Trust(ca); err != nil {
+			return err
 		}
 		if all = append(all, n); i < nodes {
 			n.Client, n.Flags = harness.NewClient(rootKey), []string{"--no-rate-limits", "--snapshot-threshold=500", "--snapshot-interval=100ms", "--trailing-logs=100"}
@@ -77,7 +84,7 @@ func scaleOut(ctx context.Context, dir string, kinds []kind) error {
 	}
 	defer puppets.end()
 	if err := puppets.play(func(p *puppet) {
-		p.open(settings{URLs: []string{"http://" + at(nodeName, ports.HTTP)}, Addresses: []string{at(nodeName, ports.GRPC)}, Key: rootKey, Project: harness.Project})
+		p.open(settings{URLs: []string{"https://" + at(nodeName, ports.HTTP)}, Addresses: []string{at(nodeName, ports.GRPC)}, CA: ca, Key: rootKey, Project: harness.Project})
 		p.must(writeOf("grant", p.name))
 	}); err != nil {
 		return err
@@ -100,7 +107,7 @@ func scaleOut(ctx context.Context, dir string, kinds []kind) error {
 
 // fill stores enough for the replicas to need a snapshot.
 func (f *fleet) fill(ctx context.Context, dir string) error {
-	operator, file, rows := node{"REMIT_ADDR=" + f.voters[0].GRPC}, filepath.Join(dir, "grants.csv"), []byte("principal,permission,resource\n")
+	operator, file, rows := node(f.voters[0].ClientEnv()), filepath.Join(dir, "grants.csv"), []byte("principal,permission,resource\n")
 	for range 30_000 {
 		rows = fmt.Appendf(rows, "user:%s,document.write,/ws/%s\n", uuid.New(), uuid.New())
 	}

@@ -132,7 +132,9 @@ func timeLargePage(t *testing.T, d database, client *sdk.Client, name, user, fol
 		}
 		return all, found.Err()
 	}
+	var inQueries, inPages time.Duration
 	page := sdk.Page[document]{Size: 50, Query: func(ctx context.Context, filter sdk.ListFilter, after *document, limit int) ([]document, error) {
+		defer addTime(&inQueries, time.Now())
 		where, args, err := filter.Postgres("$1")
 		if err != nil {
 			return nil, err
@@ -150,6 +152,7 @@ func timeLargePage(t *testing.T, d database, client *sdk.Client, name, user, fol
 	var got, want []document
 	var err error
 	times := medians(func() {
+		defer addTime(&inPages, time.Now())
 		got, err = sdk.ListPage(t.Context(), client, sdk.Principal(user), "read", largeTable, columns, page, options...)
 		must(t, err)
 	}, func() {
@@ -159,5 +162,8 @@ func timeLargePage(t *testing.T, d database, client *sdk.Client, name, user, fol
 	if len(want) != rows || !slices.Equal(got, want) {
 		t.Fatalf("%s: got %v, want %v, with %d rows", name, got, want, rows)
 	}
+	t.Logf("%s: the queries take %d%% of the time", name, 100*inQueries/inPages)
 	printRow(name, times[0], milliseconds(times[1]), max(50*time.Millisecond, 2*times[1]))
 }
+
+func addTime(total *time.Duration, since time.Time) { *total += time.Since(since) }

@@ -95,23 +95,30 @@ func (r *roster) nameOf(principal string) string {
 
 // find returns a window of the people after one whose ID or display name contains a text.
 func (r *roster) find(text, after string) []string {
-	w, match, isRejected := &window[struct{}]{work: r.work, after: after}, r.work.Search(text), map[string]bool{}
+	w, match, isDecided := &window[struct{}]{work: r.work, after: after}, r.work.Search(text), map[string]bool{}
 	var queue []string
 	r.groups = map[string]bool{}
+	isWanted := func(principal string) bool {
+		switch {
+		case fsm.IsGroup(principal):
+			return !r.groups[principal]
+		case principal == fsm.Everyone || principal <= after || w.endsBefore(principal) || isDecided[principal]:
+			return false
+		}
+		isDecided[principal] = text != "" && !match(principal) && !match(r.nameOf(principal))
+		return !isDecided[principal]
+	}
 	add := func(principal string) bool {
 		switch {
-		case principal == fsm.Everyone, r.groups[principal]:
+		case !isWanted(principal):
 		case fsm.IsGroup(principal):
 			r.groups[principal], queue = true, append(queue, principal)
-		case principal <= after || w.endsBefore(principal) || isRejected[principal]:
-		case text == "" || match(principal) || match(r.nameOf(principal)):
-			return w.offer(principal, struct{}{})
 		default:
-			isRejected[principal] = true
+			isDecided[principal] = w.offer(principal, struct{}{})
 		}
 		return r.work.Spend(1)
 	}
-	r.project.GranteesIn(r.tenant)(add)
+	r.project.GranteesIn(r.tenant, isWanted)(add)
 	rpc.Map(r.project.GroupsIn(r.tenant, ""), convert.GroupName)(add)
 	for i := 0; i < len(queue) && r.work.Spend(nameSteps); i++ { // members are sorted, so only a part of each group is read
 		r.project.Members(queue[i], fsm.GroupPrefix)(func(member string) bool { return fsm.IsGroup(member) && add(member) })

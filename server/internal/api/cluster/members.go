@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/google/uuid"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/remit-io/remit/fsm"
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	nodev1 "github.com/remit-io/remit/proto/node/v1"
 	"github.com/remit-io/remit/proto/reason"
@@ -181,7 +181,8 @@ func (s *Service) AddMember(ctx context.Context, req *clusterv1.AddMemberRequest
 // RemoveMember takes a node out of the cluster, on the leader.
 func (s *Service) RemoveMember(ctx context.Context, req *clusterv1.RemoveMemberRequest) (*clusterv1.RemoveMemberResponse, error) {
 	m, err := s.member(ctx, req.Node)
-	if problem.MemberNotFound.Is(err) && uuid.Validate(req.Node) == nil { // a disposable replica may have timed out meanwhile, and must not return
+	// A disposable replica may have timed out meanwhile, and must not return.
+	if _, isID := fsm.ParseID(req.Node); isID && problem.MemberNotFound.Is(err) {
 		if err := s.cluster.Remove(ctx, req.Node, req.Force); err != nil {
 			return nil, asLeader(err)
 		}
