@@ -101,8 +101,8 @@ func (r *roster) find(text, after string) []string {
 	isWanted := func(principal string) bool {
 		switch {
 		case fsm.IsGroup(principal):
-			return !r.groups[principal]
-		case principal == fsm.Everyone || principal <= after || w.endsBefore(principal) || isDecided[principal]:
+			return principal != fsm.Everyone && !r.groups[principal]
+		case principal <= after || w.endsBefore(principal) || isDecided[principal]:
 			return false
 		}
 		isDecided[principal] = text != "" && !match(principal) && !match(r.nameOf(principal))
