@@ -132,9 +132,10 @@ func TestDisposableReplicaReplacesItsKind_Long(t *testing.T) {
 	t.Parallel()
 	c := startScalable(t, 1)
 	leader, permanent := c.leader(), c.add(func(cfg *Config) { cfg.NodeName = "same" })
-	if _, _, err := leader.Add(t.Context(), &clusterv1.AddMemberRequest{Id: permanent.ID(), Replica: true}); err != nil {
-		t.Fatal(err)
-	}
+	clustertest.WaitFor(t, "the permanent replica is added", func() bool {
+		_, _, err := leader.Add(t.Context(), &clusterv1.AddMemberRequest{Id: permanent.ID(), Replica: true, RaftAddress: permanent.RaftAddr()})
+		return err == nil
+	})
 	c.close(permanent)
 	var last *testMember
 	for range 2 {

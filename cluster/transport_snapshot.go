@@ -90,10 +90,11 @@ func (t *raftTransport) awaitTurn(follower raft.Server, term uint64, reader *dis
 func (t *raftTransport) retainWhileLoading(ctx context.Context, id raft.ServerID, request *raft.InstallSnapshotRequest, reader *disk.SnapshotReader,
 	hasFailed *atomic.Bool) {
 	follower, _ := uuid.Parse(string(id))
-	for sleep(ctx, membersInterval) && t.keepsTrying(id, request.Term) && !t.storage.Space.Low() {
-		if is, _ := t.peers.statusOf(ctx, follower); is.GetInstalling() {
+	for seen := time.Now(); sleep(ctx, membersInterval) && t.keepsTrying(id, request.Term) && !t.storage.Space.Low(); {
+		if is, err := t.peers.statusOf(ctx, follower); is.GetInstalling() {
 			reader.KeepAlive()
-		} else if hasFailed.Load() {
+			seen = time.Now()
+		} else if hasFailed.Load() && (err == nil || time.Since(seen) > transportTimeout) { // loading can make it slow to respond
 			if is.GetSnapshotIndex() >= request.LastLogIndex {
 				reader.CatchUp(id)
 			}

@@ -66,8 +66,8 @@ export abstract class Queries {
       if (!hasReason(error, 'STOPPED_RESOURCES')) throw error;
       // Older nodes reject these fields, so they are sent only when they are needed.
       const accepting = { ...fields, accept_stops: true };
-      return this.#holders(resource, { ...accepting, omit_stops_below: true }, options).catch((error: unknown) => {
-        if (!(error instanceof RemitError) || error.code !== 'INVALID_ARGUMENT') throw error;
+      return this.#holders(resource, { ...accepting, omit_stops_below: true }, options).catch((second: unknown) => {
+        if (!(second instanceof RemitError) || second.code !== 'INVALID_ARGUMENT') throw second;
         return this.#holders(resource, accepting, options);
       });
     });
