@@ -127,6 +127,10 @@ func TestUndoLaws_Long(t *testing.T) {
 	length = min(cmp.Or(length, testsize.Of(2, 4)), 4)
 	for _, theme := range lawThemes {
 		t.Run(theme.name, func(t *testing.T) {
+			length := length
+			if theme.name == "renames" { // a swap takes three
+				length = max(length, 3)
+			}
 			search := &lawSearch{length: length, violations: map[string][]string{}}
 			var workers sync.WaitGroup
 			for range min(runtime.GOMAXPROCS(0), length*length/2+1) {

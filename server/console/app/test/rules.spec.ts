@@ -49,7 +49,6 @@ test('a requirement is added, explained, met and cut off', async ({ node, page }
   const { at, change } = await setUp(node, [
     { create_role: { name: 'reader', permissions: ['issue.read'] } },
     { create_role: { name: 'office', permissions: ['issue.visible'] } },
-    { create_group: { name: 'group:sso' } },
     grant('group:sso', '/ws/1', 'issue.read'),
   ]);
   allowError(/status of 404/); // the preview of a name that is still being typed

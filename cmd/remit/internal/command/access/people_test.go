@@ -4,13 +4,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/testing/clitest"
 )
 
 func TestPeople(t *testing.T) {
 	t.Parallel()
 	clitest.StartWithRestrictions(t)
-	clitest.Stage(t, "permission create read", "group create eng@/ws/1 ben", "grant group:eng@/ws/1 --permission read --on /ws/1",
+	clitest.Stage(t, "permission create read", "group create eng ben --scope /ws/1", "grant group:eng@/ws/1 --permission read --on /ws/1",
 		"grant anna --permission read --on /ws/1/a", "grant anna --permission read --on /ws/1/b", "stop ben --on /ws/1 --yes",
 		"resource name /ws/1 Acme", "resource name /ws/2 Twin", "resource name /ws/3 Twin")
 	for tenant, want := range map[string]string{
@@ -23,7 +24,7 @@ func TestPeople(t *testing.T) {
 			t.Errorf("%s: got %+v, want %q", tenant, got, want)
 		}
 	}
-	key := strings.TrimSpace(clitest.Remit(t, "key", "create", "tenant", "--scope", "/ws/1").Stdout)
+	key := strings.TrimSpace(clitest.Says(t, cli.ExitOK, []string{"key", "create", "tenant", "--scope", "/ws/1"}))
 	if got := clitest.Remit(t, "people", "/ws/1", "--key", key); !strings.Contains(got.Stderr, "not allowed to see or search display names") {
 		t.Errorf("with a tenant's key: %+v", got)
 	}
