@@ -137,7 +137,7 @@ func (v *backupVerification) run(cmd *cobra.Command, client clusterv1.ClusterSer
 func (v *backupVerification) checkpoint(
 	ctx context.Context, client clusterv1.ClusterServiceClient,
 ) (own []*continuous.Timeline, current *continuous.Timeline, digests []*clusterv1.MemberDigest, err error) {
-	for deadline := time.Now().Add(v.wait); ; {
+	for deadline, isReached := time.Now().Add(v.wait), false; ; {
 		status, err := client.GetStatus(ctx, &clusterv1.GetStatusRequest{})
 		if err != nil {
 			return nil, nil, nil, cli.AddHint(err, "to verify the backup without a cluster, add --offline")
@@ -159,8 +159,10 @@ func (v *backupVerification) checkpoint(
 			end, err := own[i].End(ctx)
 			if err != nil {
 				return nil, nil, nil, unreadableBackup(v.store, err)
-			} else if end >= v.Revision {
+			} else if end >= v.Revision && isReached {
 				return own, own[i], digests, nil
+			} else if isReached = end >= v.Revision; isReached {
+				continue // that log may follow a snapshot that is newer than the list
 			}
 			late = fmt.Sprintf("the backup ends at revision %d, and has not reached the cluster's revision %d within %s", end, v.Revision, v.wait)
 		}
