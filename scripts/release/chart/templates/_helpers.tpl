@@ -121,8 +121,10 @@ capabilities: {drop: [ALL]}
 {{- define "remit.kindSelector" -}}
 matchLabels:
   {{- include "remit.selector" .root | nindent 2 }}
+{{- if include "remit.readName" .root }}
 matchExpressions:
   - {key: remit.io/read-replica, operator: {{ ternary "Exists" "DoesNotExist" .read }}}
+{{- end }}
 {{- end }}
 
 {{/* How many pods of a StatefulSet get a certificate from cert-manager. The argument says whether they are read replicas. */}}

@@ -89,21 +89,27 @@ spec:
             # Not the DNS name, which can still resolve to the previous pod's address.
             - {name: REMIT_ADVERTISE_ADDR, value: $(POD_IP)}
             - {name: REMIT_JOIN, value: "{{ $name }}-nodes.$(POD_NAMESPACE).{{ include "remit.svc" . }}:7603"}
+            {{- if not $read }}
+            - name: REMIT_BOOTSTRAP_EXPECT
+              valueFrom: {configMapKeyRef: {name: {{ $name }}-start, key: bootstrap-expect}}
+            {{- end }}
             - {name: REMIT_DATA_DIR, value: /var/lib/remit/data}
             - {name: REMIT_HTTP_ADDR, value: ":7600"}
             - {name: REMIT_GRPC_ADDR, value: ":7601"}
             - {name: REMIT_RAFT_ADDR, value: ":7602"}
             - {name: REMIT_GOSSIP_ADDR, value: ":7603"}
             - {name: REMIT_METRICS_ADDR, value: ":7604"}
+            {{- if not $read }}
+            - {name: REMIT_ROOT_KEY_FILE, value: /etc/remit/secret/root-key}
+            {{- end }}
             - {name: REMIT_GOSSIP_KEY_FILE, value: /etc/remit/secret/gossip-key}
+            {{- if $readName }}
             # The same pods need both keys, so a second secret would protect nothing.
             - {name: REMIT_REPLICA_KEY_FILE, value: /etc/remit/secret/gossip-key}
+            {{- end }}
             {{- if $read }}
             - {name: REMIT_DISPOSABLE, value: "true"}
             {{- else }}
-            - name: REMIT_BOOTSTRAP_EXPECT
-              valueFrom: {configMapKeyRef: {name: {{ $name }}-start, key: bootstrap-expect}}
-            - {name: REMIT_ROOT_KEY_FILE, value: /etc/remit/secret/root-key}
             - {name: REMIT_JOIN_KEY_FILE, value: /etc/remit/secret/root-key}
             - {name: REMIT_KEY_FILE, value: /etc/remit/secret/root-key} # for kubectl exec … remit members
             {{- end }}
