@@ -90,7 +90,7 @@ func (t trial) playCases(ctx context.Context, n *tlsNode, kinds []kind) error {
 				p.must(command{Op: "apply", Changes: some})
 			}
 			atNode := c.play(p, "the node")
-			if !c.NodeOnly || p.name == "go" {
+			if !c.NodeOnly && !p.small || p.name == "go" {
 				p.must(command{Op: "double", Changes: c.Given})
 				c.compare(p, "the double", c.play(p, "the double"), "the node", atNode)
 			}

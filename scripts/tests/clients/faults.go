@@ -249,6 +249,9 @@ func (e *entrance) warm(p *puppet, ask command) {
 
 // withCache opens a client with a cache and a key without rights, behind gates of its own.
 func (c *cluster) withCache(p *puppet, bound, timeout time.Duration, play func(e *entrance, key string)) {
+	if p.small {
+		return
+	}
 	e, err := c.open()
 	if err != nil {
 		p.fail("%w", err)

@@ -42,6 +42,7 @@ var clients = []client{
 	{"remit", map[string]string{"git": "git"}, nil},
 	{"remit-python", map[string]string{"python3": "Python 3.10 or newer"}, nil},
 	{"remit-typescript", map[string]string{"node": "Node.js 20 or newer", "npm": "npm, which comes with Node.js"}, nil},
+	{"remit-java", map[string]string{"javac": "a JDK, 17 or newer", "mvn": "Maven 3.8 or newer"}, nil},
 	{permio, map[string]string{"python3": "Python 3.10 or newer"}, nil},
 	{"mcp", map[string]string{"python3": "Python 3.10 or newer"}, (*cluster).guardTools},
 }

@@ -20,6 +20,8 @@ var puppets = map[string][]kind{
 		{name: "python", folder: "clients/remit-python", command: []string{".venv/bin/python", "tests/puppet.py"}},
 		{name: "python-async", folder: "clients/remit-python", command: []string{".venv/bin/python", "tests/puppet.py", "--async"}},
 	},
+	"remit-java": {{name: "java", folder: "clients/remit-java/tests", small: true,
+		command: []string{"./run", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "io.remit.tests.Puppet"}}},
 	"remit-typescript": {
 		{name: "typescript", folder: "clients/remit-typescript", command: []string{"node", "build/test/puppet.js"}},
 		{name: "typescript-fetch", folder: "clients/remit-typescript", command: []string{"node", "build/test/puppet.js", "--fetch"}, plain: true},

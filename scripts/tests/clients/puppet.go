@@ -210,6 +210,7 @@ type kind struct {
 	folder  string
 	command []string
 	plain   bool // it takes neither an authority for TLS, nor all addresses of a name
+	small   bool // it has no double and no cache, and leaves some commands to the generated stubs
 }
 
 // A puppet is a process. Its first error stays, and ends all further commands: so a script can look at it in the end.

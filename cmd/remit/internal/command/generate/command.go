@@ -14,10 +14,10 @@ import (
 )
 
 type options struct {
-	policies  []string
-	check     bool
-	camelCase bool
-	goPackage string
+	policies    []string
+	check       bool
+	camelCase   bool
+	packageName string
 }
 
 // NewCommand returns remit generate.
@@ -28,19 +28,20 @@ func NewCommand() *cobra.Command {
 		SuggestFor: []string{"codegen"},
 		Short:      "Write typed code for the resource types in a policy file, offline",
 		Long: `Writes a file with the resource types of a policy file, for the SDK of the language that the file's
-extension selects: .ts, .py or .go. Your application passes its rows to these types for checks and
-list filters. A misspelt permission or a missing column is then a compile error. The file also has the
-names of the roles.
+extension selects: .ts, .py, .go or .java. Your application passes its rows to these types for checks
+and list filters. A misspelt permission or a missing column is then a compile error. The file also has
+the names of the roles.
 
 It needs no node or API key, and never replaces a file that it did not generate.
 
 The exit code is 0 on success, 1 if --check finds that the file is not current, and 2 on an error.`,
 		Example: `  remit generate -f policy.yaml src/resource-types.ts --camel-case
   remit generate -f policy.yaml app/resource_types.py
+  remit generate -f policy.yaml src/main/java/com/example/Types.java
   remit generate -f policy.yaml internal/authz/types.go --check`,
 		Args: cli.ExactArgs("FILE"),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			return []string{"ts", "py", "go"}, cobra.ShellCompDirectiveFilterFileExt
+			return []string{"ts", "py", "go", "java"}, cobra.ShellCompDirectiveFilterFileExt
 		},
 		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) },
 	}
@@ -49,7 +50,7 @@ The exit code is 0 on success, 1 if --check finds that the file is not current, 
 	cli.MarkFiles(flags, "file")
 	flags.BoolVar(&o.check, "check", false, "write nothing, and fail unless the file is current")
 	flags.BoolVar(&o.camelCase, "camel-case", false, "TypeScript: name the column team_id as teamId, in rows and in list filters")
-	flags.StringVar(&o.goPackage, "package", "", "Go: the package `name` (default: that of the directory's other files, or else the directory's name)")
+	flags.StringVar(&o.packageName, "package", "", "Go, Java: the package `name` (default: from the directory's path or, in Go, its other files)")
 	return cmd
 }
 
@@ -68,7 +69,7 @@ func (o *options) run(cmd *cobra.Command, path string) error {
 	if schema == nil {
 		return &cli.Failure{Message: "the policy declares no resource types", Hint: `add a section such as: types: {doc: "/doc/{id:int}"}`}
 	}
-	text, err := render(schema)
+	text, err := render(schema, roles)
 	if err != nil {
 		return err
 	}
@@ -91,21 +92,25 @@ func (o *options) run(cmd *cobra.Command, path string) error {
 }
 
 // renderer chooses the language.
-func (o *options) renderer(path string) (func(*fsm.Schema) (string, error), error) {
+func (o *options) renderer(path string) (func(s *fsm.Schema, roles []string) (string, error), error) {
 	extension := filepath.Ext(path)
 	isTypeScript := extension == ".ts" || extension == ".mts" || extension == ".cts"
+	hasPackage := extension == ".go" || extension == ".java"
 	switch {
-	case !isTypeScript && extension != ".py" && extension != ".go":
-		return nil, cli.Usagef("cannot tell the language of %s: use a name that ends in .ts, .py or .go", cli.Name(path))
+	case !isTypeScript && extension != ".py" && !hasPackage:
+		return nil, cli.Usagef("cannot tell the language of %s: use a name that ends in .ts, .py, .go or .java", cli.Name(path))
 	case o.camelCase && !isTypeScript:
 		return nil, cli.Usagef("--camel-case is only for TypeScript: omit it")
-	case o.goPackage != "" && extension != ".go":
-		return nil, cli.Usagef("--package is only for Go: omit it")
+	case o.packageName != "" && !hasPackage:
+		return nil, cli.Usagef("--package is only for Go and Java: omit it")
 	case isTypeScript:
-		return func(s *fsm.Schema) (string, error) { return renderTypeScript(s, o.camelCase) }, nil
+		return func(s *fsm.Schema, _ []string) (string, error) { return renderTypeScript(s, o.camelCase) }, nil
 	case extension == ".py":
-		return renderPython, nil
+		return func(s *fsm.Schema, _ []string) (string, error) { return renderPython(s) }, nil
+	case extension == ".java":
+		name, class, err := javaNamesOf(path, o.packageName)
+		return func(s *fsm.Schema, roles []string) (string, error) { return renderJava(s, roles, name, class) }, err
 	}
-	name, err := goPackageOf(path, o.goPackage)
-	return func(s *fsm.Schema) (string, error) { return renderGo(s, name) }, err
+	name, err := goPackageOf(path, o.packageName)
+	return func(s *fsm.Schema, _ []string) (string, error) { return renderGo(s, name) }, err
 }

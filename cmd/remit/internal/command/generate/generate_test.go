@@ -54,12 +54,13 @@ func TestFilesOfTheSDKs(t *testing.T) {
 		{clients + "remit/internal/integration/authz/types.go"},
 		{clients + "remit-python/tests/resource_types.py"},
 		{clients + "remit-typescript/test/support/resource-types.ts", "--camel-case"},
+		{clients + "remit-java/tests/src/test/java/io/remit/tests/Types.java"},
 	} {
 		clitest.Succeeds(t, append([]string{"generate", "-f", policy, fmt.Sprint("--check=", !*update)}, args...)...)
 	}
 }
 
-// TestRows holds the cases of the Python and TypeScript SDKs to the reference, which the Go SDK calls.
+// TestRows holds the cases of the other SDKs to the reference, which the Go SDK calls.
 func TestRows(t *testing.T) {
 	var cases []struct {
 		Type, Path, Invalid string
@@ -199,7 +200,15 @@ func TestNames(t *testing.T) {
 		{`types: {a: /a}`, "a.go --package func", 2, "not a valid name"},
 		{`types: {a: /a}`, "a.py --package a", 2, "only for Go"},
 		{`types: {a: /a}`, "a.py --camel-case", 2, "only for TypeScript"},
-		{`types: {a: /a}`, "a.rs", 2, "ends in .ts, .py or .go"},
+		{`types: {a: /a}`, "a.rs", 2, "ends in .ts, .py, .go or .java"},
+		{`types: {a: /a}`, "src/main/java/com/java/app/Types.java", 0, "package com.java.app;"},
+		{`types: {a: /a}`, "src/main/java/Types.java", 2, "specify one with --package"},
+		{`types: {a: /a}`, "Types.java --package com.new", 2, "not a valid name"},
+		{`types: {a: /a}`, "my-types.java --package app", 2, "a file name such as Types.java"},
+		{`types: {a: /a}`, "Permission.java --package app", 2, "a file name such as Types.java"},
+		{`types: {a: /a}`, "ARow.java --package app", 2, "the file and the type a are both named ARow in Java"},
+		{`types: {a: "/a/{class}"}`, "Types.java --package app", 2, "cannot be used in Java"},
+		{`types: {a: {path: /a, permissions: [read]}, a_read: /b}`, "Types.java --package app", 2, "are both named A_READ in Java"},
 		{``, "a.ts", 2, "declares no resource types"},
 	} {
 		dir, args := t.TempDir(), strings.Fields(c.args)

@@ -156,11 +156,7 @@ func (s golang) permissions(t *fsm.ResourceType, name string) (variables []strin
 	}
 	s.line("\n// The permissions of the type %s.\nvar (", t.Name)
 	for _, permission := range t.Permissions {
-		short := permission
-		if i := strings.IndexAny(permission, ".:"); i >= 0 && permission[:i] == t.Name {
-			short = permission[i:]
-		}
-		variable := s.declare("", name+goName(short), fmt.Sprintf("the permission %s of the type %s", permission, t.Name))
+		variable := s.declare("", name+goName(withoutType(t, permission)), aboutPermission(t, permission))
 		s.line("%s = %sPermission{%q}", variable, name, permission)
 		variables = append(variables, variable)
 	}

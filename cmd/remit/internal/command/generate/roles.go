@@ -19,6 +19,7 @@ func renderRoles(extension string, roles []string, types string) string {
 		}
 	case ".go":
 		s.goRoles(roles, types)
+	case ".java": // its class has them
 	default:
 		s.list("\nexport const roleNames = [", "  ", cli.Map(roles, typeScriptString), "] as const;\nexport type RoleName = (typeof roleNames)[number];")
 	}
@@ -27,11 +28,7 @@ func renderRoles(extension string, roles []string, types string) string {
 
 // goRoles writes the fields of one variable, which cannot collide with the constants that an application has for its roles.
 func (s *source) goRoles(roles []string, types string) {
-	counts, width := map[string]int{}, 0
-	for _, role := range roles {
-		counts[goName(role)]++
-	}
-	roles = slices.DeleteFunc(slices.Clone(roles), func(role string) bool { return counts[goName(role)] > 1 || !token.IsIdentifier(goName(role)) })
+	roles, width := uniquelyNamed(roles, goName), 0
 	if len(roles) == 0 || strings.Contains(types, "\tRoleNames ") {
 		return
 	}
@@ -47,4 +44,13 @@ func (s *source) goRoles(roles []string, types string) {
 		s.line("\t%q,", role)
 	}
 	s.line("}")
+}
+
+// uniquelyNamed returns the roles that get a valid identifier of their own.
+func uniquelyNamed(roles []string, name func(string) string) []string {
+	counts := map[string]int{}
+	for _, role := range roles {
+		counts[name(role)]++
+	}
+	return slices.DeleteFunc(slices.Clone(roles), func(role string) bool { return counts[name(role)] > 1 || !token.IsIdentifier(name(role)) })
 }

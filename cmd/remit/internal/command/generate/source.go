@@ -62,6 +62,18 @@ func aboutColumn(t *fsm.ResourceType, name string) string {
 	return fmt.Sprintf("the column %s of the type %s", name, t.Name)
 }
 
+func aboutPermission(t *fsm.ResourceType, name string) string {
+	return fmt.Sprintf("the permission %s of the type %s", name, t.Name)
+}
+
+// withoutType shortens issue.read to .read, for the type issue.
+func withoutType(t *fsm.ResourceType, permission string) string {
+	if i := strings.IndexAny(permission, ".:"); i >= 0 && permission[:i] == t.Name {
+		return permission[i:]
+	}
+	return permission
+}
+
 var (
 	identifier = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 	wordForm   = regexp.MustCompile(`[A-Za-z0-9]+`)

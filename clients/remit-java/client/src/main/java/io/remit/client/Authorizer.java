@@ -1,0 +1,43 @@
+package io.remit.client;
+
+import java.util.List;
+import java.util.Set;
+
+/**
+ * Makes the checks of one request, as fresh as a database with a mapping. It never allows what was revoked and committed before its first
+ * use, and it remembers its decisions until {@link #refresh()}. It is thread-safe, but never share one between requests.
+ *
+ * <p>Besides the client's errors, it fails with {@code RELAY_BEHIND} while a revocation may be undelivered, and with
+ * {@code FRESHNESS_UNKNOWN} if the database cannot tell.
+ */
+public interface Authorizer {
+  /** Reports whether the user passes a check. */
+  boolean check(Check check);
+
+  /** Returns a decision for each check, with one call for up to 1,000 that it does not remember. */
+  List<Boolean> checkMany(List<Check> checks);
+
+  /** Throws {@link DeniedException} unless the user passes a check. In Spring, that is an {@code AccessDeniedException}. */
+  void require(Check check);
+
+  /** Returns the user's permissions on each row, as for the buttons of a page. They are remit's, also in shadow mode. */
+  <R> List<Set<Permission<R>>> permissions(ResourceType<R> type, List<? extends R> rows);
+
+  /** Checks all of a type's permissions on some rows, so that those checks need no call. In shadow mode, it cannot fail. */
+  <R> void prefetch(ResourceType<R> type, List<? extends R> rows);
+
+  /** Returns a filter for the rows that checks allow, like {@link Remit#listFilter}. */
+  <R> ListFilter<R> listFilter(Listing<R> listing);
+
+  /** Returns the next allowed rows of your query, like {@link Remit#listPage}. */
+  <R, T extends R, C> List<T> listPage(Listing<R> listing, KeysetPage<R, T, C> page);
+
+  /** Returns a revision token for other reads about a tenant, such as {@link Remit#who}. */
+  String token(String tenant);
+
+  /** Forgets all decisions, so that its next use asks the database again. Call it after you commit a change of access. */
+  void refresh();
+
+  /** Refreshes, asks the database now, and reports whether remit has all of a tenant's changes. In shadow mode, it only forgets. */
+  boolean refresh(String tenant);
+}

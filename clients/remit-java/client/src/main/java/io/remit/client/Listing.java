@@ -1,0 +1,77 @@
+package io.remit.client;
+
+import access.v1.AccessServiceGrpc;
+import access.v1.AccessServiceOuterClass.ColumnType;
+import access.v1.AccessServiceOuterClass.GetListFilterRequest;
+import access.v1.AccessServiceOuterClass.GetListFilterResponse;
+import io.grpc.Status.Code;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Describes the rows of a list. It is immutable, and starts with {@link Permission#below}.
+ *
+ * @param <R> the rows
+ */
+public final class Listing<R> {
+  final Permission<R> permission;
+  final GetListFilterRequest options;
+  final RequestValues values;
+
+  Listing(Permission<R> permission, GetListFilterRequest options, RequestValues values) {
+    this.permission = permission;
+    this.options = options;
+    this.values = values;
+  }
+
+  /** Returns a copy with a request value, like {@link Resource#withValue}. */
+  public Listing<R> withValue(String name, @Nullable Object value) {
+    return new Listing<>(permission, options, values.with(name, value));
+  }
+
+  /** Returns a copy with only the rows in which a column has a value, such as those of one folder. That keeps the filter small. */
+  public Listing<R> withFixed(String column, Object value) {
+    String text = value == null ? null : Kind.ANY.textOf(value);
+    if (text == null) {
+      String problem = value == null ? "is null: add IS NULL to your query instead" : Kind.ANY.mismatch(value);
+      throw RemitException.invalid("INVALID_VALUE", "the fixed column " + column + " " + problem).with("name", column);
+    }
+    return new Listing<>(permission, options.toBuilder().putFixedColumns(column, text).build(), values);
+  }
+
+  /** Returns a copy whose filter fails quickly with {@code FILTER_TOO_LARGE} if it would have more values. Zero means no cap. */
+  public Listing<R> withMaxValues(int cap) {
+    return new Listing<>(permission, options.toBuilder().setMaxValues(cap).build(), values);
+  }
+
+  GetListFilterResponse fetch(Remit remit, Subject subject) {
+    var request = subject.addTo(options.toBuilder().mergeFrom(permission.type.templates.source))
+        .setProjectName(remit.project())
+        .setPermission(permission.name())
+        .putAllValues(values.addTo(Map.of()));
+    GetListFilterResponse response;
+    try {
+      response = remit.read().send(AccessServiceGrpc.getGetListFilterMethod(), request.build());
+    } catch (RemitException e) {
+      throw e.code() == Code.UNIMPLEMENTED ? RemitException.unsupported("LIST_FILTERS_UNSUPPORTED", "list filters") : e;
+    }
+    if (response.getTooLarge() ? !response.hasCandidates() : !response.hasFilter()) {
+      throw RemitException.unexpected("it has no filter");
+    }
+    if (options.getFixedColumnsCount() > 0 && !response.hasCandidates()) { // the filter is that of all rows
+      throw RemitException.unsupported("FIXED_COLUMNS_UNSUPPORTED", "fixed columns");
+    }
+    return response;
+  }
+
+  /** Returns the candidates in place of a filter that is too large. They include rows that are not allowed. */
+  ListFilter<R> filterOf(GetListFilterResponse response) {
+    var columns = new LinkedHashMap<String, ColumnType>();
+    permission.type.templates.kinds.forEach((name, kind) -> columns.put(name, switch (kind) {
+      case INT, UUID, BOOL, DECIMAL -> ColumnType.valueOf(kind.name());
+      default -> ColumnType.TEXT;
+    }));
+    return new ListFilter<>(response.getTooLarge() ? response.getCandidates() : response.getFilter(), columns, response.getToken());
+  }
+}

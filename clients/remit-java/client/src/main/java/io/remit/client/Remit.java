@@ -1,0 +1,210 @@
+package io.remit.client;
+
+import static java.util.Objects.requireNonNull;
+
+import access.v1.AccessServiceGrpc;
+import access.v1.AccessServiceOuterClass.ExplainRequest;
+import access.v1.AccessServiceOuterClass.ExplainResponse;
+import access.v1.AccessServiceOuterClass.GetListFilterResponse;
+import access.v1.AccessServiceOuterClass.ListHeldPermissionsRequest;
+import access.v1.AccessServiceOuterClass.ListHoldersResponse;
+import io.grpc.Channel;
+import io.grpc.Status.Code;
+import java.lang.System.Logger;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import permio.permissions.v1.Permissions.CheckPermissionRequest;
+import permio.permissions.v1.PermissionsServiceGrpc;
+
+/**
+ * A client for remit. It fails over between nodes, retries writes idempotently, and reads its own writes on any node.
+ *
+ * <pre>{@code
+ * Remit remit = Remit.builder().build(); // from REMIT_ADDR and REMIT_KEY
+ * boolean allowed = remit.check(Subject.of("anna"), Check.of("document.read", "/documents/7"));
+ * }</pre>
+ *
+ * <p>It is thread-safe, so share one. Calls block, and throw {@link RemitException}. Any API key can make checks, and the other reads need
+ * the admin role {@code viewer}.
+ */
+public final class Remit implements AutoCloseable {
+  static final Logger LOG = System.getLogger(Remit.class.getName());
+  private static final int PAGE_SIZE = 100;
+
+  final Transport transport;
+  final Duration timeout;
+  final String atLeast;
+  final boolean isConsistent;
+
+  Remit(Transport transport, Duration timeout, String atLeast, boolean isConsistent) {
+    if (timeout.isNegative() || timeout.isZero()) {
+      throw new IllegalArgumentException("invalid timeout " + timeout + ": expected a positive duration");
+    }
+    this.transport = transport;
+    this.timeout = timeout;
+    this.atLeast = requireNonNull(atLeast, "token");
+    this.isConsistent = isConsistent;
+  }
+
+  /** Returns a builder whose defaults are the CLI's environment variables. */
+  public static RemitBuilder builder() {
+    return new RemitBuilder();
+  }
+
+  /** Returns a view whose reads are at least as fresh as a revision token, which can be empty. Views share the connections. */
+  public Remit atLeast(String token) {
+    return new Remit(transport, timeout, token, isConsistent);
+  }
+
+  /** Returns a view whose reads reflect every write that was acknowledged to any client. */
+  public Remit consistent() {
+    return new Remit(transport, timeout, atLeast, true);
+  }
+
+  /** Returns a view with another limit for each call, including its retries. */
+  public Remit withTimeout(Duration timeout) {
+    return new Remit(transport, timeout, atLeast, isConsistent);
+  }
+
+  /** Reports whether a subject has a permission on a resource. */
+  public boolean check(Subject subject, Check check) {
+    if (check.expected != null) {
+      return checkMany(subject, List.of(check)).get(0);
+    }
+    Resource resource = check.resource();
+    var request = subject.addTo(CheckPermissionRequest.newBuilder())
+        .setProjectName(project())
+        .addPermissions(check.permission)
+        .addResourceUris(resource.path())
+        .addAllParents(resource.parents())
+        .putAllValues(resource.values());
+    Read read = read();
+    return read.observed(read.send(PermissionsServiceGrpc.getCheckMethod(), request.build()).getPassed());
+  }
+
+  /** Makes any number of checks for one subject, like {@link #checkMany(List)}. */
+  public List<Boolean> checkMany(Subject subject, List<Check> checks) {
+    return checkMany(checks.stream().map(check -> new Question(subject, check)).toList());
+  }
+
+  /** Makes any number of checks, and returns the decisions in order. If one is invalid, the error has its index as "question". */
+  public List<Boolean> checkMany(List<Question> questions) {
+    List<Boolean> expected = shadowDecisions(questions.stream().map(Question::check).toList());
+    if (expected == null) {
+      return read().decide(questions);
+    }
+    transport.shadow.run(() -> withTimeout(Shadow.TIMEOUT).read().decide(questions));
+    return expected;
+  }
+
+  /** Returns the permissions that a subject has on a resource, sorted by name. */
+  public List<String> heldPermissions(Subject subject, Resource resource) {
+    var request = resource.addTo(subject.addTo(ListHeldPermissionsRequest.newBuilder()));
+    request.setProjectName(project()).putAllValues(resource.values());
+    var pages = read().pages(AccessServiceGrpc.getListHeldPermissionsMethod(), request.build(), PAGE_SIZE);
+    return pages.stream().flatMap(page -> page.getPermissionsList().stream()).toList();
+  }
+
+  /** Returns a decision with the grants that allow it, or the reason for its denial. */
+  public ExplainResponse explain(Subject subject, Check check) {
+    var request = check.resource().addTo(subject.addTo(ExplainRequest.newBuilder()));
+    request.setProjectName(project()).setPermission(check.permission).putAllValues(check.resource().values());
+    return read().send(AccessServiceGrpc.getExplainMethod(), request.build());
+  }
+
+  /**
+   * Returns who passes a check, and why, with all pages in one response. An empty permission matches any.
+   *
+   * @throws RemitException with {@code STOPPED_RESOURCES} or {@code LIST_INCOMPLETE} if the list is not exact, unless an option accepts it
+   */
+  public ListHoldersResponse who(Check check, WhoOption... options) {
+    return Holders.read(this, check, List.of(options));
+  }
+
+  /** Returns a filter for exactly the rows that checks allow. It grows with the subject's access: see {@link #listPage}. */
+  public <R> ListFilter<R> listFilter(Subject subject, Listing<R> listing) {
+    GetListFilterResponse response = listing.fetch(this, subject);
+    if (response.getTooLarge()) {
+      String cap = String.valueOf(listing.options.getMaxValues());
+      String message = "the list filter is too large for the cap of " + cap + " values: fix a column, or use listPage";
+      throw new RemitException(Code.RESOURCE_EXHAUSTED, "FILTER_TOO_LARGE", message, Map.of("limit", cap, "unit", "values"));
+    }
+    return listing.filterOf(response);
+  }
+
+  /**
+   * Returns the next allowed rows of your query. A page with fewer rows than its size is the last. It costs about the same in a tenant of
+   * any size: the query gets a list filter if that is small, and otherwise one for all of the tenant's rows. Every row is checked.
+   */
+  public <R, T extends R, C> List<T> listPage(Subject subject, Listing<R> listing, KeysetPage<R, T, C> page) {
+    return new Pager<>(subject, listing, page).fill(this);
+  }
+
+  /** Starts a transaction, which sends nothing until its commit. */
+  public Transaction transaction() {
+    return new Transaction(this);
+  }
+
+  /** Starts the authorizer of one request, which is as fresh as a database with a mapping. */
+  public AuthorizerBuilder authorizer(Subject subject, Database database) {
+    return new AuthorizerBuilder(this, subject, requireNonNull(database, "database"));
+  }
+
+  /** Starts the authorizer of one request, for an application without a mapping. It does not wait for a relay. */
+  public AuthorizerBuilder authorizerWithoutFreshness(Subject subject) {
+    return new AuthorizerBuilder(this, subject, null);
+  }
+
+  /**
+   * Returns a channel for the generated stubs, on the client's connections.
+   *
+   * <p>Unary calls have the API key, failover and revision tokens, and each occupies a thread. A write gets a request ID unless it has the
+   * header {@code remit-request-id}. In the permissions, access, changes and history services, an empty project is the client's. A stream
+   * has only the API key, and is not retried. Pass errors to {@link RemitException#from}.
+   */
+  public Channel channel() {
+    return new StubChannel(this);
+  }
+
+  /** Returns the revision token of the latest write or consistent read, for {@link #atLeast} in another process, or the empty string. */
+  public String token() {
+    Token latest = transport.latest.get();
+    return latest == null ? "" : latest.text();
+  }
+
+  /** Reports whether the client is in {@linkplain RemitBuilder#shadow shadow mode}. */
+  public boolean isShadow() {
+    return transport.settings.isShadow();
+  }
+
+  /** Closes the connections of the client and all its views. */
+  @Override
+  public void close() {
+    transport.nodes.close();
+  }
+
+  String project() {
+    return transport.settings.project();
+  }
+
+  Read read() {
+    return new Read(transport, atLeast, isConsistent, Call.after(timeout));
+  }
+
+  /** Returns the view for the calls after a response, which is already as fresh as this view. */
+  Remit following(String token) {
+    return new Remit(transport, timeout, token, false);
+  }
+
+  /** Returns null if remit decides. */
+  @Nullable List<Boolean> shadowDecisions(List<Check> checks) {
+    List<Boolean> expected = checks.stream().map(check -> check.expected).filter(Objects::nonNull).toList();
+    if (!expected.isEmpty() && expected.size() != checks.size()) {
+      throw RemitException.invalid("INCOMPLETE_REQUEST", "only some checks have an expected decision: pass one for each, or for none");
+    }
+    return isShadow() && !expected.isEmpty() ? expected : null;
+  }
+}

@@ -1,0 +1,151 @@
+package io.remit.client;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import permio.permissions.v1.Permissions.Link;
+
+/** Remembers decisions, and leaves the database to {@link Freshness}. */
+final class RequestAuthorizer implements Authorizer {
+  /** Bounds the memory of an authorizer in a batch job. */
+  private static final int MAX_DECISIONS = 100_000;
+
+  /** A decision from shadow mode may be stale, so no enforced check finds it. */
+  private record Key(String permission, String path, List<Link> parents, Map<String, String> values, boolean isShadow) {}
+
+  /** A refresh replaces it, so that a call in flight adds nothing to the new one. */
+  private record State(Freshness freshness, Map<Key, Boolean> decisions) {}
+
+  private final Freshness.Options options;
+  private final Remit remit;
+  private final Map<String, Object> values;
+  private final Function<String, RuntimeException> denial;
+  private volatile State state;
+
+  RequestAuthorizer(Freshness.Options options, Map<String, Object> values, Function<String, RuntimeException> denial) {
+    this.options = options;
+    this.remit = options.remit();
+    this.values = values;
+    this.denial = denial;
+    refresh();
+  }
+
+  @Override
+  public boolean check(Check check) {
+    return checkMany(List.of(check)).get(0);
+  }
+
+  @Override
+  public List<Boolean> checkMany(List<Check> checks) {
+    List<Boolean> expected = remit.shadowDecisions(checks);
+    if (expected == null) {
+      return decide(checks, false);
+    }
+    remit.transport.shadow.run(() -> decide(checks, true));
+    return expected;
+  }
+
+  @Override
+  public void require(Check check) {
+    if (!check(check)) {
+      throw denial.apply("access denied: " + check.permission + " is required");
+    }
+  }
+
+  @Override
+  public <R> List<Set<Permission<R>>> permissions(ResourceType<R> type, List<? extends R> rows) {
+    var decisions = decide(allChecks(type, rows), false).iterator();
+    var all = new ArrayList<Set<Permission<R>>>();
+    while (all.size() < rows.size()) {
+      var held = new LinkedHashSet<>(type.permissions());
+      held.removeIf(permission -> !decisions.next());
+      all.add(held);
+    }
+    return all;
+  }
+
+  @Override
+  public <R> void prefetch(ResourceType<R> type, List<? extends R> rows) {
+    if (remit.isShadow()) {
+      remit.transport.shadow.run(() -> decide(allChecks(type, rows), true));
+    } else {
+      decide(allChecks(type, rows), false);
+    }
+  }
+
+  private static <R> List<Check> allChecks(ResourceType<R> type, List<? extends R> rows) {
+    return rows.stream().map(type::resource).flatMap(row -> type.permissions().stream().map(p -> Check.of(p.name(), row))).toList();
+  }
+
+  /** Sends the checks that it does not remember, and those whose mismatch a node must record. */
+  private List<Boolean> decide(List<Check> checks, boolean isShadow) {
+    State current = state;
+    if (current.decisions.size() > MAX_DECISIONS) {
+      current.decisions.clear();
+    }
+    var all = new ArrayList<Boolean>();
+    var open = new LinkedHashMap<Integer, Key>();
+    var questions = new ArrayList<Question>();
+    var paths = new ArrayList<String>();
+    for (Check check : checks) {
+      Resource resource = check.resource().withRequestValues(own -> own.withDefaults(values));
+      var key = new Key(check.permission, resource.path(), resource.parents(), resource.values(), isShadow);
+      Boolean known = current.decisions.get(key);
+      if (known == null || (check.expected != null && !check.expected.equals(known))) {
+        open.put(all.size(), key);
+        questions.add(new Question(options.subject(), new Check(check.permission, check.expected, () -> resource)));
+        paths.add(resource.path());
+        resource.parents().forEach(link -> paths.add(link.getParentUri()));
+      }
+      all.add(known != null && known);
+    }
+    if (!open.isEmpty()) {
+      var results = current.freshness.read(paths, isShadow, fresh -> fresh.read().decide(questions)).iterator();
+      open.forEach((index, key) -> {
+        Boolean expected = checks.get(index).expected;
+        all.set(index, results.next());
+        current.decisions.put(key, (isShadow && expected != null) ? expected : all.get(index)); // so that a mismatch is reported once
+      });
+    }
+    return all;
+  }
+
+  @Override
+  public <R> ListFilter<R> listFilter(Listing<R> listing) {
+    return list(listing, (fresh, complete) -> fresh.listFilter(options.subject(), complete));
+  }
+
+  @Override
+  public <R, T extends R, C> List<T> listPage(Listing<R> listing, KeysetPage<R, T, C> page) {
+    return list(listing, (fresh, complete) -> fresh.listPage(options.subject(), complete, page));
+  }
+
+  private <R, T> T list(Listing<R> listing, BiFunction<Remit, Listing<R>, T> call) {
+    var complete = new Listing<>(listing.permission, listing.options, listing.values.withDefaults(values));
+    String scope = listing.permission.type.templates.scopeOf(listing.options.getBelow());
+    return state.freshness.read(List.of(scope), false, fresh -> call.apply(fresh, complete));
+  }
+
+  @Override
+  public String token(String tenant) {
+    return state.freshness.read(List.of(tenant), false, fresh -> fresh.atLeast);
+  }
+
+  @Override
+  public void refresh() {
+    state = new State(new Freshness(options), new ConcurrentHashMap<>());
+  }
+
+  @Override
+  public boolean refresh(String tenant) {
+    refresh();
+    Freshness freshness = state.freshness;
+    return remit.isShadow() || freshness.read(List.of(tenant), false, fresh -> !freshness.isPending);
+  }
+}

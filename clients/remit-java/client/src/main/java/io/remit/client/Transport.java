@@ -1,0 +1,46 @@
+package io.remit.client;
+
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** What all views of a client share: its nodes, its latest revision token, and the state of shadow mode. */
+final class Transport {
+  final Settings settings;
+  final Nodes nodes;
+  final Shadow shadow;
+  final AtomicReference<@Nullable Token> latest = new AtomicReference<>();
+
+  Transport(Settings settings) {
+    this.settings = settings;
+    this.nodes = new Nodes(settings);
+    this.shadow = new Shadow(settings.observers());
+  }
+
+  /** Makes later reads see the state of a response. */
+  void keep(String text) {
+    Token token = Token.parse(text);
+    if (token == null) {
+      throw RemitException.unexpected("invalid revision token " + RemitException.quote(text));
+    }
+    latest.updateAndGet(old -> old != null && old.includes(token) ? old : token);
+  }
+
+  <T> T observe(String method, Supplier<T> call) {
+    long began = System.nanoTime();
+    String result = "UNKNOWN";
+    try {
+      T response = call.get();
+      result = "OK";
+      return response;
+    } catch (RemitException e) {
+      result = e.reason();
+      throw e;
+    } finally {
+      for (RemitObserver observer : settings.observers()) {
+        observer.onCall(method, result, Duration.ofNanos(System.nanoTime() - began));
+      }
+    }
+  }
+}

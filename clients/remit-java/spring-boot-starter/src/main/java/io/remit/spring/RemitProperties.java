@@ -1,0 +1,54 @@
+package io.remit.spring;
+
+import java.time.Duration;
+import java.util.List;
+import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.DefaultValue;
+
+/**
+ * The properties below {@code remit}. Those of the connection have the names of the CLI's environment variables.
+ *
+ * @param addr gRPC addresses of the nodes, as host:port.
+ * @param key API key. List filters need the admin role viewer.
+ * @param project Project, which is optional with a project key.
+ * @param tlsCa File with the CAs of the nodes' certificates.
+ * @param tls Whether to use TLS with the JVM's CAs, if there is no CA file.
+ * @param insecure Whether the key may be sent to remote hosts without TLS.
+ * @param timeout Limit for each call, including its retries.
+ * @param shadow Whether a check with an expected decision returns that decision.
+ * @param principalPrefix Text that precedes the name of an authentication in its principal.
+ * @param freshness How requests wait for the relay.
+ */
+@ConfigurationProperties("remit")
+public record RemitProperties(
+    @DefaultValue("127.0.0.1:7601") List<String> addr,
+    @DefaultValue("") String key,
+    @DefaultValue("") String project,
+    @DefaultValue("") String tlsCa,
+    boolean tls,
+    boolean insecure,
+    @DefaultValue("10s") Duration timeout,
+    boolean shadow,
+    @DefaultValue("user:") String principalPrefix,
+    @DefaultValue Freshness freshness) {
+
+  /**
+   * The properties below {@code remit.freshness}.
+   *
+   * @param enabled Whether to ask PostgreSQL if the relay has caught up. Disable it only if you have no mapping.
+   * @param maxWait How long a request waits for the relay in total.
+   * @param allowStale Whether to accept decisions that may lack a revocation, instead of failing.
+   * @param schema Schema of the mapping.
+   */
+  public record Freshness(
+      @DefaultValue("true") boolean enabled,
+      @DefaultValue("2s") Duration maxWait,
+      boolean allowStale,
+      @DefaultValue("remit_sync") String schema) {}
+
+  /** Omits the API key. */
+  @Override
+  public String toString() {
+    return "RemitProperties" + addr;
+  }
+}

@@ -1,0 +1,73 @@
+package io.remit.spring.jpa;
+
+import jakarta.persistence.criteria.From;
+import jakarta.persistence.criteria.JoinType;
+import jakarta.persistence.criteria.Path;
+import java.util.Locale;
+import java.util.function.BiFunction;
+import java.util.regex.Pattern;
+import org.hibernate.metamodel.mapping.BasicValuedModelPart;
+import org.hibernate.metamodel.mapping.EmbeddableValuedModelPart;
+import org.hibernate.metamodel.mapping.ForeignKeyDescriptor;
+import org.hibernate.metamodel.mapping.JdbcMapping;
+import org.hibernate.metamodel.mapping.ModelPart;
+import org.hibernate.metamodel.mapping.ModelPartContainer;
+import org.hibernate.metamodel.mapping.internal.ToOneAttributeMapping;
+import org.jspecify.annotations.Nullable;
+
+/** The way from an entity to a basic attribute, through embeddables and to-one associations. */
+record AttributePath(String name, ModelPart part, @Nullable AttributePath rest) {
+  /** Finds issue_team_id as issueTeamId, issueTeam.id, issue.teamId or issue.team.id, in that order. */
+  static @Nullable AttributePath infer(ModelPartContainer owner, String column) {
+    AttributePath found = named(owner, column);
+    for (int end = column.length(); found == null && end > 0; end = column.lastIndexOf('_', end - 1)) {
+      found = step(owner, camelCase(column.substring(0, end)), column.substring(Math.min(end + 1, column.length())), AttributePath::infer);
+    }
+    return found;
+  }
+
+  static @Nullable AttributePath named(ModelPartContainer owner, String path) {
+    String[] parts = path.split("\\.", 2);
+    return step(owner, parts[0], parts.length > 1 ? parts[1] : "", AttributePath::named);
+  }
+
+  private static @Nullable AttributePath step(
+      ModelPartContainer owner, String name, String rest, BiFunction<ModelPartContainer, String, @Nullable AttributePath> find) {
+    ModelPart part = owner.findSubPart(name, null);
+    if (rest.isEmpty()) {
+      return part instanceof BasicValuedModelPart ? new AttributePath(name, part, null) : null;
+    }
+    AttributePath next = null;
+    if (part instanceof ToOneAttributeMapping association) {
+      next = find.apply(association.getEntityMappingType(), rest);
+    } else if (part instanceof EmbeddableValuedModelPart embedded) {
+      next = find.apply(embedded, rest);
+    }
+    return next == null ? null : new AttributePath(name, part, next);
+  }
+
+  static String camelCase(String column) {
+    return Pattern.compile("_+([^_])").matcher(column).replaceAll(found -> found.group(1).toUpperCase(Locale.ROOT));
+  }
+
+  JdbcMapping jdbcMapping() {
+    return rest == null ? part.getSingleJdbcMapping() : rest.jdbcMapping();
+  }
+
+  /** Joins explicitly, because an implicit join would drop the rows without the association. */
+  Path<?> from(From<?, ?> owner) {
+    if (rest == null) {
+      return owner.get(name);
+    }
+    boolean isInOwnTable = rest.rest == null && (!(part instanceof ToOneAttributeMapping association) || isForeignKey(association, rest));
+    return isInOwnTable ? owner.get(name).get(rest.name) : rest.from(owner.join(name, JoinType.LEFT));
+  }
+
+  private static boolean isForeignKey(ToOneAttributeMapping association, AttributePath target) {
+    return target.part.isEntityIdentifierMapping()
+        && association.getSideNature() == ForeignKeyDescriptor.Nature.KEY
+        && association.isReferenceToPrimaryKey()
+        && association.isFkOptimizationAllowed()
+        && !association.hasNotFoundAction();
+  }
+}

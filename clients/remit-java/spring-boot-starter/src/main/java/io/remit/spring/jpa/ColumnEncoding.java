@@ -1,0 +1,118 @@
+package io.remit.spring.jpa;
+
+import access.v1.AccessServiceOuterClass.ColumnType;
+import io.remit.client.RemitException;
+import io.remit.client.sql.SqlColumn;
+import java.lang.reflect.Method;
+import java.math.BigDecimal;
+import java.util.LinkedHashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.UnaryOperator;
+import org.hibernate.metamodel.mapping.JdbcMapping;
+import org.hibernate.type.CustomType;
+import org.hibernate.type.SqlTypes;
+import org.hibernate.type.descriptor.converter.spi.BasicValueConverter;
+import org.hibernate.type.descriptor.jdbc.JdbcType;
+import org.jspecify.annotations.Nullable;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.StringUtils;
+
+/** Works out how Hibernate stores what checks get from a getter. It accepts only the combinations that are known to be exact. */
+record ColumnEncoding(String name, ColumnType declared, JdbcMapping mapping) {
+  private static final Set<Class<?>> INTEGERS = Set.of(Long.class, Integer.class, Short.class, Byte.class);
+  private static final String USE_STORED = ": return the stored value from its getter, and declare that with Permitted.storedColumn";
+
+  UnaryOperator<SqlColumn> of(Class<?> entity, boolean isStored) {
+    Class<?> attribute = mapping.getJavaTypeDescriptor().getJavaTypeClass();
+    Class<?> returned = getterType(entity);
+    if (isStored && (returned == null || !returned.isEnum())) {
+      return unchanged(mapping.getJdbcJavaType().getJavaTypeClass());
+    }
+    boolean isConverted = mapping.getValueConverter() != null || attribute.isEnum();
+    if (returned != null && (isStored || ((isConverted || returned.isEnum()) && returned != attribute))) {
+      throw Permitted.unsupported(name, "has a getter that converts it to " + returned.getSimpleName() + USE_STORED);
+    }
+    boolean isFinite = attribute.isEnum() || attribute == Boolean.class;
+    if (mapping instanceof CustomType || (isConverted && !isFinite)) {
+      throw Permitted.unsupported(name, "has a converter whose results cannot be listed, unlike an enum's or a boolean's" + USE_STORED);
+    }
+    return isConverted ? coded(attribute) : unchanged(attribute);
+  }
+
+  private @Nullable Class<?> getterType(Class<?> entity) {
+    Method getter = ClassUtils.getMethodIfAvailable(entity, "get" + StringUtils.capitalize(AttributePath.camelCase(name)));
+    return getter == null ? null : ClassUtils.resolvePrimitiveIfNecessary(getter.getReturnType());
+  }
+
+  private UnaryOperator<SqlColumn> unchanged(Class<?> type) {
+    JdbcType jdbc = mapping.getJdbcType();
+    if ((declared == ColumnType.UUID || (declared == ColumnType.TEXT && type == UUID.class)) && (isText() || jdbc.isBinary())) {
+      return isText() ? SqlColumn::textUuid : SqlColumn::binaryUuid;
+    }
+    boolean isInteger = jdbc.isInteger() && (INTEGERS.contains(type) || type.isEnum());
+    boolean isUuid = jdbc.getDdlTypeCode() == SqlTypes.UUID;
+    boolean fits = switch (declared) {
+      case TEXT -> isInteger || isUuid || (isText() && (type == String.class || type == Character.class || type.isEnum()));
+      case INT -> isInteger;
+      case UUID -> isUuid;
+      case BOOL -> type == Boolean.class && !isText();
+      case DECIMAL -> isInteger || (type == BigDecimal.class && jdbc.isDecimal()) || (type == Double.class && jdbc.isFloat());
+      default -> false;
+    };
+    if (!fits) {
+      throw mismatch(type);
+    }
+    return column -> column;
+  }
+
+  private boolean isText() {
+    JdbcType jdbc = mapping.getJdbcType();
+    return (jdbc.isString() && !jdbc.isLob()) || SqlTypes.isEnumType(jdbc.getDefaultSqlTypeCode());
+  }
+
+  @SuppressWarnings("unchecked")
+  private UnaryOperator<SqlColumn> coded(Class<?> type) {
+    if (declared != (type.isEnum() ? ColumnType.TEXT : ColumnType.BOOL) || !(isText() || mapping.getJdbcType().isInteger())) {
+      throw mismatch(type);
+    }
+    var converter = (BasicValueConverter<Object, Object>) mapping.getValueConverter();
+    var codes = new LinkedHashMap<@Nullable String, String>();
+    for (Object constant : type.isEnum() ? type.getEnumConstants() : new Object[] {false, true}) {
+      if (converter == null) {
+        codes.put(isText() ? textOf(constant) : String.valueOf(codes.size()), textOf(constant));
+      } else {
+        addCode(codes, converter, converter.toRelationalValue(constant));
+      }
+    }
+    if (converter == null) {
+      return column -> column.knownCodes(codes); // Hibernate cannot load a row with another code, so no check allows it
+    }
+    addCode(codes, converter, null);
+    return column -> column.codes(codes);
+  }
+
+  /** Reads the code back, because several constants can share one, and NULL can stand for a default. */
+  private static void addCode(Map<@Nullable String, String> codes, BasicValueConverter<Object, Object> converter, @Nullable Object code) {
+    Object value;
+    try {
+      value = converter.toDomainValue(code);
+    } catch (RuntimeException unreadable) { // as NULL often is; no check gets such a row
+      return;
+    }
+    if (value != null) {
+      codes.put(code == null ? null : code.toString(), textOf(value));
+    }
+  }
+
+  private static String textOf(Object value) {
+    return value instanceof Enum<?> constant ? constant.name() : value.toString();
+  }
+
+  private RemitException mismatch(Class<?> type) {
+    return Permitted.unsupported(name, "is declared as " + declared.name().toLowerCase(Locale.ROOT) + ", which cannot be compared exactly "
+        + "with a " + type.getSimpleName() + " in " + mapping.getJdbcType().getFriendlyName() + ": change one of them");
+  }
+}

@@ -1,0 +1,144 @@
+package io.remit.tests;
+
+import static io.remit.tests.Support.POLICY;
+import static io.remit.tests.Support.issue;
+import static io.remit.tests.Support.reasonOf;
+import static io.remit.tests.Types.ISSUE;
+import static io.remit.tests.Types.ISSUE_READ;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import access.v1.AccessServiceOuterClass.Operator;
+import io.remit.client.Authorizer;
+import io.remit.client.AuthorizerBuilder;
+import io.remit.client.Check;
+import io.remit.client.Database;
+import io.remit.client.DeniedException;
+import io.remit.client.ResourceType;
+import io.remit.client.Subject;
+import io.remit.junit.RemitNode;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Authorizers with a real relay. */
+class AuthorizerTest {
+  private static final Check READ = ISSUE_READ.on(issue(1, 1));
+  private static RemitNode node;
+  private static Postgres postgres;
+  private static Process relay;
+
+  @BeforeAll
+  static void start() throws IOException {
+    node = RemitNode.start(POLICY, "");
+    postgres = Postgres.create("authorizers");
+  }
+
+  @BeforeEach
+  void reset() throws IOException {
+    postgres.execute("DELETE FROM members; INSERT INTO members VALUES (1, 1), (2, 1)");
+    if (relay == null || !relay.isAlive()) {
+      relay = postgres.startRelay(node);
+    }
+    postgres.awaitRelay(node);
+  }
+
+  @AfterAll
+  static void stop() {
+    killRelay();
+    node.close();
+  }
+
+  private static void killRelay() {
+    relay.destroyForcibly().onExit().join();
+  }
+
+  private static AuthorizerBuilder builder(Database database) {
+    return node.client().authorizer(Subject.of("user:1"), database).maxWait(Duration.ofSeconds(relay.isAlive() ? 60 : 0));
+  }
+
+  private static AuthorizerBuilder builder() {
+    return builder(Database.of(postgres.source()));
+  }
+
+  @Test
+  void seesEveryCommitAndRemembersUntilRefresh() {
+    Authorizer authorizer = builder().build();
+    for (int i = 0; i < 10; i++) {
+      assertThat(authorizer.permissions(ISSUE, List.of(issue(1, 1), issue(3, 1)))).containsExactly(Set.of(ISSUE_READ), Set.of());
+      postgres.execute("DELETE FROM members");
+      assertThat(builder().build().check(READ)).isFalse();
+      authorizer.require(READ);
+      authorizer.refresh();
+      assertThatThrownBy(() -> authorizer.require(READ)).isInstanceOf(DeniedException.class);
+      postgres.execute("INSERT INTO members VALUES (1, 1)");
+      assertThat(authorizer.refresh("/ws/1")).isTrue();
+    }
+  }
+
+  @Test
+  void failsOnlyWhereARevocationIsUndelivered() {
+    killRelay();
+    postgres.execute("DELETE FROM members WHERE ws = 1; INSERT INTO members VALUES (3, 1)");
+    Authorizer authorizer = builder().maxWait(Duration.ofMillis(50)).build();
+    assertThat(authorizer.checkMany(List.of(ISSUE_READ.on(issue(2, 1)), ISSUE_READ.on(issue(3, 1))))).containsExactly(true, false);
+    assertThat(authorizer.listFilter(ISSUE_READ.below("/ws/2")).tree().getOperator()).isEqualTo(Operator.AND);
+    var withForeignParent = ResourceType.builder("t", "/ws/{ws}/t/{id}").parent("/ws/{other}/team/a").permission("issue.read").build();
+    assertThat(Stream.<Supplier<?>>of(
+            () -> authorizer.check(READ),
+            () -> authorizer.check(ISSUE_READ.on(issue(2, 1)).withParent("/ws/1/team/a")),
+            () -> authorizer.listFilter(ISSUE_READ.below("/")),
+            () -> authorizer.listFilter(withForeignParent.permission("issue.read").below("/ws/2")),
+            () -> authorizer.token("/ws/1"))
+        .map(Support::reasonOf)).containsOnly("RELAY_BEHIND");
+    assertThat(authorizer.refresh("/ws/3")).isFalse();
+    assertThat(builder().allowStale(true).build().check(READ)).isTrue();
+    assertThat(reasonOf(() -> builder().allowStale(true).schema("a\"b").build().check(READ))).isEqualTo("FRESHNESS_UNKNOWN");
+  }
+
+  @Test
+  void neitherTrustsNorAbortsAnOldSnapshot() throws SQLException {
+    try (Connection connection = postgres.source().getConnection(); Statement statement = connection.createStatement()) {
+      statement.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM members");
+      Authorizer authorizer = builder(Database.of(connection)).build();
+      assertThat(reasonOf(() -> authorizer.check(READ))).isEqualTo("FRESHNESS_UNKNOWN");
+      statement.execute("SELECT 1; COMMIT; BEGIN");
+      assertThat(reasonOf(() -> authorizer.check(Check.of("issue.read", "ws")))).isEqualTo("INVALID_RESOURCE_URI");
+      assertThat(authorizer.check(READ)).isTrue();
+    }
+  }
+
+  @Test
+  void aCallsValuesReplaceThoseOfTheRequest() {
+    postgres.execute("UPDATE members SET role = 'maintainer'");
+    Authorizer authorizer = builder().value("mfa", true).value("ip", "unknown").build();
+    assertThat(authorizer.checkMany(List.of(READ, READ.withValue("mfa", false), READ.withValue("mfa", null))))
+        .containsExactly(true, false, false);
+    assertThat(authorizer.listFilter(ISSUE_READ.below("/ws/1")).tree().getOperator()).isNotEqualTo(Operator.NEVER);
+    assertThat(builder().build().listFilter(ISSUE_READ.below("/ws/1")).tree().getOperator()).isEqualTo(Operator.NEVER);
+  }
+
+  @Test
+  void failsAfterARestoreUntilTheRepair(@TempDir Path directory) {
+    node.cli("snapshot", "save", directory + "/snapshot");
+    postgres.execute("DELETE FROM members");
+    assertThat(builder().build().check(READ)).isFalse();
+    killRelay();
+    node.cli("snapshot", "restore", directory + "/snapshot", "--yes");
+    for (int i = 0; i < 2; i++) { // before and after the client has a token of the new epoch
+      assertThat(reasonOf(() -> builder().build().check(READ))).isEqualTo("RELAY_BEHIND");
+    }
+  }
+}

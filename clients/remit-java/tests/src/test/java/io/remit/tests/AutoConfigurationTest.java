@@ -1,0 +1,105 @@
+package io.remit.tests;
+
+import static io.remit.tests.Support.POLICY;
+import static io.remit.tests.Support.issue;
+import static io.remit.tests.Support.reasonOf;
+import static io.remit.tests.Types.ISSUE_READ;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.remit.client.Authorizer;
+import io.remit.client.Changes;
+import io.remit.client.Remit;
+import io.remit.client.RemitBuilder;
+import io.remit.junit.RemitNode;
+import io.remit.junit.RemitTest;
+import io.remit.spring.Authorizers;
+import io.remit.spring.RemitAutoConfiguration;
+import io.remit.spring.RemitPermissionEvaluator;
+import java.time.Duration;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.context.annotation.Bean;
+import org.springframework.security.access.AccessDeniedException;
+import org.springframework.security.access.PermissionEvaluator;
+import org.springframework.security.access.expression.DenyAllPermissionEvaluator;
+import org.springframework.security.access.hierarchicalroles.RoleHierarchy;
+import org.springframework.security.access.hierarchicalroles.RoleHierarchyImpl;
+import org.springframework.security.access.prepost.PreAuthorize;
+import org.springframework.security.authentication.TestingAuthenticationToken;
+import org.springframework.security.config.annotation.method.configuration.EnableMethodSecurity;
+import org.springframework.security.core.Authentication;
+import org.springframework.security.core.context.SecurityContextHolder;
+
+@RemitTest(policy = POLICY)
+class AutoConfigurationTest {
+  private final ApplicationContextRunner runner;
+
+  static class Service {
+    @PreAuthorize("hasRole('USER') and hasPermission(#target, 'issue.read')")
+    boolean read(Object target) {
+      return true;
+    }
+  }
+
+  @EnableMethodSecurity
+  static class Migration {
+    @Bean
+    PermissionEvaluator evaluator(Authorizers authorizers) {
+      return new RemitPermissionEvaluator(authorizers, new DenyAllPermissionEvaluator() {
+        @Override
+        public boolean hasPermission(Authentication user, Object target, Object permission) {
+          return true;
+        }
+      });
+    }
+  }
+
+  AutoConfigurationTest(RemitNode node) {
+    runner = new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(RemitAutoConfiguration.class))
+        .withBean(RemitBuilder.Customizer.class, () -> node, bean -> bean.setDestroyMethodName("")).withBean(Service.class)
+        .withBean(RoleHierarchy.class, () -> RoleHierarchyImpl.fromHierarchy("ROLE_ADMIN > ROLE_USER"))
+        .withPropertyValues("remit.freshness.enabled=false");
+    SecurityContextHolder.getContext().setAuthentication(new TestingAuthenticationToken("a", "", "ROLE_ADMIN"));
+  }
+
+  @AfterEach
+  void signOut() {
+    SecurityContextHolder.clearContext();
+  }
+
+  @Test
+  void freshnessIsNeverDroppedSilently() {
+    runner.withPropertyValues("remit.freshness.enabled=true")
+        .run(context -> assertThat(context).getFailure().hasStackTraceContaining("remit.freshness.enabled=false"));
+  }
+
+  @Test
+  void keepsTheRoleHierarchyAndRejectsOtherTargets(Remit remit) {
+    remit.transaction().add(Changes.grantRole("staff:a", Types.Roles.READER, "/ws/20")).commit();
+    runner.withPropertyValues("remit.principal-prefix=staff:").run(context -> {
+      Service service = context.getBean(Service.class);
+      assertThat(service.read(issue(20, 1))).isTrue();
+      assertThat(reasonOf(() -> service.read("/ws/20"))).isEqualTo("INVALID_ROW");
+      assertThatThrownBy(() -> service.read(null)).isInstanceOf(AccessDeniedException.class);
+    });
+  }
+
+  @Test
+  void thePreviousEvaluatorDecidesOnlyInShadowMode(RemitNode node) {
+    runner.withUserConfiguration(Migration.class).withPropertyValues("remit.shadow=true").run(context -> {
+      await().pollInSameThread().atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
+        context.getBean(Service.class).read(issue(21, 1));
+        assertThatThrownBy(() -> node.cli("mismatches")).hasMessageContaining("/ws/21/issue/1");
+      });
+      assertThat(context.getBean(Authorizer.class).check(ISSUE_READ.on(issue(21, 1)))).isFalse();
+    });
+    runner.withUserConfiguration(Migration.class).run(context -> {
+      assertThatThrownBy(() -> context.getBean(Service.class).read(issue(21, 1))).isInstanceOf(AccessDeniedException.class);
+      assertThat(context.getBean(Service.class).read("not migrated")).isTrue();
+    });
+  }
+}

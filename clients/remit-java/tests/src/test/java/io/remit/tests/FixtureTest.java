@@ -1,0 +1,69 @@
+package io.remit.tests;
+
+import static io.remit.tests.Support.MAPPING;
+import static io.remit.tests.Support.POLICY;
+import static io.remit.tests.Support.issue;
+import static io.remit.tests.Types.ISSUE_READ;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.remit.client.Authorizer;
+import io.remit.client.Database;
+import io.remit.client.Remit;
+import io.remit.client.Subject;
+import io.remit.junit.RemitTest;
+import io.remit.spring.SpringDatabase;
+import jakarta.persistence.EntityManager;
+import java.io.IOException;
+import javax.sql.DataSource;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.Test;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.security.access.AccessDeniedException;
+import org.springframework.security.test.context.support.WithMockUser;
+import org.springframework.test.context.DynamicPropertyRegistry;
+import org.springframework.test.context.DynamicPropertySource;
+import org.springframework.transaction.annotation.Transactional;
+
+@SpringBootTest
+@Transactional
+@WithMockUser("1")
+@RemitTest(policy = POLICY, mapping = MAPPING)
+class FixtureTest {
+  @Autowired EntityManager entities;
+  @Autowired Tracker.Routes routes;
+
+  @DynamicPropertySource
+  static void database(DynamicPropertyRegistry properties) throws IOException {
+    Postgres postgres = Postgres.create("fixture");
+    postgres.execute(Tracker.ISSUES);
+    properties.add("spring.datasource.url", postgres::jdbcUrl);
+  }
+
+  @RepeatedTest(2) // the second must not see the rows of the first
+  void seesUnflushedRowsAndBulkUpdates() {
+    assertThatThrownBy(() -> routes.later(1)).isInstanceOf(AccessDeniedException.class);
+    entities.persist(new Tracker.Member());
+    assertThat(routes.keyset(0)).containsExactly(1L, 3L, 5L);
+    entities.createQuery("update members set ws = 2").executeUpdate();
+    assertThat(routes.keyset(0)).isEmpty();
+    entities.createQuery("update members set ws = 1").executeUpdate();
+    assertThat(routes.later(1)).isPresent();
+  }
+
+  @Nested
+  class InANestedClass {
+    @Test
+    void eachAuthorizerKeepsItsRows(Remit remit, @Autowired DataSource pool) {
+      entities.persist(new Tracker.Member());
+      Authorizer inside = remit.authorizer(Subject.of("user:1"), new SpringDatabase(pool)).build();
+      Authorizer outside = remit.authorizer(Subject.of("user:1"), Database.of(pool)).build();
+      for (int id = 1; id < 3; id++) {
+        assertThat(inside.check(ISSUE_READ.on(issue(1, id)))).isTrue();
+        assertThat(outside.check(ISSUE_READ.on(issue(1, id)))).isFalse();
+      }
+    }
+  }
+}
