@@ -119,7 +119,7 @@ var lawThemes = []lawTheme{
 //  4. Later decisions stand.
 //  5. Success means complete. What is not reverted is listed as a conflict, and nothing else is.
 //
-// replayViolation judges each result without the planner's concepts. lawOracle, which follows those, adds which conflicts to expect.
+// replayViolation checks each result without the planner's concepts. lawOracle, which follows those, adds which conflicts to expect.
 func TestUndoLaws_Long(t *testing.T) {
 	computesLong(t)
 	t.Parallel()

@@ -4929,7 +4929,7 @@ type SetRoleConditionsRequest struct {
 	// The role name or ID.
 	Role string `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
 	// Up to 10 conditions, such as "region in eu, us", "author is principal" or "amount <= $limit".
-	// The operators are =, !=, in, not in, <, <=, >, >=, is and is not.
+	// The operators are =, !=, in, not in, <, <=, >, >=, is, is not, within and not within.
 	Conditions []string `protobuf:"bytes,3,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	// The reason for the change, up to 256 bytes. Recorded in the history.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`

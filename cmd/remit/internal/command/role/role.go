@@ -109,9 +109,9 @@ The conditions of an included role still apply to its permissions.
 --if adds a condition: the role then applies only to checks whose values satisfy all of its
 conditions. =, !=, in and "not in" compare with text, and <, <=, > and >= with a number or another
 value, as in 'amount <= $limit'. "is" and "is not" compare with the principal or another value, as
-in 'author is principal' or 'team is $owner'. A check that omits a value does not satisfy the
-conditions on it. Combine conditions with "and", or repeat --if. There is no "or"; create one role
-for each alternative, and include them in another.
+in 'author is principal' or 'team is $owner'. "within" and "not within" compare with IP ranges. A
+check that omits a value does not satisfy the conditions on it. Combine conditions with "and", or
+repeat --if. There is no "or"; create one role for each alternative, and include them in another.
 
 --scope creates a role that can be granted and included only on or below that resource. Its full
 name is NAME@SCOPE, and its scope never changes. --role always takes full names, so a scoped role
