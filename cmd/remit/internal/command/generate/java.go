@@ -132,7 +132,7 @@ func (s java) row(t *fsm.ResourceType, name, constant string) {
 		}
 		s.line("    @Nullable %s %s();\n", javaTypes[c.Kind], getter)
 	}
-	s.line("    @Override\n    default ResourceType<?> resourceType() {\n      return %s;\n    }\n  }", constant)
+	s.line("    @Override\n    default ResourceType<?> remitType() {\n      return %s;\n    }\n  }", constant)
 }
 
 func (s java) roles(roles []string) {

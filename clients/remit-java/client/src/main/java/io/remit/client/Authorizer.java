@@ -8,7 +8,7 @@ import java.util.Set;
  * use, and it remembers its decisions until {@link #refresh()}. It is thread-safe, but never share one between requests.
  *
  * <p>Besides the client's errors, it fails with {@code RELAY_BEHIND} while a revocation may be undelivered, and with
- * {@code FRESHNESS_UNKNOWN} if the database cannot tell.
+ * {@code FRESHNESS_UNKNOWN} if the database cannot tell. Do not implement it: later releases can add methods.
  */
 public interface Authorizer {
   /** Reports whether the user passes a check. */

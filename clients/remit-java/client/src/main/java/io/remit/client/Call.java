@@ -29,6 +29,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A request that goes to one node after another until one responds. clients/DESIGN.md specifies the rules. */
 final class Call {
+  static final Metadata.Key<String> AUTHORIZATION = Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
   static final Metadata.Key<String> REQUEST_ID = Metadata.Key.of("remit-request-id", Metadata.ASCII_STRING_MARSHALLER);
 
   private static final long FIRST_ATTEMPT_MILLIS = 800;
@@ -40,6 +41,7 @@ final class Call {
 
   private final Transport transport;
   private final Deadline deadline;
+  private final long budgetMillis;
   private final Metadata headers;
   private final @Nullable String requestId;
   private final List<Node> tried = new ArrayList<>();
@@ -55,6 +57,7 @@ final class Call {
     Deadline inherited = Context.current().getDeadline();
     this.transport = transport;
     this.deadline = inherited == null ? deadline : deadline.minimum(inherited);
+    this.budgetMillis = Math.max(0, millisLeft() + 1);
     this.headers = headers;
     this.requestId = headers.get(REQUEST_ID);
   }
@@ -164,7 +167,7 @@ final class Call {
     if (isCancelled() && !deadline.isExpired()) {
       return withOutcome(new RemitException(Code.CANCELLED, "CANCELLED", "the call was cancelled"));
     }
-    String message = "no node responded in time: " + requireNonNullElse(connectionProblem, transport.nodes.lookupProblem)
+    String message = "no node responded in " + budgetMillis + " ms: " + requireNonNullElse(connectionProblem, transport.nodes.lookupProblem)
         + "; check that remit is running, that the address has its gRPC port, and that the CA file is correct";
     return withOutcome(nodeError != null ? nodeError : new RemitException(Code.UNAVAILABLE, "NO_ANSWER", message));
   }

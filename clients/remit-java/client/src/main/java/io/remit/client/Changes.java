@@ -69,7 +69,7 @@ public final class Changes {
 
   /** Suspends all access of a principal, or of everyone, on and below a resource. */
   public static Change stop(Subject who, String resource) {
-    var stop = StopOnResourceRequest.newBuilder().setPrincipalId(who.principal()).setEveryone(who.isEveryone());
+    var stop = StopOnResourceRequest.newBuilder().setPrincipalId(principalOf(who)).setEveryone(who.isEveryone());
     return Change.newBuilder().setStopOnResource(stop.setResourceUri(resource)).build();
   }
 
@@ -81,7 +81,7 @@ public final class Changes {
 
   /** Lifts all stops of a principal, or of everyone, on a resource. */
   public static Change start(Subject who, String resource) {
-    var start = StartOnResourceRequest.newBuilder().setPrincipalId(who.principal()).setEveryone(who.isEveryone());
+    var start = StartOnResourceRequest.newBuilder().setPrincipalId(principalOf(who)).setEveryone(who.isEveryone());
     return Change.newBuilder().setStartOnResource(start.setResourceUri(resource)).build();
   }
 
@@ -99,6 +99,13 @@ public final class Changes {
   /** Removes all grants, links and display names on and below a resource, and the roles and groups whose scope is there. */
   public static Change removeResource(String resource) {
     return Change.newBuilder().setRemoveResource(RemoveResourceRequest.newBuilder().setResourceUri(resource)).build();
+  }
+
+  private static String principalOf(Subject who) {
+    if (who.actor() != null || !who.groups().isEmpty()) {
+      throw RemitException.invalid("INVALID_NAME", "a stop is for one principal or everyone: pass a subject without groups or an actor");
+    }
+    return who.principal();
   }
 
   /** To a node, an empty list means all. */

@@ -2,6 +2,7 @@ package io.remit.client;
 
 import static java.util.Objects.requireNonNull;
 
+import java.util.Optional;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -46,7 +47,7 @@ public final class Check {
   /** Returns the check for a row whose permission is known only at run time. It fails unless the row's type has that permission. */
   @SuppressWarnings("unchecked")
   public static Check of(String permission, Row row) {
-    return new Check(permission, null, () -> ((ResourceType<Row>) row.resourceType()).permission(permission).on(row).resource());
+    return new Check(permission, null, () -> ((ResourceType<Row>) row.remitType()).permission(permission).on(row).resource());
   }
 
   /** Returns a copy with a value for conditions, like {@link Resource#withValue}. */
@@ -65,6 +66,11 @@ public final class Check {
    */
   public Check expecting(boolean decision) {
     return new Check(permission, decision, resource);
+  }
+
+  /** Returns the decision of your previous system, if the check has one. */
+  public Optional<Boolean> expected() {
+    return Optional.ofNullable(expected);
   }
 
   Resource resource() {

@@ -6,7 +6,10 @@ import javax.sql.DataSource;
 
 /** Lends an {@link Authorizer} connections to the primary PostgreSQL server that has the mapped tables. */
 public interface Database {
-  /** Returns a database that takes a connection from a pool for each query. Do not use it while the thread holds another. */
+  /**
+   * Returns a database that takes a connection from a pool for each query. Pass the pool itself, not a proxy that joins transactions. If
+   * requests already hold a connection, a burst can exhaust the pool.
+   */
   static Database of(DataSource pool) {
     return new Database() {
       @Override
@@ -33,7 +36,7 @@ public interface Database {
 
   /** Opens a second connection, which is in no transaction, for when the request's own cannot see the latest commits. */
   default Connection connect() throws SQLException {
-    throw new SQLException("this transaction is not READ COMMITTED, or has altered a table: call refresh(tenant) before it");
+    throw new SQLException("this transaction is not READ COMMITTED, or has altered a table");
   }
 
   /** Writes an ORM's pending changes. Only the test fixture calls it. */

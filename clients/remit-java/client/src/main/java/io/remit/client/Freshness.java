@@ -1,5 +1,6 @@
 package io.remit.client;
 
+import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
 import com.google.gson.JsonObject;
@@ -60,15 +61,19 @@ final class Freshness {
     }
     String fresh = cover(database, paths);
     Token sent = Token.parse(fresh);
-    Token asked = Token.parse(remit.atLeast);
-    boolean isFreshEnough = remit.atLeast.isEmpty() || (sent != null && asked != null && sent.includes(asked));
-    T result = call.apply((isFreshEnough ? remit : remit.consistent()).atLeast(fresh));
+    T result = call.apply(remit.atLeast(fresh));
     // After a restore, the client has replaced the token with a consistent read, and has kept the token of that.
     Token own = remit.transport.latest.get();
     if (sent != null && own != null && !sent.isComparableTo(own) && !options.allowStale) {
       throw relayBehind("has not repaired remit since a restore");
     }
     return result;
+  }
+
+  /** Makes no call, so it cannot notice a restore. */
+  String tokenFor(String tenant) {
+    boolean hasRelay = options.database != null && remit.transport.settings.fixture() == null;
+    return hasRelay ? cover(requireNonNull(options.database), List.of(tenant)) : read(List.of(), false, fresh -> fresh.atLeast);
   }
 
   private String cover(Database database, List<String> paths) {
@@ -111,9 +116,11 @@ final class Freshness {
   }
 
   private JsonObject query(Database database, String path) {
+    String advice = "it must be the primary PostgreSQL server, after remit sync init; a test needs @RemitTest with a mapping";
     try {
       String result = database.query(connection -> queryOn(connection, path));
       if (result.isEmpty()) {
+        advice = "this transaction needs a second connection, unless you call refresh(tenant) before it";
         try (Connection second = database.connect()) {
           result = queryReadCommitted(second, path);
         }
@@ -121,7 +128,7 @@ final class Freshness {
       return JsonParser.parseString(result).getAsJsonObject();
     } catch (SQLException | RuntimeException e) {
       var failure = new RemitException(Code.UNAVAILABLE, "FRESHNESS_UNKNOWN", "cannot ask the database whether the relay has caught up: "
-          + e.getMessage() + " (run remit sync init; in a test, use @RemitTest; without a mapping, disable freshness)");
+          + e.getMessage() + " (" + advice + ")");
       failure.initCause(e);
       throw failure;
     }

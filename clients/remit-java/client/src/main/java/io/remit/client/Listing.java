@@ -2,9 +2,11 @@ package io.remit.client;
 
 import access.v1.AccessServiceGrpc;
 import access.v1.AccessServiceOuterClass.ColumnType;
+import access.v1.AccessServiceOuterClass.Expression;
 import access.v1.AccessServiceOuterClass.GetListFilterRequest;
 import access.v1.AccessServiceOuterClass.GetListFilterResponse;
 import io.grpc.Status.Code;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -72,6 +74,7 @@ public final class Listing<R> {
       case INT, UUID, BOOL, DECIMAL -> ColumnType.valueOf(kind.name());
       default -> ColumnType.TEXT;
     }));
-    return new ListFilter<>(response.getTooLarge() ? response.getCandidates() : response.getFilter(), columns, response.getToken());
+    Expression tree = response.getTooLarge() ? response.getCandidates() : response.getFilter();
+    return new ListFilter<>(tree, Collections.unmodifiableMap(columns), response.getToken());
   }
 }

@@ -1,7 +1,6 @@
 package io.remit.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.util.Objects.requireNonNull;
 
 import java.util.List;
 import java.util.regex.Pattern;
@@ -23,7 +22,7 @@ public final class Names {
   public static String path(Object... names) {
     var path = new StringBuilder();
     for (Object name : names) {
-      String text = Kind.TEXT.textOf(requireNonNull(name, "a segment of the path is null"));
+      String text = name == null ? null : Kind.TEXT.textOf(name);
       if (text == null || text.isEmpty()) {
         throw RemitException.invalid("INVALID_RESOURCE_URI",
             "invalid segment " + RemitException.quote(name) + ": expected an integer, a UUID, or a string that is not empty");

@@ -38,8 +38,9 @@ public final class Remit implements AutoCloseable {
   final Duration timeout;
   final String atLeast;
   final boolean isConsistent;
+  private final boolean isView;
 
-  Remit(Transport transport, Duration timeout, String atLeast, boolean isConsistent) {
+  Remit(Transport transport, Duration timeout, String atLeast, boolean isConsistent, boolean isView) {
     if (timeout.isNegative() || timeout.isZero()) {
       throw new IllegalArgumentException("invalid timeout " + timeout + ": expected a positive duration");
     }
@@ -47,6 +48,7 @@ public final class Remit implements AutoCloseable {
     this.timeout = timeout;
     this.atLeast = requireNonNull(atLeast, "token");
     this.isConsistent = isConsistent;
+    this.isView = isView;
   }
 
   /** Returns a builder whose defaults are the CLI's environment variables. */
@@ -56,17 +58,22 @@ public final class Remit implements AutoCloseable {
 
   /** Returns a view whose reads are at least as fresh as a revision token, which can be empty. Views share the connections. */
   public Remit atLeast(String token) {
-    return new Remit(transport, timeout, token, isConsistent);
+    Token before = Token.parse(atLeast);
+    Token given = Token.parse(token);
+    if (before != null && given != null && before.isComparableTo(given)) {
+      return view(timeout, before.includes(given) ? atLeast : token, isConsistent);
+    }
+    return view(timeout, token.isEmpty() ? atLeast : token, isConsistent || !(token.isEmpty() || atLeast.isEmpty()));
   }
 
   /** Returns a view whose reads reflect every write that was acknowledged to any client. */
   public Remit consistent() {
-    return new Remit(transport, timeout, atLeast, true);
+    return view(timeout, atLeast, true);
   }
 
   /** Returns a view with another limit for each call, including its retries. */
   public Remit withTimeout(Duration timeout) {
-    return new Remit(transport, timeout, atLeast, isConsistent);
+    return view(timeout, atLeast, isConsistent);
   }
 
   /** Reports whether a subject has a permission on a resource. */
@@ -180,10 +187,16 @@ public final class Remit implements AutoCloseable {
     return transport.settings.isShadow();
   }
 
-  /** Closes the connections of the client and all its views. */
+  /** Closes the connections, which ends all views too. Closing a view does nothing. */
   @Override
   public void close() {
-    transport.nodes.close();
+    if (!isView) {
+      transport.nodes.close();
+    }
+  }
+
+  private Remit view(Duration timeout, String atLeast, boolean isConsistent) {
+    return new Remit(transport, timeout, atLeast, isConsistent, true);
   }
 
   String project() {
@@ -196,7 +209,7 @@ public final class Remit implements AutoCloseable {
 
   /** Returns the view for the calls after a response, which is already as fresh as this view. */
   Remit following(String token) {
-    return new Remit(transport, timeout, token, false);
+    return view(timeout, token, false);
   }
 
   /** Returns null if remit decides. */

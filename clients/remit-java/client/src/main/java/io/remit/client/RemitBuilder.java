@@ -119,14 +119,14 @@ public final class RemitBuilder {
       throw new IllegalArgumentException("the API key is missing or has invalid characters: set REMIT_KEY");
     }
     var headers = new Metadata();
-    headers.put(Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER), "Bearer " + key.strip());
+    headers.put(Call.AUTHORIZATION, "Bearer " + key.strip());
     // With only a token, a partitioned node would serve reads indefinitely.
     headers.put(Metadata.Key.of("remit-bounded-staleness", Metadata.ASCII_STRING_MARSHALLER), "true");
     var all = Stream.concat(Stream.of(MetadataUtils.newAttachHeadersInterceptor(headers)), interceptors.stream()).toList();
     Supplier<ChannelCredentials> credentials = tls ? TlsChannelCredentials::create : InsecureChannelCredentials::create;
     var settings = new Settings(addresses.stream().map(this::parse).toList(), caFile == null ? credentials : new CaFile(caFile), all,
         project, shadow, List.copyOf(observers), fixture);
-    return new Remit(new Transport(settings), timeout, "", false);
+    return new Remit(new Transport(settings), timeout, "", /* isConsistent= */ false, /* isView= */ false);
   }
 
   private HostAndPort parse(String text) {

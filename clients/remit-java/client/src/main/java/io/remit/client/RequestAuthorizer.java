@@ -94,7 +94,7 @@ final class RequestAuthorizer implements Authorizer {
     var questions = new ArrayList<Question>();
     var paths = new ArrayList<String>();
     for (Check check : checks) {
-      Resource resource = check.resource().withRequestValues(own -> own.withDefaults(values));
+      Resource resource = resourceOf(check, all.size());
       var key = new Key(check.permission, resource.path(), resource.parents(), resource.values(), isShadow);
       Boolean known = current.decisions.get(key);
       if (known == null || (check.expected != null && !check.expected.equals(known))) {
@@ -106,7 +106,7 @@ final class RequestAuthorizer implements Authorizer {
       all.add(known != null && known);
     }
     if (!open.isEmpty()) {
-      var results = current.freshness.read(paths, isShadow, fresh -> fresh.read().decide(questions)).iterator();
+      var results = current.freshness.read(paths, isShadow, fresh -> send(fresh, questions, List.copyOf(open.keySet()))).iterator();
       open.forEach((index, key) -> {
         Boolean expected = checks.get(index).expected;
         all.set(index, results.next());
@@ -114,6 +114,23 @@ final class RequestAuthorizer implements Authorizer {
       });
     }
     return all;
+  }
+
+  private Resource resourceOf(Check check, int index) {
+    try {
+      return check.resource().withRequestValues(own -> own.withDefaults(values));
+    } catch (RemitException e) {
+      throw e.with("question", index);
+    }
+  }
+
+  private static List<Boolean> send(Remit fresh, List<Question> questions, List<Integer> indexes) {
+    try {
+      return fresh.read().decide(questions);
+    } catch (RemitException e) {
+      String sent = e.metadata().get("question");
+      throw sent == null ? e : e.with("question", indexes.get(Integer.parseInt(sent)));
+    }
   }
 
   @Override
@@ -134,7 +151,7 @@ final class RequestAuthorizer implements Authorizer {
 
   @Override
   public String token(String tenant) {
-    return state.freshness.read(List.of(tenant), false, fresh -> fresh.atLeast);
+    return state.freshness.tokenFor(tenant);
   }
 
   @Override
@@ -146,6 +163,9 @@ final class RequestAuthorizer implements Authorizer {
   public boolean refresh(String tenant) {
     refresh();
     Freshness freshness = state.freshness;
-    return remit.isShadow() || freshness.read(List.of(tenant), false, fresh -> !freshness.isPending);
+    if (!remit.isShadow()) {
+      freshness.tokenFor(tenant);
+    }
+    return !freshness.isPending;
   }
 }

@@ -1,6 +1,7 @@
 package io.remit.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
 
 import access.v1.AccessServiceOuterClass.GetListFilterRequest;
 import java.security.SecureRandom;
@@ -109,7 +110,7 @@ public final class ResourceType<R> {
       if (getter == null) {
         throw invalidRow(column, "has no getter: add it to the type with column()");
       }
-      Object value = replaced.containsKey(column) ? replaced.get(column) : getter.apply(row);
+      Object value = replaced.containsKey(column) ? replaced.get(column) : getter.apply(requireNonNull(row, "the row is null"));
       String text = value == null ? null : kind.textOf(value);
       if (text != null) {
         texts.put(column, text);

@@ -69,6 +69,9 @@ final class StubChannel extends Channel {
   }
 
   private Message invoke(MethodDescriptor<Message, Message> method, Message request, Metadata headers, CallOptions options) {
+    if (options.getCredentials() != null || headers.containsKey(Call.AUTHORIZATION)) {
+      throw RemitException.invalid("INVALID_ARGUMENT", "the channel sends the client's API key: for other credentials, build a client");
+    }
     if ("".equals(Fields.get(request, "project_name")) && PROJECT_METHOD.matcher(method.getFullMethodName()).matches()) {
       request = Fields.with(request, "project_name", remit.project());
     }

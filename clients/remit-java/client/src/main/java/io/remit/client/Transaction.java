@@ -62,7 +62,10 @@ public final class Transaction {
     return this;
   }
 
-  /** Waits until no node can serve data from before the commit. After {@code NOT_EVERYWHERE}, the changes are still committed. */
+  /**
+   * Waits until no node can serve data from before the commit. After {@code NOT_EVERYWHERE}, the changes are still committed, but only a
+   * {@linkplain Remit#consistent consistent} read is sure to see them.
+   */
   public Transaction everywhere() {
     request.setEverywhere(true);
     return this;

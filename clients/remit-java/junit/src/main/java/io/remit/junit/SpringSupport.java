@@ -1,7 +1,11 @@
 package io.remit.junit;
 
+import io.remit.client.Remit;
+import io.remit.client.RemitBuilder;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
+import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.test.context.ContextConfigurationAttributes;
 import org.springframework.test.context.ContextCustomizer;
@@ -21,7 +25,25 @@ final class SpringSupport implements ContextCustomizerFactory {
   private record Customizer(RemitTest test) implements ContextCustomizer {
     @Override
     public void customizeContext(ConfigurableApplicationContext context, MergedContextConfiguration configuration) {
-      context.getBeanFactory().registerSingleton("remitNode", RemitExtension.nodeOf(test));
+      var redirect = new Redirect(RemitExtension.nodeOf(test), new AtomicBoolean());
+      context.getBeanFactory().registerSingleton("remitTestNode", redirect);
+    }
+  }
+
+  /** Also rejects a client that it has not redirected, which would write to a real cluster. */
+  private record Redirect(RemitNode node, AtomicBoolean redirected) implements RemitBuilder.Customizer, BeanPostProcessor {
+    @Override
+    public void customize(RemitBuilder builder) {
+      node.customize(builder);
+      redirected.set(true);
+    }
+
+    @Override
+    public Object postProcessBeforeInitialization(Object bean, String name) {
+      if (bean instanceof Remit && !redirected.get()) {
+        throw new IllegalStateException("@RemitTest cannot redirect the bean " + name + ": apply the RemitBuilder.Customizer beans to it");
+      }
+      return bean;
     }
   }
 }

@@ -1,8 +1,10 @@
 package io.remit.spring;
 
 import io.remit.client.Authorizer;
+import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.aopalliance.intercept.MethodInterceptor;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.aop.support.AopUtils;
@@ -18,9 +20,9 @@ public final class Authorizers {
   private static final String DISPATCHED = "org.springframework.web.servlet.DispatcherServlet.CONTEXT";
   private static final String ATTRIBUTE = Authorizers.class.getName();
 
-  private record Entry(Authentication authentication, Authorizer authorizer) {}
+  private record Entry(@Nullable Authentication authentication, Authorizer authorizer) {}
 
-  final boolean isShadow;
+  private final boolean isShadow;
   private final Function<Authentication, @Nullable Authorizer> factory;
 
   Authorizers(boolean isShadow, Function<Authentication, @Nullable Authorizer> factory) {
@@ -28,35 +30,34 @@ public final class Authorizers {
     this.factory = factory;
   }
 
-  /** Returns the authorizer for an authentication, or null if that has no subject. */
+  /** Returns the authorizer for an authentication. If that has no subject, its checks throw an {@code AuthenticationException}. */
   @SuppressWarnings("ReferenceEquality") // a request can switch to another user, and equals may not tell them apart
-  public @Nullable Authorizer of(Authentication authentication) {
+  public Authorizer of(@Nullable Authentication authentication) {
     RequestAttributes request = RequestContextHolder.getRequestAttributes();
     if (request == null || request.getAttribute(DISPATCHED, RequestAttributes.SCOPE_REQUEST) == null) {
-      return factory.apply(authentication);
+      return create(authentication);
     }
     if (request.getAttribute(ATTRIBUTE, RequestAttributes.SCOPE_REQUEST) instanceof Entry entry && entry.authentication == authentication) {
       return entry.authorizer;
     }
-    Authorizer authorizer = factory.apply(authentication);
-    if (authorizer != null) {
-      request.setAttribute(ATTRIBUTE, new Entry(authentication, authorizer), RequestAttributes.SCOPE_REQUEST);
-    }
+    Authorizer authorizer = create(authentication);
+    request.setAttribute(ATTRIBUTE, new Entry(authentication, authorizer), RequestAttributes.SCOPE_REQUEST);
     return authorizer;
+  }
+
+  private Authorizer create(@Nullable Authentication authentication) {
+    try {
+      return Optional.ofNullable(authentication).map(factory)
+          .orElseThrow(() -> new AuthenticationCredentialsNotFoundException("there is no user whose access could be checked"));
+    } catch (RuntimeException e) {
+      return new FailedAuthorizer(e, isShadow);
+    }
   }
 
   /** Returns a singleton that passes each call to the current user's authorizer. */
   Authorizer proxy(Supplier<@Nullable Authentication> current) {
-    return ProxyFactory.getProxy(Authorizer.class, (org.aopalliance.intercept.MethodInterceptor) call -> {
-      if (ReflectionUtils.isToStringMethod(call.getMethod())) {
-        return "the current request's authorizer";
-      }
-      Authentication authentication = current.get();
-      Authorizer authorizer = authentication == null ? null : of(authentication);
-      if (authorizer == null) {
-        throw new AuthenticationCredentialsNotFoundException("there is no user whose access could be checked");
-      }
-      return AopUtils.invokeJoinpointUsingReflection(authorizer, call.getMethod(), call.getArguments());
-    });
+    return ProxyFactory.getProxy(Authorizer.class, (MethodInterceptor) call -> ReflectionUtils.isToStringMethod(call.getMethod())
+        ? "the current request's authorizer"
+        : AopUtils.invokeJoinpointUsingReflection(of(current.get()), call.getMethod(), call.getArguments()));
   }
 }

@@ -1,6 +1,9 @@
 package io.remit.spring;
 
+import java.lang.System.Logger.Level;
 import org.aopalliance.intercept.MethodInvocation;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
@@ -22,6 +25,16 @@ class MethodSecurityConfiguration {
   @ConditionalOnMissingBean
   PermissionEvaluator remitPermissionEvaluator(Authorizers authorizers) {
     return new RemitPermissionEvaluator(authorizers, null);
+  }
+
+  @Bean
+  SmartInitializingSingleton remitEvaluatorWarning(ObjectProvider<PermissionEvaluator> evaluators) {
+    return () -> {
+      if (!(evaluators.getIfUnique() instanceof RemitPermissionEvaluator)) {
+        System.getLogger(getClass().getName()).log(Level.WARNING,
+            "hasPermission uses your own PermissionEvaluator instead of remit: remove it, or wrap it in a RemitPermissionEvaluator");
+      }
+    };
   }
 
   /** Older versions of Spring Security ignore an evaluator bean. This handler takes the same beans as their default one. */

@@ -6,9 +6,11 @@ import io.remit.client.Remit;
 import io.remit.client.RemitBuilder;
 import io.remit.client.RemitException;
 import io.remit.client.RemitObserver;
+import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.Map;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
@@ -19,7 +21,7 @@ import org.springframework.context.annotation.Configuration;
 import permio.organisation.v1.OrganisationServiceGrpc;
 import permio.organisation.v1.OrganisationServiceOuterClass.WhoAmIRequest;
 
-/** The health indicator and the metrics, if the application has Actuator. */
+/** A probe at startup and, if the application has Actuator, the health indicator and the metrics. */
 @Configuration(proxyBeanMethods = false)
 class MonitoringConfiguration {
   private static final Duration HEALTH_TIMEOUT = Duration.ofSeconds(3); // enough to pass over two nodes that hang
@@ -35,6 +37,17 @@ class MonitoringConfiguration {
         return new Probe(remit.isShadow() ? "UNKNOWN" : "DOWN", Map.of("reason", failure.reason(), "error", failure.getMessage()));
       }
     }
+  }
+
+  /** Also loads gRPC and connects, which would take most of the first request's deadline. */
+  @Bean
+  SmartInitializingSingleton remitStartupProbe(Remit remit) {
+    return () -> {
+      Probe probe = Probe.of(remit);
+      if (!probe.status.equals("UP")) {
+        System.getLogger(getClass().getName()).log(Level.WARNING, "remit is not available yet: {0}", probe.details.get("error"));
+      }
+    };
   }
 
   @Configuration(proxyBeanMethods = false)

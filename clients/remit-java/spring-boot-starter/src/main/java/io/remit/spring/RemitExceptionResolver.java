@@ -17,7 +17,8 @@ import org.springframework.web.servlet.ModelAndView;
 /** Responds to the failures that the application's own handlers leave. The cause is logged, and not shown to the caller. */
 final class RemitExceptionResolver implements HandlerExceptionResolver {
   private static final Logger LOG = System.getLogger(RemitExceptionResolver.class.getName());
-  private static final Set<String> BAD_REQUESTS = Set.of("INVALID_RESOURCE_URI", "INVALID_TEXT", "TYPE_MISMATCH");
+  private static final Set<String> BAD_REQUESTS =
+      Set.of("INVALID_RESOURCE_URI", "INVALID_TEXT", "INVALID_TEMPLATE", "INVALID_FIXED_COLUMN", "TYPE_MISMATCH");
 
   @Override
   public @Nullable ModelAndView resolveException(

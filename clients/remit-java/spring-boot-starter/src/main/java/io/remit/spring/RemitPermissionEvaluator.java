@@ -1,17 +1,15 @@
 package io.remit.spring;
 
 import io.grpc.Status.Code;
-import io.remit.client.Authorizer;
 import io.remit.client.Check;
 import io.remit.client.RemitException;
 import io.remit.client.Resource;
 import io.remit.client.Row;
 import java.io.Serializable;
-import java.lang.System.Logger;
-import java.lang.System.Logger.Level;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.springframework.security.access.PermissionEvaluator;
+import org.springframework.security.authentication.AuthenticationCredentialsNotFoundException;
 import org.springframework.security.core.Authentication;
 import org.springframework.util.ClassUtils;
 
@@ -20,8 +18,6 @@ import org.springframework.util.ClassUtils;
  * {@code Optional} of those. Null is denied.
  */
 public final class RemitPermissionEvaluator implements PermissionEvaluator {
-  private static final Logger LOG = System.getLogger(RemitPermissionEvaluator.class.getName());
-
   private final Authorizers authorizers;
   private final @Nullable PermissionEvaluator previous;
 
@@ -47,7 +43,7 @@ public final class RemitPermissionEvaluator implements PermissionEvaluator {
     }
     if (previous != null) {
       boolean expected = previous.hasPermission(authentication, target, permission);
-      return check == null ? expected : compare(authentication, check, expected);
+      return check == null ? expected : decide(authentication, check.expecting(expected));
     }
     if (check == null && object != null) {
       throw unsupported("a " + ClassUtils.getUserClass(object).getName());
@@ -63,23 +59,12 @@ public final class RemitPermissionEvaluator implements PermissionEvaluator {
     return previous.hasPermission(authentication, id, type, permission);
   }
 
-  private boolean compare(Authentication authentication, Check check, boolean expected) {
-    if (!authorizers.isShadow) {
-      return decide(authentication, check.expecting(expected));
-    }
-    try {
-      if (decide(authentication, check.expecting(expected)) != expected) {
-        LOG.log(Level.WARNING, "a check in shadow mode failed: the user has no subject, so remit would deny it");
-      }
-    } catch (RuntimeException e) { // of the application's resolver or customizers
-      LOG.log(Level.WARNING, "a check in shadow mode failed", e);
-    }
-    return expected;
-  }
-
   private boolean decide(Authentication authentication, Check check) {
-    Authorizer authorizer = authorizers.of(authentication);
-    return authorizer != null && authorizer.check(check);
+    try {
+      return authorizers.of(authentication).check(check);
+    } catch (AuthenticationCredentialsNotFoundException anonymous) { // another part of the expression may still allow
+      return false;
+    }
   }
 
   private static RemitException unsupported(String target) {

@@ -20,7 +20,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param freshness How requests wait for the relay.
  */
 @ConfigurationProperties("remit")
-public record RemitProperties(
+record RemitProperties(
     @DefaultValue("127.0.0.1:7601") List<String> addr,
     @DefaultValue("") String key,
     @DefaultValue("") String project,
@@ -40,7 +40,7 @@ public record RemitProperties(
    * @param allowStale Whether to accept decisions that may lack a revocation, instead of failing.
    * @param schema Schema of the mapping.
    */
-  public record Freshness(
+  record Freshness(
       @DefaultValue("true") boolean enabled,
       @DefaultValue("2s") Duration maxWait,
       boolean allowStale,

@@ -7,6 +7,7 @@ import static io.remit.tests.Types.ISSUE;
 import static io.remit.tests.Types.ISSUE_READ;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import access.v1.AccessServiceOuterClass.Operator;
 import io.remit.client.Authorizer;
@@ -14,6 +15,8 @@ import io.remit.client.AuthorizerBuilder;
 import io.remit.client.Check;
 import io.remit.client.Database;
 import io.remit.client.DeniedException;
+import io.remit.client.Remit;
+import io.remit.client.RemitBuilder;
 import io.remit.client.ResourceType;
 import io.remit.client.Subject;
 import io.remit.junit.RemitNode;
@@ -131,7 +134,11 @@ class AuthorizerTest {
   }
 
   @Test
-  void failsAfterARestoreUntilTheRepair(@TempDir Path directory) {
+  void failsAfterARestoreUntilTheRepair(@TempDir Path directory) throws IOException {
+    RemitBuilder settings = Remit.builder();
+    node.customize(settings);
+    Remit idle = settings.build();
+    idle.consistent().check(Subject.EVERYONE, READ);
     node.cli("snapshot", "save", directory + "/snapshot");
     postgres.execute("DELETE FROM members");
     assertThat(builder().build().check(READ)).isFalse();
@@ -139,6 +146,12 @@ class AuthorizerTest {
     node.cli("snapshot", "restore", directory + "/snapshot", "--yes");
     for (int i = 0; i < 2; i++) { // before and after the client has a token of the new epoch
       assertThat(reasonOf(() -> builder().build().check(READ))).isEqualTo("RELAY_BEHIND");
+    }
+    relay = postgres.startRelay(node);
+    try (idle) { // which still has a token of the old epoch
+      await().atMost(Duration.ofMinutes(2)).ignoreExceptions().until(() -> !builder().build().check(READ));
+      Authorizer authorizer = idle.authorizer(Subject.of("user:1"), Database.of(postgres.source())).maxWait(Duration.ofMinutes(1)).build();
+      assertThat(List.of(authorizer.refresh("/ws/1"), authorizer.check(READ))).containsExactly(true, false);
     }
   }
 }

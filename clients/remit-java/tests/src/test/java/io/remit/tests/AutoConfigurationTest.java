@@ -10,6 +10,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.remit.client.Authorizer;
 import io.remit.client.Changes;
+import io.remit.client.Check;
 import io.remit.client.Remit;
 import io.remit.client.RemitBuilder;
 import io.remit.junit.RemitNode;
@@ -33,6 +34,8 @@ import org.springframework.security.authentication.TestingAuthenticationToken;
 import org.springframework.security.config.annotation.method.configuration.EnableMethodSecurity;
 import org.springframework.security.core.Authentication;
 import org.springframework.security.core.context.SecurityContextHolder;
+import org.springframework.test.context.ContextConfiguration;
+import org.springframework.test.context.TestContextManager;
 
 @RemitTest(policy = POLICY)
 class AutoConfigurationTest {
@@ -86,6 +89,33 @@ class AutoConfigurationTest {
       assertThat(reasonOf(() -> service.read("/ws/20"))).isEqualTo("INVALID_ROW");
       assertThatThrownBy(() -> service.read(null)).isInstanceOf(AccessDeniedException.class);
     });
+  }
+
+  @Test
+  void shadowModeNeedsNoUser() {
+    signOut();
+    Check check = ISSUE_READ.on(issue(22, 1));
+    runner.withPropertyValues("remit.shadow=true").run(context -> {
+      context.getBean(Authorizer.class).require(check.expecting(true));
+      assertThatThrownBy(() -> context.getBean(Authorizer.class).check(check)).hasMessageContaining("no user");
+    });
+    runner.run(context ->
+        assertThatThrownBy(() -> context.getBean(Authorizer.class).check(check.expecting(true))).hasMessageContaining("no user"));
+  }
+
+  @RemitTest(policy = POLICY)
+  @ContextConfiguration(classes = OwnClient.class)
+  static class OwnClient {
+    @Bean
+    Remit own() {
+      return Remit.builder().key("production").build();
+    }
+  }
+
+  @Test
+  void theFixtureRejectsAClientThatItCannotRedirect() {
+    assertThatThrownBy(new TestContextManager(OwnClient.class).getTestContext()::getApplicationContext)
+        .hasStackTraceContaining("cannot redirect the bean own");
   }
 
   @Test

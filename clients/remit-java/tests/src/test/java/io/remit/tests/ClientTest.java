@@ -12,11 +12,16 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import access.v1.AccessServiceGrpc;
 import access.v1.AccessServiceOuterClass.CreateGroupRequest;
 import access.v1.AccessServiceOuterClass.Holder;
+import access.v1.AccessServiceOuterClass.ListGroupsRequest;
 import io.grpc.Context;
+import io.grpc.Metadata;
+import io.grpc.stub.MetadataUtils;
+import io.remit.client.Authorizer;
 import io.remit.client.Changes;
 import io.remit.client.Check;
 import io.remit.client.KeysetPage;
 import io.remit.client.Remit;
+import io.remit.client.RemitException;
 import io.remit.client.Subject;
 import io.remit.client.Transaction;
 import io.remit.client.WhoOption;
@@ -97,6 +102,25 @@ class ClientTest {
       var request = WatchEventsRequest.newBuilder().setProjectName("production").setFromOldest(true).build();
       assertThat(context.call(() -> HistoryServiceGrpc.newBlockingStub(remit.channel()).watchEvents(request).hasNext())).isTrue();
     }
+  }
+
+  @Test
+  void nothingThatACallerPassesIsDropped() {
+    var headers = new Metadata();
+    headers.put(Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER), "Bearer narrower");
+    var stub = AccessServiceGrpc.newBlockingStub(remit.channel()).withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers));
+    assertThatThrownBy(() -> stub.listGroups(ListGroupsRequest.getDefaultInstance())).hasMessageContaining("other credentials");
+    assertThat(reasonOf(() -> Changes.start(ANNA.withActor("agent:x"), "/ws/6"))).isEqualTo("INVALID_NAME");
+
+    String older = remit.transaction().add(Changes.stop(ANNA, "/ws/6")).commit();
+    String newer = remit.transaction().add(Changes.start(ANNA, "/ws/6")).commit();
+    try (Remit view = remit.atLeast(newer).atLeast(older).atLeast("")) {
+      assertThat(view.authorizerWithoutFreshness(ANNA).build().token("/")).isEqualTo(newer);
+    }
+    Authorizer authorizer = remit.authorizerWithoutFreshness(ANNA).build();
+    authorizer.prefetch(ISSUE, List.of(issue(6, 1)));
+    assertThatThrownBy(() -> authorizer.checkMany(List.of(ISSUE_READ.on(issue(6, 1)), Check.of("issue.read", "ws"))))
+        .isInstanceOfSatisfying(RemitException.class, e -> assertThat(e.metadata()).containsEntry("question", "1"));
   }
 
   @Test

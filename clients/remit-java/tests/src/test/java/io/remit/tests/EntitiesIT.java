@@ -76,6 +76,7 @@ class EntitiesIT {
     @Id UUID id;
     @Column(unique = true) String slug;
     @ManyToOne Team parent;
+    @Convert(converter = Lossy.class) State state;
   }
 
   @Embeddable
@@ -117,7 +118,7 @@ class EntitiesIT {
   private List<Card> cards;
 
   EntitiesIT(RemitNode node) {
-    node.cli("permission", "create", "read");
+    node.cli("permission", "create", "read", "--replace");
     remit = node.client().withTimeout(Duration.ofMinutes(1));
   }
 
@@ -187,7 +188,7 @@ class EntitiesIT {
   private List<Long> agree(String path, String kind, String condition) {
     String column = path.replaceAll("\\.|(?=[A-Z])", "_").toLowerCase(Locale.ROOT);
     var type = type().value("v", "{" + column + ":" + kind + "}").column(column, card -> attribute(card, path));
-    return agree(type, reader(condition), rows -> rows);
+    return agree(type, reader(condition), rows -> path.equals("bySlug.id") ? rows.column(column, path) : rows);
   }
 
   @ParameterizedTest
@@ -219,8 +220,12 @@ class EntitiesIT {
   @MethodSource("io.remit.tests.Servers#started")
   void whatCannotBeExactFails(String server) {
     createTables(server);
-    Map.of("price", "int", "lowered", "text", "byOrdinal", "int", "body", "text", "team", "uuid", "missing", "text", "flag", "text")
+    Map.of("price", "int", "lowered", "text", "byOrdinal", "int", "body", "text", "team", "uuid", "missing", "text", "flag", "text",
+            "team.state", "text", "bySlugId", "uuid")
         .forEach((path, kind) -> assertThat(reasonOf(() -> agree(path, kind, "other = 1"))).as(path).isEqualTo("UNSUPPORTED_COLUMN"));
+    var named = type().value("v", "{lowered}").column("lowered", Card::getLowered);
+    assertThat(reasonOf(() -> agree(named, reader("v != draft"), rows -> rows.storedColumn("lowered", "byOrdinal"))))
+        .isEqualTo("UNSUPPORTED_COLUMN");
     JdbcTemplate jdbc = Servers.jdbc(server);
     jdbc.execute("ALTER TABLE card DROP COLUMN converted");
     jdbc.execute("ALTER TABLE card ADD COLUMN converted varchar(9) DEFAULT 'Draft'");

@@ -149,8 +149,8 @@ class SharedCasesIT {
     String attribute = "as" + StringUtils.capitalize(!c.text("conversion").isEmpty() ? c.text("conversion") : switch (sqlType) {
       case "status", "enum" -> "enum";
       case "timestamptz", "datetime" -> "time";
-      case "real", "float" -> "float";
-      case "double" -> "double";
+      case "float" -> "float";
+      case "real", "double" -> "double";
       default -> c.text("kind");
     });
     Permission<Object> read = ResourceType.builder("row", "/row/{pk:int}").value("v", "{v:" + c.text("kind") + "}").permission("read")

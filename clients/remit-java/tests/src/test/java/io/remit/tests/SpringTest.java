@@ -6,11 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.micrometer.core.instrument.MeterRegistry;
 import io.remit.junit.RemitNode;
+import io.remit.spring.AuthorizerCustomizer;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.sql.Connection;
+import java.time.Duration;
 import java.util.Base64;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
@@ -42,11 +44,13 @@ class SpringTest {
     RemitNode node = RemitNode.start(POLICY, "");
     Process relay = postgres.startRelay(node);
     Command key = new Command(Command.of(node.cli("key", "create", "app", "--admin-role", "viewer", "-o", "json")).map("api_key"));
-    try (var context = new SpringApplicationBuilder(Tracker.class).run("--server.address=127.0.0.1", "--server.port=0",
+    AuthorizerCustomizer patience = (authorizer, user) -> authorizer.maxWait(Duration.ofSeconds(relay.isAlive() ? 60 : 0));
+    var application = new SpringApplicationBuilder(Tracker.class).initializers(c -> c.getBeanFactory().registerSingleton("p", patience));
+    try (var context = application.run("--server.address=127.0.0.1", "--server.port=0",
         "--spring.datasource.url=" + postgres.jdbcUrl(), "--spring.datasource.hikari.maximum-pool-size=2",
         "--spring.datasource.hikari.auto-commit=false", "--spring.security.user.name=1", "--spring.security.user.password=password",
         "--remit.addr=" + node.command().environment().get("REMIT_ADDR"), "--remit.key=" + key.text("key"),
-        "--remit.freshness.max-wait=100ms", "--management.endpoint.health.show-details=always")) {
+        "--management.endpoint.health.show-details=always")) {
       port = context.getEnvironment().getProperty("local.server.port");
       expect(200, "/issues/1");
       MeterRegistry meters = context.getBean(MeterRegistry.class);
@@ -59,14 +63,14 @@ class SpringTest {
       expect(200, "/issues/1/serializable", "/actuator/health/remit");
       expect(403, "/issues/2", "/issues/2/later", "/issues/9/later", "/issues/2/serializable");
       expect(401, "/issues/1", "/ws/1/issues");
-      expect(400, "/ws/a*/issues");
+      expect(400, "/ws/a*/issues", "/ws/01/issues");
       expect(503, "/issues/1/misspelt");
       assertThat(get("/ws/1/issues?size=2&sort=id,desc", true).body()).isEqualTo("[5, 3] of 3");
       assertThat(get("/ws/1/after/1", true).body()).isEqualTo("[3,5]");
 
       postgres.execute("UPDATE members SET role = 'maintainer' WHERE ws = 1");
-      postgres.awaitRelay(node);
       expect(200, "/issues/2");
+      postgres.awaitRelay(node);
       relay.destroyForcibly().waitFor();
       postgres.execute("DELETE FROM members WHERE ws = 1");
       expect(503, "/issues/1", "/issues/1/serializable", "/ws/1/issues");

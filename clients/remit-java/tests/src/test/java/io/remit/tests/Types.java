@@ -22,7 +22,7 @@ public final class Types {
     @Nullable Number getPrice();
 
     @Override
-    default ResourceType<?> resourceType() {
+    default ResourceType<?> remitType() {
       return CLASS;
     }
   }
@@ -54,7 +54,7 @@ public final class Types {
     @Nullable Comparable<?> getTeamId();
 
     @Override
-    default ResourceType<?> resourceType() {
+    default ResourceType<?> remitType() {
       return COMMENT;
     }
   }
@@ -87,7 +87,7 @@ public final class Types {
     @Nullable Number getReporterId();
 
     @Override
-    default ResourceType<?> resourceType() {
+    default ResourceType<?> remitType() {
       return ISSUE;
     }
   }
@@ -114,7 +114,7 @@ public final class Types {
   /** The columns of the type settings. */
   public interface SettingsRow extends Row {
     @Override
-    default ResourceType<?> resourceType() {
+    default ResourceType<?> remitType() {
       return SETTINGS;
     }
   }
@@ -133,7 +133,7 @@ public final class Types {
     @Nullable Comparable<?> getId();
 
     @Override
-    default ResourceType<?> resourceType() {
+    default ResourceType<?> remitType() {
       return TEAM;
     }
   }

@@ -121,7 +121,9 @@ final class PostgreSql extends Syntax {
   /** Reads a float as it is printed. Otherwise, the bound would be rounded to a float. */
   @Override
   String number(Column column) {
-    return column.into(column.type() == ColumnType.INT ? "@" : "@::text::numeric");
+    String error = fail("drivers widen this column differently, so use double precision or numeric instead of ", "pg_typeof(@)");
+    return column.into(column.type() == ColumnType.INT ? "@"
+        : "(CASE WHEN pg_typeof(@) = 'real'::regtype THEN " + error + " ELSE @::text END)::numeric");
   }
 
   @Override

@@ -23,7 +23,13 @@ record AttributePath(String name, ModelPart part, @Nullable AttributePath rest) 
     for (int end = column.length(); found == null && end > 0; end = column.lastIndexOf('_', end - 1)) {
       found = step(owner, camelCase(column.substring(0, end)), column.substring(Math.min(end + 1, column.length())), AttributePath::infer);
     }
-    return found;
+    return found != null && found.isAmbiguous() ? null : found;
+  }
+
+  /** If a foreign key references another column than the ID, team_id can mean either. */
+  private boolean isAmbiguous() {
+    return part instanceof ToOneAttributeMapping association && association.getSideNature() == ForeignKeyDescriptor.Nature.KEY
+        && !association.isReferenceToPrimaryKey() && rest != null && rest.part.isEntityIdentifierMapping();
   }
 
   static @Nullable AttributePath named(ModelPartContainer owner, String path) {

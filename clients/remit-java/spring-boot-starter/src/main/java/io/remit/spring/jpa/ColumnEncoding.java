@@ -21,25 +21,38 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.StringUtils;
 
 /** Works out how Hibernate stores what checks get from a getter. It accepts only the combinations that are known to be exact. */
-record ColumnEncoding(String name, ColumnType declared, JdbcMapping mapping) {
+record ColumnEncoding(String name, ColumnType declared, JdbcMapping mapping, boolean isNested) {
   private static final Set<Class<?>> INTEGERS = Set.of(Long.class, Integer.class, Short.class, Byte.class);
   private static final String USE_STORED = ": return the stored value from its getter, and declare that with Permitted.storedColumn";
 
   UnaryOperator<SqlColumn> of(Class<?> entity, boolean isStored) {
     Class<?> attribute = mapping.getJavaTypeDescriptor().getJavaTypeClass();
     Class<?> returned = getterType(entity);
-    if (isStored && (returned == null || !returned.isEnum())) {
-      return unchanged(mapping.getJdbcJavaType().getJavaTypeClass());
+    if (isStored) {
+      return stored(attribute, returned);
     }
     boolean isConverted = mapping.getValueConverter() != null || attribute.isEnum();
-    if (returned != null && (isStored || ((isConverted || returned.isEnum()) && returned != attribute))) {
-      throw Permitted.unsupported(name, "has a getter that converts it to " + returned.getSimpleName() + USE_STORED);
+    if (returned != null && returned != attribute && (attribute.isEnum() || returned.isEnum())) {
+      throw Permitted.unsupported(name, "has a getter of the type " + returned.getSimpleName() + ": return the attribute itself, as "
+          + attribute.getSimpleName());
     }
     boolean isFinite = attribute.isEnum() || attribute == Boolean.class;
     if (mapping instanceof CustomType || (isConverted && !isFinite)) {
       throw Permitted.unsupported(name, "has a converter whose results cannot be listed, unlike an enum's or a boolean's" + USE_STORED);
     }
     return isConverted ? coded(attribute) : unchanged(attribute);
+  }
+
+  private UnaryOperator<SqlColumn> stored(Class<?> attribute, @Nullable Class<?> returned) {
+    Class<?> stored = mapping.getJdbcJavaType().getJavaTypeClass();
+    if (attribute.isEnum() && mapping.getValueConverter() == null) {
+      stored = isText() ? String.class : Integer.class;
+    }
+    if (returned != null && returned != stored && returned != UUID.class && !(INTEGERS.contains(returned) && INTEGERS.contains(stored))) {
+      throw Permitted.unsupported(name, "has a getter of the type " + returned.getSimpleName() + ": return the stored value, as "
+          + stored.getSimpleName());
+    }
+    return unchanged(stored);
   }
 
   private @Nullable Class<?> getterType(Class<?> entity) {
@@ -52,10 +65,10 @@ record ColumnEncoding(String name, ColumnType declared, JdbcMapping mapping) {
     if ((declared == ColumnType.UUID || (declared == ColumnType.TEXT && type == UUID.class)) && (isText() || jdbc.isBinary())) {
       return isText() ? SqlColumn::textUuid : SqlColumn::binaryUuid;
     }
-    boolean isInteger = jdbc.isInteger() && (INTEGERS.contains(type) || type.isEnum());
+    boolean isInteger = jdbc.isInteger() && INTEGERS.contains(type);
     boolean isUuid = jdbc.getDdlTypeCode() == SqlTypes.UUID;
     boolean fits = switch (declared) {
-      case TEXT -> isInteger || isUuid || (isText() && (type == String.class || type == Character.class || type.isEnum()));
+      case TEXT -> isInteger || isUuid || (isText() && (type == String.class || type == Character.class));
       case INT -> isInteger;
       case UUID -> isUuid;
       case BOOL -> type == Boolean.class && !isText();
@@ -91,6 +104,10 @@ record ColumnEncoding(String name, ColumnType declared, JdbcMapping mapping) {
       return column -> column.knownCodes(codes); // Hibernate cannot load a row with another code, so no check allows it
     }
     addCode(codes, converter, null);
+    if (isNested && codes.containsKey(null)) {
+      throw Permitted.unsupported(name, "has a converter that reads NULL as " + codes.get(null)
+          + ", which SQL cannot tell from a missing association or embeddable: make it return null");
+    }
     return column -> column.codes(codes);
   }
 

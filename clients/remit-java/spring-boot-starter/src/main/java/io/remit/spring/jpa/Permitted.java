@@ -85,9 +85,12 @@ public final class Permitted<T> implements Specification<T> {
       Source source = sources.get(name);
       AttributePath path = source == null ? AttributePath.infer(mapping, name) : AttributePath.named(mapping, source.attribute);
       if (path == null) {
-        throw unsupported(name, "matches no basic attribute of " + entity.getSimpleName() + ": name one with Permitted.column");
+        throw unsupported(name, source == null
+            ? "has no clear attribute in " + entity.getSimpleName() + ": name one with Permitted.column"
+            : "cannot be " + entity.getSimpleName() + "." + source.attribute + ": expected a basic attribute, such as team.id");
       }
-      var encoding = new ColumnEncoding(name, type, path.jdbcMapping()).of(entity, source != null && source.isStored);
+      var encoding = new ColumnEncoding(name, type, path.jdbcMapping(), path.rest() != null)
+          .of(entity, source != null && source.isStored);
       columns.put(name, () -> encoding.apply(SqlColumn.of("?", path.from(root))));
     });
     Sql sql = dialect.render(filter.tree(), name -> requireNonNull(columns.get(name), name).get());
