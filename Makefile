@@ -53,7 +53,8 @@ race: ## run tests under the race detector (needs a C compiler; RACE=./server/no
 lint: ## check format, vet, generated code, go.mod, and unless LINT=-quick, staticcheck, golangci-lint and the import rules
 	scripts/lint $(LINT)
 
-lint-clients: $(COMPARERS)/build/compare.js ## check Python with ruff and mypy, and TypeScript with oxlint and tsc (needs Python and Node.js)
+lint-clients: $(COMPARERS)/build/compare.js ## lint and type-check Java, Python and TypeScript (needs a JDK, Maven, Python and Node.js)
+	$(MAKE) -C clients/remit-java lint
 	$(MAKE) -C clients/remit-python lint
 	clients/remit-python/.venv/bin/ruff check scripts/tests/adoption scripts/release/site $(COMPARERS) scripts/tests/scim clients/permio
 	clients/remit-python/.venv/bin/mypy --strict scripts/release/site $(COMPARERS)/compare.py
@@ -109,16 +110,18 @@ test-clients: build ## test the SDKs and example programs against real nodes (CL
 	$(if $(CLIENTS),,scripts/tests/openapi)
 
 OLDEST := $(CURDIR)/bin/conda/oldest
+OLDEST_BOOT := 3.5.16
 
 test-oldest: build ## test the SDKs with the oldest libraries and databases that they support (needs micromamba and PostgreSQL)
 	$(MAKE) -C clients/remit-python test-oldest
 	$(MAKE) -C clients/remit-typescript test-oldest
+	$(MAKE) -C clients/remit-java test BOOT=$(OLDEST_BOOT)
 	for package in postgresql=14 mysql-server=8.0 sqlite=3.38; do \
 		prefix=$(OLDEST)-$${package%%[-=]*}; \
 		[ -d $$prefix/bin ] || micromamba create -q -y -p $$prefix --override-channels -c conda-forge $$package || exit; \
 	done
 	PATH=$(OLDEST)-postgresql/bin:$(OLDEST)-mysql/bin:$$PATH REMIT_TEST_DATABASES='postgres mysql sqlite' REMIT_TEST_WITHOUT_ICU=1 \
-		$(DATABASES) -vet=off -exec 'env LD_PRELOAD=$(OLDEST)-sqlite/lib/libsqlite3.so.0' -run TestProjects .
+		REMIT_TEST_SDKS=java BOOT=$(OLDEST_BOOT) $(DATABASES) -vet=off -exec 'env LD_PRELOAD=$(OLDEST)-sqlite/lib/libsqlite3.so.0' -run TestProjects .
 
 test-runtimes: build ## test the TypeScript SDK in Bun, Deno and workerd, and with better-sqlite3 (needs a C++ compiler)
 	$(MAKE) -C clients/remit-typescript test-runtimes
@@ -140,7 +143,7 @@ bin/adoption/installed: scripts/tests/adoption/requirements.txt
 PACKAGES ?= $(CURDIR)/dist/packages
 REPOSITORY ?= .
 
-packages: package-remit package-remit-python package-remit-typescript ## build the Go, Python and TypeScript SDKs into dist/packages
+packages: package-remit package-remit-python package-remit-typescript package-remit-java ## build the SDKs into dist/packages
 
 package-remit:
 	scripts/release/goproxy $(REPOSITORY) $(PACKAGES)/go
@@ -174,7 +177,7 @@ test-minio: ## back up to MinIO, and recover from there (needs micromamba)
 test-openapi: build ## send valid and invalid requests generated from /openapi.json (needs Python)
 	scripts/tests/openapi
 
-SDKS ?= python typescript
+SDKS ?= python typescript java
 WITH_MYSQL = scripts/tests/databases/with-mysql env
 DATABASES = CGO_ENABLED=1 $(GO) -C scripts/tests/databases test -tags libsqlite3 -count=1 -v
 

@@ -288,10 +288,10 @@
     - {<<: *invalid, resource: "/a\nb"}
     - {<<: *invalid, op: filter, resources: [/a, b]}
     - {op: check_many, questions: [{principal: anna, permission: read, resource: /a}, {principal: anna, permission: read, resource: b}], fails: INVALID_RESOURCE_URI, metadata: {question: "1"}}
-    - {op: where, principal: anna, permission: read, resources: [/a, b, /a/../b, /a//b, "", /a/*], want: [/a]}
+    - {op: where, principal: anna, permission: read, resources: [/a, b, /a/../b, /a//b, "", /a/*], want: [/a], not_stubs: true}
     - {op: where, principal: anna, permission: unknown, fails: PERMISSION_NOT_FOUND}
     # To a node, no permission in a list means any.
-    - {op: where, principal: anna, permission: "", resources: [/a], fails: INCOMPLETE_REQUEST}
+    - {op: where, principal: anna, permission: "", resources: [/a], fails: INCOMPLETE_REQUEST, not_stubs: true}
     - {op: grant, changes: [{kind: grant, principal: anna, resource: /a*, permissions: [read]}], fails: INVALID_RESOURCE_URI}
 
 - name: a full name cannot select another scope

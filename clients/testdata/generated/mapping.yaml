@@ -1,4 +1,4 @@
-# The tests of authorizers in all three SDKs use this with policy.yaml and tables.sql.
+# The tests of authorizers in all SDKs use this with policy.yaml and tables.sql.
 tenant: /ws/{ws}
 tables:
   members:

@@ -32,7 +32,12 @@ type step struct {
 	Want     any
 	Fails    string            // the reason
 	Metadata map[string]string // some of the error's
+	// NotStubs means that the step tests the validation in a method that a small SDK leaves to the generated stubs. It changes nothing.
+	NotStubs bool `json:"not_stubs"`
 }
+
+// skipped is the result of such a step.
+const skipped = "skipped"
 
 func readCases() (cases []testCase, err error) {
 	text, err := os.ReadFile(casesFile)
@@ -134,6 +139,10 @@ func withPermissions(changes []change) (all []change) {
 func (c testCase) play(p *puppet, where string) (replies []reply) {
 	token := "" // of the last write
 	for i, s := range c.Steps {
+		if s.NotStubs && p.small {
+			replies = append(replies, reply{Result: skipped})
+			continue
+		}
 		if s.Token == "last" {
 			s.Token = token
 		}
@@ -165,7 +174,7 @@ func (c testCase) play(p *puppet, where string) (replies []reply) {
 
 func (c testCase) compare(p *puppet, one string, replies []reply, other string, others []reply) {
 	for i, s := range c.Steps {
-		if replies[i].String() != others[i].String() {
+		if replies[i].String() != others[i].String() && replies[i].Result != skipped && others[i].Result != skipped {
 			var before strings.Builder
 			for _, s := range c.Steps[:i] {
 				if s.Permission == "" && s.Questions == nil {

@@ -26,6 +26,9 @@ type user struct {
 	dir        string
 	repository string // a copy of this one, which stands for that on GitHub
 	env        []string
+
+	databaseDir  string
+	databasePort int
 }
 
 // A way is one to install a package, and the page that is followed then.
@@ -41,6 +44,10 @@ const (
 	// onlyClient fails if the server is in the application's build, or Raft in its go.sum. Only the fake may add the server's modules there.
 	onlyClient = `test -z "$(go list -deps . | grep -E 'remit/(server|cluster)'; grep -E 'raft|memberlist|bbolt|prometheus|cobra|/pgx' go.sum)"` +
 		` && rm main_test.go && go mod tidy && ! grep go-jose go.sum`
+	// newMaven downloads nothing again, and installs nothing in the user's own repository.
+	newMaven = `cp -R ~/.m2/repository "$PWD.m2"; rm -rf "$PWD.m2/io/github/remit-io"; export MAVEN_OPTS=-Dmaven.repo.local=$PWD.m2`
+	// isShort counts the Java lines of the application, without imports.
+	isShort = `test "$(grep -cvE '^(//|package |import |$)' src/main/java/tracker/Tracker.java)" -le 40`
 )
 
 // ways are those of each package.
@@ -57,6 +64,10 @@ func (u *user) ways(name string) []way {
 			{name: "a git URL", page: readme, before: goEnv("") + " GOPRIVATE=" + module, after: onlyClient},
 			{name: "a folder as GOPROXY", page: readme, before: goEnv("file://" + packages + "/go,"), after: onlyClient},
 		}
+	case "remit-java":
+		postgres := fmt.Sprintf(`export PGUSER=postgres PGPORT=%d; %s/scripts/framework/postgres serve %s -h 127.0.0.1 -p $PGPORT 2>/dev/null & `,
+			u.databasePort, u.repository, u.databaseDir)
+		return []way{{name: "a clone", page: readme, before: postgres + newMaven, replace: []string{"/path/to/remit", u.repository}, after: isShort}}
 	case "remit-python":
 		return []way{
 			{name: "a git URL", page: readme, before: newVenv},
@@ -75,6 +86,14 @@ func (t trial) followPages(ctx context.Context, n *tlsNode, dir string) error {
 		pathWithRemit(), "GIT_CONFIG_COUNT=1",
 		"GIT_CONFIG_KEY_0=url.file://" + u.repository + ".insteadOf", "GIT_CONFIG_VALUE_0=https://" + module,
 	}
+	var err error
+	if u.databasePort, err = freeport.Take(1); err != nil {
+		return err
+	}
+	if u.databaseDir, err = os.MkdirTemp("", "remit-postgres-"); err != nil { // the user postgres cannot enter dir
+		return err
+	}
+	defer func() { _ = os.RemoveAll(u.databaseDir) }()
 	// With what is not committed yet.
 	copying := `mkdir -p "$0"; git ls-files -z --cached --others --exclude-standard | tar --null --ignore-failed-read -T - -c | tar -x -C "$0"
 		git -C "$0" init -q; git -C "$0" add -A; git -C "$0" -c user.name=remit -c user.email=remit@example.com commit -qm copy
@@ -102,7 +121,7 @@ func (t trial) followPages(ctx context.Context, n *tlsNode, dir string) error {
 	return nil
 }
 
-var fileName = regexp.MustCompile(`^(?:#|//) ([\w./\[\]-]+\.\w+)$`)
+var fileName = regexp.MustCompile(`^(?:#|//|--|<!--) ([\w./\[\]-]+\.\w+)(?: -->)?$`)
 
 func (u *user) follow(ctx context.Context, w way, dir string) error {
 	text, err := os.ReadFile(w.page)
