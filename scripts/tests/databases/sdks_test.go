@@ -31,8 +31,8 @@ func runSDKs(t *testing.T, node remit, databases []database, cases []filterCase,
 		encoded = append(encoded, c.encode(t, databases))
 	}
 	content := object{"tables": object{"docs": object{"primary_key": "pk", "columns": tableColumns}}, "cases": encoded, "lists": drawLists()}
-	content["pages"], content["remit"] = pages, object{"url": node.node.URL(""), "addr": node.node.GRPC, "key": node.node.Key}
-	content["column_types"] = columnTypes
+	content["pages"], content["remit"] = pages, object{"url": node.node.URL(""), "key": node.node.Key}
+	content["column_types"], content["remit_addr"] = columnTypes, node.node.GRPC
 	for _, d := range databases {
 		content[d.server] = d.address
 	}

@@ -61,7 +61,7 @@ final class Servers {
 
   static Remit client(String project) {
     Map<String, String> node = CASES.map("remit");
-    return Remit.builder().addresses(List.of(node.get("addr"))).key(node.get("key")).project(project)
+    return Remit.builder().addresses(List.of(CASES.text("remit_addr"))).key(node.get("key")).project(project)
         .timeout(Duration.ofMinutes(1)).build();
   }
 
