@@ -76,11 +76,13 @@ func (c *changer) change(ctx context.Context, worker, i int) (err error) {
 	return err
 }
 
-// more waits for so many changes more.
+// more waits for so many changes more. Only a stall fails: with the race detector, a busy machine makes just a few per second.
 func (c *changer) more(m *member, count int64) {
 	m.t.Helper()
-	until := c.changes.Load() + count
-	m.until(fmt.Sprintf("%d changes more", count), func() bool { return c.changes.Load() >= until || c.t.Failed() })
+	before := c.changes.Load()
+	for i := range count {
+		m.until(fmt.Sprintf("change %d of %d", i+1, count), func() bool { return c.changes.Load() > before+i || c.t.Failed() })
+	}
 }
 
 func (c *changer) end() {
