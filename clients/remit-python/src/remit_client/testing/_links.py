@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 
 from .._errors import FailedPreconditionError, InvalidArgumentError, ResourceExhaustedError
 from .._questions import Json
-from .._resources import covers, nearest_closed, parse
+from .._resources import ancestors, covers, nearest_closed, parse
 from . import _names as names
 from ._project import Link, Project, reach
 
@@ -42,10 +42,15 @@ def add(project: Project, fields: Json) -> None:
         message = f"{new.resource!r} has reached the limit of {MAX_PARENTS} parents: unlink one"
         raise ResourceExhaustedError("LIMIT_REACHED", message, {"resource": new.resource, "limit": str(MAX_PARENTS)})
     # Closed resources count, because they can be reopened.
-    ancestors = reach([new.parent], lambda uri: (link.parent for link in project.links if covers(link.resource, uri)))
-    if any(covers(new.resource, uri) for uri in ancestors):
+    if any(covers(new.resource, uri) for uri in reach([new.parent], lambda uri: _inherited_by(project, uri))):
         message = f"linking {new.resource!r} to {new.parent!r} would create an inheritance cycle: choose another parent"
         raise FailedPreconditionError("LINK_CYCLE", message, vars(new))
+
+
+def _inherited_by(project: Project, uri: str) -> list[str]:
+    """Return the parents of a resource, and of all resources above it."""
+    above = set(ancestors(uri))
+    return [link.parent for link in project.links if link.resource in above]
 
 
 def _truncate(name: str) -> str:
