@@ -711,6 +711,16 @@
 
 - {<<: *stops, name: caching makes no difference to stops}
 
+- name: access remains through a chain of links, below a resource, and for anybody
+  given:
+    - {kind: link_resource, resource: /b, parent: /a}
+    - {kind: link_resource, resource: /c, parent: /b}
+    - {kind: grant, principal: anna, resource: /c/1, permissions: [read]}
+    - {kind: grant, principal: ben, resource: /b, permissions: [write]}
+  steps:
+    - {op: stop_on_resource, changes: [{kind: stop_on_resource, principal: anna, resource: /a}], want: [[/c, [read]]]}
+    - {op: stop_on_resource, changes: [{kind: stop_on_resource, everyone: true, resource: /a}], want: [[/b, [write]], [/c, [read, write]]]}
+
 - name: an empty principal or list never widens a stop
   given:
     - {kind: stop_on_resource, principal: anna, resource: /a, permissions: [read]}

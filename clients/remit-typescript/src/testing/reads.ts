@@ -8,7 +8,7 @@ import { quote } from '../text.js';
 import { checkValues, type Values } from './conditions.js';
 import { linksFor, withLinked } from './links.js';
 import { checkCount, checkGroup, checkLength, checkNotJoined, checkText, isGroup } from './names.js';
-import { everyoneName, type Granted, type Project } from './project.js';
+import { everyoneName, type Granted, type Project, reach } from './project.js';
 import { affects, placeOf, type Term, termsOf } from './rules.js';
 import { blocking } from './stops.js';
 
@@ -82,15 +82,36 @@ export function remainingAccess(p: Project, { principal_id = everyoneName, resou
   const stops = [...p.resourceStops.values()].filter((s) => s.resource === uri && s.principal === principal_id);
   const stopped = [...p.permissions].filter((name) => stops.some((s) => [name, ''].includes(s.permission))).toSorted();
   const links = [...p.links.values()];
-  const needs = stopped.map((name) => ({ name, factors: factorsOf(p, principal_id, [], name, { links }) }));
-  const inward = links.filter((link) => covers(uri, link.parent)).map((link) => `${link.parent}\0${link.resource}`);
-  const remaining = [...new Set(inward.toSorted().map((key) => key.slice(key.indexOf('\0') + 1)))]
+  // For a stop of everyone, any grant counts, and requirements do not: a member can meet those that its group does not.
+  const isOfEveryone = principal_id === everyoneName;
+  const principals = isOfEveryone ? [...new Set([...p.grants.values()].map((g) => g.principal))] : [principal_id];
+  const needs = stopped.map((name) => ({
+    name,
+    ways: principals.map((who) => factorsOf(p, who, [], name, { links }).slice(0, isOfEveryone ? 1 : undefined)),
+  }));
+  const holders = p.withGroups([...principals, everyoneName]);
+  const granted = [...p.grants.values()].filter((g) => holders.has(g.principal)).map((g) => g.pattern);
+  const starts = [...granted, ...links.map((link) => link.resource)];
+  const holdsWithin = (factors: readonly Factor[], child: string) =>
+    starts.flatMap((start) => meet(start, child)).some((place) => holds(p, factors, place));
+  const remaining = linkedInto(links, uri)
     .map((child) => ({
       resource_uri: child,
-      permissions: needs.filter(({ factors }) => holds(p, factors, child)).map(({ name }) => name),
+      permissions: needs.filter(({ ways }) => ways.some((way) => holdsWithin(way, child))).map(({ name }) => name),
     }))
     .filter(({ permissions }) => permissions.length > 0);
   return { remaining: remaining.slice(0, maxRemaining), more_remaining: remaining.length > maxRemaining };
+}
+
+/** The resources outside of one that are linked to something in it, directly or not, the nearest first. */
+function linkedInto(links: readonly Link[], uri: string): string[] {
+  const childrenOf = (above: string) =>
+    links
+      .filter((link) => covers(above, link.parent) && !covers(uri, link.resource))
+      .map((link) => `${link.parent}\0${link.resource}`)
+      .toSorted()
+      .map((key) => key.slice(key.indexOf('\0') + 1));
+  return [...reach(childrenOf(uri), childrenOf)];
 }
 
 /** The pattern of what both cover, if there is any. */

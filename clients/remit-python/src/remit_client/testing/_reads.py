@@ -66,17 +66,37 @@ def remaining_access(project: Project, stop: Json) -> Json:
     """Return where a stopped principal still has access, among the resources that are linked into the stopped one."""
     principal, uri = stop.get("principal_id", EVERYONE), parse(stop["resource_uri"])
     stopped = {s.permission for s in project.resource_stops if (s.resource, s.principal) == (uri, principal)}
+    # For a stop of everyone, any grant counts, but no requirement: a member can meet those that its group does not.
+    principals, terms = ({r.principal for r in project.rights}, 1) if principal == EVERYONE else ({principal}, None)
     needs = {
-        permission: _factors(project, principal, (), permission, project.links, None, None)
+        permission: [_factors(project, who, (), permission, project.links, None, None)[:terms] for who in principals]
         for permission in sorted(project.permissions if "" in stopped else stopped)
     }
-    inward = sorted((link.parent, link.resource) for link in project.links if covers(uri, link.parent))
+    holders = reach([*principals, EVERYONE], project.groups_of)
+    starts = {r.pattern for r in project.rights if r.principal in holders} | {link.resource for link in project.links}
+
+    def holds_within(factors: Sequence[_Factor], child: str) -> bool:
+        return any(all(f.holds(place) for f in factors) for start in starts if (place := _meet(start, child)))
+
     remaining = [
         {"resource_uri": child, "permissions": held}
-        for child in dict.fromkeys(child for _, child in inward)
-        if (held := [permission for permission, factors in needs.items() if all(f.holds(child) for f in factors)])
+        for child in _linked_into(project, uri)
+        if (held := [permission for permission, ways in needs.items() if any(holds_within(w, child) for w in ways)])
     ]
     return {"remaining": remaining[:MAX_REMAINING], "more_remaining": len(remaining) > MAX_REMAINING}
+
+
+def _linked_into(project: Project, uri: str) -> list[str]:
+    """Return the resources outside of one that are linked to something in it, directly or not, the nearest first."""
+    links = sorted((link.parent, link.resource) for link in project.links if not covers(uri, link.resource))
+    found: list[str] = []
+    waiting = [uri]
+    while waiting:
+        above = waiting.pop(0)
+        new = dict.fromkeys(child for parent, child in links if covers(above, parent) and child not in found)
+        found += new
+        waiting += new
+    return found
 
 
 def _factors_of(project: Project, question: Json, permission: str, resources: Sequence[str]) -> list[_Factor]:
