@@ -16,7 +16,15 @@ export function fake(changes: readonly Change[] = []): Remit {
   const named = new Set(changes.flatMap(permissionsIn));
   for (const name of named) node.apply([{ create_permission: { name } }]);
   node.apply(changeFields(changes));
-  return new Remit({ url: 'https://double.invalid', key: 'double', project: 'production', fetch: node.fetch });
+  // A fake computes in the caller's process. On a busy machine, a large batch takes longer than a node would be given.
+  const timeoutMs = 60_000;
+  return new Remit({
+    url: 'https://double.invalid',
+    key: 'double',
+    project: 'production',
+    fetch: node.fetch,
+    timeoutMs,
+  });
 }
 
 function permissionsIn(change: Change): readonly string[] {
