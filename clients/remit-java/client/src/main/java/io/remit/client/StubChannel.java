@@ -10,12 +10,14 @@ import com.google.protobuf.Message;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
+import io.grpc.ClientInterceptors.CheckedForwardingClientCall;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.Status.Code;
+import io.grpc.StatusException;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.UUID;
@@ -58,7 +60,17 @@ final class StubChannel extends Channel {
     try {
       var probe = new Call(remit.transport, Call.after(remit.timeout), new Metadata());
       probe.run(OrganisationServiceGrpc.getWhoAmIMethod(), WhoAmIRequest.getDefaultInstance(), Duration.ZERO);
-      return probe.lastNode().channel().newCall(method, options);
+      return new CheckedForwardingClientCall<>(probe.lastNode().channel().newCall(method, options)) {
+        @Override
+        protected void checkedStart(Listener<A> listener, Metadata headers) throws StatusException {
+          try {
+            rejectCredentials(headers, options);
+          } catch (RemitException e) {
+            throw statusOf(e).asException();
+          }
+          delegate().start(listener, headers);
+        }
+      };
     } catch (RemitException e) {
       throw statusOf(e).asRuntimeException();
     }
@@ -68,10 +80,14 @@ final class StubChannel extends Channel {
     return (e instanceof RemitException own ? own.code().toStatus() : Status.INTERNAL).withDescription(e.getMessage()).withCause(e);
   }
 
-  private Message invoke(MethodDescriptor<Message, Message> method, Message request, Metadata headers, CallOptions options) {
+  private static void rejectCredentials(Metadata headers, CallOptions options) {
     if (options.getCredentials() != null || headers.containsKey(Call.AUTHORIZATION)) {
       throw RemitException.invalid("INVALID_ARGUMENT", "the channel sends the client's API key: for other credentials, build a client");
     }
+  }
+
+  private Message invoke(MethodDescriptor<Message, Message> method, Message request, Metadata headers, CallOptions options) {
+    rejectCredentials(headers, options);
     if ("".equals(Fields.get(request, "project_name")) && PROJECT_METHOD.matcher(method.getFullMethodName()).matches()) {
       request = Fields.with(request, "project_name", remit.project());
     }

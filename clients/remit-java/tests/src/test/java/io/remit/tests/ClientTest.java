@@ -13,6 +13,10 @@ import access.v1.AccessServiceGrpc;
 import access.v1.AccessServiceOuterClass.CreateGroupRequest;
 import access.v1.AccessServiceOuterClass.Holder;
 import access.v1.AccessServiceOuterClass.ListGroupsRequest;
+import changes.v1.ChangesServiceGrpc;
+import changes.v1.ChangesServiceOuterClass.ApplyRequest;
+import changes.v1.ChangesServiceOuterClass.ExportRequest;
+import changes.v1.ChangesServiceOuterClass.UndoRequest;
 import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.stub.MetadataUtils;
@@ -32,6 +36,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import permio.history.v1.HistoryServiceGrpc;
+import permio.history.v1.HistoryServiceOuterClass.ListEventsRequest;
 import permio.history.v1.HistoryServiceOuterClass.WatchEventsRequest;
 
 @RemitTest(policy = POLICY)
@@ -105,11 +110,29 @@ class ClientTest {
   }
 
   @Test
+  void stubsPreviewExportAndUndo() {
+    var stub = ChangesServiceGrpc.newBlockingStub(remit.channel());
+    var grant = ApplyRequest.newBuilder().addChanges(Changes.grantPermission("user:1", "issue.read", "/ws/7"));
+    Check check = ISSUE_READ.on(issue(7, 1));
+    assertThat(stub.apply(grant.setDryRun(true).build()).getEffect().getGaining()).isEqualTo(1);
+    assertThat(remit.check(ANNA, check)).isFalse();
+    stub.apply(grant.setDryRun(false).build());
+    assertThat(remit.check(ANNA, check)).isTrue();
+    assertThat(stub.export(ExportRequest.newBuilder().setResourceUri("/ws/7").setGrantsOnly(true).build()).getRowsCount()).isEqualTo(1);
+    var newest = HistoryServiceGrpc.newBlockingStub(remit.channel()).listEvents(ListEventsRequest.getDefaultInstance()).getEvents(0);
+    stub.undo(UndoRequest.newBuilder().addRevisions(newest.getRevision()).build());
+    assertThat(remit.check(ANNA, check)).isFalse();
+  }
+
+  @Test
   void nothingThatACallerPassesIsDropped() {
     var headers = new Metadata();
     headers.put(Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER), "Bearer narrower");
     var stub = AccessServiceGrpc.newBlockingStub(remit.channel()).withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers));
     assertThatThrownBy(() -> stub.listGroups(ListGroupsRequest.getDefaultInstance())).hasMessageContaining("other credentials");
+    var history = HistoryServiceGrpc.newBlockingStub(stub.getChannel());
+    var watch = WatchEventsRequest.newBuilder().setProjectName("production").setFromOldest(true).build();
+    assertThatThrownBy(() -> history.watchEvents(watch).hasNext()).hasMessageContaining("other credentials");
     assertThat(reasonOf(() -> Changes.start(ANNA.withActor("agent:x"), "/ws/6"))).isEqualTo("INVALID_NAME");
 
     String older = remit.transaction().add(Changes.stop(ANNA, "/ws/6")).commit();
