@@ -721,6 +721,14 @@
     - {op: stop_on_resource, changes: [{kind: stop_on_resource, principal: anna, resource: /a}], want: [[/c, [read]]]}
     - {op: stop_on_resource, changes: [{kind: stop_on_resource, everyone: true, resource: /a}], want: [[/b, [write]], [/c, [read, write]]]}
 
+- name: access remains where a requirement is met only below every grant
+  given:
+    - {kind: update_permission_rules, name: read, add: [{permission: plan, "on": /ws/*}]}
+    - {kind: link_resource, resource: /ws, parent: /a}
+    - {kind: grant, principal: anna, resource: /ws, permissions: [read, plan]}
+  steps:
+    - {op: stop_on_resource, changes: [{kind: stop_on_resource, principal: anna, resource: /a}], want: [[/ws, [plan, read]]]}
+
 - name: an empty principal or list never widens a stop
   given:
     - {kind: stop_on_resource, principal: anna, resource: /a, permissions: [read]}

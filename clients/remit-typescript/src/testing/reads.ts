@@ -43,6 +43,16 @@ function holds(p: Project, factors: readonly Factor[], uri: string): boolean {
   });
 }
 
+/** The patterns on which all factors hold, on a resource and below it. */
+function heldWithin(p: Project, factors: readonly Factor[], uri: string): string[] {
+  let all = [uri];
+  for (const { term, granted } of factors) {
+    const patterns = granted.filter((one) => affects(one, term)).flatMap((one) => meet(one, term.on ?? '/'));
+    all = [...new Set(all.flatMap((a) => patterns.flatMap((b) => meet(a, b))))];
+  }
+  return all.filter((pattern) => holds(p, factors, pattern));
+}
+
 /** Decides on which resources a subject has a permission. */
 export function decider(p: Project, subject: About, permission: string): (resource: string) => boolean {
   checkLength('permission', permission);
@@ -57,13 +67,9 @@ export function list(p: Project, subject: About, permission: string, below: stri
     subject.groups ?? [],
     (group) => p.groups.has(group) || [...p.grants.values()].some((g) => g.principal === group),
   );
-  let all = [valid(below || '/', 'resource')];
+  const root = valid(below || '/', 'resource');
   p.requirePermission(permission);
-  for (const { term, granted } of factors) {
-    const patterns = granted.filter((one) => affects(one, term)).flatMap((one) => meet(one, term.on ?? '/'));
-    all = [...new Set(all.flatMap((a) => patterns.flatMap((b) => meet(a, b))))];
-  }
-  all = all.filter((pattern) => holds(p, factors, pattern));
+  const all = heldWithin(p, factors, root);
 
   // No entry starts with a stopped resource, so a client can treat it like a closed one.
   const stopped = factors.flatMap((factor) => factor.stopped.filter((uri) => affects(uri, factor.term)));
@@ -89,15 +95,12 @@ export function remainingAccess(p: Project, { principal_id = everyoneName, resou
     name,
     ways: principals.map((who) => factorsOf(p, who, [], name, { links }).slice(0, isOfEveryone ? 1 : undefined)),
   }));
-  const holders = p.withGroups([...principals, everyoneName]);
-  const granted = [...p.grants.values()].filter((g) => holders.has(g.principal)).map((g) => g.pattern);
-  const starts = [...granted, ...links.map((link) => link.resource)];
-  const holdsWithin = (factors: readonly Factor[], child: string) =>
-    starts.flatMap((start) => meet(start, child)).some((place) => holds(p, factors, place));
   const remaining = linkedInto(links, uri)
     .map((child) => ({
       resource_uri: child,
-      permissions: needs.filter(({ ways }) => ways.some((way) => holdsWithin(way, child))).map(({ name }) => name),
+      permissions: needs
+        .filter(({ ways }) => ways.some((way) => heldWithin(p, way, child).length > 0))
+        .map(({ name }) => name),
     }))
     .filter(({ permissions }) => permissions.length > 0);
   return { remaining: remaining.slice(0, maxRemaining), more_remaining: remaining.length > maxRemaining };

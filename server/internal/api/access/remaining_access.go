@@ -10,7 +10,7 @@ import (
 	"github.com/remit-io/remit/server/internal/rpc"
 )
 
-// maxRemaining limits the resources in a report of remaining access, and the permissions and the grants that are tried for each.
+// maxRemaining limits the resources in a report of remaining access, the permissions of each, and the grants that heldByAnybody tries.
 const maxRemaining = 100
 
 // remainingAccess returns where a stopped permission remains, among the resources outside a stop that are linked to something under it,
@@ -47,20 +47,30 @@ func heldDespite(p *fsm.Project, stop fsm.ResourceStop, uri string) (held []stri
 	if stop.All {
 		left = slices.Collect(p.Permissions(""))
 	}
-	who := fsm.Subject{Principal: stop.Principal, OnConditions: true}
-	grants := rpc.Map(p.GrantsOf(who, uri, nil, index.Grant{}), func(g index.Grant) index.Grant { return index.Grant{Principal: stop.Principal, Pattern: g.Pattern} })
-	if stop.Principal == fsm.Everyone { // a member of a group can meet requirements that the group does not
-		p = p.WithoutRequirements()
-		grants = rpc.Map(rpc.Concat(p.GranteesNear(uri, true, false, nil, fsm.Grantee{}), p.InheritedGrantees(fsm.Inheritance{URI: uri, Below: true}, fsm.Grantee{})),
-			func(g fsm.Grantee) index.Grant {
-				return index.Grant{Principal: cmp.Or(g.Grant.Principal, stop.Principal), Pattern: cmp.Or(g.InheritedOn, g.Grant.Pattern)}
-			})
-	} else {
-		grants = rpc.Concat(grants, rpc.Map(p.LinksFrom(uri, fsm.Link{}), func(l fsm.Link) index.Grant { return index.Grant{Principal: stop.Principal, Pattern: l.Child} }))
-	}
-	tried := 0
 	defer func() { slices.Sort(held) }()
-	for g := range rpc.Concat(slices.Values([]index.Grant{{Principal: stop.Principal, Pattern: uri}}), grants) {
+	if stop.Principal == fsm.Everyone { // a member of a group can meet requirements that the group does not
+		return heldByAnybody(p.WithoutRequirements(), uri, left)
+	}
+	who := fsm.Subject{Principal: stop.Principal, OnConditions: true}
+	for _, permission := range left {
+		for _, holding := range p.Intersection(who, uri, permission).After("") {
+			if holding != nil {
+				held = append(held, permission.Name)
+				break
+			}
+		}
+	}
+	return held, true
+}
+
+// heldByAnybody returns which of some permissions any principal has on a resource or below it. It modifies the slice.
+func heldByAnybody(p *fsm.Project, uri string, left []*fsm.Permission) (held []string, isComplete bool) {
+	grantees := rpc.Concat(p.GranteesNear(uri, true, false, nil, fsm.Grantee{}), p.InheritedGrantees(fsm.Inheritance{URI: uri, Below: true}, fsm.Grantee{}))
+	grants := rpc.Map(grantees, func(g fsm.Grantee) index.Grant {
+		return index.Grant{Principal: cmp.Or(g.Grant.Principal, fsm.Everyone), Pattern: cmp.Or(g.InheritedOn, g.Grant.Pattern)}
+	})
+	who, tried := fsm.Subject{OnConditions: true}, 0
+	for g := range rpc.Concat(slices.Values([]index.Grant{{Principal: fsm.Everyone, Pattern: uri}}), grants) {
 		if tried++; len(left) == 0 || tried > maxRemaining {
 			return held, len(left) == 0
 		}

@@ -50,12 +50,9 @@ def list_resources(project: Project, question: Json) -> Json:
     factors = _factors_of(project, question, question["permission"], ())
     granted = {right.principal for right in project.rights}
     refuse_joined(question.get("groups", ()), lambda name: name in project.groups or name in granted)
-    found = {parse(question["below"] or "/")}
+    below = parse(question["below"] or "/")
     project.require("permission", [question["permission"]])
-    for factor in factors:
-        patterns = [_meet(p, factor.term.on or "/") for p in factor.granted if factor.term.is_affected_by(p)]
-        found = {met for a in found for b in patterns if b and (met := _meet(a, b))}
-    found = {pattern for pattern in found if all(factor.holds(pattern) for factor in factors)}
+    found = _held_within(factors, below)
     # No entry starts with a stopped resource, so a client can treat it like a closed one.
     stopped = {uri for factor in factors for uri in factor.stopped if factor.term.is_affected_by(uri)}
     closed = [uri for uri in project.closed | stopped if any(_meet(p, uri) and not covers(uri, p) for p in found)]
@@ -72,18 +69,21 @@ def remaining_access(project: Project, stop: Json) -> Json:
         permission: [_factors(project, who, (), permission, project.links, None, None)[:terms] for who in principals]
         for permission in sorted(project.permissions if "" in stopped else stopped)
     }
-    holders = reach([*principals, EVERYONE], project.groups_of)
-    starts = {r.pattern for r in project.rights if r.principal in holders} | {link.resource for link in project.links}
-
-    def holds_within(factors: Sequence[_Factor], child: str) -> bool:
-        return any(all(f.holds(place) for f in factors) for start in starts if (place := _meet(start, child)))
-
     remaining = [
         {"resource_uri": child, "permissions": held}
         for child in _linked_into(project, uri)
-        if (held := [permission for permission, ways in needs.items() if any(holds_within(w, child) for w in ways)])
+        if (held := [permission for permission, ways in needs.items() if any(_held_within(w, child) for w in ways)])
     ]
     return {"remaining": remaining[:MAX_REMAINING], "more_remaining": len(remaining) > MAX_REMAINING}
+
+
+def _held_within(factors: Sequence[_Factor], uri: str) -> set[str]:
+    """Return the patterns on which all factors hold, on a resource and below it."""
+    found = {uri}
+    for factor in factors:
+        patterns = [_meet(p, factor.term.on or "/") for p in factor.granted if factor.term.is_affected_by(p)]
+        found = {met for a in found for b in patterns if b and (met := _meet(a, b))}
+    return {pattern for pattern in found if all(factor.holds(pattern) for factor in factors)}
 
 
 def _linked_into(project: Project, uri: str) -> list[str]:
