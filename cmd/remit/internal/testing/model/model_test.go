@@ -46,21 +46,7 @@ var modelCoverage = []string{
 // REMIT_NIGHTLY runs more seeds, new ones each time. REMIT_MODEL_SEED repeats one. Seeds that end in 6 to 9 use scopes, and
 // those that end in 0 or 8 use links. Of every 20, those from 9 on use requirements and stops on resources.
 func TestModel_Long(t *testing.T) {
-	first, seeds := uint64(0), testsize.Of[uint64](12, 20)
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		first = rand.Uint64N(1e9)
-	}
 	repeated := os.Getenv("REMIT_MODEL_SEED")
-	if repeated != "" {
-		from, to, _ := strings.Cut(repeated, "-")
-		var err error
-		if first, err = strconv.ParseUint(from, 10, 64); err != nil {
-			t.Fatalf("REMIT_MODEL_SEED: %v", err)
-		}
-		last, _ := strconv.ParseUint(to, 10, 64)
-		seeds = max(first, last) - first + 1
-	}
-
 	var mu sync.Mutex
 	covered := map[string]int{}
 	t.Cleanup(func() { // after the parallel runs
@@ -76,7 +62,7 @@ func TestModel_Long(t *testing.T) {
 			t.Logf("exercised: %v", covered)
 		}
 	})
-	for seed := first; seed < first+seeds; seed++ {
+	for _, seed := range modelSeeds(t, repeated) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel() // they wait for elections and expiries
 			r := startModelRun(t, seed)
@@ -90,6 +76,29 @@ func TestModel_Long(t *testing.T) {
 			}
 		})
 	}
+}
+
+// modelSeeds returns the seeds to repeat, such as "7" or "7-9". Otherwise it always includes the fixed ones, because random seeds can miss a
+// rare case that the test must exercise.
+func modelSeeds(t *testing.T, repeated string) (seeds []uint64) {
+	add := func(first, count uint64) {
+		for i := range count {
+			seeds = append(seeds, first+i)
+		}
+	}
+	if repeated == "" {
+		add(0, 12)
+		add(rand.Uint64N(1e9), testsize.Of[uint64](0, 20))
+		return seeds
+	}
+	from, to, _ := strings.Cut(repeated, "-")
+	first, err := strconv.ParseUint(from, 10, 64)
+	if err != nil {
+		t.Fatalf("REMIT_MODEL_SEED: %v", err)
+	}
+	last, _ := strconv.ParseUint(to, 10, 64)
+	add(first, max(first, last)-first+1)
+	return seeds
 }
 
 // A modelRun is one seed: a node, and the model of its project.
