@@ -386,6 +386,7 @@ type lawOutcome struct {
 	state       *fsm.State
 	interrupted []*fsm.State // after each part but the last
 	conflicts   []*changesv1.Conflict
+	warns       bool
 	err         error
 }
 
@@ -404,6 +405,7 @@ func (n *lawNode) undo(h *lawHistory, from *fsm.State, req *changesv1.UndoReques
 			return o
 		}
 		resp := answer.(*changesv1.UndoResponse)
+		o.warns = o.warns || resp.Warning != nil
 		if o.conflicts, req.Cursor = append(o.conflicts, resp.Conflicts...), resp.NextCursor; req.Cursor == "" {
 			return o
 		} else if o.state != before {

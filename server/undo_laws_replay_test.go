@@ -50,7 +50,8 @@ func (p *lawProject) inEffect(s, existing lawSnapshot) lawSnapshot {
 }
 
 // replayViolation returns the first law that the result of an undo breaks, or "".
-func (p *lawProject) replayViolation(h *lawHistory, selected lawSteps, hasConflicts bool, got lawSnapshot) (law, detail string) {
+func (p *lawProject) replayViolation(h *lawHistory, selected lawSteps, outcome lawOutcome, got lawSnapshot) (law, detail string) {
+	hasConflicts := len(outcome.conflicts) > 0
 	// An earlier undo may have cancelled some of its selection, and itself. With conflicts, a selected move may stay, as may what it overlaps.
 	var uncertain lawSteps
 	isLatest := true
@@ -71,7 +72,8 @@ func (p *lawProject) replayViolation(h *lawHistory, selected lawSteps, hasConfli
 			}
 		}
 	}
-	if isLatest && (hasConflicts || !slices.Equal(want, got)) {
+	isExact := slices.Equal(want, got) || outcome.warns && slices.Equal(p.inEffect(want, got), p.inEffect(got, got))
+	if isLatest && (hasConflicts || !isExact) {
 		return "law 1: the latest changes are not undone exactly", p.difference(want, got)
 	}
 	result, have, isExplained := p.inEffect(got, got), p.inEffect(h.now(), got), make([]bool, len(got))

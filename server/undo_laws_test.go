@@ -112,7 +112,7 @@ var lawThemes = []lawTheme{
 // TestUndoLaws_Long undoes every selection from every history of up to two commands, or four in a nightly run. REMIT_UNDO_COMMANDS sets
 // another length. The laws are:
 //
-//  1. Exact. Undoing the latest changes gives the stored state before them.
+//  1. Exact. Undoing the latest changes gives the stored state before them, or warns that a role differs in something deleted.
 //  2. Independent of size. The result and the conflicts are the same in one part or many, and all are found before anything is written.
 //  3. Nothing is invented. Even after an interruption, a record has its value from before the undo or from before the selected changes,
 //     and no access returns without its restriction.
@@ -197,6 +197,32 @@ func TestUndoLawsOfRareHistories(t *testing.T) {
 	if w.check(w.check(h, 0b10), 0b101) == nil {
 		t.Errorf("the undo of two deletions wrote nothing, or broke a law: %v", w.violations)
 	}
+
+	// A role has to lose one that is deleted before and after the selection.
+	w, h = play("scopes", lawPutScopedRole("s", "/a", "read"), lawDeleteRole("r"))
+	if w.check(w.run(w.check(h, 0b11), new(lawDeleteRole("r"))), 0b1100) == nil {
+		t.Errorf("the undo beside a deleted role wrote nothing, or broke a law: %v", w.violations)
+	}
+
+	// Only the dry run finds that a narrower role cannot return, after it has tried another role that depends on that.
+	w, h = play("renames", lawGrantRole("r", "/a"), lawRenameRole("r", "t"), lawRenameRole("s", "r"), lawDeleteRole("r"))
+	if w.check(h, 0b1011) == nil {
+		t.Errorf("the undo beside a taken name wrote nothing, or broke a law: %v", w.violations)
+	}
+}
+
+func TestUndoWarnsIfARoleKeepsADeletedOne(t *testing.T) {
+	t.Parallel()
+	n := newLawNode(t, lawThemes[slices.IndexFunc(lawThemes, func(theme lawTheme) bool { return theme.name == "roles" })])
+	h := n.empty
+	for _, c := range []lawCommand{lawPutRole("s", "write"), lawPutRole("s", "write", "r"), lawDeleteRole("r")} {
+		h = n.run(h, &c)
+	}
+	for selected, want := range map[lawSteps]bool{0b010: true, 0b110: false, 0b100: false, 0b011: false} {
+		if got := n.undo(h, h.state, &changesv1.UndoRequest{Revisions: h.revisions(selected)}); got.err != nil || got.warns != want {
+			t.Errorf("undo %v: got warning %t and error %v, want warning %t", selected, got.warns, got.err, want)
+		}
+	}
 }
 
 // A lawSearch is what the workers of one theme share.
@@ -271,7 +297,7 @@ func (w *lawWorker) check(h *lawHistory, selected lawSteps) *lawHistory {
 	if whole.err != nil {
 		return fail("law 5: the undo fails", "%v", whole.err)
 	}
-	if law, detail := w.replayViolation(h, selected, len(whole.conflicts) > 0, after); law != "" {
+	if law, detail := w.replayViolation(h, selected, whole, after); law != "" {
 		return fail(law, "%s", detail)
 	}
 	oracle := newLawOracle(w.lawProject, h, selected, whole.conflicts, after)

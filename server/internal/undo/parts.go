@@ -111,6 +111,10 @@ func (p *Plan) Verify(size Size, dryRun DryRun) error {
 		for _, u := range todo {
 			p.keepImpossible(u, why[u])
 		}
+		for before := -1; len(todo) > 0 && before != len(p.units); { // they can be the limits of units that came before them
+			before = len(p.units)
+			p.units = slices.DeleteFunc(p.units, p.isHeldBack)
+		}
 		if rest = rest[n:]; !isDefined && current >= ruling && current <= defining && (len(rest) == 0 || rest[0].phase > defining) {
 			isDefined = true
 			if again := p.rewrites(); again != nil {

@@ -43,7 +43,7 @@ type Plan struct {
 	Request
 	Conflicts     []*changesv1.Conflict
 	OtherProjects []string
-	Warning       string // that less access may return than was lost
+	Warning       string // about what cannot be restored exactly, but is no conflict
 	Revision      uint64 // at which it was made
 
 	selected map[uint64]bool
@@ -105,6 +105,7 @@ func (r *Request) Plan() (*Plan, error) {
 			}
 		} else if p.resolve(); len(p.blocked) == blocked {
 			defer p.settle()
+			p.warnOfDeleted()
 			return p, cmp.Or(r.Budget.Err(), p.requireEvents())
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"unique"
 
@@ -222,6 +223,37 @@ func (p *Plan) completeRole(id fsm.ID, edits []roleEdit) {
 	for _, e := range lost {
 		e.isFinal = true
 		p.conflict(e.entry, removedSince, 0, "role %q cannot be restored: a permission or role that it had was deleted since: undo that first", e.Name)
+	}
+}
+
+// differsInDeleted reports whether the selected edits of a role have added or removed something that completeRole leaves out.
+func (p *Plan) differsInDeleted(edits []roleEdit) bool {
+	differs := map[fsm.ID]bool{}
+	for _, e := range edits {
+		if e.Action == fsm.Updated && e.isSelected && !e.isUndone && !e.isFinal {
+			for _, id := range append(idsOf(e.Added, e.Included), idsOf(e.Removed, e.Excluded)...) {
+				differs[id] = !differs[id] && !p.exists(id) && !p.definitions[id]
+			}
+		}
+	}
+	return slices.Contains(slices.Collect(maps.Values(differs)), true)
+}
+
+// warnOfDeleted names the roles that would not be as they were if a deleted permission or role returned.
+func (p *Plan) warnOfDeleted() {
+	const maxNamed = 10
+	var names []string
+	for _, edits := range p.roles {
+		if t := edits[0].trail; (t.unit == nil || !t.unit.stays) && p.planned(t).exists() && p.differsInDeleted(edits) {
+			names = append(names, strconv.Quote(p.planned(t).definition().name))
+		}
+	}
+	if slices.Sort(names); len(names) > maxNamed {
+		names = append(names[:maxNamed], "and others")
+	}
+	if len(names) > 0 {
+		p.Warning = strings.TrimPrefix(p.Warning+"; a deleted permission or role cannot be added to a role or removed from it: "+
+			"if you undo its deletion later, check these roles: "+strings.Join(names, ", "), "; ")
 	}
 }
 

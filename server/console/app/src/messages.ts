@@ -383,6 +383,7 @@ export interface Undone {
   next_revision?: string;
   /** Other projects that the same events changed. */
   other_projects?: string[];
+  warning?: string;
 }
 
 export interface GrantName {

@@ -36,6 +36,15 @@ test('the history shows a move, a removal and an undo as such', async ({ node, s
   await expect(newest(page)).toContainText('Removed carried with its grants and memberships:');
 });
 
+test('an undo shows its warning', async ({ node, signedIn: page }) => {
+  await apply(node, [grant('warned', '/warned')]);
+  await page.route(undoPath, (route) => answer(route, { warning: 'check these roles: "<b>"' }));
+  await open(page, 'history?principal=warned');
+  await newest(page).getByRole('button', { name: /^Undo/ }).click();
+  await expect(dialog(page)).toContainText('Warning: check these roles: "<b>"');
+  await expect(effect(page)).toContainText('warned loses');
+});
+
 test('previews show inherited access and changed expiries', async ({ node, signedIn: page }) => {
   await apply(node, [grant('owns it', '/private/plan', '2100-01-01'), grant('inherits', '/shared')]);
   await open(page, 'resource?uri=/private/plan');

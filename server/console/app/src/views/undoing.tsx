@@ -77,7 +77,8 @@ async function plan(api: Api, values: object, cursor: string, signal: AbortSigna
   while ((cursor = parts.at(-1)!.next_cursor)) parts.push(await look(cursor));
   // Earlier releases list no events after a cursor. Then only the first cursor shows that something may remain.
   const first = parts.find((part) => part.undone.length > 0) ?? parts[0]!;
-  return { ...first, conflicts: distinct(parts.flatMap((part) => part.conflicts)) };
+  const warning = parts.find((part) => part.warning)?.warning;
+  return { ...first, warning, conflicts: distinct(parts.flatMap((part) => part.conflicts)) };
 }
 
 const conflictKey = ({ revision, message }: Conflict) => `${revision} ${message}`;
@@ -193,6 +194,11 @@ function UndoDialog({ title, asked, known, children, onClose, after }: UndoProps
         }}
       />
       {tried?.next_cursor && <p>There may be more changes. They are undone in batches.</p>}
+      {tried?.warning && (
+        <p class="warning">
+          Warning: <bdi>{tried.warning}</bdi>
+        </p>
+      )}
       {known && !!tried?.other_projects?.length && (
         <p class="warning">
           This also changed <Names all={tried.other_projects} />. Undo those changes separately.
