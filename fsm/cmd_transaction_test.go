@@ -225,7 +225,7 @@ func TestPartsOfTransactions(t *testing.T) {
 			}
 		}
 	}
-	if possible != 37 {
+	if possible != 38 {
 		t.Errorf("%d kinds can be parts", possible)
 	}
 }

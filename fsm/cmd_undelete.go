@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/journal"
 	"github.com/remit-io/remit/fsm/internal/project"
@@ -163,6 +165,56 @@ func (c *ChangeDeletedGrant) apply(b *batch) Result {
 		return failed(err)
 	}
 	b.grantNoOps(p, c.Principal, pattern, numbers) // so that a search for the record finds the entry
+	return Result{}
+}
+
+// ChangeDeletedInRole adds deleted permissions and roles to a role or removes them, which takes effect if they are undeleted. It skips
+// those that exist, or that the project no longer keeps. Only undo sends it.
+type ChangeDeletedInRole struct {
+	Scope
+	Role   ID   `msgpack:"role"`
+	Add    []ID `msgpack:"add,omitempty"`
+	Remove []ID `msgpack:"remove,omitempty"`
+}
+
+// CanChangeDeletedInRole reports whether the cluster's level is high enough for ChangeDeletedInRole.
+func (s *State) CanChangeDeletedInRole() bool { return s.Level >= base.LevelOfExactRoles }
+
+func (c *ChangeDeletedInRole) apply(b *batch) Result {
+	o, p, err := b.editableProject(c.Scope)
+	if err := base.FirstOf(err, b.requireLevel(base.LevelOfExactRoles)); err != nil {
+		return failed(err)
+	}
+	old, ok := p.RoleTable().ByID(c.Role)
+	if !ok {
+		return failed(base.RoleNotFound.With(c.Role))
+	}
+	if err := b.require("role.update", p.RoleURI(o.ID, old)); err != nil {
+		return failed(err)
+	}
+	var add, remove []number
+	for i, id := range slices.Concat(c.Add, c.Remove) {
+		switch d := p.DeletionOf(id, b.state.Epoch); {
+		case d == nil:
+		case i >= len(c.Add):
+			remove = append(remove, d.Number)
+		case !project.IsWithinScope(d.Scope(), p.ScopeOf(old.Name)):
+			return failed(base.IncludeOutsideScope.With(id, d.Scope(), old.Name))
+		case d.Reserved && p.ScopeOf(old.Name) != "": // or a tenant could block its undeletion
+			return failed(base.ReservedInRole.With(old.Name, id))
+		default: // the undeletion checks for cycles
+			if err := b.mayGrantDeleted(o, p, d, p.ScopeOf(old.Name)); err != nil {
+				return failed(err)
+			}
+			add = append(add, d.Number)
+		}
+	}
+	role := p.WithDeleted(old, add, remove)
+	if err := b.checkQuotas(o, Usage{Bytes: p.RoleGrowth(role)}); err != nil {
+		return failed(err)
+	}
+	p.StoreRole(role)
+	b.hideRoleChange(c.Scope, p, old, role)
 	return Result{}
 }
 

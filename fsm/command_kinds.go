@@ -70,6 +70,7 @@ const (
 	KindCreateBackupKey
 	KindSplitPermission
 	KindUnsplitPermission
+	KindChangeDeletedInRole
 )
 
 // A commandTrait is a rule that apply follows for some kinds of commands.
@@ -150,6 +151,7 @@ var commandTypes = [...]struct {
 	KindCreateBackupKey:     {new(CreateBackupKey), inTransaction | withExpiry},
 	KindSplitPermission:     {new(SplitPermission), 0},
 	KindUnsplitPermission:   {new(UnsplitPermission), inTransaction},
+	KindChangeDeletedInRole: {new(ChangeDeletedInRole), inTransaction},
 }
 
 var kindsByType = func() map[reflect.Type]Kind {

@@ -10,7 +10,7 @@ import (
 type Trial struct {
 	Before *State // the state that it ran on
 	batch  *batch
-	// changes is what the commands changed, and hidden what they did to the grants of deleted roles and permissions.
+	// changes is what the commands changed, and hidden what they did to deleted roles and permissions in grants and roles.
 	changes, hidden []Change
 	// bytes is what the first sized changes take in the history.
 	bytes, sized int

@@ -268,7 +268,10 @@ func goldenLogOfParts(t testing.TB, level uint32) (log []*Command) {
 	if log = append(log, goldenLogOfClaims()...); level == 30 {
 		return log
 	}
-	return append(log, goldenLogOfAlternatives()...)
+	if log = append(log, goldenLogOfAlternatives()...); level == 31 {
+		return log
+	}
+	return append(log, goldenLogOfExactRoles()...)
 }
 
 // goldenLogFile compares a log with the dump in a file and returns the commands of the dump. See goldenCommand.

@@ -151,6 +151,7 @@ var goldenCommands = map[string]Body{
 	"61_create_backup_key":           &CreateBackupKey{goldenScope, goldenID(0x47), "nächtlich", [32]byte{0x47, 31: 0x74}},
 	"62_split_permission":            &SplitPermission{goldenScope, goldenID(0x48), "doc.assign", "Zuweisen", goldenID(0x49), 500, false},
 	"63_unsplit_permission":          &UnsplitPermission{goldenScope, goldenID(0x48)},
+	"64_change_deleted_in_role":      &ChangeDeletedInRole{goldenScope, goldenID(0x19), []ID{goldenID(0x11)}, []ID{goldenID(1)}},
 	"40_change_grants": &ChangeGrants{
 		Scope: goldenScope,
 		Rights: []SharedRights{
@@ -506,7 +507,7 @@ func TestGoldenSnapshots(t *testing.T) {
 		"_of_level_21": goldenStateOfLevel21(t), "_of_level_22": goldenStateOfLevel22(t), "_of_level_23": goldenStateOfLevel23(t),
 		"_of_level_24": goldenStateOfLevel24(t), "_of_level_25": goldenStateOfLevel25(t), "_of_level_26": goldenStateOfLevel26(t),
 		"_of_level_27": goldenStateOfLevel27(t), "_of_level_28": goldenStateOfLevel28(t), "_of_level_29": goldenStateOfSplits(t),
-		"_of_level_30": machineWithClaims(t).store.State(), "_of_level_31": goldenStateOfAlternatives(t),
+		"_of_level_30": machineWithClaims(t).store.State(), "_of_level_31": goldenStateOfAlternatives(t), "_of_level_32": goldenStateOfExactRoles(t),
 	} {
 		newest = max(newest, want.Level)
 		written := snapshotOf(t, want)

@@ -108,9 +108,24 @@ func (b *batch) grantNoOps(p *project.Draft, principal, pattern string, numbers 
 func (b *batch) hide(p *project.Draft, c Change, numbers []number) {
 	c.Grant = Grant{Principal: c.Grant.Principal, URI: c.Grant.URI}
 	if b.addDeleted(p, &c.Grant, numbers); c.Grant.HoldsAnything() {
-		h := &b.hidden
-		h.Changes, h.Places = append(h.Changes, c), append(h.Places, [2]int{len(b.changes)})
+		b.hidden.Add(c, len(b.changes))
 	}
+}
+
+// hideRoleChange records the deleted permissions and roles that a role has gained and lost.
+func (b *batch) hideRoleChange(scope Scope, p *project.Draft, old, role *Role) {
+	onlyIn := func(one, other *Role) (g Grant) {
+		b.addDeleted(p, &g, packed.Without(project.RuleOf(one).Permissions, project.RuleOf(other).Permissions))
+		b.addDeleted(p, &g, packed.Without(project.RuleOf(one).Includes, project.RuleOf(other).Includes))
+		return g
+	}
+	if gained, lost := onlyIn(role, old), onlyIn(old, role); gained.HoldsAnything() || lost.HoldsAnything() {
+		b.hidden.Add(Change{
+			Action: Updated, Type: TypeRole, Scope: scope, ID: role.ID, Content: project.ContentOf(role), Before: project.ContentOf(old),
+			Added: gained.Permissions, Included: gained.Roles, Removed: lost.Permissions, Excluded: lost.Roles,
+		}, len(b.changes))
+	}
+	b.noOp(p.ID, Record{Type: TypeRole, ID: role.ID}) // so that a search for the record finds the entry
 }
 
 // addDeleted adds those of the numbers to a grant that are deleted and kept. They have no names.

@@ -183,7 +183,7 @@ func TestLargestEntryFitsASnapshot(t *testing.T) {
 func TestUndoRacesWithNoOps(t *testing.T) {
 	s := newMachine(t).scope
 	grant, revoke := &PutGrant{s, "u", "/a", nil, []ID{editorID}}, &Revoke{s, "u", "/a", nil, []ID{editorID}}
-	deleted := &ChangeDeletedGrant{s, "u", "/a", editorID, false}
+	deleted, dropViewer := &ChangeDeletedGrant{s, "u", "/a", editorID, false}, &ChangeDeletedInRole{s, editorID, nil, []ID{viewerID}}
 	for name, c := range map[string]struct {
 		meanwhile []Body
 		undo      Body
@@ -195,6 +195,8 @@ func TestUndoRacesWithNoOps(t *testing.T) {
 		"a role":                   {[]Body{&PutRole{s, viewerID, "viewer", "", []ID{readID}, nil}}, &DeleteRole{s, viewerID}, true},
 		"an empty removal":         {[]Body{&RemoveResource{s, "/a", false}}, grant, true},
 		"a deleted role's grant":   {[]Body{revoke, &DeleteRole{s, editorID}}, deleted, true},
+		"an undeletion":            {[]Body{&DeleteRole{s, viewerID}, &UndeleteRole{s, viewerID, "viewer", ""}}, dropViewer, true},
+		"another definition":       {[]Body{&DeletePermission{s, shareID}}, dropViewer, false},
 		"another role of a grant":  {[]Body{&Revoke{s, "u", "/a", nil, []ID{viewerID}}}, grant, false},
 		"another principal's role": {[]Body{&Revoke{s, "v", "/a", nil, []ID{editorID}}}, grant, false},
 	} {

@@ -87,6 +87,9 @@ func organisationOf(body Body) ID {
 // all on the resource and below it.
 type target struct{ principal, on string }
 
+// definitionTarget stands for a role or permission. No principal has a NUL in its name.
+func definitionTarget(id ID) target { return target{"\x00", id.String()} }
+
 func (t target) isIn(changed map[target]bool) bool {
 	if changed[t] || changed[target{principal: t.principal}] {
 		return true
@@ -117,6 +120,8 @@ func addTargets(e *Entry, to map[target]bool) {
 			to[target{c.Grant.Principal, c.Name}] = true
 		case c.Action == Deleted && (by == journal.ByName || c.Type == TypePushedUser || c.Type == TypePushedGroup):
 			to[target{principal: c.Name}] = true
+		case c.Type == TypeRole || c.Type == TypePermission:
+			to[definitionTarget(c.ID)] = true
 		}
 	}
 }
@@ -133,6 +138,8 @@ func concerns(body Body, targets map[target]bool) bool {
 		return target{c.Principal, c.URI}.isIn(targets)
 	case *ChangeDeletedGrant:
 		return target{c.Principal, c.URI}.isIn(targets)
+	case *ChangeDeletedInRole:
+		return slices.ContainsFunc(slices.Concat(c.Add, c.Remove, []ID{c.Role}), func(id ID) bool { return targets[definitionTarget(id)] })
 	case *AddMembers:
 		return anyMember(c.Group, c.Members)
 	case *RemoveMembers:

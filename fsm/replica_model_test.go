@@ -282,6 +282,7 @@ func (c *replicaComparer) runUndeleteHistory(seed uint64) {
 			&UndeleteRole{m.scope, role, names[role], ""}, &UndeleteRole{m.scope, role, names[role], ""},
 			&UndeleteRole{m.scope, role, names[role], ""}, &UndeletePermission{m.scope, readID, "doc.read", "", false, nil},
 			&UpdateRole{m.scope, role, "", "", []ID{writeID, readID}[:1+r.IntN(2)], &IncludedRoles{Roles: []ID{pick(r, roles)}}},
+			&ChangeDeletedInRole{m.scope, role, []ID{pick(r, roles), readID}[:r.IntN(3)], []ID{pick(r, roles), readID}[:r.IntN(3)]},
 			&ChangeDeletedGrant{m.scope, who, uri, pick(r, []ID{role, readID}), r.IntN(2) == 0},
 			&RemoveResource{m.scope, uri, false}, &MoveResource{m.scope, uri, to}, &RemovePrincipal{m.scope, who}, &EndAccess{m.scope, 50},
 			&PutScopedGroup{m.scope, group, ""}, &DeleteGroup{m.scope, group, false},

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -37,6 +38,7 @@ var lawPermissions = []string{"read", "write"}
 // A lawTheme is a project and the commands for it. Each starts with the role r, which has the permission read.
 type lawTheme struct {
 	name              string
+	level             uint32 // if not the highest
 	principals, paths []string
 	roles             int // how many there can be, with the deleted ones
 	start, commands   []lawCommand
@@ -265,7 +267,7 @@ type lawNode struct {
 }
 
 func newLawNode(t *testing.T, theme lawTheme) *lawNode {
-	base := newNode(t)
+	base := newNodeAt(t, cmp.Or(theme.level, fsm.MaxLevel))
 	n := &lawNode{lawProject: newLawProject(theme), t: t, store: base.store, scope: fsm.Scope{Organisation: base.init.Organisation, Project: base.init.Project}}
 	n.key = base.init.Key
 	n.ctx = metadata.NewIncomingContext(context.Background(), metadata.Pairs(rpc.MetadataAuthorization, "Bearer "+rootKey))
@@ -386,7 +388,6 @@ type lawOutcome struct {
 	state       *fsm.State
 	interrupted []*fsm.State // after each part but the last
 	conflicts   []*changesv1.Conflict
-	warns       bool
 	err         error
 }
 
@@ -405,7 +406,6 @@ func (n *lawNode) undo(h *lawHistory, from *fsm.State, req *changesv1.UndoReques
 			return o
 		}
 		resp := answer.(*changesv1.UndoResponse)
-		o.warns = o.warns || resp.Warning != nil
 		if o.conflicts, req.Cursor = append(o.conflicts, resp.Conflicts...), resp.NextCursor; req.Cursor == "" {
 			return o
 		} else if o.state != before {

@@ -30,22 +30,7 @@ func newLawOracle(p *lawProject, h *lawHistory, selected lawSteps, conflicts []*
 		}
 		o.listed |= 1 << i
 	}
-	o = o.selecting(selected)
-	o.ignoreDisplacedRoles()
-	return o
-}
-
-// ignoreDisplacedRoles covers a role that the undo has deleted to give another one its name back. That comes before the edits of other
-// roles, and no command can add a deleted role to those or remove it.
-func (o *lawOracle) ignoreDisplacedRoles() {
-	for i, r := range o.records {
-		isDisplaced := slices.ContainsFunc(o.got, func(v lawValue) bool { return v.name == o.have[i].name })
-		for j, f := range o.fates {
-			if r.kind == fsm.TypeRole && o.have[i].exists() && !o.got[i].exists() && isDisplaced && f.selected != 0 && f.later == 0 && o.got[j].exists() {
-				o.got[j].includes ^= (o.got[j].includes ^ f.want.includes) & (1 << r.role)
-			}
-		}
-	}
+	return o.selecting(selected)
 }
 
 // changesRecordOf reports whether the undo has changed a record that a step had changed. An earlier undo can have a move beside a record

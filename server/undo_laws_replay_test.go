@@ -34,24 +34,8 @@ func (p *lawProject) replay(h *lawHistory, without lawSteps) lawSnapshot {
 	return values
 }
 
-// inEffect drops the deleted roles and permissions from roles, where no command can change them.
-func (p *lawProject) inEffect(s, existing lawSnapshot) lawSnapshot {
-	s = slices.Clone(s)
-	for i, r := range p.records {
-		for j := 0; j < len(s) && !existing[i].exists(); j++ {
-			if r.kind == fsm.TypeRole {
-				s[j].includes &^= 1 << r.role
-			} else if r.kind == fsm.TypePermission {
-				s[j].permissions &^= 1 << r.role
-			}
-		}
-	}
-	return s
-}
-
 // replayViolation returns the first law that the result of an undo breaks, or "".
-func (p *lawProject) replayViolation(h *lawHistory, selected lawSteps, outcome lawOutcome, got lawSnapshot) (law, detail string) {
-	hasConflicts := len(outcome.conflicts) > 0
+func (p *lawProject) replayViolation(h *lawHistory, selected lawSteps, hasConflicts bool, got lawSnapshot) (law, detail string) {
 	// An earlier undo may have cancelled some of its selection, and itself. With conflicts, a selected move may stay, as may what it overlaps.
 	var uncertain lawSteps
 	isLatest := true
@@ -64,37 +48,28 @@ func (p *lawProject) replayViolation(h *lawHistory, selected lawSteps, outcome l
 		uncertain |= selected & h.moving()
 	}
 	want := p.replay(h, selected)
-	for i, r := range p.records { // as in ignoreDisplacedRoles: including a deleted role gives nothing
-		had := h.now()[i]
-		if r.kind == fsm.TypeRole && had.exists() && !got[i].exists() && slices.ContainsFunc(got, func(v lawValue) bool { return v.name == had.name }) {
-			for j := range want {
-				want[j].includes ^= (want[j].includes ^ got[j].includes) & (1 << r.role)
-			}
-		}
-	}
-	isExact := slices.Equal(want, got) || outcome.warns && slices.Equal(p.inEffect(want, got), p.inEffect(got, got))
-	if isLatest && (hasConflicts || !isExact) {
+	if isLatest && (hasConflicts || !slices.Equal(want, got)) {
 		return "law 1: the latest changes are not undone exactly", p.difference(want, got)
 	}
-	result, have, isExplained := p.inEffect(got, got), p.inEffect(h.now(), got), make([]bool, len(got))
+	have, isExplained := h.now(), make([]bool, len(got))
 	for toggled := range uncertain + 1 {
 		if toggled&^uncertain != 0 {
 			continue
 		}
-		for i, v := range p.inEffect(p.replay(h, selected^toggled), got) {
-			isExplained[i] = isExplained[i] || v == result[i]
+		for i, v := range p.replay(h, selected^toggled) {
+			isExplained[i] = isExplained[i] || v == got[i]
 		}
 		for n := range h.steps { // a record that has its earlier value already is skipped, whatever came between
 			later := lawSteps(0xff).after(n)
 			for _, skipped := range []lawSteps{later, later &^ h.moving()} {
-				for i, v := range p.inEffect(p.replay(h, selected^toggled|skipped), got) {
-					isExplained[i] = isExplained[i] || selected.has(n) && v == result[i] && v == have[i]
+				for i, v := range p.replay(h, selected^toggled|skipped) {
+					isExplained[i] = isExplained[i] || selected.has(n) && v == got[i] && v == have[i]
 				}
 			}
 		}
 	}
-	for i := range result {
-		if !isExplained[i] && result[i] != have[i] {
+	for i := range got {
+		if !isExplained[i] && got[i] != have[i] {
 			return "laws 3 and 4: a value is not that of the replay", p.difference(want, got)
 		} else if !isExplained[i] && !hasConflicts {
 			return "law 5: a value differs from the replay without a conflict", p.difference(want, got)

@@ -112,7 +112,7 @@ var lawThemes = []lawTheme{
 // TestUndoLaws_Long undoes every selection from every history of up to two commands, or four in a nightly run. REMIT_UNDO_COMMANDS sets
 // another length. The laws are:
 //
-//  1. Exact. Undoing the latest changes gives the stored state before them, or warns that a role differs in something deleted.
+//  1. Exact. Undoing the latest changes gives the stored state before them.
 //  2. Independent of size. The result and the conflicts are the same in one part or many, and all are found before anything is written.
 //  3. Nothing is invented. Even after an interruption, a record has its value from before the undo or from before the selected changes,
 //     and no access returns without its restriction.
@@ -211,20 +211,6 @@ func TestUndoLawsOfRareHistories(t *testing.T) {
 	}
 }
 
-func TestUndoWarnsIfARoleKeepsADeletedOne(t *testing.T) {
-	t.Parallel()
-	n := newLawNode(t, lawThemes[slices.IndexFunc(lawThemes, func(theme lawTheme) bool { return theme.name == "roles" })])
-	h := n.empty
-	for _, c := range []lawCommand{lawPutRole("s", "write"), lawPutRole("s", "write", "r"), lawDeleteRole("r")} {
-		h = n.run(h, &c)
-	}
-	for selected, want := range map[lawSteps]bool{0b010: true, 0b110: false, 0b100: false, 0b011: false} {
-		if got := n.undo(h, h.state, &changesv1.UndoRequest{Revisions: h.revisions(selected)}); got.err != nil || got.warns != want {
-			t.Errorf("undo %v: got warning %t and error %v, want warning %t", selected, got.warns, got.err, want)
-		}
-	}
-}
-
 // A lawSearch is what the workers of one theme share.
 type lawSearch struct {
 	length                       int
@@ -297,7 +283,7 @@ func (w *lawWorker) check(h *lawHistory, selected lawSteps) *lawHistory {
 	if whole.err != nil {
 		return fail("law 5: the undo fails", "%v", whole.err)
 	}
-	if law, detail := w.replayViolation(h, selected, whole, after); law != "" {
+	if law, detail := w.replayViolation(h, selected, len(whole.conflicts) > 0, after); law != "" {
 		return fail(law, "%s", detail)
 	}
 	oracle := newLawOracle(w.lawProject, h, selected, whole.conflicts, after)

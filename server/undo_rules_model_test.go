@@ -35,7 +35,11 @@ func TestUndoRulesAgreeWithModel(t *testing.T) {
 	}
 	// The theme's own requirement is never undone. Only projects with requirements keep all changes of roles in one part.
 	n, seen := newLawNode(t, lawTheme{start: []lawCommand{lawRequire("write", "read", true)}}), map[string]int{}
-	for seed := first; seed < first+count; seed++ {
+	seeds := []uint64{8246} // a role is narrowed before its other permission is displaced
+	for seed := range count {
+		seeds = append(seeds, first+seed)
+	}
+	for _, seed := range seeds {
 		h := newUndoHistory(n, seed, seen)
 		for range 3 + h.IntN(10) {
 			h.step()
@@ -170,13 +174,6 @@ func (m undoModel) granted(user, on string, seen map[string]int) (all uint64) {
 	return all &^ stopped
 }
 
-// value returns that of a record, where a role has only some permissions. No command changes the deleted ones that it keeps.
-func (m undoModel) value(r undoRecord, permissions uint64) undoValue {
-	v := m[r]
-	v.has &= permissions
-	return v
-}
-
 // An undoStep is a command, or all parts of an undo.
 type undoStep struct {
 	name           string
@@ -216,7 +213,7 @@ func newUndoHistory(n *lawNode, seed uint64, seen map[string]int) *undoHistory {
 func (h *undoHistory) failf(format string, values ...any) {
 	h.t.Helper()
 	for _, s := range slices.Concat(h.earlier, h.steps) {
-		h.t.Log(s.revisions, s.name, undoDifference(s.before, s.after, ^uint64(0)))
+		h.t.Log(s.revisions, s.name, undoDifference(s.before, s.after))
 	}
 	h.t.Fatalf("REMIT_RULES_SEED=%d: %s", h.seed, fmt.Sprintf(format, values...))
 }
@@ -400,9 +397,9 @@ func (h *undoHistory) record(name string, s undoStep) {
 	h.now, h.steps = s.after, append(h.steps, s)
 }
 
-func undoDifference(a, b undoModel, permissions uint64) (all []string) {
+func undoDifference(a, b undoModel) (all []string) {
 	note := func(r undoRecord) {
-		if from, to := a.value(r, permissions), b.value(r, permissions); from != to {
+		if from, to := a[r], b[r]; from != to {
 			all = append(all, fmt.Sprintf("%v: %v -> %v", r, from, to))
 		}
 	}
@@ -518,12 +515,12 @@ func (h *undoHistory) undoSome() {
 	}
 	for i, state := range o.interrupted {
 		if gain := h.checks(state).beyond(before, after); gain != "" {
-			h.failf("after part %d, %s: %q", i+1, gain, undoDifference(have, h.read(state), ^uint64(0)))
+			h.failf("after part %d, %s: %q", i+1, gain, undoDifference(have, h.read(state)))
 		}
 	}
 	if !slices.Contains(selected, false) {
 		want := steps[0].before
-		if wrong := undoDifference(h.now, want, want.permissions()); len(wrong)+len(o.conflicts) > 0 || want.decisions(h.seen) != after {
+		if wrong := undoDifference(h.now, want); len(wrong)+len(o.conflicts) > 0 || want.decisions(h.seen) != after {
 			h.failf("the latest changes are not undone exactly: %q", wrong)
 		}
 		h.seen["exact"]++
@@ -547,11 +544,11 @@ func (h *undoHistory) compareSelective(steps []undoStep, selected []bool, hasCon
 			}
 		}
 	}
-	alive, limited := h.now.permissions(), maps.Clone(h.now)
+	limited := maps.Clone(h.now)
 	for _, side := range []undoModel{have, h.now, wanted} {
 		for r := range side {
 			_, isSelected := wanted[r]
-			had, got, want := have.value(r, alive), h.now.value(r, alive), wanted.value(r, alive)
+			had, got, want := have[r], h.now[r], wanted[r]
 			switch {
 			case got != had && (!isSelected || got != want || isOverruled[r]):
 				h.failf("%v is %v, but it was %v, and %v before the selected changes", r, got, had, want)

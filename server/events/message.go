@@ -67,6 +67,7 @@ var calls = map[fsm.Kind]string{
 	fsm.KindSetPrincipalName:    "SetPrincipalName",
 	fsm.KindSetResourceTypes:    "SetResourceTypes",
 	fsm.KindChangeDeletedGrant:  "Apply",
+	fsm.KindChangeDeletedInRole: "Apply",
 	fsm.KindSetCursor:           "SetCursor",
 	fsm.KindSetConditions:       "SetRoleConditions",
 	fsm.KindStop:                "StopPrincipal",

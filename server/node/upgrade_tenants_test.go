@@ -16,8 +16,7 @@ import (
 	"github.com/remit-io/remit/proto/reason"
 )
 
-// The raised limits of level 28, the splits of level 29, the claims of level 30 and the alternatives of level 31 wait for the last node, and
-// then apply to the data from before the upgrade.
+// The features of levels 28 to 32 wait for the last node, and then apply to the data from before the upgrade.
 func TestUpgradeFromLevel27_Long(t *testing.T) {
 	t.Parallel()
 	leader := newMember(t, "leader", 1, nil)
@@ -114,11 +113,48 @@ func TestUpgradeFromLevel27_Long(t *testing.T) {
 	leader.apply(&changesv1.Change{Change: &changesv1.Change_Grant{Grant: &permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{
 		UserId: "anna", ResourceUri: "/doc", Permissions: []string{"trusted"},
 	}}})
-	replica.reopen(31, 0)
+	if !returnsAfterUndo(leader, "early", func() {}) || returnsAfterUndo(leader, "late", func() { upgradeReplica(32) }) {
+		t.Error("want an undo to take a deleted permission from a role at level 32, and not at level 31")
+	}
+	replica.reopen(32, 0)
 	for _, m := range []*member{leader, replica} {
 		m.until(m.cfg.NodeName+" allows the new permission through the 17th parent", func() bool { return m.mayRead("anna", "/doc") })
 	}
 	if err := leader.verify(); err != nil {
 		t.Error(err)
 	}
+}
+
+// returnsAfterUndo adds a permission to a role, deletes it, and undoes these in the same order. It reports whether the role has it then.
+func returnsAfterUndo(leader *member, name string, beforeUndo func()) bool {
+	role := func(permissions ...string) *changesv1.Change {
+		return &changesv1.Change{Change: &changesv1.Change_CreateRole{CreateRole: &permissionsv1.CreateRoleRequest{Name: name, Permissions: permissions}}}
+	}
+	leader.apply(&changesv1.Change{Change: &changesv1.Change_CreatePermission{CreatePermission: &permissionsv1.CreatePermissionRequest{Name: name}}}, role())
+	var revisions []uint64
+	for _, change := range []*changesv1.Change{
+		role(name), {Change: &changesv1.Change_DeletePermission{DeletePermission: &permissionsv1.DeletePermissionRequest{Name: name}}},
+	} {
+		leader.apply(change)
+		state := leader.store.State()
+		for entry := range state.HistoryBefore(state.Epoch, state.Revision+1, 0) {
+			revisions = append(revisions, entry.Header().Revision)
+			break
+		}
+	}
+	beforeUndo()
+	var has bool
+	if err := leader.call(func(ctx context.Context, conn *grpc.ClientConn) error {
+		for _, revision := range revisions {
+			if _, err := changesv1.NewChangesServiceClient(conn).Undo(ctx, &changesv1.UndoRequest{ProjectName: project, Revisions: []uint64{revision}}); err != nil {
+				return err
+			}
+		}
+		got, err := permissionsv1.NewPermissionsServiceClient(conn).GetRole(ctx, &permissionsv1.GetRoleRequest{ProjectName: project, Id: name})
+		has = len(got.GetPermissions()) > 0
+		return err
+	}); err != nil {
+		leader.t.Fatal(err)
+	}
+	return has
 }

@@ -43,14 +43,19 @@ func (m *member) beginRestore() error {
 	})
 }
 
-func (m *member) verify() error {
-	return m.call(func(ctx context.Context, conn *grpc.ClientConn) error {
-		answer, err := clusterv1.NewClusterServiceClient(conn).Verify(ctx, &clusterv1.VerifyRequest{})
-		if err == nil && !answer.GetAgree() {
-			m.t.Errorf("the nodes disagree: %v", answer)
-		}
-		return err
+func (m *member) verify() (err error) {
+	var answer *clusterv1.VerifyResponse
+	m.until("the leader has redialled all restarted members", func() bool {
+		err = m.call(func(ctx context.Context, conn *grpc.ClientConn) (err error) {
+			answer, err = clusterv1.NewClusterServiceClient(conn).Verify(ctx, &clusterv1.VerifyRequest{})
+			return err
+		})
+		return !strings.Contains(answer.String(), "connection refused")
 	})
+	if err == nil && !answer.GetAgree() {
+		m.t.Errorf("the nodes disagree: %v", answer)
+	}
+	return err
 }
 
 // TestRollingUpgrade_Long upgrades a cluster node by node: as long as one node supports

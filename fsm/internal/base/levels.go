@@ -1,7 +1,7 @@
 package base
 
 // MaxLevel is the highest level that this version supports. The level is the cluster's feature version: it selects formats and semantics.
-const MaxLevel = 31
+const MaxLevel = 32
 
 // These are the levels that introduce each feature. Level 1 is a single node.
 const (
@@ -58,6 +58,8 @@ const (
 
 	LevelOfAlternatives = 31 // requirements with conditions or alternatives
 	LevelOfAncestors    = 31 // a restore or recovery records the state that it continues from
+
+	LevelOfExactRoles = 32 // ChangeDeletedInRole
 )
 
 // RequireLevel fails if the current level is below the required one.

@@ -19,6 +19,11 @@ type NoOp struct {
 	Record
 }
 
+// Add appends a change that follows some visible ones.
+func (h *Hidden) Add(c Change, visible int) {
+	h.Changes, h.Places = append(h.Changes, c), append(h.Places, [2]int{visible})
+}
+
 // IsUncaused reports whether there are changes that no cause has claimed yet.
 func (h *Hidden) IsUncaused() bool { return h.Settled < len(h.Changes) }
 
@@ -50,7 +55,7 @@ func (e *Entry) NoOps() iter.Seq[uint64] {
 }
 
 // Edits yields all changes to stored records in order, each with its cause or nil. Beside Changes, these are the revocations of a deleted
-// group's memberships and grants, and the changes to grants of deleted roles and permissions.
+// group's memberships and grants, and the deleted roles and permissions that grants and roles gain or lose.
 func (e *Entry) Edits() iter.Seq2[*Change, *Cause] {
 	return func(yield func(*Change, *Cause) bool) {
 		places, next := e.hiddenPlaces, 0

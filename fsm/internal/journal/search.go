@@ -107,7 +107,7 @@ func (q *HistoryQuery) Near(pattern string) *HistoryQuery {
 	return q.addAbove(keyOn, pattern).addBelow(keyBelow, pattern)
 }
 
-// anyHidden is the hash under which the index has all entries with changes to grants of deleted roles. They are rare.
+// anyHidden is the hash under which the index has all entries with hidden changes. They are rare.
 const anyHidden = 0
 
 // Subtree is Near without the changes above the resource, and with the deletions of groups that had grants or memberships there.

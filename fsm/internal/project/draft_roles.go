@@ -65,6 +65,18 @@ func EmptyVersion(old *Role, description string) *Role {
 	return &Role{ID: old.ID, Name: old.Name, Description: description, number: old.number}
 }
 
+// WithDeleted returns a version of a role that has gained and lost some deleted permissions and roles.
+func (d *Draft) WithDeleted(old *Role, add, remove []number) *Role {
+	add, remove = slices.Sorted(slices.Values(add)), slices.Sorted(slices.Values(remove))
+	changed := func(numbers []number, isRole bool) []number {
+		added := slices.DeleteFunc(packed.Without(add, remove), func(n number) bool { return n.IsRole() != isRole })
+		return d.withNewestDeleted(union(packed.Without(numbers, remove), added))
+	}
+	role := EmptyVersion(old, old.Description)
+	role.own, role.includes, role.conditions = changed(old.own, false), changed(old.includes, true), old.conditions
+	return role
+}
+
 // ValidateRole fails if the name or the description of a role is invalid.
 func ValidateRole(r *Role, level uint32) *Error {
 	return base.FirstOf(base.ValidateRoleName(r.Name, level), base.ValidateDescription(r.Description))

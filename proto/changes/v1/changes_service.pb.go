@@ -3538,8 +3538,7 @@ type UndoResponse struct {
 	// What this call has changed or, with dry_run, would change. Only its changes are set. Unset if the
 	// call undoes nothing, or makes more than about 1,000 changes.
 	Result *v14.Event `protobuf:"bytes,8,opt,name=result,proto3,oneof" json:"result,omitempty"`
-	// Set if the history, written below feature level 24, may lack some grants to restore, or if a role
-	// would have to gain or lose a permission or role that stays deleted.
+	// Set if the history, written below feature level 24, may lack some grants to restore.
 	Warning       *string `protobuf:"bytes,9,opt,name=warning,proto3,oneof" json:"warning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

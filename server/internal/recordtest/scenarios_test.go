@@ -322,6 +322,8 @@ var recordTypes = map[fsm.RecordType]recordType{
 			{"sweep", "", same, commands{deleteReader}, &fsm.Sweep{Scope: production, Limit: 100, All: true}, nil},
 			{"grant a deleted role", "", same, commands{deleteReader},
 				&fsm.ChangeDeletedGrant{Scope: production, Principal: "anna", URI: "/docs", ID: reader}, nil},
+			{"take a deleted permission from a role", "", same, commands{&fsm.DeletePermission{Scope: production, ID: read}},
+				&fsm.ChangeDeletedInRole{Scope: production, Role: reader, Remove: ids(read)}, nil},
 			{"checkpoint", "", same, nil, &fsm.Checkpoint{}, nil},
 			{"set a cursor", "", same, nil, &fsm.SetCursor{Scope: production, Name: "outbox", Value: "1"}, nil},
 			{"require", "", same, annaReads, &fsm.Require{Scope: production, Principal: "anna", URI: "/docs"}, nil},

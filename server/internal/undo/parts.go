@@ -32,7 +32,7 @@ func (s Size) cut(units []*unit) int {
 			if bytes += len(u.Who) + len(u.On) + revisionBytes*len(u.entries); u.Type != fsm.TypeGrant && u.phase != marking || u.isDead {
 				most = s.Others // and each repeats its names in the admin permissions that it requires
 				bytes += commandBytes + len(u.Who) + len(u.On) + len(want.name+want.description+want.conditions) + 3*len(want.permissions+have.permissions) +
-					3*len(want.requirements+have.requirements)
+					3*len(want.requirements+have.requirements) + len(want.dormant+have.dormant)
 			}
 		}
 		if s != (Size{}) && n > 0 && (records > most && untied > 0 || bytes > partBytes) {
@@ -140,19 +140,15 @@ func (u *unit) allEntries() []*entry {
 	return slices.Concat(mapped(u.all(), func(u *unit) []*entry { return u.entries })...)
 }
 
-// forgetDeleted takes what some units have deleted out of the roles that have waited for them, as for a name. No command can name it.
+// forgetDeleted makes what some units have deleted dormant in the roles that have waited for them, as for a name.
 func forgetDeleted(waiting, made []*unit) {
-	var ids []fsm.ID
+	deleted := map[fsm.ID]bool{}
 	for _, u := range made {
-		if !u.want.exists() {
-			ids = append(ids, u.ID)
-		}
+		deleted[u.ID] = !u.want.exists()
 	}
-	deleted := setOf(ids)
 	for _, u := range waiting {
-		if want := u.want.definition(); u.Type == fsm.TypeRole && u.have.exists() && u.want.exists() {
-			want.roles = idSet(strings.Join(want.roles.without(deleted), " "))
-			u.want = defined(want)
+		if u.Type == fsm.TypeRole && u.have.exists() && u.want.exists() {
+			u.want = defined(u.want.definition().withDormant(func(id fsm.ID) bool { return deleted[id] }))
 		}
 	}
 }
@@ -176,14 +172,8 @@ func (p *Plan) swapNames(failed []*unit) []*unit {
 		} else {
 			d.name = temporaryName(u.ID)
 		}
-		kept := func(set idSet) idSet { // the others may not exist when the first step is written
-			return idSet(strings.Join(slices.DeleteFunc(set.ids(), func(text string) bool {
-				id, _ := fsm.ParseID(text)
-				return !p.exists(id) || !strings.Contains(string(u.want.parts()), text)
-			}), " "))
-		}
-		d.permissions, d.roles = kept(d.permissions), kept(d.roles)
-		first.want = defined(d)
+		// These may not exist when the first step is written.
+		first.want = defined(d.withDormant(func(id fsm.ID) bool { return !p.exists(id) || !strings.Contains(string(u.want.parts()), id.String()) }))
 		swap = slices.Concat([]*unit{&first}, swap, []*unit{u})
 		return true
 	})
@@ -291,7 +281,7 @@ func (p *Plan) advance(r *Request) error {
 			p.readEntry(e)
 		}
 	}
-	if p.Budget.Err() != nil {
+	if p.Budget.Err() != nil || slices.ContainsFunc(slices.Collect(maps.Keys(p.dormant)), p.exists) {
 		return ErrStale
 	}
 	return nil

@@ -15,6 +15,7 @@ type pass struct {
 	created         map[fsm.Record]uint64
 	definitions     map[fsm.ID]bool   // whether a selected role or permission existed before
 	deleted, lifted map[fsm.ID]uint64 // when it was deleted, and when a role that still has it has lost a condition since
+	dormant         map[fsm.ID]bool   // in any role: the plan relies on their staying deleted
 	isRole          map[fsm.ID]bool
 	lastInexact     uint64 // the last selected entry that may have taken grants of deleted roles along without recording it
 	lastInexactMove uint64 // the last of those that may have put them somewhere else
@@ -52,7 +53,7 @@ func (p *Plan) read(related []*entry, q *recordQuery) error {
 	p.pass = pass{
 		entries: map[uint64]*entry{}, children: map[string]uint64{}, created: map[fsm.Record]uint64{}, definitions: map[fsm.ID]bool{},
 		isRole: map[fsm.ID]bool{}, zones: zones{}, behind: map[uint64][]Move{}, under: map[string][]*trail{}, removals: map[owner][]*entry{},
-		roles: map[fsm.ID][]roleEdit{}, deleted: map[fsm.ID]uint64{}, lifted: map[fsm.ID]uint64{},
+		roles: map[fsm.ID][]roleEdit{}, deleted: map[fsm.ID]uint64{}, lifted: map[fsm.ID]uint64{}, dormant: map[fsm.ID]bool{},
 	}
 	for _, e := range related {
 		p.entries[e.Revision], e.alone[0] = e, e

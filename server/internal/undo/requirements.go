@@ -273,18 +273,16 @@ func (u *unit) rulePhase() phase {
 	return ruling
 }
 
-// withoutDisplaced returns the unit of a role without the permissions that are deleted by the time it is written. No command can name them.
+// withoutDisplaced returns the unit of a role in which the permissions that are deleted by the time it is written are dormant.
 func (p *Plan) withoutDisplaced(u *unit) *unit {
 	if u.Type != fsm.TypeRole || !u.want.exists() || len(p.displaced) == 0 {
 		return u
 	}
-	rest, want := *u, u.want.definition()
-	for _, deleted := range p.displaced {
-		if !deleted.stays {
-			want.permissions = idSet(strings.Join(want.permissions.without(idSet(deleted.ID.String())), " "))
-		}
+	rest, deleted := *u, map[fsm.ID]bool{}
+	for _, displaced := range p.displaced {
+		deleted[displaced.ID] = !displaced.stays && displaced.phase <= u.phase
 	}
-	rest.want = defined(want)
+	rest.want = defined(u.want.definition().withDormant(func(id fsm.ID) bool { return deleted[id] }))
 	return &rest
 }
 

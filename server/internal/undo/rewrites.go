@@ -7,8 +7,8 @@ import (
 	"github.com/remit-io/remit/fsm"
 )
 
-// rewrites returns a second write for each role that is restored before the undeletion of a permission or role that it has to lose. No
-// command removes a deleted one from a role, so it would return there. Reordering is not enough: the undeletion can need the role's name.
+// rewrites returns a second write for each role that is restored before the undeletion of a permission or role that it has to lose. Below
+// level 32, nothing removes a deleted one from a role, so it would return there. Reordering is not enough: the undeletion can need the role's name.
 //
 // It is called once the order of all definitions is known, and keeps both writes in one part.
 func (p *Plan) rewrites() (again []*unit) {
@@ -24,11 +24,8 @@ func (p *Plan) rewrites() (again []*unit) {
 			}
 		}
 	}
-	if len(undeleted) == 0 {
+	if len(undeleted) == 0 || p.State.CanChangeDeletedInRole() {
 		return nil
-	}
-	existing := func(set idSet) idSet {
-		return idSet(strings.Join(slices.DeleteFunc(set.ids(), func(id string) bool { return deleted[id] }), " "))
 	}
 	var earlier []int
 	for i, first := range p.units {
@@ -45,7 +42,7 @@ func (p *Plan) rewrites() (again []*unit) {
 			}
 			have, want := u.want.definition(), u.want.definition()
 			have.permissions, have.roles = have.permissions+" "+had.definition().permissions, have.roles+" "+had.definition().roles
-			want.permissions, want.roles = existing(want.permissions), existing(want.roles)
+			want = want.withDormant(func(id fsm.ID) bool { return deleted[id.String()] })
 			u.isRewritten, earlier = true, append(earlier, i)
 			again = append(again, &unit{trail: u.trail, have: defined(have), want: defined(want), named: u.named, entries: u.entries, phase: defining, after: u})
 		}

@@ -148,7 +148,7 @@ func (p *Plan) keepsCopy(u *unit, s split) bool {
 	has := func(id fsm.ID) bool { return strings.Contains(string(u.want.definition().permissions), id.String()) }
 	own, _ := p.Project.OwnOf(u.ID)
 	isLost := func(added *fsm.Permission) bool { return slices.Contains(s.from, added.ID) && !has(added.ID) }
-	return (has(s.id) || !p.exists(s.id) && slices.Contains(own, s.id)) && // a value omits what is deleted
+	return (has(s.id) || !p.exists(s.id) && slices.Contains(own, s.id)) && // the permissions of a value omit what is deleted
 		slices.ContainsFunc(p.roles[u.ID], func(e roleEdit) bool {
 			return e.isSelected && e.Revision < s.revision && slices.ContainsFunc(e.Added, isLost)
 		})

@@ -2,6 +2,7 @@ package undo
 
 import (
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -18,8 +19,8 @@ import (
 type Step struct {
 	Request proto.Message
 	Until   int64
-	// Body is the command itself, for what no request can say: the name with which a role or permission comes back, or the grant of a
-	// deleted one, which has no request.
+	// Body is the command itself, for what no request can say: the name with which a role or permission comes back, or the place of a
+	// deleted one in a grant or role, which has no request.
 	Body  fsm.Body
 	units []*unit
 }
@@ -81,7 +82,7 @@ func (p *Plan) stepsOf(units []*unit) []Step {
 	case u.Type == fsm.TypeResourceStop:
 		return []Step{stopStep(units...)}
 	case u.phase == ruling && u.with != nil:
-		return ruleSteps(mapped(u.all(), p.withoutDisplaced), scope)
+		return p.ruleSteps(mapped(u.all(), p.withoutDisplaced), scope)
 	case u.Type == fsm.TypeGroup:
 		return either(&accessv1.CreateGroupRequest{Name: u.On, Description: d.description}, &accessv1.DeleteGroupRequest{Name: u.On})
 	case u.Type == fsm.TypeDisplayName:
@@ -95,7 +96,7 @@ func (p *Plan) stepsOf(units []*unit) []Step {
 	case u.Type == fsm.TypeLink:
 		return linkSteps(u)
 	}
-	return slices.Concat(mapped(u.all(), func(u *unit) []Step { return definitionSteps(p.withoutDisplaced(u), scope) })...)
+	return slices.Concat(mapped(u.all(), func(u *unit) []Step { return p.definitionSteps(p.withoutDisplaced(u), scope) })...)
 }
 
 // stopStep places or lifts the stop of all permissions, or those of some, for one principal and resource.
@@ -132,7 +133,7 @@ func linkSteps(u *unit) (steps []Step) {
 }
 
 // definitionSteps restores a role or permission, or deletes it.
-func definitionSteps(u *unit, scope fsm.Scope) (steps []Step) {
+func (p *Plan) definitionSteps(u *unit, scope fsm.Scope) (steps []Step) {
 	id, have, want, isRole := u.ID.String(), u.have.definition(), u.want.definition(), u.Type == fsm.TypeRole
 	add := func(request proto.Message, body fsm.Body) []Step {
 		return append(steps, Step{Request: request, Body: body})
@@ -155,6 +156,9 @@ func definitionSteps(u *unit, scope fsm.Scope) (steps []Step) {
 		have = u.last.before.definition()
 		have.name, have.description = want.name, want.description
 	}
+	if gained, lost := p.deletedDifference(have, want); len(gained)+len(lost) > 0 && p.State.CanChangeDeletedInRole() {
+		steps = add(nil, &fsm.ChangeDeletedInRole{Scope: scope, Role: u.ID, Add: gained, Remove: lost})
+	}
 	update := func(includes idSet) proto.Message {
 		return &permissionsv1.UpdateRoleRequest{
 			Id: id, Name: want.name, Description: want.description, Permissions: want.permissions.ids(), IncludedRoles: &permissionsv1.IncludedRoles{Roles: includes.ids()},
@@ -164,13 +168,23 @@ func definitionSteps(u *unit, scope fsm.Scope) (steps []Step) {
 		steps = add(update(""), nil) // a permission that an included role has would not become the role's own
 	}
 	conditions := have.conditions
-	if have.conditions = want.conditions; have != want {
+	if have.conditions = want.conditions; have != want { // even if only in a dormant one, which an earlier step may have undeleted
 		steps = add(update(want.roles), nil)
 	}
 	if conditions != want.conditions {
 		steps = add(&accessv1.SetRoleConditionsRequest{Role: id, Conditions: want.conditionList(), Always: want.conditions == ""}, nil)
 	}
 	return steps
+}
+
+// deletedDifference returns what a role gains and loses that may be deleted when it is written.
+func (p *Plan) deletedDifference(have, want definition) (gained, lost []fsm.ID) {
+	all := func(d definition) idSet { return d.permissions + " " + d.roles + " " + d.dormant }
+	wanted := string(all(want))
+	return parseIDs(want.dormant.without(all(have))), slices.DeleteFunc(parseIDs(all(have).ids()), func(id fsm.ID) bool {
+		_, isSelected := p.definitions[id]
+		return !isSelected && p.exists(id) || strings.Contains(wanted, id.String())
+	})
 }
 
 // permissionSteps changes an existing permission from one definition to another.
@@ -195,7 +209,7 @@ func permissionSteps(id fsm.ID, have, want definition) (steps []Step) {
 
 // ruleSteps restores permissions, stops and scoped roles that depend on each other. It removes all that goes before it adds anything, so that no step
 // meets a cycle, a limit, a name that is taken or a permission that is in use.
-func ruleSteps(units []*unit, scope fsm.Scope) []Step {
+func (p *Plan) ruleSteps(units []*unit, scope fsm.Scope) []Step {
 	var lifted, deleted, renamed, undeleted, roles, added, stopped []Step
 	wantedNames := map[string]fsm.ID{}
 	for _, u := range units {
@@ -208,11 +222,11 @@ func ruleSteps(units []*unit, scope fsm.Scope) []Step {
 		case u.Type == fsm.TypeResourceStop:
 			lifted = append(lifted, stopStep(u))
 		case u.Type == fsm.TypeRole:
-			roles = append(roles, definitionSteps(u, scope)...)
+			roles = append(roles, p.definitionSteps(u, scope)...)
 		case !u.want.exists():
-			deleted = append(deleted, definitionSteps(u, scope)...)
+			deleted = append(deleted, p.definitionSteps(u, scope)...)
 		case !u.have.exists():
-			undeleted = append(undeleted, definitionSteps(u, scope)...)
+			undeleted = append(undeleted, p.definitionSteps(u, scope)...)
 		default:
 			bare := have
 			bare.reserved = have.reserved && want.reserved

@@ -43,7 +43,7 @@ type Plan struct {
 	Request
 	Conflicts     []*changesv1.Conflict
 	OtherProjects []string
-	Warning       string // about what cannot be restored exactly, but is no conflict
+	Warning       string // that less access may return than was lost
 	Revision      uint64 // at which it was made
 
 	selected map[uint64]bool
@@ -105,7 +105,6 @@ func (r *Request) Plan() (*Plan, error) {
 			}
 		} else if p.resolve(); len(p.blocked) == blocked {
 			defer p.settle()
-			p.warnOfDeleted()
 			return p, cmp.Or(r.Budget.Err(), p.requireEvents())
 		}
 	}

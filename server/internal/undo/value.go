@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"unique"
 
@@ -27,7 +26,33 @@ type definition struct {
 	name, description, conditions, types string
 	sensitive, reserved, enforced        bool
 	permissions, roles                   idSet // that a role has itself
+	dormant                              idSet // those that are deleted when the role is written, so that UpdateRole cannot name them
 	requirements                         requirementSet
+}
+
+// withDormant moves some of a role's permissions and roles to the dormant ones.
+func (d definition) withDormant(is func(id fsm.ID) bool) definition {
+	dormant := parseIDs(d.dormant.ids())
+	for _, set := range []*idSet{&d.permissions, &d.roles} {
+		var rest []fsm.ID
+		for _, id := range parseIDs(set.ids()) {
+			if is(id) {
+				dormant = append(dormant, id)
+			} else {
+				rest = append(rest, id)
+			}
+		}
+		*set = setOf(rest)
+	}
+	d.dormant = setOf(dormant)
+	return d
+}
+
+func parseIDs(texts []string) []fsm.ID {
+	return mapped(texts, func(text string) fsm.ID {
+		id, _ := fsm.ParseID(text)
+		return id
+	})
 }
 
 // An idSet has sorted ids, in a form that can be compared.
@@ -190,16 +215,34 @@ type roleEdit struct {
 	fsm.Change
 }
 
-// completeRole adds the sets to the versions of a role. The history has their differences, so it goes back from the stored ones. It
-// leaves out what is deleted and stays so, since no command can add that to a role or remove it.
+// removesDeleted reports whether what the edit removed was deleted even then. The history has no names for those.
+func (e *roleEdit) removesDeleted() bool {
+	return len(e.Removed) > 0 && e.Removed[0].Name == "" || len(e.Excluded) > 0 && e.Excluded[0].Name == ""
+}
+
+// completeRole adds the sets to the versions of a role. The history has their differences, so it goes back from the stored ones.
+// What is deleted and stays so is dormant, or left out if no command can change it.
 func (p *Plan) completeRole(id fsm.ID, edits []roleEdit) {
 	permissions, roles := p.Project.OwnOf(id)
+	isDormant := func(id fsm.ID) bool { return p.dormant[id] }
+	isLeftOut := func(id fsm.ID) bool {
+		if p.exists(id) || p.definitions[id] {
+			return false
+		}
+		if _, isKept := p.State.Deletion(p.Project, id); isKept && p.State.CanChangeDeletedInRole() {
+			p.dormant[id] = true
+		}
+		return !p.dormant[id]
+	}
 	revert := func(ids, added, removed []fsm.ID) []fsm.ID {
-		return slices.DeleteFunc(append(ids, removed...), func(id fsm.ID) bool { return slices.Contains(added, id) || !p.exists(id) && !p.definitions[id] })
+		return slices.DeleteFunc(append(ids, removed...), func(id fsm.ID) bool { return slices.Contains(added, id) || isLeftOut(id) })
 	}
 	complete := func(v *value) {
 		if d := v.definition(); v.exists() && p.Budget.Spend(recordSteps*(len(permissions)+len(roles))) {
 			d.permissions, d.roles = setOf(permissions), setOf(roles)
+			if slices.ContainsFunc(slices.Concat(permissions, roles), isDormant) {
+				d = d.withDormant(isDormant)
+			}
 			*v = defined(d)
 		}
 	}
@@ -208,7 +251,7 @@ func (p *Plan) completeRole(id fsm.ID, edits []roleEdit) {
 	for _, e := range slices.Backward(edits) {
 		if complete(&e.after); e.Action == fsm.Updated {
 			for _, id := range idsOf(e.Removed, e.Excluded) {
-				if _, isSelected := p.definitions[id]; e.isSelected && !e.isUndone && !isSelected && !p.exists(id) {
+				if _, isSelected := p.definitions[id]; e.isSelected && !e.isUndone && !isSelected && !p.exists(id) && !e.removesDeleted() {
 					lost[id] = e
 				}
 			}
@@ -223,37 +266,6 @@ func (p *Plan) completeRole(id fsm.ID, edits []roleEdit) {
 	for _, e := range lost {
 		e.isFinal = true
 		p.conflict(e.entry, removedSince, 0, "role %q cannot be restored: a permission or role that it had was deleted since: undo that first", e.Name)
-	}
-}
-
-// differsInDeleted reports whether the selected edits of a role have added or removed something that completeRole leaves out.
-func (p *Plan) differsInDeleted(edits []roleEdit) bool {
-	differs := map[fsm.ID]bool{}
-	for _, e := range edits {
-		if e.Action == fsm.Updated && e.isSelected && !e.isUndone && !e.isFinal {
-			for _, id := range append(idsOf(e.Added, e.Included), idsOf(e.Removed, e.Excluded)...) {
-				differs[id] = !differs[id] && !p.exists(id) && !p.definitions[id]
-			}
-		}
-	}
-	return slices.Contains(slices.Collect(maps.Values(differs)), true)
-}
-
-// warnOfDeleted names the roles that would not be as they were if a deleted permission or role returned.
-func (p *Plan) warnOfDeleted() {
-	const maxNamed = 10
-	var names []string
-	for _, edits := range p.roles {
-		if t := edits[0].trail; (t.unit == nil || !t.unit.stays) && p.planned(t).exists() && p.differsInDeleted(edits) {
-			names = append(names, strconv.Quote(p.planned(t).definition().name))
-		}
-	}
-	if slices.Sort(names); len(names) > maxNamed {
-		names = append(names[:maxNamed], "and others")
-	}
-	if len(names) > 0 {
-		p.Warning = strings.TrimPrefix(p.Warning+"; a deleted permission or role cannot be added to a role or removed from it: "+
-			"if you undo its deletion later, check these roles: "+strings.Join(names, ", "), "; ")
 	}
 }
 

@@ -38,10 +38,10 @@ test('the history shows a move, a removal and an undo as such', async ({ node, s
 
 test('an undo shows its warning', async ({ node, signedIn: page }) => {
   await apply(node, [grant('warned', '/warned')]);
-  await page.route(undoPath, (route) => answer(route, { warning: 'check these roles: "<b>"' }));
+  await page.route(undoPath, (route) => answer(route, { warning: 'check who has role "<b>"' }));
   await open(page, 'history?principal=warned');
   await newest(page).getByRole('button', { name: /^Undo/ }).click();
-  await expect(dialog(page)).toContainText('Warning: check these roles: "<b>"');
+  await expect(dialog(page)).toContainText('Warning: check who has role "<b>"');
   await expect(effect(page)).toContainText('warned loses');
 });
 

@@ -221,7 +221,7 @@ func (s *Service) finishPart(
 	filter, bytes := &events.Filter{Project: plan.Project.Name, Key: u.key}, 0
 	for _, stored := range part.Events {
 		_, revision := stored.Place()
-		event := cmp.Or(plan.Viewer.StoredEvent(stored, filter), &historyv1.Event{Revision: revision}) // if it only has grants of deleted roles
+		event := cmp.Or(plan.Viewer.StoredEvent(stored, filter), &historyv1.Event{Revision: revision}) // if it only has hidden changes
 		if resp.Undone, bytes = append(resp.Undone, event), bytes+proto.Size(event); bytes > convert.MaxPageBytes/2 {
 			filter.MaxChanges = 1
 		}

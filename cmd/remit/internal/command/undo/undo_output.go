@@ -57,7 +57,8 @@ func undoneLines(c *api.Connection, answer *changesv1.UndoResponse, say prefixes
 	for _, event := range answer.Undone {
 		switch {
 		case len(event.Changes) == 0:
-			lines = append(lines, fmt.Sprintf("%srevision %d, which changed only grants of deleted roles or permissions", say.undone, event.Revision))
+			lines = append(lines, fmt.Sprintf("%srevision %d, which changed only grants of deleted roles or permissions, or their place in roles",
+				say.undone, event.Revision))
 		case isExact:
 			list(say.undone, selectRecords(event, func(r record) bool { return written[r] }))
 			list(say.unchanged, selectRecords(event, func(r record) bool { return !written[r] }))
