@@ -224,6 +224,25 @@ func TestUndoBesideAWrite(t *testing.T) {
 	}
 }
 
+// The same holds for an undo that changes nothing else, and so has no event.
+func TestUndoWithoutAnEventBesideAWrite(t *testing.T) {
+	for second, findings := range map[int]int{3: 1, 4: 0} {
+		s := &story{Record: Record{Began: began}, call: map[string]*Call{}}
+		s.add("grant", 1, 10, Call{Kind: Write, Parts: [][]Change{{{Give, own, ForEver}}}})
+		s.add("revoke", 2, 11, Call{Kind: Write, Parts: [][]Change{{{Take, own, 0}}}})
+		s.add("grant again", second, 12, Call{Kind: Write, Parts: [][]Change{{{Give, own, ForEver}}}})
+		s.add("undo", 4, 13, Call{Kind: Undo, Target: 10})
+		s.History = []Event{
+			{Revision: 10, Label: "grant", Steps: []Step{{own, false, ForEver}}},
+			{Revision: 11, Label: "revoke", Steps: []Step{{own, true, Absent}}},
+			{Revision: 12, Label: "grant again", Steps: []Step{{own, false, ForEver}}},
+		}
+		if got := Verify(&s.Record).Findings; len(got) != findings {
+			t.Errorf("with the grant back at second %d, it finds %q", second, got)
+		}
+	}
+}
+
 // An undo may leave a later extension that is about to be removed, but not one that still runs, nor its own target.
 func TestUndoOfOverdueAccess(t *testing.T) {
 	at := func(second time.Duration) Until { return At(began.Add(second * time.Second)) }
