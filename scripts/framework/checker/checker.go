@@ -73,6 +73,7 @@ type checker struct {
 
 // Verify checks a record against all guarantees.
 func Verify(r *Record) Report {
+	r = withVisibleTargets(*r)
 	c := &checker{
 		Record: r, Report: Report{Checked: map[Guarantee]int{}}, found: map[string]int{},
 		seen: newFrontier(r.Calls, func(*Call) bool { return true }), writes: map[string]*Call{}, events: map[string][]Event{},

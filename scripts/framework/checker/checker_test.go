@@ -243,6 +243,23 @@ func TestUndoWithoutAnEventBesideAWrite(t *testing.T) {
 	}
 }
 
+func TestUndoOfAnImportWhoseLastPartChangedNothing(t *testing.T) {
+	history := []Event{
+		{Revision: 10, Label: "grant", Steps: []Step{{later, false, ForEver}}},
+		{Revision: 11, Label: "import", Operation: "import 1", Steps: []Step{{imported, false, ForEver}}},
+		{Revision: 13, Label: "undo", Steps: []Step{{imported, true, Absent}}},
+	}
+	for events, findings := range map[int]int{3: 0, 2: 1} { // without its event, the undo has left the first part
+		s := &story{Record: Record{Began: began, History: history[:events]}, call: map[string]*Call{}}
+		s.add("grant", 1, 10, Call{Kind: Write, Parts: [][]Change{{{Give, later, ForEver}}}})
+		s.add("import", 2, 12, Call{Kind: Import, Parts: [][]Change{{{Give, imported, ForEver}}, {{Give, later, ForEver}}}})
+		s.add("undo", 3, 13, Call{Kind: Undo, Target: 12})
+		if got := Verify(&s.Record).Findings; len(got) != findings {
+			t.Errorf("with %d events, it finds %q", events, got)
+		}
+	}
+}
+
 // An undo may leave a later extension that is about to be removed, but not one that still runs, nor its own target.
 func TestUndoOfOverdueAccess(t *testing.T) {
 	at := func(second time.Duration) Until { return At(began.Add(second * time.Second)) }

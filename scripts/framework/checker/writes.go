@@ -58,6 +58,32 @@ func (c *checker) checkOperations() {
 	}
 }
 
+// withVisibleTargets lets each undo of an import name the import's last event. A last part that changes nothing has no event, but its
+// revision still selects the whole operation.
+func withVisibleTargets(r Record) *Record {
+	lastEvent := map[string]uint64{} // of operations, by label
+	for _, e := range r.History {
+		if e.Operation != "" {
+			lastEvent[e.Label] = e.Revision
+		}
+	}
+	visible := map[uint64]uint64{}
+	for _, call := range r.Calls {
+		if call.Kind == Import && call.Outcome == Done {
+			visible[call.Token.Revision] = lastEvent[call.Label]
+		}
+	}
+	r.Calls = slices.Clone(r.Calls)
+	for i, call := range r.Calls {
+		if call.Kind == Undo {
+			undo := *call
+			undo.Target = cmp.Or(visible[call.Target], call.Target)
+			r.Calls[i] = &undo
+		}
+	}
+	return &r
+}
+
 // checkAcknowledged looks for a write at the revision of its response. It need not be in the history if it had nothing to change.
 func (c *checker) checkAcknowledged(call *Call, events []Event) {
 	revision := call.Token.Revision
