@@ -224,8 +224,7 @@ func TestUndoBesideAWrite(t *testing.T) {
 	}
 }
 
-// The same holds for an undo that changes nothing else, and so has no event. If it is not logged either, it returns the current revision,
-// although its plan may be that of an earlier attempt.
+// The same holds for an undo that changes nothing else, and so has no event.
 func TestUndoWithoutAnEventBesideAWrite(t *testing.T) {
 	for second, findings := range map[int]int{3: 1, 4: 0} {
 		s := &story{Record: Record{Began: began}, call: map[string]*Call{}}
@@ -238,11 +237,8 @@ func TestUndoWithoutAnEventBesideAWrite(t *testing.T) {
 			{Revision: 11, Label: "revoke", Steps: []Step{{own, true, Absent}}},
 			{Revision: 12, Label: "grant again", Steps: []Step{{own, false, ForEver}}},
 		}
-		for idle, revision := range map[bool]uint64{false: 13, true: 12} {
-			s.call["undo"].Idle, s.call["undo"].Token.Revision = idle, revision
-			if got := Verify(&s.Record).Findings; len(got) != findings {
-				t.Errorf("with the grant back at second %d (idle: %t), it finds %q", second, idle, got)
-			}
+		if got := Verify(&s.Record).Findings; len(got) != findings {
+			t.Errorf("with the grant back at second %d, it finds %q", second, got)
 		}
 	}
 }

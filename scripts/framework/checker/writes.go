@@ -101,7 +101,7 @@ func (c *checker) checkAcknowledged(call *Call, events []Event) {
 		late := c.undo(call, state, revision, now)
 		for f := range want {
 			matches := state[f] == want[f] || state[f] == late[f] || c.mayLeaveToExpire(call, Fact(f), state[f], late[f], now) ||
-				c.wasNothingToUndo(call, Fact(f), revision+1)
+				!call.Idle && c.wasNothingToUndo(call, Fact(f), revision)
 			c.expect(Undone, matches, "%s was acknowledged at revision %d, but %s is %s and not %s%s",
 				call, revision, Fact(f), state[f], want[f], lazy(func() string { return c.trace(call, &want, state, revision) }))
 		}

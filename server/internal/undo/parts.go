@@ -211,14 +211,18 @@ const maxIdle = 10_000
 var ErrStale = errors.New("the plan of the undo is out of date")
 
 // Part returns the next part, after its dry run at the state of a later request. Its records are checked again, by revision, and
-// before the first part all are.
+// before the first part all are. After ErrStale or an error of the budget, the plan may lack later changes, and must not be used again.
 func (p *Plan) Part(r *Request, size Size, dryRun DryRun) (*Part, error) {
 	if err := p.advance(r); err != nil {
 		return nil, err
 	}
 	rest := p.units[p.done:]
 	part := &Part{units: rest[:size.cut(rest)], Undo: fsm.Undo{Checked: p.checked}}
-	if err := p.checkAgain(map[bool][]*unit{true: rest, false: part.units}[p.done == 0]); err != nil {
+	checked := part.units
+	if p.done == 0 {
+		checked = slices.Concat(rest, p.restored)
+	}
+	if err := p.checkAgain(checked); err != nil {
 		return nil, err
 	}
 	units, err := p.try(part.units, dryRun, p.keepImpossible)
@@ -273,7 +277,7 @@ func (p *Plan) advance(r *Request) error {
 	for stored := range entries {
 		if _, revision := stored.Place(); p.Budget.Spend(1) && stored.Organisation() == p.Viewer.Organisation.ID && revision != p.written {
 			e := &entry{Entry: header(stored), stored: stored}
-			if slices.ContainsFunc(e.Undoes, func(revision uint64) bool { return p.selected[revision] }) {
+			if slices.ContainsFunc(e.Undoes, p.reliesOn) {
 				return ErrStale // such as a part whose outcome was unknown
 			} else if e.Call == fsm.KindSplitPermission {
 				return ErrStale // it can have copied any record
@@ -287,9 +291,16 @@ func (p *Plan) advance(r *Request) error {
 	return nil
 }
 
+// reliesOn reports whether undoing a revision changes what remains to be undone, or where it is.
+func (p *Plan) reliesOn(revision uint64) bool {
+	e := p.entries[revision]
+	return p.selected[revision] || e != nil && (e.isUndo() || slices.ContainsFunc(e.Causes, isMoveOrRename))
+}
+
 // checkAgain keeps the units whose records were changed or removed since the plan was made.
 func (p *Plan) checkAgain(units []*unit) error {
 	for _, first := range units {
+		first.stays = first.reason != "" // what an earlier attempt found restored can have changed again
 		for _, u := range first.all() {
 			if linked := p.children[u.On]; u.phase == linking && linked > p.Revision && !first.stays {
 				p.keep(first, changedSince, linked, parentsChanged)
@@ -300,11 +311,16 @@ func (p *Plan) checkAgain(units []*unit) error {
 				continue
 			}
 			for v := u.head; v != settled; v = v.prev {
-				if v.removal == movedSince {
+				if v.removal == movedSince || u.phase == marking && v.entry != nil && v.isUndo() {
 					return ErrStale
 				}
 			}
-			if first.stays = first.with == nil && u.phase != defining && p.stored(u.trail) == u.want; !first.stays {
+			if u.phase == marking && u.isDefinition() && u.last != nil && u.last.Revision > p.Revision {
+				return ErrStale // only planning compares definitions. A no-op does not count, or a reconciler could starve the undo
+			} else if u.phase == marking {
+				u.have = p.stored(u.trail) // so a restriction that was lifted holds back what it limited
+			}
+			if first.stays = first.with == nil && u.phase != defining && p.stored(u.trail) == p.live(u.want); !first.stays {
 				p.keepFor(first, u.head)
 			}
 		}

@@ -102,6 +102,7 @@ func (p *Plan) keepFor(u *unit, later ...*version) {
 // resolve turns the trails into units and conflicts.
 func (p *Plan) resolve() {
 	p.findPastRules()
+	p.restored = nil
 	for _, t := range p.all {
 		if p.pushRemovals(t, p.Revision+1); t.head != nil && p.Budget.Spend(recordSteps) {
 			t.unit = p.unitOf(t, p.fold(t, t.head))
@@ -154,6 +155,7 @@ func (p *Plan) unitOf(t *trail, s story) *unit {
 	case u.isReplaced && !s.otherGroup.isSelected:
 		p.keep(u, changedSince, s.otherGroup.Revision, "was created again at revision %d", s.otherGroup.Revision)
 	case u.have == u.want && !u.isReplaced && (len(s.blockers) > 0 || s.isMerged && slices.ContainsFunc(u.entries, (*entry).hasMoves)):
+		u.phase, p.restored = marking, append(p.restored, u)
 		return nil
 	case len(s.blockers) > 0:
 		p.keepFor(u, s.blockers...)

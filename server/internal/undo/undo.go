@@ -57,6 +57,7 @@ type Plan struct {
 	rules
 	listed           map[string]bool
 	units            []*unit // the first done of them are written
+	restored         []*unit // that have nothing to write, because others have done it
 	done             int
 	checked, written uint64 // the revision up to which it knows the history, and that of its last part
 }

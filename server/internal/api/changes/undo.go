@@ -154,6 +154,9 @@ func (s *Service) undoPart(ctx context.Context, c *rpc.Call, u *undoCall, job *u
 		})
 	}
 	job.hasParts = job.hasParts || part != nil && part.NextRevision != 0
+	if errors.Is(err, undo.ErrStale) || failure() != nil {
+		job.err = undo.ErrStale // dropping the job does not reach the calls that already wait for it
+	}
 	if w.Done(); err != nil || failure() != nil {
 		return cmp.Or(failure(), err)
 	}
