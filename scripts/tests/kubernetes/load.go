@@ -16,6 +16,8 @@ import (
 	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
+const serviceHost = "remit." + namespace + ".svc"
+
 // A load is what applications do all the time, through the service. They do not repeat a call that failed.
 type load struct {
 	harness.Client
@@ -40,12 +42,12 @@ func (s *stage) connect(ctx context.Context) (*load, error) {
 		}
 		ca = issued["ca.crt"]
 	}
-	host, trust := "remit."+namespace+".svc", harness.TrustPEM([]byte(ca))
-	conn, err := harness.Dial(host+":7601", trust)
+	trust := harness.TrustPEM([]byte(ca))
+	conn, err := harness.Dial(serviceHost+":7601", trust)
 	if err != nil {
 		return nil, err
 	}
-	l := &load{Client: harness.NewClient(secret["root-key"], conn), url: "https://" + host + ":7600", trust: trust}
+	l := &load{Client: harness.NewClient(secret["root-key"], conn), url: "https://" + serviceHost + ":7600", trust: trust}
 	// The service may not know yet that the nodes are ready.
 	return l, harness.Retry(ctx, 20*time.Second, 200*time.Millisecond, "the service does not respond", func() error {
 		return cmp.Or(l.CreatePermissions(ctx, harness.Permission), l.note("/always", l.Grant(ctx, "ann", "/always")))
@@ -57,6 +59,12 @@ func (s *stage) underLoad(ctx context.Context, happen func() error) (*load, erro
 	l, err := s.connect(ctx)
 	if err != nil {
 		return nil, err
+	}
+	// The REST checks carry no token, so a follower may deny them until it has applied the first grant.
+	for _, p := range s.nodes() {
+		if err := s.until(ctx, p.name+" has the first grant", func() error { return l.checkLocally(ctx, p, "/always") }); err != nil {
+			return nil, err
+		}
 	}
 	calls := l.calls()
 	var failures atomic.Int32
@@ -127,6 +135,18 @@ func (l *load) check(ctx context.Context, uris ...string) error {
 	request := l.CheckRequest("ann", uris...)
 	request.Consistency = permissionsv1.Consistency_FULLY_CONSISTENT
 	return l.Check(ctx, request)
+}
+
+// checkLocally asks whether a grant is in one pod's memory.
+func (l *load) checkLocally(ctx context.Context, p *pod, uri string) error {
+	trust := l.trust.Clone()
+	trust.ServerName = serviceHost
+	conn, err := harness.Dial(p.address+":7601", trust)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return harness.NewClient(l.Key, conn).Check(ctx, l.CheckRequest("ann", uri))
 }
 
 // verify looks for all acknowledged grants.
