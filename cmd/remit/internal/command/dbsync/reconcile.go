@@ -12,6 +12,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/reconcile"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	"github.com/remit-io/remit/index"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
@@ -309,14 +310,14 @@ func (r *reconciler) print(cmd *cobra.Command, result *reconciliation) error {
 	return cli.WriteLines(cmd, append(notCompared, "applied "+summary, "to undo: "+r.undoCommand(result)))
 }
 
-func printDifferences(cmd *cobra.Command, all reconcile.Differences) error {
+func printDifferences(cmd *cobra.Command, all syncing.Differences) error {
 	var rows [][]string
 	for _, d := range all[:min(len(all), maxDifferencesShown)] {
 		expiry := cmp.Or(d.Until, d.Stored).String()
 		if d.Action == planner.Shorten || d.Action == planner.Extend {
 			expiry = cmp.Or(d.Stored.String(), "never") + " -> " + cmp.Or(d.Until.String(), "never")
 		}
-		rows = append(rows, []string{string(d.Action), d.Kind.Noun(), reconcile.Describe(d), expiry})
+		rows = append(rows, []string{string(d.Action), d.Kind.Noun(), syncing.Describe(d), expiry})
 	}
 	if err := cli.WriteTable(cmd.OutOrStdout(), []string{"ACTION", "KIND", "RECORD", "EXPIRES"}, rows); err != nil || len(rows) == len(all) {
 		return err

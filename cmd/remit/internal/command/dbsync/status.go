@@ -11,6 +11,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 )
 
 func (e *endpoints) newStatusCommand() *cobra.Command {
@@ -92,7 +93,7 @@ func describeMapping(s *relay.Status) []string {
 	return slices.Concat(lines, describeBadRows(s.BadRows, int(s.Bad)), describeRelays(s.Relays, s.Delivering, s.Problems))
 }
 
-func describeRelays(relays []outbox.Heartbeat, isDelivering bool, problems []string) (lines []string) {
+func describeRelays(relays []syncing.Heartbeat, isDelivering bool, problems []string) (lines []string) {
 	for _, r := range relays {
 		if r.IsUp() {
 			lines = append(lines, "relay "+cli.Printable(r.Name)+" is delivering")

@@ -10,7 +10,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/reconcile"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 )
@@ -210,7 +210,7 @@ func (m *Mapping) TenantAt(path string) string {
 }
 
 // TenantOf is TenantAt for the resource or the scope of a record.
-func (m *Mapping) TenantOf(r planner.Record) string { return m.TenantAt(reconcile.PlaceOf(r)) }
+func (m *Mapping) TenantOf(r planner.Record) string { return m.TenantAt(syncing.PlaceOf(r)) }
 
 // Owns reports whether a stored record is deleted unless a row yields it. A restriction must also have been placed by the mapping.
 func (m *Mapping) Owns(record planner.Record) bool {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/definitions"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/reconcile"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	"github.com/remit-io/remit/index"
 )
 
@@ -31,7 +31,7 @@ func (m *Mapping) CheckPolicies(policies []*definitions.Policy) error {
 		for _, r := range slices.SortedFunc(maps.Keys(p.Records), planner.Record.Compare) {
 			if !r.Kind.IsRestriction() && m.Owns(r) {
 				all = append(all, fmt.Errorf("the mapping would delete a %s of %s (%s): narrow the mapping with owns",
-					r.Kind.Noun(), p.Path, reconcile.Describe(&planner.Difference{Record: r})))
+					r.Kind.Noun(), p.Path, syncing.Describe(&planner.Difference{Record: r})))
 			}
 		}
 		for _, t := range m.Tables {

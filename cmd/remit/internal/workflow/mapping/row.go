@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/reconcile"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/server/conditions"
@@ -158,7 +158,7 @@ func (r *result) identify(rule *rule) (record planner.Record, err error) {
 		}
 	}
 	if err == nil {
-		record, err = reconcile.Canonical(record)
+		record, err = syncing.Canonical(record)
 	}
 	// remit would reject even the removal of the first two, which would hold the tenant for good.
 	switch {
@@ -168,7 +168,7 @@ func (r *result) identify(rule *rule) (record planner.Record, err error) {
 	case namesProviderGroup(record):
 		err = errors.New("a group with a slash in its name is left to identity providers")
 	case r.mapping.declared[record.Kind] && !r.mapping.Owns(record):
-		err = fmt.Errorf("owns does not cover %s", reconcile.Describe(&planner.Difference{Record: record}))
+		err = fmt.Errorf("owns does not cover %s", syncing.Describe(&planner.Difference{Record: record}))
 	}
 	return record, err
 }
@@ -186,7 +186,7 @@ func (r *result) first(rule *rule, s slot) (text string, err error) {
 func (r *result) expiry(rule *rule) (planner.Expiry, error) {
 	text, err := r.first(rule, untilSlot)
 	if err == nil {
-		return reconcile.ParseExpiry(text)
+		return syncing.ParseExpiry(text)
 	} else if !errors.Is(err, errNull) {
 		return 0, err
 	}

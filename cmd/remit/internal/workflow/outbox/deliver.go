@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 )
 
 // round sends the next rows, and reports whether there were any.
@@ -95,9 +97,9 @@ func (s *Session) attempt(ctx context.Context, rows []*row) (rest []*row, held i
 		all[len(all)/2].rows[0].isFirst, failed = true, len(all)-1
 	case failed > applied: // the request was invalid as a whole
 		all[failed].rows[0].isFirst = true
-	case failed < applied || applied > 0 && isTooSlow(rejection.Err):
+	case failed < applied || applied > 0 && syncing.IsTooSlow(rejection.Err):
 		return rows, 0, nil
-	case IsGone(rejection.Err) && all[failed].blame(rejection.Err).isRestriction():
+	case syncing.IsGone(rejection.Err) && all[failed].blame(rejection.Err).isRestriction():
 		return rows, dropGone(rows, all[failed].blame(rejection.Err), rejection.Err), nil
 	default:
 		if err := all[failed].repair(rejection.Err, s.layout()); err != nil {

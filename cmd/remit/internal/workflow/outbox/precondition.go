@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -264,7 +265,7 @@ func renewed(change *changesv1.Change, old []string, token string) *changesv1.Ch
 
 // mustNotWait reports an error of a read that would hold back revocations if it were retried.
 func mustNotWait(err error) bool {
-	return IsPermanent(err) || status.Code(err) == codes.ResourceExhausted
+	return syncing.IsPermanent(err) || status.Code(err) == codes.ResourceExhausted
 }
 
 // probeGrants returns the holdings of a row's preconditions, as far as they can be read.

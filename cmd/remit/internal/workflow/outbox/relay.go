@@ -5,13 +5,9 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"slices"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/proto/reason"
 )
@@ -82,14 +78,9 @@ func (r *Relay) Run(ctx context.Context) error {
 	}
 }
 
-// IsMisconfigured reports whether waiting will not fix an error.
+// IsMisconfigured reports whether waiting will not fix an error of an outbox.
 func IsMisconfigured(err error) bool {
-	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
-		// The classes for credentials, an unknown database, and missing tables or privileges.
-		return len(e.Code) > 2 && slices.Contains([]string{"28", "3D", "42"}, e.Code[:2])
-	}
-	code := status.Code(err)
-	return errors.Is(err, ErrDiverged) || code == codes.Unauthenticated || code == codes.Unimplemented || IsPermanent(err) && !isTooSlow(err)
+	return errors.Is(err, ErrDiverged) || syncing.IsMisconfigured(err)
 }
 
 // report sends a heartbeat if one is due, and returns all that keeps the relay from delivering every row.
@@ -187,15 +178,9 @@ func (r *Relay) upkeep(ctx context.Context) (err error) {
 	return err
 }
 
-// EpochOf returns the start of a token, which a restore or a recovery changes.
-func EpochOf(token string) string {
-	const epochLength = 44 // its version, cluster and epoch: 33 bytes in base64
-	return token[:min(epochLength, len(token))]
-}
-
 // renewTokens replaces the tokens that remit no longer accepts. A restore or recovery starts a new epoch, even if it loses no batch.
 func (r *Relay) renewTokens(ctx context.Context, cursor *changesv1.GetCursorResponse) error {
-	epoch := EpochOf(cursor.Token)
+	epoch := syncing.EpochOf(cursor.Token)
 	if epoch == r.epoch {
 		return nil
 	}

@@ -11,12 +11,11 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/proto/reason"
 )
-
-func isTooSlow(err error) bool { return reason.Metadata(err)["took"] != "" }
 
 // blame returns the change that an error names. Its fields are nil if it names none, or the cursor.
 func (t *transaction) blame(err error) origin {
@@ -49,11 +48,11 @@ func (t *transaction) repair(err error, layout *Layout) error {
 		culprit.row.alone = true
 	case len(t.rows) > 1:
 		t.rows[len(t.rows)/2].isFirst = true
-	case len(t.origins) == 0, p == nil && metadata["change"] != "" && !isTooSlow(err): // the cursor has failed
+	case len(t.origins) == 0, p == nil && metadata["change"] != "" && !syncing.IsTooSlow(err): // the cursor has failed
 		return err
-	case isTooSlow(err) && len(t.origins) <= batchChanges/10: // the leader has stalled
+	case syncing.IsTooSlow(err) && len(t.origins) <= batchChanges/10: // the leader has stalled
 		return err
-	case p != nil && !isTooSlow(err) && r.repair(p, err):
+	case p != nil && !syncing.IsTooSlow(err) && r.repair(p, err):
 	case p != nil && why == "TYPE_MISMATCH" && !layout.PerKey && r.dropMismatch(p, err):
 	case r.isBlocked:
 		r.isolate(t, p, err)
@@ -90,7 +89,7 @@ func (r *row) repair(p *part, err error) (ok bool) {
 	case p.change.GetSetDisplayName() != nil, p.change.GetSetPrincipalName() != nil:
 		r.repairDisplayName(p, err)
 	case p.kind == probe:
-		if p.change = nil; IsGone(err) {
+		if p.change = nil; syncing.IsGone(err) {
 			r.warn("change %d: %s, so nothing was deleted: check that it was not misspelled or renamed", p.index+1, whatIsGone(err))
 		}
 	case p.kind == mask && slices.Contains([]codes.Code{codes.InvalidArgument, codes.NotFound, codes.PermissionDenied}, status.Code(err)):
@@ -147,16 +146,8 @@ func (r *row) dropMismatch(p *part, err error) (ok bool) {
 	return true
 }
 
-// goneFields are the metadata that name what is missing, by reason.
-var goneFields = map[string]string{
-	"ROLE_NOT_FOUND": "role", "PERMISSION_NOT_FOUND": "permission", "GROUP_NOT_FOUND": "group", "API_KEY_NOT_FOUND": "key", "LINK_NOT_FOUND": "parent",
-}
-
-// IsGone reports whether a change has named something that does not exist.
-func IsGone(err error) bool { return goneFields[reason.Of(err)] != "" }
-
 func whatIsGone(err error) string {
-	field := goneFields[reason.Of(err)]
+	field := syncing.GoneField(err)
 	name := reason.Metadata(err)[field]
 	if field == "parent" {
 		field = "the link to"
@@ -167,7 +158,7 @@ func whatIsGone(err error) string {
 // dropGone removes what does not exist from a restriction. So that each does not cost a batch, it does the same for the later ones, up to
 // a change that could create it. It returns how many of the rows it needed.
 func dropGone(rows []*row, culprit origin, err error) (held int) {
-	field, project := goneFields[reason.Of(err)], projectOf(culprit.part.change)
+	field, project := syncing.GoneField(err), projectOf(culprit.part.change)
 	name, first := reason.Metadata(err)[field], slices.Index(rows, culprit.row)
 	drop := func(r *row, p *part, rest *changesv1.Change) {
 		if p.change = rest; p.kind == ownChange && !p.isRenamed {

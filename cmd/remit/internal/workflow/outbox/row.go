@@ -3,17 +3,16 @@ package outbox
 import (
 	"bytes"
 	"cmp"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/server/moment"
@@ -100,24 +99,11 @@ func (r *row) cleanLabels() {
 			}
 		}
 	}
-	req.Reason, req.Operation = fsm.CleanReason(req.Reason), escapeName(req.Operation)
-	if escaped := escapeName(req.OnBehalfOf); escaped != req.OnBehalfOf {
+	req.Reason, req.Operation = fsm.CleanReason(req.Reason), syncing.EscapeName(req.Operation)
+	if escaped := syncing.EscapeName(req.OnBehalfOf); escaped != req.OnBehalfOf {
 		req.OnBehalfOf = escaped
 		r.warn("on_behalf_of is too long or has invalid characters, so the history has it as %s", escaped)
 	}
-}
-
-// escapeName returns a name that the history can store. Unlike cleaning, that never turns it into somebody else's.
-func escapeName(name string) string {
-	if name == "" || fsm.ValidatePrincipal(name, fsm.MaxLevel) == nil {
-		return name
-	}
-	const keep = 200
-	quoted := strconv.QuoteToASCII(name)
-	if len(quoted) <= fsm.MaxNameBytes {
-		return quoted
-	}
-	return fmt.Sprintf("%s...%.8x", quoted[:keep], sha256.Sum256([]byte(name)))
 }
 
 // kindOf returns the field of a change that has its request, or nil.

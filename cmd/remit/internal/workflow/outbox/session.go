@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	"github.com/remit-io/remit/proto/reason"
@@ -205,7 +206,7 @@ func (s *Session) send(ctx context.Context, all []*transaction) (applied int, er
 		return applied, nil
 	case reason.Of(failure) == "CURSOR_MOVED":
 		return applied, ErrSuperseded
-	case IsPermanent(failure), reason.Of(failure) == groupBeingDeleted:
+	case syncing.IsPermanent(failure), reason.Of(failure) == groupBeingDeleted:
 		return applied, &Rejection{failure}
 	}
 	return applied, failure
@@ -251,17 +252,6 @@ func WithoutWaiting(ctx context.Context, method string, req, reply any, conn *gr
 		return reason.Error(codes.FailedPrecondition, groupBeingDeleted, status.Convert(err).Message(), reason.Metadata(err))
 	}
 	return err
-}
-
-// IsPermanent reports whether remit will fail the same request again, until somebody changes something.
-func IsPermanent(err error) bool {
-	switch status.Code(err) {
-	case codes.InvalidArgument, codes.NotFound, codes.AlreadyExists, codes.FailedPrecondition, codes.OutOfRange, codes.PermissionDenied, codes.Aborted:
-		return true
-	case codes.ResourceExhausted:
-		return !slices.Contains([]string{"NODE_BUSY", "RATE_LIMIT_EXCEEDED"}, reason.Of(err)) && !reason.DiskLow.Is(err)
-	}
-	return false
 }
 
 // advance sets the cursor, if exactly so many steps of the batch in flight have been applied.

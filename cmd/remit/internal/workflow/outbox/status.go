@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc/status"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 )
 
 // Status counts the rows that have not been delivered.
@@ -57,12 +59,8 @@ func (d *Database) Status(ctx context.Context) (s Status, err error) {
 	return s, err
 }
 
-const (
-	// maxSilence is how long a relay counts as running after its last heartbeat.
-	maxSilence = 5 * verifyInterval
-	// maxLag is how long a row can be pending before that is a problem.
-	maxLag = 30 * time.Second
-)
+// maxLag is how long a row can be pending before that is a problem.
+const maxLag = 30 * time.Second
 
 // Health is the status, and whether anything keeps rows from being delivered.
 type Health struct {
@@ -71,22 +69,12 @@ type Health struct {
 	Cursor string `json:"cursor"`
 	Order  string `json:"order"`
 	// Delivering means that a relay has recently reported no error.
-	Delivering bool        `json:"delivering"`
-	Relays     []Heartbeat `json:"relays"`
+	Delivering bool                `json:"delivering"`
+	Relays     []syncing.Heartbeat `json:"relays"`
 	// Warnings are those of the 100 latest rows that have one, as far as they are from the last day.
 	Warnings []Warning `json:"warnings"`
 	Problems []string  `json:"problems"`
 }
-
-// A Heartbeat is the latest report of a relay.
-type Heartbeat struct {
-	Name       string  `json:"name"`
-	AgeSeconds float64 `json:"age_seconds"`
-	Error      string  `json:"error,omitempty"`
-}
-
-// IsUp reports whether the relay can deliver rows.
-func (h Heartbeat) IsUp() bool { return h.Error == "" && h.AgeSeconds < maxSilence.Seconds() }
 
 // Health reads the health of the outbox.
 func (d *Database) Health(ctx context.Context) (*Health, error) {
@@ -94,7 +82,7 @@ func (d *Database) Health(ctx context.Context) (*Health, error) {
 	if err != nil {
 		return nil, err
 	}
-	layout, h := d.layout.Load(), &Health{Status: s, Order: "global", Relays: []Heartbeat{}, Warnings: []Warning{}, Problems: []string{}}
+	layout, h := d.layout.Load(), &Health{Status: s, Order: "global", Relays: []syncing.Heartbeat{}, Warnings: []Warning{}, Problems: []string{}}
 	if layout.PerKey {
 		h.Order = "per-key"
 	}
@@ -133,7 +121,7 @@ func (h *Health) problem(format string, args ...any) {
 }
 
 func (h *Health) findRelayProblem(layout *Layout) {
-	switch h.Delivering = slices.ContainsFunc(h.Relays, Heartbeat.IsUp); {
+	switch h.Delivering = slices.ContainsFunc(h.Relays, syncing.Heartbeat.IsUp); {
 	case h.Delivering:
 	case !layout.IsCurrent:
 		h.problem("cannot tell whether a relay is delivering, because the tables are from an earlier release: run remit sync init")

@@ -11,6 +11,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/proto/reason"
 )
@@ -29,7 +30,7 @@ type Origin struct{ Operation, Reason, OnBehalfOf string }
 
 // Apply applies the plan in batches. It returns what is known to be applied, also with an error. If remit rejects a tenant's change, the
 // tenant is added to Skipped and the others continue.
-func (p *Plan) Apply(ctx context.Context, session *outbox.Session, origin Origin) (applied Differences, err error) {
+func (p *Plan) Apply(ctx context.Context, session *outbox.Session, origin Origin) (applied syncing.Differences, err error) {
 	w := &writer{Plan: p, session: session, origin: origin, limit: batchRecords, unlabelled: map[string]bool{}}
 	first, rest := p.order()
 	if len(p.Differences) <= batchRecords {
@@ -45,8 +46,8 @@ func (p *Plan) Apply(ctx context.Context, session *outbox.Session, origin Origin
 
 // order returns what only takes access away, and the rest. Additions are for one tenant after another, so that a full quota leaves the earlier
 // ones complete. Shared data is first, since they can use its groups.
-func (p *Plan) order() (first, rest Differences) {
-	o, byTenant := p.comparison.Order(p.Differences), map[string]Differences{}
+func (p *Plan) order() (first, rest syncing.Differences) {
+	o, byTenant := p.comparison.Order(p.Differences), map[string]syncing.Differences{}
 	for _, d := range o.Additions {
 		tenant := p.failures.tenantOf(d)
 		byTenant[tenant] = append(byTenant[tenant], d)
@@ -64,11 +65,11 @@ type writer struct {
 	origin     Origin
 	limit      int
 	passed     planner.Expiry // by the leader's clock
-	applied    Differences
+	applied    syncing.Differences
 	unlabelled map[string]bool // the tenants of which remit has rejected a display name
 }
 
-func (w *writer) write(ctx context.Context, left Differences) error {
+func (w *writer) write(ctx context.Context, left syncing.Differences) error {
 	for len(left) > 0 {
 		n := w.next(left)
 		batch := w.pending(left[:n])
@@ -95,7 +96,7 @@ func (w *writer) write(ctx context.Context, left Differences) error {
 		case number < 1 || number > len(sources):
 			return rejection.Err
 		case reason.Of(rejection.Err) == "INVALID_END" && metadata["now"] != "":
-			now, _ := ParseExpiry(metadata["now"]) // in whole seconds
+			now, _ := syncing.ParseExpiry(metadata["now"]) // in whole seconds
 			w.passed = max(now, sources[number-1].Until)
 		default:
 			d, why := sources[number-1], strings.TrimPrefix(rejection.Error(), "change "+metadata["change"]+": ")
@@ -128,7 +129,7 @@ func (w *writer) allows(d *planner.Difference) bool {
 }
 
 // complete notes the outcome of the differences of an applied batch.
-func (w *writer) complete(batch Differences) {
+func (w *writer) complete(batch syncing.Differences) {
 	for _, d := range batch {
 		if w.allows(d) {
 			if w.applied = append(w.applied, d); d.Restricts() {
@@ -145,13 +146,13 @@ func failure(d *planner.Difference) string {
 		return "cannot change the members of " + cli.Name(d.Name) + ": "
 	}
 	if d.Kind == planner.StoppedOn {
-		return "cannot " + string(d.Action) + " " + describe(d.Record) + ": "
+		return "cannot " + string(d.Action) + " " + syncing.DescribeRecord(d.Record) + ": "
 	}
-	return "cannot " + string(d.Action) + " the " + d.Kind.Noun() + " (" + describe(d.Record) + "): "
+	return "cannot " + string(d.Action) + " the " + d.Kind.Noun() + " (" + syncing.DescribeRecord(d.Record) + "): "
 }
 
 // next returns how many differences the next batch covers: at least one.
-func (w *writer) next(left Differences) int {
+func (w *writer) next(left syncing.Differences) int {
 	records, bytes := 0, 0
 	for i, d := range left {
 		if !w.allows(d) {
@@ -175,7 +176,7 @@ func bytesOf(d *planner.Difference) int {
 }
 
 // pending returns what there is to send of some differences. Once an expiry has passed, nothing is left to add, and shortening is removing.
-func (w *writer) pending(all Differences) (batch Differences) {
+func (w *writer) pending(all syncing.Differences) (batch syncing.Differences) {
 	for _, d := range all {
 		switch hasExpired := !d.Until.IsZero() && d.Until <= w.passed; {
 		case !w.allows(d):

@@ -10,6 +10,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 )
 
 // addsAccess is false for a new role or group, which nobody has yet.
@@ -17,19 +18,11 @@ func addsAccess(d *planner.Difference) bool {
 	return !d.Restricts() && !d.Kind.IsName() && d.Kind != planner.Group && (d.Kind != planner.Role || d.Action == planner.Widen)
 }
 
-// IsDeletion reports whether a query that returns too little could cause it. That includes dropping a restriction.
-func IsDeletion(d *planner.Difference) bool {
-	if d.Action == planner.Widen {
-		return len(d.StoredDefinition.Conditions.Minus(d.Definition.Conditions)) > 0
-	}
-	return slices.Contains([]planner.Action{planner.Narrow, planner.Remove, planner.Shorten, planner.Open, planner.Start}, d.Action)
-}
-
 // A Plan is the result of a comparison.
 type Plan struct {
 	Rows Rows `json:"rows"`
 	// Differences has those that take access away first, and none that are skipped.
-	Differences Differences `json:"differences"`
+	Differences syncing.Differences `json:"differences"`
 	// NotCompared names the kinds of records that remit stores there, and that no query covers.
 	NotCompared []string    `json:"not_compared,omitempty"`
 	Skipped     []*Skipped  `json:"skipped,omitempty"`
@@ -43,7 +36,7 @@ type Plan struct {
 
 func newPlan(stored, desired planner.State, on string, f *failures, types *enforcedTypes) *Plan {
 	p := &Plan{failures: f}
-	p.comparison = planner.Comparison{Stored: stored, Desired: desired, Boundary: func(r planner.Record) bool { return api.IsBelow(PlaceOf(r), on) }}
+	p.comparison = planner.Comparison{Stored: stored, Desired: desired, Boundary: func(r planner.Record) bool { return api.IsBelow(syncing.PlaceOf(r), on) }}
 	all := p.comparison.SplitRoles(p.comparison.Differences())
 	for _, d := range all {
 		if d.Restricts() {
@@ -56,7 +49,7 @@ func newPlan(stored, desired planner.State, on string, f *failures, types *enfor
 		f.contain(tenant)
 	}
 	all = p.withoutTypeErrors(all, types)
-	var others Differences
+	var others syncing.Differences
 	for _, d := range all {
 		switch {
 		case !f.allows(d):
@@ -76,7 +69,7 @@ func newPlan(stored, desired planner.State, on string, f *failures, types *enfor
 }
 
 // withoutTypeErrors returns the differences that fit, and reports the others.
-func (p *Plan) withoutTypeErrors(all Differences, types *enforcedTypes) (fitting Differences) {
+func (p *Plan) withoutTypeErrors(all syncing.Differences, types *enforcedTypes) (fitting syncing.Differences) {
 	names, example := 0, ""
 	for _, d := range all {
 		switch err := types.check(d); {
@@ -100,7 +93,7 @@ func (p *Plan) withoutTypeErrors(all Differences, types *enforcedTypes) (fitting
 
 // LimitDeletions fails if the plan has more deletions than most.
 func (p *Plan) LimitDeletions(most uint) error {
-	deletions := slices.DeleteFunc(slices.Clone(p.Differences), func(d *planner.Difference) bool { return !IsDeletion(d) })
+	deletions := slices.DeleteFunc(slices.Clone(p.Differences), func(d *planner.Difference) bool { return !syncing.IsDeletion(d) })
 	if uint(len(deletions)) <= most {
 		return nil
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	"github.com/remit-io/remit/fsm"
 )
 
@@ -114,7 +115,7 @@ func TestPlanAllowsNothingExtra(t *testing.T) {
 			}
 			for access := range allowed(state) {
 				if !either[access] {
-					t.Fatalf("seed %d: after %s %s, anna has %v, which neither side allows", seed, d.Action, Describe(d), access)
+					t.Fatalf("seed %d: after %s %s, anna has %v, which neither side allows", seed, d.Action, syncing.Describe(d), access)
 				}
 			}
 		}
@@ -161,7 +162,7 @@ func TestDifferencesAsJSON(t *testing.T) {
 	if got, err := json.Marshal(newPlan(stored, desired, "/", newFailures(""), new(enforcedTypes)).Differences); string(got) != want {
 		t.Errorf("got %s, %v", got, err)
 	}
-	if got, err := json.Marshal(Differences(nil)); string(got) != "[]" {
+	if got, err := json.Marshal(syncing.Differences(nil)); string(got) != "[]" {
 		t.Errorf("without differences: %s, %v", got, err)
 	}
 }

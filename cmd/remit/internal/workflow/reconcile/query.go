@@ -15,6 +15,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -165,7 +166,7 @@ func (d *Desired) add(r row) {
 		d.mentioned[r.Name] = true
 	}
 	switch {
-	case !api.IsBelow(PlaceOf(r.Record), d.On):
+	case !api.IsBelow(syncing.PlaceOf(r.Record), d.On):
 		d.rows.Outside++
 	case r.until <= d.now:
 		d.rows.Expired++

@@ -10,6 +10,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 )
 
 // A Comparison says what to compare.
@@ -59,9 +60,9 @@ func (d *Desired) Plan(ctx context.Context) (*Plan, error) {
 
 // covers reports whether a record is the application's, and on or below the resource. Both sides use it.
 func (c *Comparison) covers(ctx context.Context, r planner.Record) (bool, error) {
-	if !api.IsBelow(PlaceOf(r), c.On) {
+	if !api.IsBelow(syncing.PlaceOf(r), c.On) {
 		return false, nil
 	}
-	provider, err := c.Remit.ProviderOf(ctx, columnsOf(r).Group)
+	provider, err := c.Remit.ProviderOf(ctx, syncing.ColumnsOf(r).Group)
 	return provider == "", err
 }

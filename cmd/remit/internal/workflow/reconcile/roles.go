@@ -10,6 +10,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/client/catalogue"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/server/conditions"
 	"github.com/remit-io/remit/server/lookalike"
@@ -31,15 +32,15 @@ func patternWarnings(d *planner.Difference) (all []string) {
 func (d *Desired) validateRoles(names *resolver) {
 	for _, name := range slices.Sorted(maps.Keys(d.roles)) {
 		role, r := d.roles[name], planner.Record{Kind: planner.Role, Name: name}
-		fail := func(err error) { d.failures.add(PlaceOf(r), fmt.Errorf("role %s: %w", cli.Name(name), err)) }
+		fail := func(err error) { d.failures.add(syncing.PlaceOf(r), fmt.Errorf("role %s: %w", cli.Name(name), err)) }
 		for i, text := range role.Permissions {
 			if role.Permissions[i] = names.permission(r, text); names.Permissions.Known[role.Permissions[i]].GetReserved() {
-				d.failures.add(PlaceOf(r), catalogue.ReservedInScope(name, role.Permissions[i]))
+				d.failures.add(syncing.PlaceOf(r), catalogue.ReservedInScope(name, role.Permissions[i]))
 			}
 		}
 		for i, text := range role.Includes {
 			role.Includes[i] = names.role(r, text)
-			d.failures.add(PlaceOf(r), catalogue.CheckIncluded(role.Includes[i], name))
+			d.failures.add(syncing.PlaceOf(r), catalogue.CheckIncluded(role.Includes[i], name))
 		}
 		var parsed []string
 		for _, text := range role.Conditions {

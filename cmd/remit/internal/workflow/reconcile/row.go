@@ -2,7 +2,6 @@ package reconcile
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,11 +9,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/remit-io/remit/cmd/remit/internal/client/api"
-	"github.com/remit-io/remit/cmd/remit/internal/client/catalogue"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
-	"github.com/remit-io/remit/fsm"
-	"github.com/remit-io/remit/index"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 )
 
 // A row is one result of a query.
@@ -66,8 +62,9 @@ func parseRow(kind planner.Kind, columns []pgconn.FieldDescription, values [][]b
 	if err = cmp.Or(err, checkValues(kind, texts)); err != nil {
 		return r, err
 	}
-	if err = r.canonicalize(); err == nil {
-		r.until, err = ParseExpiry(texts["until"])
+	r.Record, err = syncing.Canonical(r.Record)
+	if err == nil {
+		r.until, err = syncing.ParseExpiry(texts["until"])
 	}
 	return r, err
 }
@@ -81,89 +78,6 @@ func checkValues(kind planner.Kind, texts map[string]string) error {
 		case len(names) == 2 && (texts[names[0]] == "") == (texts[names[1]] == ""):
 			return fmt.Errorf("exactly one of %s and %s must be set, and the other NULL", names[0], names[1])
 		}
-	}
-	return nil
-}
-
-// Canonical validates what needs no other record. A grant or a stop without a principal is for everyone.
-func Canonical(record planner.Record) (planner.Record, error) {
-	r := row{Record: record}
-	err := r.canonicalize()
-	return r.Record, err
-}
-
-// canonicalize also validates what needs no other record.
-func (r *row) canonicalize() (err error) {
-	switch r.Kind {
-	case planner.Grant:
-		if r.Resource, err = index.ParsePattern(r.Resource); err != nil || r.Principal == "" {
-			r.Principal = fsm.Everyone // checkValues has made sure that the row says so
-			return err
-		}
-		return cmp.Or(checkPrincipal(r.Principal), catalogue.CheckPrincipalOn(r.Principal, r.Resource))
-	case planner.Membership:
-		return cmp.Or(checkGroup(r.Name), checkPrincipal(r.Principal), catalogue.CheckMember(r.Principal, r.Name))
-	case planner.Group:
-		return checkGroup(r.Name)
-	case planner.Role:
-		if err := fsm.ValidateRoleName(r.Name, fsm.MaxLevel); err != nil {
-			return errors.New(err.Message)
-		}
-		if api.ScopeInName(r.Name) == "" {
-			return fmt.Errorf("invalid scoped role %q: expected a name such as reviewer@/ws/1; define other roles in a policy file", r.Name)
-		}
-		return nil
-	case planner.Stopped:
-		if fsm.IsGroup(r.Principal) {
-			return fmt.Errorf("%.256q cannot be stopped: stop its members", r.Principal)
-		}
-		return checkPrincipal(r.Principal)
-	case planner.PrincipalName:
-		if fsm.IsGroup(r.Principal) || fsm.IsKeyPrincipal(r.Principal) {
-			return fmt.Errorf("%.256q cannot have a display name", r.Principal)
-		}
-		return checkPrincipal(r.Principal)
-	case planner.StoppedOn:
-		if r.Principal == fsm.Everyone { // as a name, which must not pass for the column everyone
-			return checkPrincipal(r.Principal)
-		}
-		r.Principal = cmp.Or(r.Principal, fsm.Everyone)
-		r.Resource, err = catalogue.CheckStop(r.Principal, r.Resource)
-		return err
-	case planner.Link:
-		const root = "the root resource / cannot be part of a link"
-		return cmp.Or(parseBelowRoot(&r.Resource, root), parseBelowRoot(&r.Name, root))
-	case planner.Closed:
-		return parseBelowRoot(&r.Resource, "the root resource / cannot be closed")
-	default:
-		r.Resource, err = index.ParseURI(r.Resource)
-		return err
-	}
-}
-
-func parseBelowRoot(uri *string, ifRoot string) (err error) {
-	if *uri, err = index.ParseURI(*uri); err == nil && *uri == "/" {
-		return errors.New(ifRoot)
-	}
-	return err
-}
-
-func checkPrincipal(name string) error {
-	if fsm.IsGroup(name) {
-		return checkGroup(name)
-	}
-	if err := fsm.ValidatePrincipal(name, fsm.MaxLevel); err != nil {
-		return errors.New(err.Message)
-	}
-	return nil
-}
-
-func checkGroup(name string) error {
-	if err := fsm.ValidateGroup(name, fsm.MaxLevel); err != nil {
-		return errors.New(err.Message)
-	}
-	if strings.Contains(name, "@/") && (api.ScopeInName(name) == "" || api.LocalName(name) == fsm.GroupPrefix) {
-		return fmt.Errorf("invalid scoped group %q: expected a name such as group:eng@/ws/1", name)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	"github.com/remit-io/remit/index"
 )
 
@@ -108,7 +109,9 @@ func newFailures(tenants Tenants) *failures {
 	}
 }
 
-func (f *failures) tenantOf(d *planner.Difference) string { return f.tenants.of(PlaceOf(d.Record)) }
+func (f *failures) tenantOf(d *planner.Difference) string {
+	return f.tenants.of(syncing.PlaceOf(d.Record))
+}
 
 // add fails the tenant of a path, unless the error is nil.
 func (f *failures) add(path string, err error) {

@@ -10,6 +10,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/client/catalogue"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	"github.com/remit-io/remit/fsm"
 )
 
@@ -66,10 +67,10 @@ func (d *Desired) validate(ctx context.Context) error {
 }
 
 // distinct returns the sorted values of a field.
-func distinct(all []planner.Record, field func(columns) string) []string {
+func distinct(all []planner.Record, field func(syncing.Columns) string) []string {
 	values := map[string]bool{}
 	for _, r := range all {
-		values[field(columnsOf(r))] = true
+		values[field(syncing.ColumnsOf(r))] = true
 	}
 	delete(values, "")
 	return slices.Sorted(maps.Keys(values))
@@ -85,7 +86,7 @@ type resolver struct {
 
 func (d *Desired) resolve(ctx context.Context, all []planner.Record) (n *resolver, err error) {
 	n = &resolver{Catalogue: catalogue.New(ctx, d.Remit.Node(), d.Remit.Project), desired: d, reported: map[[2]string]bool{}}
-	roles, permissions := distinct(all, func(c columns) string { return c.Role }), distinct(all, func(c columns) string { return c.Permission })
+	roles, permissions := distinct(all, func(c syncing.Columns) string { return c.Role }), distinct(all, func(c syncing.Columns) string { return c.Permission })
 	for _, role := range d.roles {
 		roles, permissions = append(roles, role.Includes...), append(permissions, role.Permissions...)
 	}
@@ -126,15 +127,15 @@ func (n *resolver) permission(of planner.Record, text string) string {
 
 // fail reports an error once for each tenant.
 func (n *resolver) fail(of planner.Record, err error) {
-	if key := [2]string{n.desired.Tenants.of(PlaceOf(of)), err.Error()}; !n.reported[key] {
+	if key := [2]string{n.desired.Tenants.of(syncing.PlaceOf(of)), err.Error()}; !n.reported[key] {
 		n.reported[key] = true
-		n.desired.failures.add(PlaceOf(of), err)
+		n.desired.failures.add(syncing.PlaceOf(of), err)
 	}
 }
 
 // addGroups adds every group that a query names. That includes those with only grants, so that the application can add their first member.
 func (d *Desired) addGroups(ctx context.Context, names *catalogue.Catalogue, all []planner.Record, groupsOf map[string][]string) error {
-	groups := planner.SetOf(distinct(all, func(c columns) string { return c.Group }), distinct(all, func(c columns) string { return c.Principal }))
+	groups := planner.SetOf(distinct(all, func(c syncing.Columns) string { return c.Group }), distinct(all, func(c syncing.Columns) string { return c.Principal }))
 	groups = slices.DeleteFunc(groups, func(name string) bool { return !fsm.IsGroup(name) })
 	if err := names.Groups.FindAll(groups); err != nil {
 		return err
@@ -160,7 +161,7 @@ func (d *Desired) addGroups(ctx context.Context, names *catalogue.Catalogue, all
 		case group == nil && !isCovered:
 			failParents(fmt.Errorf("%q does not exist, and is not scoped on or below %s: create it first", name, d.On))
 		case group != nil && isCovered && d.On != "/" && group.GetScope() != api.ScopeInName(name):
-			d.failures.add(PlaceOf(r), fmt.Errorf("%q has no scope, because the project does not use scopes: reconcile it with --on /", name))
+			d.failures.add(syncing.PlaceOf(r), fmt.Errorf("%q has no scope, because the project does not use scopes: reconcile it with --on /", name))
 		case isCovered && (group == nil || d.Queries[planner.Group] != ""):
 			d.Put(r, nil)
 		}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/reconcile"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 )
 
 // An entry of the ledger is a record, a value that was looked up, or an error. Only a record has an expiry. An error has the ID of its row.
@@ -178,7 +178,7 @@ func (r *round) markDirty(id uuid.UUID, t *tally) {
 	}
 	if stored, why, isSuspect := r.suspect(id, t); isSuspect {
 		it.cause = why
-		it.Deletes = t.after.Until < stored.Until || t.Kind == planner.Role && slices.ContainsFunc(t.roleHalves(stored, t.after), reconcile.IsDeletion)
+		it.Deletes = t.after.Until < stored.Until || t.Kind == planner.Role && slices.ContainsFunc(t.roleHalves(stored, t.after), syncing.IsDeletion)
 		differs(stored)
 	}
 	if t.by != nil && (t.before != t.after || t.resend) {

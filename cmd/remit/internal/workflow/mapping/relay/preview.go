@@ -16,7 +16,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/reconcile"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 )
 
 // maxPreviewed bounds the memory of a preview, at the default quota of grants.
@@ -26,8 +26,8 @@ const maxPreviewed = 10_000_000
 type Preview struct {
 	Rows int `json:"rows"`
 	// Differences has those that take access away first.
-	Differences reconcile.Differences `json:"differences"`
-	Deletions   int                   `json:"deletions"`
+	Differences syncing.Differences `json:"differences"`
+	Deletions   int                 `json:"deletions"`
 	// Unclaimed are the restrictions that rows yield, but somebody else has placed. Adopts means that a load would claim new ones of these.
 	Unclaimed []string `json:"unclaimed,omitempty"`
 	Adopts    bool     `json:"adopts"`
@@ -101,7 +101,7 @@ func (e *Endpoints) Preview(ctx context.Context, m *mapping.Mapping) (*Preview, 
 	slices.SortStableFunc(p.Differences, func(a, b *planner.Difference) int {
 		return slices.Index(planner.Actions, a.Action) - slices.Index(planner.Actions, b.Action)
 	})
-	p.Deletions = len(p.Differences) - len(slices.DeleteFunc(slices.Clone(p.Differences), reconcile.IsDeletion))
+	p.Deletions = len(p.Differences) - len(slices.DeleteFunc(slices.Clone(p.Differences), syncing.IsDeletion))
 	return p, e.findUnclaimed(ctx, m, p)
 }
 

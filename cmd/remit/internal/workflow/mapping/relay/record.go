@@ -10,7 +10,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/reconcile"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	"github.com/remit-io/remit/fsm"
 )
 
@@ -55,7 +55,7 @@ func (r *record) ScanText(value pgtype.Text) error {
 func (r record) id() uuid.UUID { return hash(r.text()) }
 
 func (r record) String() string {
-	return r.Kind.Noun() + " " + reconcile.Describe(&planner.Difference{Record: r.Record})
+	return r.Kind.Noun() + " " + syncing.Describe(&planner.Difference{Record: r.Record})
 }
 
 func (r record) isDefinition() bool { return r.Kind == planner.Role || r.Kind == planner.Group }

@@ -15,7 +15,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	"github.com/remit-io/remit/index"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
@@ -42,19 +42,19 @@ func (r *round) reject(ctx context.Context, items []*item, culprit half, rejecti
 		return nil
 	}
 	alike, key := []*item{culprit.item}, culprit.Record
-	if outbox.IsGone(rejection) && !key.isDefinition() && key.Name == metadata["role"]+metadata["permission"]+metadata["group"] {
+	if syncing.IsGone(rejection) && !key.isDefinition() && key.Name == metadata["role"]+metadata["permission"]+metadata["group"] {
 		alike = slices.DeleteFunc(slices.Clone(items), func(it *item) bool {
 			return it.Record.Kind != key.Kind || it.Record.IsRole != key.IsRole || it.Record.Name != key.Name || it.Error != "" ||
 				culprit.narrows && !it.Narrow || !culprit.narrows && (!it.Widen || it.Narrow && it != culprit.item)
 		})
 	}
 	action := culprit.difference().Action
-	if outbox.IsGone(rejection) && action == planner.Start && len(culprit.claimed) > 1 { // the stop has gone with its permission
+	if syncing.IsGone(rejection) && action == planner.Start && len(culprit.claimed) > 1 { // the stop has gone with its permission
 		culprit.claimed = culprit.claimed[:1]
 		return nil
 	}
 	message := numberPrefix.ReplaceAllString(status.Convert(rejection).Message(), "")
-	if outbox.IsGone(rejection) && (action == planner.Remove || action == planner.Shorten) {
+	if syncing.IsGone(rejection) && (action == planner.Remove || action == planner.Shorten) {
 		for _, it := range alike[:min(len(alike), minBudget)] {
 			if name, err := r.renamedTo(ctx, it.Record); err != nil {
 				return err
@@ -84,7 +84,7 @@ func (r *round) renamedTo(ctx context.Context, gone record) (string, error) {
 			ProjectName: r.Project, PrincipalId: who.GetPrincipalId(), Everyone: who.GetEveryone(), Token: r.state.token,
 			Below: cmp.Or(strings.SplitN(gone.Resource, "/"+index.Wildcard, 2)[0], "/"),
 		})
-	if outbox.IsGone(err) { // with its group
+	if syncing.IsGone(err) { // with its group
 		return "", nil
 	}
 	for _, a := range list.GetAssignments() {

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
@@ -99,7 +99,7 @@ func (r *Relay) Run(ctx context.Context) (fatal error) {
 		if previous := r.result.Swap(&err); previous == nil || (*previous == nil) != (err == nil) {
 			r.heartbeat(ctx)
 		}
-		if !hasWorked && (outbox.IsMisconfigured(err) || errors.Is(err, ErrDiverged)) {
+		if !hasWorked && (syncing.IsMisconfigured(err) || errors.Is(err, ErrDiverged)) {
 			return err
 		}
 		hasWorked = hasWorked || err == nil

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/proto/reason"
 )
@@ -78,7 +78,7 @@ func (t *term) apply(ctx context.Context, call []*transaction) (rejection, err e
 	case rejection == nil:
 	case reason.Of(rejection) == "CURSOR_MOVED":
 		return nil, errStale
-	case !outbox.IsPermanent(rejection):
+	case !syncing.IsPermanent(rejection):
 		return nil, rejection
 	default:
 		actual, err := t.readCursor(ctx, &s.file)
@@ -88,7 +88,7 @@ func (t *term) apply(ctx context.Context, call []*transaction) (rejection, err e
 		cursor, token = actual.Value, actual.Token
 	}
 	applied := slices.IndexFunc(call, func(one *transaction) bool { return one.cursor == cursor }) + 1
-	if applied == 0 && cursor != s.cursor || outbox.EpochOf(token) != outbox.EpochOf(s.token) {
+	if applied == 0 && cursor != s.cursor || syncing.EpochOf(token) != syncing.EpochOf(s.token) {
 		return nil, errStale
 	}
 	for _, one := range call[:applied] {

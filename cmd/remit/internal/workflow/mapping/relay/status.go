@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 )
 
 // maxLag is how long a change can be pending before that is a problem.
@@ -29,10 +29,10 @@ type Status struct {
 	// Activity describes a load, a rescan or the repair after a restore.
 	Activity string `json:"activity,omitempty"`
 	// Blocked counts the problems that need an operator: suspended tables, a load that awaits its confirmation, and a stuck repair.
-	Blocked    int                `json:"blocked"`
-	Delivering bool               `json:"delivering"`
-	Relays     []outbox.Heartbeat `json:"relays"`
-	Problems   []string           `json:"problems"`
+	Blocked    int                 `json:"blocked"`
+	Delivering bool                `json:"delivering"`
+	Relays     []syncing.Heartbeat `json:"relays"`
+	Problems   []string            `json:"problems"`
 }
 
 // A BadRow is a row that is invalid, or whose record remit rejects. A record that could not be deleted has no table and key.
@@ -129,7 +129,7 @@ func (s *Status) describe(st *state) {
 		s.Problems = append(s.Problems, "the search for drift that began at "+st.RepairBegan.UTC().Format(time.RFC3339)+
 			" has not ended: check whether the relays are overloaded, or keep restarting")
 	}
-	s.Blocked, s.Delivering = len(s.Problems), slices.ContainsFunc(s.Relays, outbox.Heartbeat.IsUp)
+	s.Blocked, s.Delivering = len(s.Problems), slices.ContainsFunc(s.Relays, syncing.Heartbeat.IsUp)
 	if !s.Delivering {
 		why := "run remit sync"
 		if len(s.Relays) > 0 && s.Relays[0].Error != "" {

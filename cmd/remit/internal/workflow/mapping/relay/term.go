@@ -14,7 +14,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/client/catalogue"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 )
 
 const (
@@ -80,7 +80,7 @@ func (r *Relay) begin(ctx context.Context) (*term, error) {
 	if err = cmp.Or(err, t.bindSources(ctx)); err != nil {
 		return nil, err
 	}
-	if parsePosition(cursor.Value).isBefore(parsePosition(s.cursor)) || s.token != "" && outbox.EpochOf(s.token) != outbox.EpochOf(cursor.Token) {
+	if parsePosition(cursor.Value).isBefore(parsePosition(s.cursor)) || s.token != "" && syncing.EpochOf(s.token) != syncing.EpochOf(cursor.Token) {
 		s.IsRestored = true
 		r.Logger.Warn("remit has been restored: new access waits until its records have been compared with the tables")
 	}
@@ -203,7 +203,7 @@ func (t *term) step(ctx context.Context) error {
 		return nil
 	}
 	cursor, err := t.readCursor(ctx, t.mapping.File)
-	if err == nil && (cursor.Value != t.state.cursor || outbox.EpochOf(cursor.Token) != outbox.EpochOf(t.state.token)) {
+	if err == nil && (cursor.Value != t.state.cursor || syncing.EpochOf(cursor.Token) != syncing.EpochOf(t.state.token)) {
 		return errStale
 	}
 	return err

@@ -1,0 +1,47 @@
+package syncing
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/remit-io/remit/proto/reason"
+)
+
+// IsPermanent reports whether remit will fail the same request again, until somebody changes something.
+func IsPermanent(err error) bool {
+	switch status.Code(err) {
+	case codes.InvalidArgument, codes.NotFound, codes.AlreadyExists, codes.FailedPrecondition, codes.OutOfRange, codes.PermissionDenied, codes.Aborted:
+		return true
+	case codes.ResourceExhausted:
+		return !slices.Contains([]string{"NODE_BUSY", "RATE_LIMIT_EXCEEDED"}, reason.Of(err)) && !reason.DiskLow.Is(err)
+	}
+	return false
+}
+
+// IsTooSlow reports whether remit has rejected a transaction for the time that it took.
+func IsTooSlow(err error) bool { return reason.Metadata(err)["took"] != "" }
+
+// IsMisconfigured reports whether waiting will not fix an error.
+func IsMisconfigured(err error) bool {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		// The classes for credentials, an unknown database, and missing tables or privileges.
+		return len(e.Code) > 2 && slices.Contains([]string{"28", "3D", "42"}, e.Code[:2])
+	}
+	code := status.Code(err)
+	return code == codes.Unauthenticated || code == codes.Unimplemented || IsPermanent(err) && !IsTooSlow(err)
+}
+
+// goneFields are the metadata that name what is missing, by reason.
+var goneFields = map[string]string{
+	"ROLE_NOT_FOUND": "role", "PERMISSION_NOT_FOUND": "permission", "GROUP_NOT_FOUND": "group", "API_KEY_NOT_FOUND": "key", "LINK_NOT_FOUND": "parent",
+}
+
+// GoneField returns the key of the error's metadata that names what does not exist. It is empty for other errors.
+func GoneField(err error) string { return goneFields[reason.Of(err)] }
+
+// IsGone reports whether a change has named something that does not exist.
+func IsGone(err error) bool { return GoneField(err) != "" }
