@@ -1,4 +1,4 @@
-// Package build checks that the compiler does not repeat expensive work. See fsm/internal/base/btree.go.
+// Package build checks that the compiler does not repeat expensive work (see fsm/internal/base/btree.go), and that the module stays small.
 package build
 
 import (
