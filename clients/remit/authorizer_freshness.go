@@ -3,7 +3,6 @@ package remit
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -75,29 +74,31 @@ func (a *Authorizer) cover(ctx context.Context, paths []string) (err error) {
 }
 
 func (a *Authorizer) await(ctx context.Context, path string) error {
-	var f struct {
-		Token, Scope, Horizon     string
-		Pending, Revoking, Recent bool
-	}
 	wait, query := cmp.Or(a.config.Wait, defaultWait), fmt.Sprintf(freshnessSQL, strings.ReplaceAll(cmp.Or(a.config.Schema, "remit_sync"), `"`, `""`))
 	ctx, cancel := context.WithTimeout(ctx, max(wait, 0)+a.client.timeout)
 	defer cancel()
 	for pause := firstPoll; ; pause = min(2*pause, maxPoll) {
 		began := time.Now()
 		result, err := a.db.readCommitted(ctx, query, path, cmp.Or(a.who.Principal, "*"), a.who.Actor, a.horizon)
-		if err = cmp.Or(err, json.Unmarshal([]byte(result), &f)); err != nil {
+		if err != nil {
 			return &Error{Code: codes.Unavailable, Reason: FreshnessUnknown, cause: err, Message: "cannot ask the database whether the relay " +
 				"has caught up: " + err.Error() + " (a test without a relay needs the mapping fixture)"}
 		}
-		a.horizon = f.Horizon
-		switch mustWait := f.Revoking && !a.config.AllowStale; {
-		case mustWait && a.waited < wait, f.Recent && a.waited < wait/2: // the rest is for revocations in other tenants
+		f, err := parseFreshness(result)
+		if err != nil {
+			return err
+		}
+		a.horizon = f.horizon
+		switch mustWait := f.revoking && !a.config.AllowStale; {
+		case mustWait && a.waited < wait, f.recent && a.waited < wait/2: // the rest is for revocations in other tenants
 			a.client.sleep(ctx, min(pause, wait-a.waited), nil)
 			a.waited += time.Since(began)
 		case mustWait:
-			return relayBehind("has not delivered a change that may revoke access in " + f.Scope)
+			return relayBehind("has not delivered a change that may revoke access in " + f.scope)
 		default:
-			a.token, a.scopes, a.isPending = f.Token, append(a.scopes, f.Scope), a.isPending || f.Pending
+			a.token = f.token
+			a.scopes = append(a.scopes, f.scope)
+			a.isPending = a.isPending || f.pending
 			return nil
 		}
 	}

@@ -1,6 +1,7 @@
 // What one request knows about the relay, and when it must wait.
 import { isObject, isString } from './answer.js';
 import { invalid, RemitError } from './errors.js';
+import { parseFreshness } from './freshness-answer.js';
 import { parentsField } from './links.js';
 import type { TableDescription } from './list-filter.js';
 import type { Queryable } from './outbox.js';
@@ -23,15 +24,6 @@ export interface RelaySettings {
   readonly schema: string;
   readonly waitMs: number;
   readonly allowStale: boolean;
-}
-
-interface Freshness {
-  token: string | null;
-  scope: string;
-  horizon: string;
-  pending: boolean;
-  revoking: boolean;
-  recent: boolean;
 }
 
 export class RelayState {
@@ -78,13 +70,14 @@ export class RelayState {
     const { waitMs, allowStale } = this.#settings;
     for (let pauseMs = firstPollMs; ; pauseMs = Math.min(2 * pauseMs, maxPollMs)) {
       const began = performance.now();
-      const found = await this.#query(path, this.#horizon);
+      const result = await this.#query(path, this.#horizon);
+      const found = parseFreshness(result);
       this.#horizon = found.horizon;
       const mustWait = found.revoking && !allowStale;
       // New access leaves half of the time for revocations in other tenants.
       if (this.#waitedMs >= (mustWait ? waitMs : waitMs / 2) || !(mustWait || found.recent)) {
         if (mustWait) throw behind(`has not delivered a change that may revoke access in ${found.scope}`);
-        this.#token = found.token ?? undefined;
+        this.#token = found.token;
         this.#scopes.push(found.scope);
         this.isPending ||= found.pending;
         return;
@@ -94,7 +87,7 @@ export class RelayState {
     }
   }
 
-  async #query(path: string, horizon: string): Promise<Freshness> {
+  async #query(path: string, horizon: string): Promise<string> {
     const { db, schema, subject } = this.#settings;
     // NULL where the function would abort the application's transaction, or cannot tell.
     const sql = `SELECT CASE WHEN current_setting('transaction_isolation') = 'read committed' THEN (SELECT to_json(f)::text
@@ -102,7 +95,7 @@ export class RelayState {
     const who = subjectFields(subject, undefined);
     const values = [path, (who.acting ?? who).principal_id ?? '*', who.acting?.actor_id ?? '', horizon];
     try {
-      return JSON.parse(await within(queryTimeoutMs, {}, () => readCommitted(db, sql, values)));
+      return await within(queryTimeoutMs, {}, () => readCommitted(db, sql, values));
     } catch (cause) {
       const message = `cannot ask the database whether the relay has caught up: ${String(cause)} (a test without a relay needs the mapping fixture)`;
       throw new RemitError('UNAVAILABLE', 'FRESHNESS_UNKNOWN', message, {}, { cause });

@@ -74,7 +74,7 @@ def relay(binary: str, env: dict[str, str], url: str) -> Iterator[subprocess.Pop
     subprocess.run([binary, "sync", "init", "--mapping", MAPPING], env=env, check=True, stdout=subprocess.DEVNULL)
     with running(binary, "sync", env=env) as process:
         with connect(url, autocommit=True) as db:
-            loaded = "SELECT FROM remit_sync.freshness() WHERE NOT pending"
+            loaded = "SELECT FROM remit_sync.freshness() WHERE NOT pending AND token IS NOT NULL"
             wait_until(lambda: db.execute(loaded).rowcount, "the relay has loaded the mapping")
         yield process
 

@@ -36,7 +36,8 @@ def test_remit_follows_plain_sql():
 
         def has_caught_up():
             with engine.connect() as db:
-                return not db.exec_driver_sql("SELECT pending FROM remit_sync.freshness()").scalar()
+                query = "SELECT NOT pending AND token IS NOT NULL FROM remit_sync.freshness()"
+                return db.exec_driver_sql(query).scalar() is True
 
         remit("sync", "validate", "--mapping", MAPPING, "--policy", POLICY)
         with relay(node.binary, node.env, url):

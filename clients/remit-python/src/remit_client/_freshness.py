@@ -1,6 +1,5 @@
 """What one request knows about the relay, and when it must wait. It does no I/O."""
 
-import json
 import math
 import re
 from collections.abc import Iterable, Mapping
@@ -11,6 +10,7 @@ from typing import Any
 
 from ._database import Query
 from ._errors import UnavailableError
+from ._freshness_answer import parse_freshness
 from ._links import Link, is_missing
 from ._list_filter import TableDescription
 from ._questions import Subject, Who
@@ -61,16 +61,17 @@ class RelayState:
 
     def pause_after(self, result: str) -> float:
         """Return how long to wait before running the query again, or 0 once its path is covered."""
-        found = json.loads(result)
-        must_wait = found["revoking"] and not self.allow_stale
-        self.horizon = found["horizon"]
+        found = parse_freshness(result)
+        must_wait = found.revoking and not self.allow_stale
+        self.horizon = found.horizon
         # New access leaves half of the time for revocations in other tenants.
-        if (must_wait and self.waited < self.wait) or (found["recent"] and self.waited < self.wait / 2):
+        if (must_wait and self.waited < self.wait) or (found.recent and self.waited < self.wait / 2):
             return min(FIRST_POLL + self.waited / 2, MAX_POLL, self.wait - self.waited)
         if must_wait:
-            raise _behind(f"has not delivered a change that may revoke access in {found['scope']}")
-        self.token, self.is_pending = found["token"], self.is_pending or found["pending"]
-        self.scopes.append(found["scope"])
+            raise _behind(f"has not delivered a change that may revoke access in {found.scope}")
+        self.token = found.token
+        self.is_pending = self.is_pending or found.pending
+        self.scopes.append(found.scope)
         return 0
 
     def reject_restore(self, sent: str | None, own: str) -> None:

@@ -177,6 +177,18 @@ def test_asyncio(s, driver):
         asyncio.run(main())
 
 
+def test_empty_tables_are_not_fresh(s: SimpleNamespace, postgres_folder: str) -> None:
+    url = create_database(postgres_folder, "schema_only")
+    s.node.cli("sync", "init", "--database", url, "--mapping", str(FILES / "mapping.yaml"))
+    with psycopg.connect(url, autocommit=True) as db:
+        assert reads(s.remit, db, wait=0) == "RELAY_BEHIND"
+        assert reads(s.remit, db, allow_stale=True) is True
+        for table in ("mapping_file", "mapping_state"):
+            db.execute(f"DELETE FROM remit_sync.{table}")
+            assert reads(s.remit, db, wait=0) == "FRESHNESS_UNKNOWN"
+            assert reads(s.remit, db, allow_stale=True) == "FRESHNESS_UNKNOWN"
+
+
 def test_shadow_mode(s):
     with Remit(s.node.url, key=s.node.key, project=s.node.project, cache=Cache(60)) as remit:
         authz = Authorizer(remit, s.db, "user:1")

@@ -104,6 +104,50 @@ test('only a committed revocation that applies fails, at any isolation level', a
   );
 });
 
+interface FreshnessVector {
+  name: string;
+  outcome: 'current' | 'pending' | 'behind' | 'unknown';
+  invalid?: string;
+  result: unknown;
+}
+
+async function assertOutcome(vector: FreshnessVector, token: string, allowStale: boolean): Promise<void> {
+  const result = typeof vector.result === 'string' ? vector.result : JSON.stringify(vector.result);
+  const db = { query: () => Promise.resolve({ rows: [{ result: result || null }] }) };
+  const authz = new Authorizer(node.client, db, 'user:1', { tenant: '/ws/1', waitMs: 0, allowStale });
+  const calls: (() => Promise<unknown>)[] = [
+    () => authz.check(issueType, 'issue.read', issue()),
+    () => authz.listFilter(issueType, 'issue.read'),
+    () => authz.listPage(issueType, 'issue.read', { size: 1, query: () => [] }),
+    () => authz.token(),
+    () => authz.refresh(),
+  ];
+  if (vector.outcome === 'unknown') {
+    const message = new RegExp(vector.invalid ? `no valid "${vector.invalid}".*remit sync init` : 'pass the pool');
+    for (const call of calls) await assert.rejects(call, { reason: 'FRESHNESS_UNKNOWN', message });
+  } else if (vector.outcome === 'behind' && !allowStale) {
+    for (const call of calls) await assert.rejects(call, { reason: 'RELAY_BEHIND' });
+  } else {
+    for (const call of calls) await call();
+    assert.equal(await authz.token(), result.includes(token) ? token : undefined);
+    assert.equal(await authz.refresh(), vector.outcome === 'current');
+  }
+}
+
+test('only an explicit answer is fresh', async (t) => {
+  await deliver();
+  const token = await new Authorizer(node.client, pool, 'user:1').token();
+  assert.ok(token);
+  const text = readFileSync('../testdata/freshness.json', 'utf8');
+  const vectors: FreshnessVector[] = JSON.parse(text.replaceAll('TOKEN', token));
+  for (const vector of vectors) {
+    await t.test(vector.name, async () => {
+      await assertOutcome(vector, token, false);
+      await assertOutcome(vector, token, true);
+    });
+  }
+});
+
 test('mismatches are reported, and only shadow mode returns the old decision', async (t) => {
   await deliver();
   const enforcing = new Authorizer(node.client, pool, 'user:1');

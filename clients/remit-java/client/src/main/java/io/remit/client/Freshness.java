@@ -3,8 +3,6 @@ package io.remit.client;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
-import com.google.gson.JsonObject;
-import com.google.gson.JsonParser;
 import io.grpc.Status.Code;
 import io.remit.client.internal.Fixture;
 import java.sql.Connection;
@@ -82,10 +80,10 @@ final class Freshness {
       for (String path : paths) {
         if (scopes.stream().noneMatch(scope -> scope.equals("/") || (path + "/").startsWith(scope + "/"))) {
           String valid = Names.requirePath(path, true); // the function's error would abort the application's transaction
-          JsonObject found = remit.transport.observe("Freshness", () -> await(database, valid));
-          token = found.get("token").isJsonNull() ? "" : found.get("token").getAsString();
-          scopes.add(found.get("scope").getAsString());
-          if (found.get("pending").getAsBoolean()) {
+          FreshnessAnswer found = remit.transport.observe("Freshness", () -> await(database, valid));
+          token = found.token();
+          scopes.add(found.scope());
+          if (found.pending()) {
             isPending = true;
           }
         }
@@ -96,17 +94,17 @@ final class Freshness {
     }
   }
 
-  private JsonObject await(Database database, String path) {
+  private FreshnessAnswer await(Database database, String path) {
     for (long pause = FIRST_POLL_MILLIS; ; pause = Math.min(2 * pause, MAX_POLL_MILLIS)) {
       long began = System.nanoTime();
-      JsonObject found = query(database, path);
-      horizon = found.get("horizon").getAsString();
-      boolean mustWait = found.get("revoking").getAsBoolean() && !options.allowStale;
+      FreshnessAnswer found = FreshnessAnswer.parse(query(database, path));
+      horizon = found.horizon();
+      boolean mustWait = found.revoking() && !options.allowStale;
       // New access leaves half of the time for revocations in other tenants.
-      Duration limit = mustWait ? options.maxWait : found.get("recent").getAsBoolean() ? options.maxWait.dividedBy(2) : Duration.ZERO;
+      Duration limit = mustWait ? options.maxWait : found.recent() ? options.maxWait.dividedBy(2) : Duration.ZERO;
       if (waited.compareTo(limit) >= 0 || Call.isCancelled()) {
         if (mustWait) {
-          throw relayBehind("has not delivered a change that may revoke access in " + found.get("scope").getAsString());
+          throw relayBehind("has not delivered a change that may revoke access in " + found.scope());
         }
         return found;
       }
@@ -115,7 +113,7 @@ final class Freshness {
     }
   }
 
-  private JsonObject query(Database database, String path) {
+  private String query(Database database, String path) {
     String advice = "it must be the primary PostgreSQL server, after remit sync init; a test needs @RemitTest with a mapping";
     try {
       String result = database.query(connection -> queryOn(connection, path));
@@ -125,7 +123,7 @@ final class Freshness {
           result = queryReadCommitted(second, path);
         }
       }
-      return JsonParser.parseString(result).getAsJsonObject();
+      return result;
     } catch (SQLException | RuntimeException e) {
       var failure = new RemitException(Code.UNAVAILABLE, "FRESHNESS_UNKNOWN", "cannot ask the database whether the relay has caught up: "
           + e.getMessage() + " (" + advice + ")");

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import access.v1.AccessServiceOuterClass.Operator;
+import com.google.gson.JsonElement;
 import io.remit.client.Authorizer;
 import io.remit.client.AuthorizerBuilder;
 import io.remit.client.Check;
@@ -21,6 +22,7 @@ import io.remit.client.ResourceType;
 import io.remit.client.Subject;
 import io.remit.junit.RemitNode;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -33,7 +35,9 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Authorizers with a real relay. */
@@ -109,6 +113,39 @@ class AuthorizerTest {
     assertThat(authorizer.refresh("/ws/3")).isFalse();
     assertThat(builder().allowStale(true).build().check(READ)).isTrue();
     assertThat(reasonOf(() -> builder().allowStale(true).schema("a\"b").build().check(READ))).isEqualTo("FRESHNESS_UNKNOWN");
+  }
+
+  record FreshnessVector(String name, String outcome, String invalid, JsonElement result) {}
+
+  @TestFactory
+  Stream<DynamicTest> onlyAnExplicitAnswerIsFresh() throws IOException {
+    String token = builder().build().token("/ws/1");
+    String vectors = Files.readString(Path.of("../../testdata/freshness.json")).replace("TOKEN", token);
+    return DynamicTest.stream(Stream.of(Support.JSON.fromJson(vectors, FreshnessVector[].class)), FreshnessVector::name, vector -> {
+      assertOutcome(vector, token, false);
+      assertOutcome(vector, token, true);
+    });
+  }
+
+  private static void assertOutcome(FreshnessVector vector, String token, boolean allowStale) {
+    String result = vector.result().isJsonPrimitive() ? vector.result().getAsString() : vector.result().toString();
+    Authorizer authorizer = builder(query -> result).maxWait(Duration.ZERO).allowStale(allowStale).build();
+    List<Object> outcomes = List.of(
+        reasonOf(() -> authorizer.check(READ)),
+        reasonOf(() -> authorizer.listFilter(ISSUE_READ.below("/ws/1")).tree().getOperator()),
+        reasonOf(() -> authorizer.token("/ws/1")),
+        reasonOf(() -> authorizer.refresh("/ws/1")));
+    if (vector.outcome().equals("unknown")) {
+      assertThat(outcomes).containsOnly("FRESHNESS_UNKNOWN");
+    } else if (vector.outcome().equals("behind") && !allowStale) {
+      assertThat(outcomes).containsOnly("RELAY_BEHIND");
+    } else {
+      assertThat(outcomes).containsExactly(true, Operator.AND, result.contains(token) ? token : "", vector.outcome().equals("current"));
+    }
+    if (vector.invalid() != null) {
+      assertThatThrownBy(() -> authorizer.check(READ))
+          .hasMessageContainingAll("no valid \"" + vector.invalid() + "\"", result, "remit sync init");
+    }
   }
 
   @Test

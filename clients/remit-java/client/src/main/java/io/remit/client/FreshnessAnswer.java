@@ -1,0 +1,61 @@
+package io.remit.client;
+
+import com.google.gson.JsonNull;
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParseException;
+import com.google.gson.JsonParser;
+import com.google.gson.JsonPrimitive;
+import io.grpc.Status.Code;
+
+/** A validated row of the SQL function {@code freshness}. The token is empty only while revoking, as before the first load. */
+record FreshnessAnswer(String token, String scope, String horizon, boolean pending, boolean revoking, boolean recent) {
+  /** Accepts only an explicit answer. Earlier releases of the function return NULLs if their tables are empty. */
+  static FreshnessAnswer parse(String result) {
+    JsonObject row = rowOf(result);
+    boolean revoking = flag(row, "revoking", result);
+    boolean pending = flag(row, "pending", result);
+    boolean recent = flag(row, "recent", result);
+    String scope = text(row, "scope", result);
+    if (!scope.startsWith("/")) {
+      throw invalid("scope", result);
+    }
+    String horizon = text(row, "horizon", result);
+    boolean awaitsFirstLoad = revoking && row.get("token") instanceof JsonNull;
+    String token = awaitsFirstLoad ? "" : text(row, "token", result);
+    if (token.isEmpty() && !awaitsFirstLoad) {
+      throw invalid("token", result);
+    }
+    return new FreshnessAnswer(token, scope, horizon, pending, revoking, recent);
+  }
+
+  private static JsonObject rowOf(String result) {
+    try {
+      return JsonParser.parseString(result).getAsJsonObject();
+    } catch (JsonParseException | IllegalStateException e) {
+      RemitException failure = invalid("row", result);
+      failure.initCause(e);
+      throw failure;
+    }
+  }
+
+  private static boolean flag(JsonObject row, String name, String result) {
+    if (row.get(name) instanceof JsonPrimitive value && value.isBoolean()) {
+      return value.getAsBoolean();
+    }
+    throw invalid(name, result);
+  }
+
+  private static String text(JsonObject row, String name, String result) {
+    if (row.get(name) instanceof JsonPrimitive value && value.isString()) {
+      return value.getAsString();
+    }
+    throw invalid(name, result);
+  }
+
+  private static RemitException invalid(String part, String result) {
+    String shown = result.isEmpty() ? "NULL" : result;
+    String message = "the database's freshness function returned no valid \"" + part + "\" (got " + shown + "): remit's tables may be "
+        + "empty, as after a schema-only copy; run remit sync init --mapping FILE, and then remit sync status";
+    return new RemitException(Code.UNAVAILABLE, "FRESHNESS_UNKNOWN", message);
+  }
+}

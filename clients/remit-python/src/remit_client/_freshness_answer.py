@@ -1,0 +1,51 @@
+"""Validates the result of the SQL function `freshness`."""
+
+import json
+from dataclasses import dataclass
+
+from ._errors import UnavailableError
+
+
+@dataclass(frozen=True)
+class FreshnessAnswer:
+    token: str | None
+    """None only while revoking, as before the first load."""
+    scope: str
+    horizon: str
+    pending: bool
+    revoking: bool
+    recent: bool
+
+
+def parse_freshness(result: str) -> FreshnessAnswer:
+    """Accept only an explicit answer. Earlier releases of the function return NULLs if their tables are empty."""
+    try:
+        row = json.loads(result)
+    except ValueError as error:
+        raise _invalid("row", result) from error
+    if not isinstance(row, dict):
+        raise _invalid("row", result)
+    for name in ("revoking", "pending", "recent"):
+        if not isinstance(row.get(name), bool):
+            raise _invalid(name, result)
+    scope = row.get("scope")
+    if not isinstance(scope, str) or not scope.startswith("/"):
+        raise _invalid("scope", result)
+    horizon = row.get("horizon")
+    if not isinstance(horizon, str):
+        raise _invalid("horizon", result)
+    token = row.get("token")
+    has_token = isinstance(token, str) and token != ""
+    awaits_first_load = row["revoking"] and "token" in row and token is None
+    if not has_token and not awaits_first_load:
+        raise _invalid("token", result)
+    return FreshnessAnswer(token, scope, horizon, row["pending"], row["revoking"], row["recent"])
+
+
+def _invalid(part: str, result: str) -> UnavailableError:
+    shown = result or "NULL"
+    return UnavailableError(
+        "FRESHNESS_UNKNOWN",
+        f"the database's freshness function returned no valid \"{part}\" (got {shown}): remit's tables may be empty, "
+        "as after a schema-only copy; run remit sync init --mapping FILE, and then remit sync status",
+    )

@@ -1,0 +1,36 @@
+// Validates the result of the SQL function `freshness`.
+import { isBoolean, isString, parseAnswer } from './answer.js';
+import { RemitError } from './errors.js';
+
+export interface FreshnessAnswer {
+  /** Undefined only while revoking, as before the first load. */
+  readonly token: string | undefined;
+  readonly scope: string;
+  readonly horizon: string;
+  readonly pending: boolean;
+  readonly revoking: boolean;
+  readonly recent: boolean;
+}
+
+/** Accepts only an explicit answer. Earlier releases of the function return NULLs if their tables are empty. */
+export function parseFreshness(result: string): FreshnessAnswer {
+  const row = parseAnswer(result);
+  if (!row) throw invalidFreshness('row', result);
+  const { token, scope, horizon, pending, revoking, recent } = row;
+  if (!isBoolean(revoking)) throw invalidFreshness('revoking', result);
+  if (!isBoolean(pending)) throw invalidFreshness('pending', result);
+  if (!isBoolean(recent)) throw invalidFreshness('recent', result);
+  if (!isString(scope) || !scope.startsWith('/')) throw invalidFreshness('scope', result);
+  if (!isString(horizon)) throw invalidFreshness('horizon', result);
+  const hasToken = isString(token) && token !== '';
+  const awaitsFirstLoad = revoking && token === null;
+  if (!hasToken && !awaitsFirstLoad) throw invalidFreshness('token', result);
+  return { token: hasToken ? token : undefined, scope, horizon, pending, revoking, recent };
+}
+
+function invalidFreshness(part: string, result: string): RemitError {
+  const message =
+    `the database's freshness function returned no valid "${part}" (got ${result || 'NULL'}): remit's tables may be empty, ` +
+    'as after a schema-only copy; run remit sync init --mapping FILE, and then remit sync status';
+  return new RemitError('UNAVAILABLE', 'FRESHNESS_UNKNOWN', message);
+}

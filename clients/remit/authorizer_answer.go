@@ -1,0 +1,55 @@
+package remit
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+)
+
+// A freshnessAnswer is a validated row of the SQL function freshness.
+type freshnessAnswer struct {
+	token                     string // empty only while revoking, as before the first load
+	scope, horizon            string
+	pending, revoking, recent bool
+}
+
+// parseFreshness accepts only an explicit answer. Earlier releases of the function return NULLs if their tables are empty.
+func parseFreshness(result string) (freshnessAnswer, error) {
+	var row map[string]any
+	if err := json.Unmarshal([]byte(result), &row); err != nil || row == nil {
+		return freshnessAnswer{}, invalidFreshness("row", result)
+	}
+	revoking, hasRevoking := row["revoking"].(bool)
+	pending, hasPending := row["pending"].(bool)
+	recent, hasRecent := row["recent"].(bool)
+	scope, _ := row["scope"].(string)
+	horizon, hasHorizon := row["horizon"].(string)
+	tokenValue, hasToken := row["token"]
+	token, _ := tokenValue.(string)
+	awaitsFirstLoad := revoking && hasToken && tokenValue == nil
+
+	switch {
+	case !hasRevoking:
+		return freshnessAnswer{}, invalidFreshness("revoking", result)
+	case !hasPending:
+		return freshnessAnswer{}, invalidFreshness("pending", result)
+	case !hasRecent:
+		return freshnessAnswer{}, invalidFreshness("recent", result)
+	case !strings.HasPrefix(scope, "/"):
+		return freshnessAnswer{}, invalidFreshness("scope", result)
+	case !hasHorizon:
+		return freshnessAnswer{}, invalidFreshness("horizon", result)
+	case token == "" && !awaitsFirstLoad:
+		return freshnessAnswer{}, invalidFreshness("token", result)
+	}
+	return freshnessAnswer{token: token, scope: scope, horizon: horizon, pending: pending, revoking: revoking, recent: recent}, nil
+}
+
+func invalidFreshness(part, result string) *Error {
+	message := fmt.Sprintf("the database's freshness function returned no valid %q (got %s): remit's tables may be empty, "+
+		"as after a schema-only copy; run remit sync init --mapping FILE, and then remit sync status", part, cmp.Or(result, "NULL"))
+	return &Error{Code: codes.Unavailable, Reason: FreshnessUnknown, Message: message}
+}
