@@ -89,7 +89,8 @@ func (r *row) repair(p *part, err error) (ok bool) {
 	case p.change.GetSetDisplayName() != nil, p.change.GetSetPrincipalName() != nil:
 		r.repairDisplayName(p, err)
 	case p.kind == probe:
-		if p.change = nil; syncing.IsGone(err) {
+		p.change = nil
+		if syncing.IsGone(err) {
 			r.warn("change %d: %s, so nothing was deleted: check that it was not misspelled or renamed", p.index+1, whatIsGone(err))
 		}
 	case p.kind == mask && slices.Contains([]codes.Code{codes.InvalidArgument, codes.NotFound, codes.PermissionDenied}, status.Code(err)):
