@@ -13,6 +13,9 @@ type Value struct {
 	Content string
 }
 
+// Exists reports whether it is the value of a record, even of an expired one.
+func (v Value) Exists() bool { return v.Until > 0 }
+
 // voidRole gives nothing, whatever other rows add: a bad row may have had its conditions.
 var voidRole = Value{planner.Never, "null"}
 

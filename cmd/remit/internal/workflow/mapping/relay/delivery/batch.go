@@ -1,0 +1,59 @@
+package delivery
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
+)
+
+// patientRejections is how many rejections a round takes before it gives up atomicity, and then time, to get its revocations through.
+const patientRejections = 3
+
+// A Batch has the dirty records of one round. Sending it updates what is pending of each.
+type Batch struct {
+	Items []*Item
+
+	mapping    *mapping.Mapping
+	rejections int
+	// maxCall bounds the weight of a call. It shrinks while remit rejects calls without naming a change.
+	maxCall int
+}
+
+// NewBatch plans each record. Roles and restrictions also need PlanRole and PlanClaim.
+func NewBatch(m *mapping.Mapping, records []*ledger.Dirty, now planner.Expiry) *Batch {
+	b := &Batch{Items: make([]*Item, len(records)), mapping: m, maxCall: maxCallWeight}
+	for i, d := range records {
+		b.Items[i] = &Item{Dirty: d}
+		b.Items[i].plan(now)
+	}
+	slices.SortStableFunc(b.Items, func(x, y *Item) int {
+		return cmp.Or(cmp.Compare(x.Rank(), y.Rank()), cmp.Compare(x.Cause.Lane, y.Cause.Lane))
+	})
+	return b
+}
+
+// Hold keeps the additions of held tenants out of all further calls.
+func (b *Batch) Hold(holds Holds) {
+	for _, it := range b.Items {
+		if holds.Covers(it.Tenant) {
+			it.PostponeAddition()
+		}
+	}
+}
+
+// NextCall returns the first transactions of what is left to send, up to a weight. It is empty once nothing is.
+func (b *Batch) NextCall(weight int) Call {
+	weight = min(weight, b.maxCall)
+	return newCall(b.order(min(weight, maxTransactionWeight)), weight)
+}
+
+// ShouldYield reports whether the rest must wait for the next round. Each rejection takes a call, and many of them must not delay that
+// round's revocations.
+func (b *Batch) ShouldYield(elapsed time.Duration) bool {
+	return b.rejections > patientRejections && elapsed > schedule.RoundTime
+}

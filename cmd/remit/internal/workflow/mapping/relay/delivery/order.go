@@ -1,0 +1,115 @@
+package delivery
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
+)
+
+// A unit is what one author has changed in one tenant. It should be one transaction, so that replacing a role never interrupts access.
+type unit struct {
+	unitKey
+	revocations, additions []Half
+}
+
+type unitKey struct {
+	tenant string
+	cause  ledger.Cause
+}
+
+// order groups what is left to send into transactions, in three phases: revocations, whole units, and additions. A unit that has both
+// stays whole only if no other whole one can affect its tenant, because the additions of the first would precede the revocations of the
+// second. All other units are split between the first and the last phase.
+func (b *Batch) order(maxWeight int) [][]Half {
+	var first, whole, last [][]Half
+	hasWhole := map[string]bool{} // by tenant
+	isLinked := b.linksTenants()
+	for _, u := range b.units() {
+		affected := u.tenant
+		if isLinked {
+			affected = ledger.AnyTenant
+		}
+		hasBoth := len(u.revocations) > 0 && len(u.additions) > 0
+		if hasBoth && b.rejections < patientRejections && !overlaps(hasWhole, affected) {
+			whole = append(whole, slices.Concat(u.revocations, u.additions))
+			hasWhole[affected] = true
+		} else {
+			first = append(first, u.revocations)
+			last = append(last, u.additions)
+		}
+	}
+	// The phases are not combined, so that a rejected addition does not fail a pure revocation.
+	return slices.Concat(combine(first, maxWeight), combine(whole, maxWeight), combine(last, maxWeight))
+}
+
+func overlaps(tenants map[string]bool, tenant string) bool {
+	if tenant == ledger.AnyTenant {
+		return len(tenants) > 0
+	}
+	return tenants[tenant] || tenants[ledger.AnyTenant]
+}
+
+// linksTenants reports whether a change in one tenant can affect another. A dirty link can also be from an earlier mapping.
+func (b *Batch) linksTenants() bool {
+	return b.mapping.LinksTenants || slices.ContainsFunc(b.Items, func(it *Item) bool { return it.Parent != "" })
+}
+
+// units returns the halves that may be sent, with the most urgent lane first.
+func (b *Batch) units() (all []*unit) {
+	byKey := map[unitKey]*unit{}
+	for _, it := range b.Items {
+		if it.isRejected() {
+			continue
+		}
+		key := unitKey{b.unitTenant(it), it.Cause}
+		u := byKey[key]
+		if u == nil {
+			u = &unit{unitKey: key}
+			byKey[key] = u
+			all = append(all, u)
+		}
+		if it.Pending.Revokes {
+			u.revocations = append(u.revocations, Half{Item: it, Revokes: true})
+		}
+		if it.Pending.Adds && !it.additionWaits {
+			u.additions = append(u.additions, Half{Item: it})
+		}
+	}
+	slices.SortStableFunc(all, func(x, y *unit) int { return cmp.Compare(x.cause.Lane, y.cause.Lane) })
+	return all
+}
+
+func (b *Batch) unitTenant(it *Item) string {
+	switch {
+	case it.Cause.Lane == ledger.LoadLane || it.Cause.Note.Reason == ledger.DriftReason: // these need no revision for each tenant
+		return ledger.AnyTenant
+	case it.Tenant == ledger.NoTenant: // a display name goes with the other changes of its resource
+		return cmp.Or(b.mapping.TenantOf(it.Record.Record), ledger.NoTenant)
+	default:
+		return it.Tenant
+	}
+}
+
+// combine joins neighbouring small transactions without a note, as far as they fit into one. A node copies less of its state then.
+func combine(groups [][]Half, maxWeight int) (all [][]Half) {
+	room := 0 // in the last of all
+	for _, group := range groups {
+		if len(group) == 0 {
+			continue
+		}
+		weight := weightOf(group)
+		switch {
+		case group[0].Item.Cause != ledger.Cause{Lane: ledger.SmallLane}:
+			all = append(all, group)
+			room = 0
+		case weight <= room:
+			all[len(all)-1] = append(all[len(all)-1], group...)
+			room -= weight
+		default:
+			all = append(all, group)
+			room = maxWeight - weight
+		}
+	}
+	return all
+}

@@ -1,0 +1,55 @@
+package ledger
+
+import (
+	"github.com/google/uuid"
+
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+)
+
+// A Dirty record is one in which remit may differ from the ledger. Delivering it is idempotent, so what remit stores need not be known.
+type Dirty struct {
+	ID     uuid.UUID
+	Record Record
+	// Value is what the ledger has, and remit must get.
+	Value mapping.Value
+	Cause Cause
+	// Pending says whether remit may lack a revocation, an addition or both. Once it is zero, the record is delivered.
+	Pending Effect
+	// Tenant and Parent are those of TenantsOf.
+	Tenant, Parent string
+	// Origin is the row whose change has caused it. It is zero if only an audit has.
+	Origin uuid.UUID
+	// IsDeletion means that an audit has seen remit store more. A load counts these.
+	IsDeletion bool
+	// Attempts counts remit's rejections. Error is that of the current round.
+	Attempts int
+	Error    string
+}
+
+// IsGraded reports whether remit can have either more or less than the value, as of a role or an expiry. A later change then adds to what
+// is pending. For any other record, it replaces that.
+func (d *Dirty) IsGraded() bool {
+	return d.Value.Exists() && (d.Record.Kind == planner.Role || d.Value.Until != planner.Never)
+}
+
+// A Rank orders the dirty records of a tenant, so that roles and groups exist while other records name them. The numbers are stored.
+type Rank int
+
+const (
+	definitionRank Rank = iota
+	ordinaryRank
+	deletedDefinitionRank
+)
+
+// Rank returns the record's place in that order.
+func (d *Dirty) Rank() Rank {
+	switch {
+	case !d.Record.IsDefinition():
+		return ordinaryRank
+	case d.Value.Exists():
+		return definitionRank
+	default:
+		return deletedDefinitionRank
+	}
+}

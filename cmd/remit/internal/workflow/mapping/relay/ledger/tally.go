@@ -1,0 +1,107 @@
+package ledger
+
+import (
+	"github.com/google/uuid"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+)
+
+// A Tally is what all rows together yield for one record, before and after a round. A record exists while any row yields it.
+type Tally struct {
+	Record        Record
+	Before, After mapping.Value
+	// Finding is set if an audit has found something else in remit.
+	Finding *Finding
+
+	// changedBy is the most urgent of the rows that have changed their part.
+	changedBy *Row
+	resend    bool
+}
+
+// Tallies are those of a round, by the ID of their record.
+type Tallies map[uuid.UUID]*Tally
+
+// NewTallies counts the changed rows. Each tally still lacks the other rows of the ledger: see AddUnchanged.
+func NewTallies(changed []*Row, observed Observed) Tallies {
+	all := make(Tallies, len(changed)+len(observed))
+	for _, row := range changed {
+		for _, entries := range []Entries{row.Before, row.After} {
+			for id, e := range entries {
+				if e.isRecord() {
+					all.of(id, e.Record).addChanged(row, row.Before[id].Value, row.After[id].Value)
+				}
+			}
+		}
+	}
+	for id, e := range observed {
+		all.of(id, e.Record)
+	}
+	return all
+}
+
+func (all Tallies) of(id uuid.UUID, r Record) *Tally {
+	if all[id] == nil {
+		all[id] = &Tally{Record: r}
+	}
+	return all[id]
+}
+
+func (t *Tally) addChanged(row *Row, before, after mapping.Value) {
+	t.Before = t.Before.Merge(t.Record.Kind, before)
+	t.After = t.After.Merge(t.Record.Kind, after)
+	if row.Resend && after.Exists() && len(t.Record.Needs(after)) > 0 {
+		t.resend = true
+	}
+	if before == after && !row.Resend {
+		return
+	}
+	if t.changedBy == nil || row.Cause.Lane < t.changedBy.Cause.Lane {
+		t.changedBy = row
+	}
+}
+
+// AddUnchanged counts what another row of the ledger yields.
+func (t *Tally) AddUnchanged(v mapping.Value) {
+	t.Before = t.Before.Merge(t.Record.Kind, v)
+	t.After = t.After.Merge(t.Record.Kind, v)
+}
+
+// Dirty returns the records that must be delivered.
+func (all Tallies) Dirty(m *mapping.Mapping) (dirty []*Dirty) {
+	for id, t := range all {
+		hasChanged := t.changedBy != nil && (t.Before != t.After || t.resend)
+		if !hasChanged && t.Finding == nil {
+			continue
+		}
+		d := &Dirty{ID: id, Record: t.Record, Value: t.After, Pending: Effect{Adds: t.resend}}
+		if t.Finding != nil {
+			d.Cause = t.Finding.Cause
+			d.IsDeletion = isDeletion(t.Record, t.Finding.Stored, t.After)
+			d.Pending = d.Pending.Or(EffectOf(t.Record, t.Finding.Stored, t.After))
+		}
+		if hasChanged {
+			d.Cause = t.changedBy.Cause
+			d.Origin = t.changedBy.ID
+			d.Pending = d.Pending.Or(EffectOf(t.Record, t.Before, t.After))
+		}
+		if !d.Pending.IsZero() {
+			d.Tenant, d.Parent = TenantsOf(m, t.Record)
+			dirty = append(dirty, d)
+		}
+	}
+	return dirty
+}
+
+// NewDefinitions returns the roles and groups that the ledger or remit has lacked. The records that need them must be sent again.
+func (all Tallies) NewDefinitions() (ids []uuid.UUID) {
+	for id, t := range all {
+		if !t.Record.IsDefinition() || !t.After.Exists() {
+			continue
+		}
+		isMissingInRemit := t.Finding != nil && !t.Finding.Stored.Exists()
+		if !t.Before.Exists() || isMissingInRemit {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}

@@ -1,0 +1,30 @@
+package ledger
+
+import (
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+)
+
+// A tenant is a path, or one of these. They sort before and after all paths.
+const (
+	// AnyTenant is for what can affect every tenant, such as a grant above the tenants or a global group.
+	AnyTenant = ""
+	// NoTenant is for display names, which affect nobody's access.
+	NoTenant = "~"
+)
+
+// TenantsOf returns the tenant in which a record affects access and, for a link into another tenant, that one.
+func TenantsOf(m *mapping.Mapping, r Record) (tenant, parent string) {
+	if r.Kind.IsName() {
+		return NoTenant, ""
+	}
+	tenant = m.TenantOf(r.Record)
+	if r.Kind != planner.Link {
+		return tenant, ""
+	}
+	parent = m.TenantAt(r.Name)
+	if parent == tenant {
+		return tenant, ""
+	}
+	return tenant, parent
+}

@@ -1,0 +1,59 @@
+package schedule
+
+import "time"
+
+// Progress is what a relay needs to continue where another has stopped. It is stored as JSON, which the SQL function freshness and the
+// relays of earlier releases read too.
+type Progress struct {
+	// Project and Server are what the mapping was first used with, or last confirmed for.
+	Project string `json:"project"`
+	Server  string `json:"server"`
+	// Fingerprint is that of the catalog when the scans were last scheduled.
+	Fingerprint Fingerprint `json:"fingerprint"`
+	// Floor and Open are those of the Backlog.
+	Floor int64   `json:"floor"`
+	Open  []int64 `json:"open,omitempty"`
+	// Sources are those that can have rows in the ledger.
+	Sources []string         `json:"sources"`
+	Scans   map[string]*Scan `json:"scans,omitempty"`
+	Load    *Load            `json:"load,omitempty"`
+	// Adopts means that the latest load claims the restrictions that exist already.
+	Adopts bool `json:"adopts,omitempty"`
+	// IsRestored means that remit has lost deliveries, and has not been compared with the ledger since.
+	IsRestored bool `json:"restored,omitempty"`
+	// HeldSince is set while HasUntrackedRevocations.
+	HeldSince time.Time `json:"held_since,omitzero"`
+	// Problems are the errors of suspended sources by name, and that of the audit under AuditProblem.
+	Problems map[string]string `json:"problems,omitempty"`
+	// Warnings are what the relay has learned from remit, for the status, which reads only the database.
+	Warnings []string `json:"warnings,omitempty"`
+	// RepairBegan and RepairEnded are the times of the latest search for drift.
+	RepairBegan time.Time `json:"repair_began,omitzero"`
+	RepairEnded time.Time `json:"repair_ended,omitzero"`
+}
+
+// AuditProblem is a key of Problems that no source can have.
+const AuditProblem = ""
+
+// HasUntrackedRevocations reports whether remit may lack a revocation that neither a marker nor a dirty record stands for. Nothing tells
+// which tenant that is in, so all additions are held.
+func (p *Progress) HasUntrackedRevocations() bool {
+	if p.Load != nil || p.IsRestored {
+		return true
+	}
+	for _, scan := range p.Scans {
+		if scan.MayRevoke {
+			return true
+		}
+	}
+	return false
+}
+
+// UpdateHeldSince must precede each write of the progress, because requests read only that field.
+func (p *Progress) UpdateHeldSince(now time.Time) {
+	if !p.HasUntrackedRevocations() {
+		p.HeldSince = time.Time{}
+	} else if p.HeldSince.IsZero() {
+		p.HeldSince = now
+	}
+}

@@ -1,0 +1,68 @@
+package schedule
+
+import (
+	"time"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+)
+
+// A Source is a mapped table with its rules. It can be suspended, which affects no other.
+type Source struct {
+	Table *mapping.Table
+	// Bound is nil if the rules do not fit the catalog. That suspends the source for the whole term.
+	Bound *mapping.Source
+	// Queue is the XID under which its postponed markers wait.
+	Queue int64
+
+	suspendedUntil time.Time
+	// page is how many rows a scan can expect to be evaluated in one round.
+	page int
+}
+
+// Suspend follows a failed read. The longer that took, the longer the pause, so that a broken table gets little of the relay's time.
+func (s *Source) Suspend(now time.Time, took time.Duration) {
+	const minPause = 100 * time.Millisecond
+	s.suspendedUntil = now.Add(minPause + 5*took)
+}
+
+// NoteEvaluated adapts the pages of scans, because an evaluation stops early at many bad or large rows.
+func (s *Source) NoteEvaluated(evaluated, requested int) {
+	if evaluated < requested {
+		s.page = evaluated
+	} else {
+		s.page = min(2*s.page, MaxBudget)
+	}
+}
+
+// Sources are those of the current mapping, by name. Markers, scans and the ledger can also name a source of an earlier mapping, which
+// counts as having no rows.
+type Sources map[string]*Source
+
+// Add must be called in the order of the mapping, so that each source has the same queue in every term.
+func (all Sources) Add(table *mapping.Table, bound *mapping.Source) {
+	all[table.Name] = &Source{Table: table, Bound: bound, Queue: ResendQueue - 1 - int64(len(all)), page: MaxBudget}
+}
+
+// IsSuspended reports whether a source must not be read now.
+func (all Sources) IsSuspended(name string, now time.Time) bool {
+	s := all[name]
+	return s != nil && (s.Bound == nil || now.Before(s.suspendedUntil))
+}
+
+// SuspendedQueues returns the queues whose markers cannot be evaluated now.
+func (all Sources) SuspendedQueues(now time.Time) (queues []int64) {
+	for name, s := range all {
+		if all.IsSuspended(name, now) {
+			queues = append(queues, s.Queue)
+		}
+	}
+	return queues
+}
+
+// Page returns how many rows a scan of a source should take at most.
+func (all Sources) Page(name string) int {
+	if s := all[name]; s != nil {
+		return s.page
+	}
+	return MaxBudget
+}
