@@ -18,14 +18,14 @@ func TestMappingPlantedBugs(t *testing.T) {
 	t.Parallel()
 	const differs, allows = `remit differs by .*`, `remit allows .*?did`
 	for _, bug := range []struct{ name, application, file, right, wrong, finding string }{
-		{"1 a lookup ignores inserts", "cms", "relay/install.sql.tmpl", "IF TG_OP <> 'UPDATE' OR", "IF {{if .Lookup}}TG_OP = 'DELETE'{{else}}TG_OP <> 'UPDATE'{{end}} OR", differs},
-		{"2 a marker lacks the old key", "workspace", "relay/install.sql.tmpl", `marks . "OLD" "NEW"`, `marks . "NEW" "NEW"`, differs},
+		{"1 a lookup ignores inserts", "cms", "relay/store/install.sql.tmpl", "IF TG_OP <> 'UPDATE' OR", "IF {{if .Lookup}}TG_OP = 'DELETE'{{else}}TG_OP <> 'UPDATE'{{end}} OR", differs},
+		{"2 a marker lacks the old key", "workspace", "relay/store/install.sql.tmpl", `marks . "OLD" "NEW"`, `marks . "NEW" "NEW"`, differs},
 		{"3 the ledger forgets misses", "cms", "row.go", "return r.values[at] == nil", "return r.values[w.found] == nil", differs},
-		{"4 a round forgets running transactions", "workspace", "relay/markers.go", "s.Open, r.running, r.large", "s.Open, r.large", differs},
-		{"5 a role returns without its grants", "workspace", "relay/ledger.go", "Widen: t.resend", "Widen: false", differs},
-		{"6 markers hold nothing", "workspace", "relay/holds.go", "if r.hasBacklog {", "if false {", allows},
-		{"7 the catalog causes no rescan", "workspace", "relay/scan.go", "before != now {", "false {", differs},
-		{"8 a repair adds nothing", "workspace", "relay/audit.go", "!a.seen[a.after]", "false", differs},
+		{"4 a round forgets running transactions", "workspace", "relay/schedule/backlog.go", "sortedSet(left, v.Running)", "sortedSet(left)", differs},
+		{"5 a role returns without its grants", "workspace", "relay/ledger/tally.go", "Adds: t.resend", "Adds: false", differs},
+		{"6 markers hold nothing", "workspace", "relay/delivery/holds.go", "m.Unevaluated, m.BadRows", "m.BadRows", allows},
+		{"7 the catalog causes no rescan", "workspace", "relay/schedule/catalog.go", "before == after {", "true {", differs},
+		{"8 a repair adds nothing", "workspace", "relay/ledger/audit.go", "!a.exported[id]", "false", differs},
 	} {
 		t.Run(bug.name, func(t *testing.T) {
 			t.Parallel()

@@ -16,7 +16,7 @@ import (
 	"github.com/remit-io/remit/clients/remit"
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
@@ -56,7 +56,7 @@ The database URL can also be read from the file that REMIT_DATABASE_FILE names.`
 	c.AddFlags(cmd)
 	cmd.PersistentFlags().StringVar(&e.url, "database", "", "PostgreSQL `URL`; prefer the environment variable, because other users of this machine can see flags")
 	cmd.PersistentFlags().StringVar(&e.schema, "database-schema", "", "`name` of the schema that has the outbox tables, if it is not in the search path")
-	cmd.PersistentFlags().StringVar(&e.mappingSchema, "mapping-schema", "", "`name` of the schema for a mapping's own tables, if not "+relay.DefaultSchema)
+	cmd.PersistentFlags().StringVar(&e.mappingSchema, "mapping-schema", "", "`name` of the schema for a mapping's own tables, if not "+store.DefaultSchema)
 	cli.OfferEnv(cmd.PersistentFlags(), "database", "database-schema", "mapping-schema")
 	cmd.Flags().DurationVar(&r.repairInterval, "repair-interval", time.Minute, "the shortest pause between two searches for drift from a mapping")
 	cmd.Flags().UintVar(&r.maxDeletions, "max-deletions", 100, "hold back a new or changed mapping that would delete more than this `number` of records")

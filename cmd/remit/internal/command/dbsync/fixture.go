@@ -5,7 +5,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/fixture"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
 )
 
 func (e *endpoints) newFixtureCommand() *cobra.Command {
@@ -34,7 +34,7 @@ which the project has what the rows yield. It deletes only records that it has a
 			}
 			defer client.Close()
 			f := fixture.Fixture{
-				Endpoints: &relay.Endpoints{Remit: statusConn{client.Conn()}, Project: e.Project}, Mapping: m,
+				Project: &remote.Project{Conn: statusConn{client.Conn()}, Name: e.Project}, Mapping: m,
 				Warn: func(message string) { cmd.PrintErrln("remit: warning: this gives no access:", cli.Printable(message)) },
 			}
 			return f.Serve(cmd.Context(), cmd.InOrStdin(), cmd.OutOrStdout())

@@ -12,16 +12,18 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/definitions"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/reconcile"
 )
 
-func (e *endpoints) tables(db *outbox.Database) *relay.Database {
-	return relay.NewDatabase(db.Pool(), cmp.Or(e.mappingSchema, relay.DefaultSchema))
+func (e *endpoints) tables(db *outbox.Database) *store.Database {
+	return store.New(db.Pool(), cmp.Or(e.mappingSchema, store.DefaultSchema))
 }
 
-func (e *endpoints) mapped(o *outbox.Outbox) *relay.Endpoints {
-	return &relay.Endpoints{Database: e.tables(o.Database), Remit: o.Conn, Project: o.Project}
+func projectOf(o *outbox.Outbox) *remote.Project {
+	return &remote.Project{Conn: o.Conn, Name: o.Project}
 }
 
 func addMappingFlag(cmd *cobra.Command, usage string) {
@@ -60,7 +62,7 @@ func inMapping(cmd *cobra.Command, err error) error {
 }
 
 // prepare reads the mapping file, validates it against the tables, and prints its warnings.
-func (e *endpoints) prepare(cmd *cobra.Command, db *outbox.Database) (*mapping.Mapping, *relay.Installation, error) {
+func (e *endpoints) prepare(cmd *cobra.Command, db *outbox.Database) (*mapping.Mapping, *store.Installation, error) {
 	m, err := readMapping(cmd)
 	if err != nil {
 		return nil, nil, err
@@ -75,6 +77,15 @@ func (e *endpoints) prepare(cmd *cobra.Command, db *outbox.Database) (*mapping.M
 	return m, in, nil
 }
 
+// preflight fails if remit sync init would.
+func (e *endpoints) preflight(cmd *cobra.Command, db *outbox.Database, in *store.Installation) error {
+	warnings, err := e.tables(db).Preflight(cmd.Context(), in)
+	for _, warning := range warnings {
+		cmd.PrintErrln("warning:", cli.Printable(warning))
+	}
+	return inMapping(cmd, err)
+}
+
 func (e *endpoints) printMappingSQL(cmd *cobra.Command, db *outbox.Database, _ []string) error {
 	_, in, err := e.prepare(cmd, db)
 	if err == nil {
@@ -87,7 +98,7 @@ func (e *endpoints) installMapping(cmd *cobra.Command, db *outbox.Database) erro
 	if hasOutbox, err := db.IsUsed(cmd.Context()); err != nil {
 		return err
 	} else if hasOutbox && e.ignoresMapping(db) {
-		return cli.Usagef("--database-schema or search_path selects an outbox: to use a mapping too, add --mapping-schema %s here and for the relay", relay.DefaultSchema)
+		return cli.Usagef("--database-schema or search_path selects an outbox: to use a mapping too, add --mapping-schema %s here and for the relay", store.DefaultSchema)
 	}
 	m, in, err := e.prepare(cmd, db)
 	if err == nil {
@@ -113,7 +124,10 @@ no resource type, or owns records that a policy file owns.`,
   remit sync validate --mapping mapping.yaml --policy policy.yaml`,
 		Args: cli.ExactArgs(),
 		RunE: e.withDatabase(func(cmd *cobra.Command, db *outbox.Database, _ []string) error {
-			m, _, err := e.prepare(cmd, db)
+			m, in, err := e.prepare(cmd, db)
+			if err == nil {
+				err = e.preflight(cmd, db, in)
+			}
 			policies := make([]*definitions.Policy, len(paths))
 			for i := 0; i < len(paths) && err == nil; i++ {
 				policies[i], err = definitions.ReadPolicy(cmd, paths[i])
@@ -156,7 +170,7 @@ The exit code is 0 if both agree, 1 if there are differences or bad rows, and 2 
 			if err != nil {
 				return err
 			}
-			p, err := e.mapped(o).Preview(cmd.Context(), m)
+			p, err := relay.NewPreview(cmd.Context(), e.tables(o.Database), projectOf(o), m)
 			if err != nil {
 				return err
 			}
@@ -186,7 +200,7 @@ func (e *endpoints) printPreview(cmd *cobra.Command, p *relay.Preview, project s
 	return errors.Join(printDifferences(cmd, p.Differences), cli.WriteLines(cmd, append(lines, summary)))
 }
 
-func describeBadRows(rows []relay.BadRow, total int) (lines []string) {
+func describeBadRows(rows []store.BadRow, total int) (lines []string) {
 	for _, row := range rows {
 		lines = append(lines, cli.Printable(row.String()))
 	}
@@ -213,7 +227,7 @@ A restored database gives back the access that was revoked since its backup, so 
 				return err
 			}
 			isReviewed := false
-			err := e.mapped(o).Confirm(cmd.Context(), func(why string, p *relay.Preview) error {
+			err := relay.Confirm(cmd.Context(), e.tables(o.Database), projectOf(o), func(why string, p *relay.Preview) error {
 				isReviewed = true
 				cmd.PrintErrln("note:", cli.Printable(why))
 				if err := e.printPreview(cmd, p, o.Project); err != nil {

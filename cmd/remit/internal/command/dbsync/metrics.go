@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
 )
 
@@ -43,7 +44,7 @@ func (e *endpoints) newMetrics(db *outbox.Database) *metrics {
 			Name: "remit_sync_mapping_drift_total", Help: "Records that this relay has found to differ from the mapped tables.",
 		}),
 		mappedRows: prometheus.NewDesc("remit_sync_mapping_rows", "Mapped rows and records that remit lacks, by state.", []string{"state"}, nil),
-		blocked:    prometheus.NewDesc("remit_sync_mapping_blocked", "Suspended tables, unconfirmed loads and stuck repairs.", nil, nil),
+		blocked:    prometheus.NewDesc("remit_sync_mapping_blocked", "Suspended tables, triggers without ALWAYS, unconfirmed loads and stuck repairs.", nil, nil),
 	}
 }
 
@@ -78,7 +79,7 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 		lag = s.LagSeconds
 	}
 	if u.mapping {
-		s, err := m.tables(m.db).Status(ctx)
+		s, err := relay.ReadStatus(ctx, m.tables(m.db))
 		if err != nil {
 			return
 		}

@@ -109,8 +109,9 @@ func (f *relayFlags) relayBoth(ctx context.Context, o *outbox.Outbox, atStart us
 		Outbox: o, Name: name, PollInterval: f.pollInterval, Retention: f.retention,
 		OnResult: func(err error) { h.report(&h.outbox, err) }, OnLayout: h.inspect,
 	}).Run)
-	start(func(u usage) bool { return u.mapping }, &h.mapping, (&relay.Relay{
-		Endpoints: f.mapped(o), Name: name + "/" + rand.Text()[:4], // containers can share a host name and a process ID
+	start(func(u usage) bool { return u.mapping }, &h.mapping, relay.New(relay.Config{
+		Database: f.tables(o.Database), Project: projectOf(o),
+		Name:         name + "/" + rand.Text()[:4], // containers can share a host name and a process ID
 		PollInterval: f.pollInterval, RepairInterval: f.repairInterval, MaxDeletions: int64(min(f.maxDeletions, math.MaxInt32)), Logger: h.logger,
 		OnResult:    func(err error) { h.report(&h.mapping, err) },
 		OnDelivered: func(n int) { h.metrics.records.Add(float64(n)) },

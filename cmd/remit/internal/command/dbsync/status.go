@@ -25,8 +25,8 @@ latest warnings, and shows whether a relay is delivering. It needs only the data
 With --check, the exit code is 1 if no relay is delivering, a row is rejected or has been pending for 30
 seconds, row-level security may hide rows, or default privileges let a role insert them. It is 2 on error.
 
-For a mapping, it lists the first 100 bad rows. These, a suspended table, and a load that awaits its
-confirmation also fail --check.`,
+For a mapping, it lists the first 100 bad rows. These, a suspended table, a trigger without ALWAYS, and a
+load that awaits its confirmation also fail --check.`,
 		Example: `  remit sync status
   remit sync status --check -o json`,
 		Args: cli.ExactArgs(),
@@ -44,7 +44,7 @@ confirmation also fail --check.`,
 				}
 			}
 			if err == nil && u.mapping {
-				if s.Mapping, err = e.tables(db).Status(cmd.Context()); err == nil {
+				if s.Mapping, err = relay.ReadStatus(cmd.Context(), e.tables(db)); err == nil {
 					lines, problems = append(lines, describeMapping(s.Mapping)...), append(problems, s.Mapping.Problems...)
 				}
 			}
@@ -89,6 +89,9 @@ func describeMapping(s *relay.Status) []string {
 	}
 	if s.Activity != "" {
 		lines = append(lines, s.Activity)
+	}
+	for _, warning := range s.Warnings {
+		lines = append(lines, "warning: "+cli.Printable(warning))
 	}
 	return slices.Concat(lines, describeBadRows(s.BadRows, int(s.Bad)), describeRelays(s.Relays, s.Delivering, s.Problems))
 }

@@ -1,3 +1,7 @@
+// Package relay makes remit follow the tables of a mapping. ../DESIGN.md has the steps, their invariants and a glossary.
+//
+// This package only connects the others. ledger, schedule, delivery and fencing make the decisions, and do no I/O. store has the SQL, and
+// remote has the calls to remit. Start reading at term.runRound.
 package relay
 
 import (
@@ -8,122 +12,147 @@ import (
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/status"
-
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/delivery"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
-	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
-
-// tick is the interval of heartbeats, retries, and rounds without markers, which notice changes of the catalog.
-const tick = 500 * time.Millisecond
 
 // expectedMemory is what a relay needs at most for a million records.
 const expectedMemory = 500 << 20
 
 var errStuck = errors.New("the database or remit has not responded for " + maxLag.String())
 
-// Endpoints connect a database to a project.
-type Endpoints struct {
-	*Database
-	Remit   grpc.ClientConnInterface
-	Project string
-}
-
-func (e *Endpoints) changes() changesv1.ChangesServiceClient {
-	return changesv1.NewChangesServiceClient(e.Remit)
+// Config has the two sides of a relay, and its settings.
+type Config struct {
+	Database *store.Database
+	Project  *remote.Project
+	// Name is unique among the relays.
+	Name                         string
+	PollInterval, RepairInterval time.Duration
+	MaxDeletions                 int64
+	Logger                       *slog.Logger
+	// OnResult gets the error of each step, or nil.
+	OnResult func(error)
+	// OnDelivered and OnDrift count records.
+	OnDelivered, OnDrift func(records int)
 }
 
 // A Relay follows the tables until it is stopped. Of several, one leads and the others stand by.
 type Relay struct {
-	*Endpoints
-	Name                         string // unique among the relays
-	PollInterval, RepairInterval time.Duration
-	MaxDeletions                 int64
-	Logger                       *slog.Logger
-	// OnResult gets the error of each step, or nil. OnDelivered and OnDrift count records.
-	OnResult             func(error)
-	OnDelivered, OnDrift func(records int)
-
+	config *Config
+	// term is nil unless it leads.
+	term *term
+	// result is that of the latest step.
 	result atomic.Pointer[error]
-	// callWeight bounds the next call to remit.
+	// callWeight bounds the next call to remit. It outlives a term, because a call that times out ends one.
 	callWeight int
 }
 
+// New does not connect yet.
+func New(config Config) *Relay { return &Relay{config: &config, callWeight: delivery.FirstCallWeight} }
+
 // Run returns nil when the context ends. It fails only if it is misconfigured from the start, and retries everything else.
-func (r *Relay) Run(ctx context.Context) (fatal error) {
+func (r *Relay) Run(ctx context.Context) error {
 	cli.LeaveHeadroom(expectedMemory)
-	beating, stop := context.WithCancel(ctx)
-	var heart sync.WaitGroup
-	heart.Go(func() {
-		for cli.Sleep(beating, tick) == nil {
-			r.heartbeat(beating)
-		}
-	})
-	defer func() {
-		stop()
-		heart.Wait()
-		r.signOff(ctx, fatal)
-	}()
-	var t *term
-	r.callWeight = 2 * transactionWeight
-	for hasWorked := false; ; {
-		// A step that hangs, as on a broken connection, must not keep another relay from taking over.
-		watchdog := time.AfterFunc(maxLag, func() {
-			r.result.Store(&errStuck)
-			r.OnResult(errStuck)
-		})
-		var err error
-		pause := r.PollInterval
-		if t == nil {
-			t, err = r.begin(ctx)
-		}
-		if t == nil {
-			pause = tick
-		} else if err == nil { // a relay that can begin a term, but not finish a round, must not pass for a working one
-			began := time.Now()
-			err = t.step(ctx)
-			if pause -= time.Since(began); t.isBusy {
-				pause = 0
-			}
-		}
-		switch watchdog.Stop(); {
-		case ctx.Err() != nil:
+	stopHeartbeats := r.startHeartbeats(ctx)
+	err := r.loop(ctx)
+	stopHeartbeats()
+	if err == nil { // the heartbeat of a relay that has failed stays, so that the status shows why
+		r.signOff(ctx)
+	}
+	return err
+}
+
+func (r *Relay) loop(ctx context.Context) error {
+	hasWorked := false
+	for {
+		began := time.Now()
+		err := r.step(ctx)
+		if ctx.Err() != nil {
 			return nil
-		case errors.Is(err, errStale):
-			t, err, pause = nil, nil, r.PollInterval
-		case err != nil:
-			t, pause = nil, tick
 		}
-		if previous := r.result.Swap(&err); previous == nil || (*previous == nil) != (err == nil) {
-			r.heartbeat(ctx)
+		if err != nil {
+			r.term = nil
 		}
-		if !hasWorked && (syncing.IsMisconfigured(err) || errors.Is(err, ErrDiverged)) {
+		pause := r.pauseAfter(err, time.Since(began))
+		if errors.Is(err, fencing.ErrStale) { // which is routine, as after a migration
+			err = nil
+		}
+		r.recordResult(ctx, err)
+		if !hasWorked && (syncing.IsMisconfigured(err) || fencing.IsDivergence(err)) {
 			return err
 		}
 		hasWorked = hasWorked || err == nil
-		r.OnResult(err)
-		_ = cli.Sleep(ctx, min(pause, tick))
+		r.config.OnResult(err)
+		_ = cli.Sleep(ctx, min(pause, schedule.Tick))
 	}
 }
 
-// heartbeat records the relay's latest result. If that fails, the relay counts as down.
+// step runs the first round together with the start of its term. A relay that can do only the latter thus never passes for a working one.
+func (r *Relay) step(ctx context.Context) (err error) {
+	// A step that hangs, as on a broken connection, must not keep another relay from taking over.
+	watchdog := time.AfterFunc(maxLag, func() {
+		r.result.Store(&errStuck)
+		r.config.OnResult(errStuck)
+	})
+	defer watchdog.Stop()
+	if r.term == nil {
+		r.term, err = beginTerm(ctx, r.config, &r.callWeight)
+	}
+	if r.term == nil {
+		return err
+	}
+	return r.term.step(ctx)
+}
+
+func (r *Relay) pauseAfter(err error, took time.Duration) time.Duration {
+	switch {
+	case errors.Is(err, fencing.ErrStale):
+		return r.config.PollInterval
+	case r.term == nil:
+		return schedule.Tick
+	case r.term.pacer.IsBusy():
+		return 0
+	default:
+		return r.config.PollInterval - took
+	}
+}
+
+// recordResult sends a heartbeat at once if the relay has started or stopped working.
+func (r *Relay) recordResult(ctx context.Context, err error) {
+	previous := r.result.Swap(&err)
+	if previous == nil || (*previous == nil) != (err == nil) {
+		r.heartbeat(ctx)
+	}
+}
+
+func (r *Relay) startHeartbeats(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() {
+		for cli.Sleep(ctx, schedule.Tick) == nil {
+			r.heartbeat(ctx)
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
 func (r *Relay) heartbeat(ctx context.Context) {
 	if result := r.result.Load(); result != nil {
-		_ = r.query(ctx, into(), `
-			WITH forgotten AS (DELETE FROM mapping_relays WHERE name <> $1 AND seen_at < clock_timestamp() - interval '1 min')
-			INSERT INTO mapping_relays SELECT $1, clock_timestamp(), $2, $3 WHERE`+lazily+`
-			ON CONFLICT (name) DO UPDATE SET seen_at = excluded.seen_at, error = excluded.error, diverged = excluded.diverged`,
-			r.Name, storable(status.Convert(*result).Message()), errors.Is(*result, ErrDiverged))
+		_ = r.config.Database.Heartbeat(ctx, r.config.Name, *result) // without it, the relay counts as down
 	}
 }
 
-// signOff lets another relay take over at once. The heartbeat of one that has failed stays, so that the status shows why.
-func (r *Relay) signOff(ctx context.Context, fatal error) {
+// signOff lets another relay take over at once.
+func (r *Relay) signOff(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
-	if fatal == nil {
-		_ = r.query(ctx, into(), `DELETE FROM mapping_relays WHERE name = $1 AND NOT diverged`, r.Name)
-	}
+	_ = r.config.Database.SignOff(ctx, r.config.Name) // without it, that takes two seconds
 }

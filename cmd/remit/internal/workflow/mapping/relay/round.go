@@ -4,253 +4,132 @@ import (
 	"context"
 	"time"
 
-	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
-
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
 )
 
-// A lane is the priority of a dirty record.
-type lane int
+// maxIdle is how long the cursor stands still. An older physical copy of the database is therefore behind it.
+const maxIdle = 30 * time.Second
 
-const (
-	smallLane lane = iota
-	bulkLane
-	loadLane
-	rejectedLane
-)
-
-const loadReason = "Load of the mapping"
-
-// A cause is why a row is evaluated. The history records its author and reason.
-type cause struct {
-	Lane    lane
-	Author  string
-	Reason  string
-	isDrift bool
-}
-
-// A round evaluates some rows in one snapshot, commits the ledger, and delivers some dirty records.
-type round struct {
-	*term
-	tx       pgx.Tx
-	settings string // those that apply in tx
-	// The snapshot has the transactions before nextXID that are not running.
-	nextXID int64
-	running []int64
-	now     planner.Expiry
-
-	markers []*marker
-	visits  map[uuid.UUID]*visit
-	scanned map[string]*scan
-	// skipped are the sources that could not be read.
-	skipped map[string]bool
-	// observed is what the audit has found in remit.
-	observed map[record]mapping.Value
-	// changed, dirty and created are the outcome: rows, records, and the roles and groups among these that are new.
-	changed []*visit
-	dirty   []*item
-	created []uuid.UUID
-
-	// isBulk means that the next round probably has more to do. hasBacklog means that the snapshot may have more markers.
-	isBulk, isLoad, hasBacklog, mayRepair bool
-	// isBrief means that it takes only small transactions.
-	isBrief bool
-}
-
-// A visit is the evaluation of one row.
-type visit struct {
-	cause
-	origin        uuid.UUID
-	source, key   string
-	markers       []*marker
-	resend        bool
-	row           *mapping.Row // nil if it does not exist
-	before, after map[uuid.UUID]entry
-}
-
-func (v *visit) mark(m *marker) {
-	if v.markers, v.resend = append(v.markers, m), v.resend || m.Resend; m.Lane <= v.Lane && !m.Resend {
-		v.cause = m.cause
-	}
-}
-
-func (t *term) newRound(hasMarkers bool) *round {
-	// Repairs give way to bulk work, but only a load stops them.
-	mayRepair := !t.isBusy && time.Now().After(t.rested) || t.delivered == 0 && time.Since(t.rested) > 4*tick
-	isBrief := hasMarkers && !t.wasBrief && (t.isBusy || mayRepair && t.isRepairing())
-	return &round{
-		term: t, visits: map[uuid.UUID]*visit{}, scanned: map[string]*scan{}, skipped: map[string]bool{}, observed: map[record]mapping.Value{},
-		isBrief: isBrief, mayRepair: mayRepair && !isBrief,
-	}
-}
-
-func (r *round) visit(source, key string, why cause) *visit {
-	origin := hash(source, key)
-	if r.visits[origin] == nil {
-		r.visits[origin] = &visit{cause: why, origin: origin, source: source, key: key}
-	}
-	return r.visits[origin]
-}
-
-func inOrder(ctx context.Context, steps ...func(context.Context) error) error {
-	for _, step := range steps {
-		if err := step(ctx); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (r *round) unlessBrief(step func(context.Context) error) func(context.Context) error {
-	if r.isBrief {
-		return func(context.Context) error { return nil }
-	}
-	return step
-}
-
-func (r *round) run(ctx context.Context) error {
-	return inOrder(ctx, r.releaseLoad, r.unlessBrief(r.continueAudit), r.compute, r.commit, r.deliver)
-}
-
-func (r *round) compute(ctx context.Context) error {
-	r.settings = r.ownSettings()
-	return r.snapshot(ctx, r.settings, func(tx pgx.Tx) error {
-		r.tx = tx
-		return r.explain(inOrder(ctx,
-			r.takeSmall, r.unlessBrief(r.takeLarge), r.followMarkers, r.unlessBrief(r.continueScans), r.evaluate, r.compareRows, r.compareRecords))
-	})
-}
-
-func (r *round) ownSettings() string {
-	return "SET LOCAL lock_timeout TO DEFAULT;" + r.Database.settings
-}
-
-func (r *round) use(ctx context.Context, settings string) (err error) {
-	if r.settings != settings {
-		r.settings = settings
-		_, err = r.tx.Exec(ctx, settings)
-	}
-	return err
-}
-
-// read queries the relay's own tables in the snapshot.
-func (r *round) read(ctx context.Context, read func(pgx.Rows) error, sql string, args ...any) error {
-	if err := r.use(ctx, r.ownSettings()); err != nil {
+// step runs a round, if one is due.
+func (t *term) step(ctx context.Context) error {
+	now := time.Now()
+	hasMarkers, err := t.config.Database.HasMarkers(ctx, t.backlog)
+	if err != nil {
 		return err
 	}
-	return execute(ctx, r.tx.Conn(), nil, nil, read, sql, args)
-}
-
-// readSource queries the application's tables. If one is locked or broken, it suspends the source, and the round continues without it.
-func (r *round) readSource(ctx context.Context, name string, read func(*source) error) error {
-	s, began := r.sources[name], time.Now()
-	if s == nil || r.skipped[name] || s.isSuspended() {
-		r.skipped[name] = s != nil
+	round := t.pacer.Next(now, schedule.Demand{HasMarkers: hasMarkers, IsRepairing: t.progress.IsRepairing()})
+	if round == nil {
 		return nil
 	}
-	if err := r.use(ctx, mapping.Settings+"; SET LOCAL lock_timeout = '10ms'; SET LOCAL statement_timeout = '20s'"); err != nil {
+	ctx, cancel := context.WithTimeout(ctx, store.QueryTimeout)
+	defer cancel()
+	if err := t.runRound(ctx, round); err != nil {
 		return err
 	}
-	err := read(s)
-	if err == nil || r.tx.Conn().IsClosed() {
+	t.pacer.Finish(round, time.Now(), t.progress.IsRepairing())
+	if round.Kind == schedule.Brief {
+		return nil
+	}
+	t.log.loadProgress(round)
+	return t.checkCursor(ctx, now)
+}
+
+// runRound evaluates some rows in one snapshot, commits the ledger with the dirty records, and only then delivers some of these.
+func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
+	if err := t.releaseLoad(ctx); err != nil {
 		return err
 	}
-	if r.skipped[name], s.suspendedUntil = true, time.Now().Add(tick/5+5*time.Since(began)); code(err) != lockTimeout { // a long lock shows as lag
-		r.complain(name, err)
+	t.progress.StartRepairIfDue(round, t.sources, t.config.RepairInterval)
+	observed, err := t.auditor.nextPage(ctx, round, t.progress.AuditPriority(round, t.sources))
+	if err != nil {
+		return err
+	}
+	var outcome *store.Outcome
+	var seen view
+	err = t.config.Database.InSnapshot(ctx, func(snapshot *store.Snapshot) (err error) {
+		seen = view{visibility: snapshot.Visibility, now: snapshot.Now}
+		outcome, err = newEvaluation(t, round, snapshot).run(ctx, observed)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	t.auditor.finishIfDone()
+	if err := t.commit(ctx, outcome); err != nil {
+		return err
+	}
+	records, err := t.deliverer.deliver(ctx, round, seen)
+	if err != nil || len(records) == 0 {
+		return err
+	}
+	return t.acknowledge(ctx, records)
+}
+
+// A view is what a round's delivery must know of its snapshot.
+type view struct {
+	visibility schedule.Visibility
+	now        planner.Expiry
+}
+
+func (t *term) releaseLoad(ctx context.Context) error {
+	if !t.progress.MustCountDeletions() {
+		return nil
+	}
+	deletions, err := t.config.Database.CountLoadDeletions(ctx)
+	if err != nil {
+		return err
+	}
+	t.progress.ReleaseLoad(deletions, t.config.MaxDeletions)
+	if t.progress.AwaitsConfirmation() {
+		t.config.Logger.Error(loadProblem(deletions))
 	}
 	return nil
 }
 
-func (r *round) evaluate(ctx context.Context) error {
-	keys, visits := map[string][]string{}, map[string][]*visit{}
-	for name := range r.scanned { // even an empty table must be readable
-		keys[name] = nil
-	}
-	for _, v := range r.visits {
-		keys[v.source], visits[v.source] = append(keys[v.source], v.key), append(visits[v.source], v)
-	}
-	for name, keys := range keys {
-		var rows map[string]*mapping.Row
-		n := len(keys)
-		err := r.readSource(ctx, name, func(s *source) (err error) {
-			if rows, n, err = s.Evaluate(ctx, r.tx, keys); err == nil {
-				delete(r.state.Problems, name)
-				if s.page = min(2*s.page, maxBudget); n < len(keys) {
-					s.page, r.isBulk = n, true
-				}
-			}
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		if r.skipped[name] {
-			n = 0
-		}
-		if n < len(keys) || r.skipped[name] {
-			delete(r.scanned, name)
-		}
-		for i, v := range visits[name] {
-			if i < n {
-				v.row = rows[v.key]
-			} else {
-				r.postpone(v)
-			}
-		}
-	}
-	return nil
-}
-
-// postpone leaves a row to a later round.
-func (r *round) postpone(v *visit) {
-	delete(r.visits, v.origin)
-	for _, m := range v.markers {
-		m.Queue, m.expands = r.sources[v.source].queue, m.Lookup != ""
-	}
-}
-
-// commit writes the outcome atomically. It fails if the catalog has changed, because the snapshot may then have seen a table as empty that
-// was truncated or rewritten later.
-func (r *round) commit(ctx context.Context) error {
-	s, w := r.state, new(statement)
-	r.settleMarkers()
-	r.settleScans()
-	r.settleAudit()
-	r.noteHold()
-	w.add(`UPDATE mapping_state SET round = round + 1, progress = ? WHERE term = ? AND round = ? AND cursor = ?
-		AND (SELECT mapping_fingerprint()) = ?::jsonb AND`+durably, asJSON(s.progress), s.term, s.round, s.cursor, asJSON(s.Fingerprint))
-	r.writeMarkers(w)
-	r.writeLedger(w)
-	r.writeDirty(w)
-	if err := r.write(ctx, w); err != nil {
+func (t *term) commit(ctx context.Context, outcome *store.Outcome) error {
+	now := time.Now()
+	t.progress.Floor = t.backlog.Floor()
+	t.progress.Open = t.backlog.Open()
+	t.progress.UpdateHeldSince(now)
+	outcome.Progress = t.progress
+	outcome.Retries = t.pacer.TakeRetries(now)
+	if err := t.writer.Commit(ctx, outcome); err != nil {
 		return err
 	}
-	s.round++
-	r.report()
+	t.log.badRows(outcome.Changed)
+	drift := t.log.drift(outcome.Dirty)
+	t.config.OnDrift(drift)
 	return nil
 }
 
-// maxLogged bounds the examples that a round logs of each problem.
-const maxLogged = 3
+// acknowledge stores what the delivery has left of its records.
+func (t *term) acknowledge(ctx context.Context, records []*ledger.Dirty) error {
+	var delivered, left []*ledger.Dirty
+	for _, d := range records {
+		if d.Pending.IsZero() {
+			delivered = append(delivered, d)
+		} else {
+			d.Tenant, _ = ledger.TenantsOf(t.mapping, d.Record) // it may have become dirty under a mapping with other tenants
+			left = append(left, d)
+		}
+	}
+	t.auditor.noteDelivered(records)
+	t.log.countLoaded(delivered)
+	t.config.OnDelivered(len(delivered))
+	return t.writer.Acknowledge(ctx, t.sender.Cursor(), delivered, left)
+}
 
-// report logs the new bad rows, and the drift.
-func (r *round) report() {
-	bad, drift := 0, 0
-	for _, v := range r.changed {
-		if e := v.after[v.origin]; e.Error != "" && e != v.before[v.origin] {
-			if bad++; bad <= maxLogged {
-				r.Logger.Error("a bad row gives no access until it is corrected", "table", v.source, "key", v.key, "error", e.Error)
-			}
-		}
+// checkCursor lets a relay with nothing to send notice a restore of remit.
+func (t *term) checkCursor(ctx context.Context, now time.Time) error {
+	switch idle := now.Sub(t.sender.SentAt()); {
+	case idle >= maxIdle:
+		return t.fence(ctx)
+	case idle >= schedule.Tick && !t.pacer.IsBusy():
+		return t.sender.Verify(ctx)
+	default:
+		return nil
 	}
-	for _, it := range r.dirty {
-		if it.isDrift {
-			if drift++; drift <= maxLogged {
-				r.Logger.Warn("repairing a record that differs from the tables", "record", it.Record.String(), "found_by", it.Reason)
-			}
-		}
-	}
-	r.OnDrift(drift)
 }

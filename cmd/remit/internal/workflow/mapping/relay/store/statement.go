@@ -1,10 +1,11 @@
-package relay
+package store
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
 )
 
 // A statement writes to several tables, if its first part has updated the state. Parts without rows are left out, which saves planning them.
@@ -34,15 +35,12 @@ func (s *statement) add(sql string, args ...any) {
 	}
 }
 
-// errStale means that the state, the catalog or remit's cursor has changed since a term began.
-var errStale = errors.New("another process has changed the mapping's state: try again")
-
-// write fails with errStale unless the first part has updated the state.
+// write fails with fencing.ErrStale unless the first part has updated the state.
 func (d *Database) write(ctx context.Context, s *statement) error {
 	updated := 0
 	err := d.query(ctx, into(&updated), s.sql+" TABLE state", s.args...)
 	if err == nil && updated == 0 {
-		return errStale
+		return fencing.ErrStale
 	}
 	return err
 }

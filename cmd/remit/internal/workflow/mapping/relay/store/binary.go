@@ -1,4 +1,4 @@
-package relay
+package store
 
 import (
 	"cmp"
@@ -91,4 +91,7 @@ func ids[R any](rows []R, value func(R) uuid.UUID) column {
 	})
 }
 
-func array(all []uuid.UUID) column { return ids(all, func(id uuid.UUID) uuid.UUID { return id }) }
+func uuids(all []uuid.UUID) column { return ids(all, func(id uuid.UUID) uuid.UUID { return id }) }
+
+// bigints is empty for nil, which as a plain argument would be NULL.
+func bigints(all []int64) column { return numbers(all, func(n int64) int64 { return n }) }

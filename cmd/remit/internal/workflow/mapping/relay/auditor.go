@@ -1,0 +1,136 @@
+package relay
+
+import (
+	"context"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
+)
+
+// auditPage is how many records a round audits at most.
+const auditPage = 1000
+
+// An auditor feeds the pages of a ledger.Audit. That is only in memory, so it starts over in each term.
+type auditor struct {
+	db       *store.Database
+	project  *remote.Project
+	sender   *remote.Sender
+	mapping  *mapping.Mapping
+	progress *schedule.Progress
+	log      *reporter
+
+	// audit is nil between two audits. The other two fields are its positions.
+	audit       *ledger.Audit
+	exportAfter string
+	ledgerAfter uuid.UUID
+}
+
+func newAuditor(t *term) *auditor {
+	return &auditor{db: t.config.Database, project: t.config.Project, sender: t.sender, mapping: t.mapping, progress: t.progress, log: t.log}
+}
+
+// nextPage returns what remit stores of some records, for the round to compare with the ledger.
+func (a *auditor) nextPage(ctx context.Context, round *schedule.Round, priority schedule.AuditPriority) (observed ledger.Observed, err error) {
+	if priority == schedule.NoAudit {
+		return nil, nil
+	}
+	if a.audit == nil {
+		a.audit = ledger.NewAudit(a.mapping, a.progress.AuditScope())
+		a.exportAfter = ""
+		a.ledgerAfter = uuid.Nil
+	}
+	limit := auditPage
+	if priority == schedule.RoutineAudit {
+		limit = min(limit, round.Budget)
+	}
+	switch a.audit.Stage {
+	case ledger.ReadExport:
+		observed, err = a.readExport(ctx, limit)
+	case ledger.CompareDeferred:
+		observed = a.audit.ObserveDeferred(schedule.MinBudget)
+	case ledger.FindMissing:
+		observed, err = a.readLedger(ctx, limit)
+	}
+	if err != nil { // which must not delay deliveries
+		a.log.auditFailed(err)
+		a.audit = nil
+		return nil, nil
+	}
+	a.log.clearProblem(schedule.AuditProblem)
+	if priority == schedule.UrgentAudit {
+		round.NoteMore()
+	}
+	return observed, nil
+}
+
+func (a *auditor) readExport(ctx context.Context, limit int) (ledger.Observed, error) {
+	entries, next, err := a.project.ReadPage(ctx, a.exportAfter, limit)
+	if err != nil {
+		return nil, err
+	}
+	a.exportAfter = next
+	return a.audit.ObserveExport(entries, next == ""), nil
+}
+
+func (a *auditor) readLedger(ctx context.Context, limit int) (ledger.Observed, error) {
+	page, err := a.db.ReadLedger(ctx, a.ledgerAfter, limit)
+	if err != nil {
+		return nil, err
+	}
+	a.ledgerAfter = page.LastID
+	return a.audit.ObserveLedger(page.Records, page.IsLast), nil
+}
+
+// addFindings sets the finding of each observed record that needs a correction.
+func (a *auditor) addFindings(ctx context.Context, snapshot *store.Snapshot, observed ledger.Observed, tallies ledger.Tallies) error {
+	var differing []uuid.UUID
+	for id, o := range observed {
+		if o.Stored != tallies[id].After {
+			differing = append(differing, id)
+		}
+	}
+	if len(differing) == 0 {
+		return nil
+	}
+	isDirty, err := snapshot.WhichAreDirty(ctx, differing)
+	if err != nil {
+		return err
+	}
+	for _, id := range differing {
+		tally := tallies[id]
+		m := ledger.Mismatch{Record: tally.Record, Stored: observed[id].Stored, Desired: tally.After, IsDirty: isDirty[id]}
+		if m.IsSurplusRestriction() {
+			claimant, err := a.project.Claimant(ctx, m.Record.Record, a.sender.Cursor().Token)
+			if err != nil {
+				return err
+			}
+			m.IsClaimed = claimant == fencing.CursorName(a.mapping.Name)
+		}
+		tally.Finding = a.audit.Assess(m, snapshot.Now, a.progress.Load != nil)
+	}
+	return nil
+}
+
+// finishIfDone follows addFindings, so that one commit has both the last findings and the end of the audit.
+func (a *auditor) finishIfDone() {
+	if a.audit != nil && a.audit.Stage == ledger.AuditDone {
+		a.progress.FinishAudit(time.Now())
+		a.audit = nil
+	}
+}
+
+func (a *auditor) noteDelivered(records []*ledger.Dirty) {
+	if a.audit == nil {
+		return
+	}
+	for _, d := range records {
+		a.audit.NoteDelivered(d.ID)
+	}
+}

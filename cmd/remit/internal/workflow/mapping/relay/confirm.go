@@ -1,0 +1,48 @@
+package relay
+
+import (
+	"context"
+	"errors"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
+)
+
+// Confirm lets the relays continue with a database that has diverged, or with a load that exceeds their limit. review shows why they wait
+// and what would change, and fails unless the operator agrees. It is not called if nothing waits.
+func Confirm(ctx context.Context, db *store.Database, project *remote.Project, review func(why string, p *Preview) error) error {
+	state, err := db.ReadState(ctx)
+	if err != nil {
+		return err
+	}
+	cursor, err := verifyPairing(ctx, db, project, state)
+	divergence, hasDiverged := errors.AsType[*fencing.Divergence](err)
+	var why string
+	switch {
+	case hasDiverged:
+		why = divergence.Why
+	case err != nil:
+		return err
+	case state.Progress.AwaitsConfirmation():
+		why = "the load exceeds --max-deletions"
+	default:
+		return nil
+	}
+	m, err := mapping.New(&state.File)
+	if err != nil {
+		return err
+	}
+	preview, err := NewPreview(ctx, db, project, m)
+	if err != nil {
+		return err
+	}
+	if err := review(why, preview); err != nil {
+		return err
+	}
+	if hasDiverged {
+		return db.StartOver(ctx, state, cursor, state.Progress.AfterConfirmation(project.Name, int64(preview.Deletions)))
+	}
+	return db.ConfirmLoad(ctx, state)
+}

@@ -1,0 +1,199 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
+)
+
+// An evaluation is the part of a round that runs in its snapshot. It selects rows, evaluates them, and compares them with the ledger.
+type evaluation struct {
+	round    *schedule.Round
+	snapshot *store.Snapshot
+	mapping  *mapping.Mapping
+	progress *schedule.Progress
+	backlog  *schedule.Backlog
+	sources  schedule.Sources
+	auditor  *auditor
+	log      *reporter
+
+	// markers are those that it has taken.
+	markers []*schedule.Marker
+	// rows are the selected ones, by ID. markersOf has the markers that stand for each, and results has what those that exist yield.
+	rows      map[uuid.UUID]*ledger.Row
+	markersOf map[*ledger.Row][]*schedule.Marker
+	results   map[*ledger.Row]*mapping.Row
+	// nextScans are where the scans continue, by source, if their selected rows can all be evaluated.
+	nextScans map[string]*schedule.Scan
+}
+
+func newEvaluation(t *term, round *schedule.Round, snapshot *store.Snapshot) *evaluation {
+	return &evaluation{
+		round:     round,
+		snapshot:  snapshot,
+		mapping:   t.mapping,
+		progress:  t.progress,
+		backlog:   t.backlog,
+		sources:   t.sources,
+		auditor:   t.auditor,
+		log:       t.log,
+		rows:      map[uuid.UUID]*ledger.Row{},
+		markersOf: map[*ledger.Row][]*schedule.Marker{},
+		results:   map[*ledger.Row]*mapping.Row{},
+		nextScans: map[string]*schedule.Scan{},
+	}
+}
+
+// run also advances the backlog and the scans, so the round must commit its outcome or end the term.
+func (e *evaluation) run(ctx context.Context, observed ledger.Observed) (*store.Outcome, error) {
+	if err := e.selectRows(ctx); err != nil {
+		return nil, err
+	}
+	if err := e.evaluateRows(ctx); err != nil {
+		return nil, err
+	}
+	e.progress.AdvanceScans(e.nextScans)
+	changed, err := e.changedRows(ctx)
+	if err != nil {
+		return nil, err
+	}
+	tallies := ledger.NewTallies(changed, observed)
+	if err := e.snapshot.AddUnchanged(ctx, tallies, changed); err != nil {
+		return nil, err
+	}
+	if err := e.auditor.addFindings(ctx, e.snapshot, observed, tallies); err != nil {
+		return nil, err
+	}
+	outcome := &store.Outcome{
+		Markers:        e.markers,
+		Changed:        changed,
+		Dirty:          tallies.Dirty(e.mapping),
+		NewDefinitions: tallies.NewDefinitions(),
+		UrgentRows:     e.urgentRows(),
+	}
+	if len(outcome.NewDefinitions) > 0 {
+		e.backlog.Queue(schedule.ResendQueue)
+		e.round.NoteMore()
+	}
+	return outcome, nil
+}
+
+// evaluateRows postpones the rows that it cannot evaluate.
+func (e *evaluation) evaluateRows(ctx context.Context) error {
+	bySource := map[string][]*ledger.Row{}
+	for name := range e.nextScans { // a scan ends only if its source is readable, even if that is empty
+		bySource[name] = nil
+	}
+	for _, row := range e.rows {
+		bySource[row.Source] = append(bySource[row.Source], row)
+	}
+	for name, rows := range bySource {
+		source := e.sources[name]
+		if source == nil { // the mapping no longer has it, so its rows yield nothing
+			continue
+		}
+		evaluated, err := e.evaluateSource(ctx, source, rows)
+		if err != nil {
+			return err
+		}
+		if evaluated < len(rows) || e.isSuspended(name) {
+			delete(e.nextScans, name)
+			e.postpone(rows[evaluated:], source.Queue)
+		}
+	}
+	return nil
+}
+
+// evaluateSource evaluates the first of some rows, and returns how many.
+func (e *evaluation) evaluateSource(ctx context.Context, source *schedule.Source, rows []*ledger.Row) (int, error) {
+	if e.isSuspended(source.Table.Name) {
+		return 0, nil
+	}
+	keys := make([]string, len(rows))
+	for i, row := range rows {
+		keys[i] = row.Key
+	}
+	began := time.Now()
+	results, evaluated, err := e.snapshot.Evaluate(ctx, source.Bound, keys)
+	if err != nil {
+		return 0, e.suspendOrFail(source, err, time.Since(began))
+	}
+	e.log.clearProblem(source.Table.Name)
+	source.NoteEvaluated(evaluated, len(rows))
+	if evaluated < len(rows) {
+		e.round.NoteMore()
+	}
+	for _, row := range rows[:evaluated] {
+		e.results[row] = results[row.Key]
+	}
+	return evaluated, nil
+}
+
+// isSuspended uses the start of the round, so that a suspension never ends within it.
+func (e *evaluation) isSuspended(source string) bool {
+	return e.sources.IsSuspended(source, e.round.Began)
+}
+
+// suspendOrFail lets the round continue without a source that is locked or broken. It returns any other error.
+func (e *evaluation) suspendOrFail(source *schedule.Source, err error, took time.Duration) error {
+	failure, isOfSource := errors.AsType[*store.SourceError](err)
+	if !isOfSource {
+		return err
+	}
+	source.Suspend(time.Now(), took)
+	if !failure.IsLocked() { // a long lock shows as lag
+		e.log.sourceFailed(source.Table.Name, failure)
+	}
+	return nil
+}
+
+// postpone leaves some rows to a later round.
+func (e *evaluation) postpone(rows []*ledger.Row, queue int64) {
+	for _, row := range rows {
+		delete(e.rows, row.ID)
+		for _, m := range e.markersOf[row] {
+			e.backlog.Postpone(m, queue)
+		}
+	}
+}
+
+// changedRows returns the rows that yield something else than the ledger says.
+func (e *evaluation) changedRows(ctx context.Context) (changed []*ledger.Row, err error) {
+	if err := e.snapshot.ReadEntries(ctx, e.rows); err != nil {
+		return nil, err
+	}
+	mayHaveOtherCause := e.round.HasMore() || e.backlog.HasMarkersIn(e.snapshot.Visibility)
+	for _, row := range e.rows {
+		if result := e.results[row]; result != nil {
+			row.SetResult(e.mapping, result, e.sources[row.Source].Bound.HasTenant())
+		}
+		if mayHaveOtherCause { // a sweep can reach a row before its marker does
+			row.Cause.IsDrift = false
+		}
+		if row.HasChanged() {
+			changed = append(changed, row)
+		}
+	}
+	return changed, nil
+}
+
+// urgentRows returns the rows that the application has changed during a load. Their revocations must not wait for that, even if it has
+// already moved them from the ledger to its own lane.
+func (e *evaluation) urgentRows() (ids []uuid.UUID) {
+	if e.progress.Load == nil {
+		return nil
+	}
+	for id, row := range e.rows {
+		if len(e.markersOf[row]) > 0 && !row.Resend {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}

@@ -1,0 +1,149 @@
+package store
+
+import (
+	"context"
+
+	"github.com/google/uuid"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/delivery"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
+)
+
+// In mapping_dirty, the column narrow is Pending.Revokes, and widen is Pending.Adds.
+
+func idsOf(all []*ledger.Dirty) column {
+	return ids(all, func(d *ledger.Dirty) uuid.UUID { return d.ID })
+}
+
+// ReadDirty returns the next records of a queue, from each lane, within some ranges of tenants.
+func (d *Database) ReadDirty(ctx context.Context, q *delivery.Queue, limits delivery.Limits, tenants []delivery.Range) (all []*ledger.Dirty, err error) {
+	var starts [len(limits)]string
+	starts[ledger.BulkLane] = q.NextTenant
+	var r ledger.Dirty
+	read := each(func() { all = append(all, new(r)) },
+		&r.ID, &r.Record, &r.Value.Until, &r.Value.Content, &r.Cause.Lane, &r.Cause.Note.Author, &r.Cause.Note.Reason,
+		&r.Pending.Revokes, &r.Pending.Adds, &r.Tenant, &r.Parent, &r.Attempts)
+	err = d.query(ctx, read, `
+		SELECT id, record, until, content, lane, author, reason, narrow, widen, tenant, coalesce(parent, ''), attempts
+		FROM unnest($2::int[], $3::text[]) WITH ORDINALITY lanes (most, start, number), LATERAL (
+			SELECT d.*
+			FROM unnest($4::text[], $5::text[]) ranges (low, high), LATERAL (
+				SELECT * FROM mapping_dirty
+				WHERE narrow = $1 AND lane = number - 1 AND tenant >= low AND tenant >= start AND tenant < high
+				ORDER BY tenant, rank
+				LIMIT most) d
+			LIMIT most) d`,
+		q.Revokes, limits[:], starts[:],
+		texts(tenants, func(r delivery.Range) string { return r.From }),
+		texts(tenants, func(r delivery.Range) string { return r.Before }))
+	return all, err
+}
+
+// WhichAreDirty returns those of some records that are dirty.
+func (s *Snapshot) WhichAreDirty(ctx context.Context, records []uuid.UUID) (map[uuid.UUID]bool, error) {
+	var id uuid.UUID
+	all := map[uuid.UUID]bool{}
+	err := s.query(ctx, each(func() { all[id] = true }, &id), `SELECT id FROM mapping_dirty WHERE id = ANY ($1::uuid[])`, uuids(records))
+	return all, err
+}
+
+// CountLoadDeletions returns how many records a load would delete or narrow.
+func (d *Database) CountLoadDeletions(ctx context.Context) (n int64, err error) {
+	err = d.query(ctx, into(&n), `SELECT count(*) FROM mapping_dirty WHERE lane = $1 AND deletes`, ledger.LoadLane)
+	return n, err
+}
+
+// upsertDirty merges a record with its earlier, undelivered change. An audit does that only if it has found something new, so that it does
+// not reset the attempts of a rejected record.
+func (s *statement) upsertDirty(all []*ledger.Dirty, round int64) {
+	if len(all) == 0 {
+		return
+	}
+	s.add(`INSERT INTO mapping_dirty AS d
+			(id, record, until, content, narrow, widen, graded, deletes, lane, rank, origin, author, reason, tenant, parent, round)
+		SELECT unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?),
+			unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), nullif(unnest(?), ''), ?
+		WHERE`+guarded+`
+		ON CONFLICT (id) DO UPDATE SET
+			narrow = excluded.narrow OR excluded.graded AND d.narrow,
+			widen = excluded.widen OR excluded.graded AND d.widen,
+			lane = least(d.lane, excluded.lane),
+			origin = coalesce(excluded.origin, d.origin),
+			attempts = 0,
+			error = NULL,
+			until = excluded.until, content = excluded.content, graded = excluded.graded, deletes = excluded.deletes, rank = excluded.rank,
+			author = excluded.author, reason = excluded.reason, tenant = excluded.tenant, parent = excluded.parent,
+			created_at = excluded.created_at
+		WHERE excluded.origin IS NOT NULL
+			OR excluded.deletes > d.deletes OR excluded.narrow > d.narrow OR excluded.widen > d.widen`,
+		idsOf(all),
+		texts(all, func(d *ledger.Dirty) string { return d.Record.Text() }),
+		numbers(all, func(d *ledger.Dirty) int64 { return int64(d.Value.Until) }),
+		texts(all, func(d *ledger.Dirty) string { return d.Value.Content }),
+		flags(all, func(d *ledger.Dirty) bool { return d.Pending.Revokes }),
+		flags(all, func(d *ledger.Dirty) bool { return d.Pending.Adds }),
+		flags(all, (*ledger.Dirty).IsGraded),
+		flags(all, func(d *ledger.Dirty) bool { return d.IsDeletion }),
+		numbers(all, func(d *ledger.Dirty) int64 { return int64(d.Cause.Lane) }),
+		numbers(all, func(d *ledger.Dirty) int64 { return int64(d.Rank()) }),
+		ids(all, func(d *ledger.Dirty) uuid.UUID { return d.Origin }),
+		texts(all, func(d *ledger.Dirty) string { return d.Cause.Note.Author }),
+		texts(all, func(d *ledger.Dirty) string { return d.Cause.Note.Reason }),
+		texts(all, func(d *ledger.Dirty) string { return d.Tenant }),
+		texts(all, func(d *ledger.Dirty) string { return d.Parent }),
+		round)
+}
+
+// notUpserted leaves out the records of upsertDirty, because one statement must not change a row twice.
+const notUpserted = ` id NOT IN (SELECT unnest(?::uuid[])) `
+
+func (s *statement) expediteRevocations(rows []uuid.UUID, upserted []*ledger.Dirty) {
+	if len(rows) == 0 {
+		return
+	}
+	s.add(`UPDATE mapping_dirty
+		SET lane = ?
+		WHERE lane = ? AND narrow AND origin = ANY (?::uuid[]) AND`+notUpserted+`AND`+guarded,
+		ledger.SmallLane, ledger.LoadLane, uuids(rows), idsOf(upserted))
+}
+
+func (s *statement) retryRejected(limit int, upserted []*ledger.Dirty) {
+	if limit == 0 {
+		return
+	}
+	s.add(`UPDATE mapping_dirty
+		SET lane = ?
+		WHERE ctid = ANY (ARRAY(
+			SELECT ctid FROM mapping_dirty
+			WHERE lane = ? AND retry_at <= now()
+			ORDER BY retry_at
+			LIMIT ?
+		)) AND`+notUpserted+`AND`+guarded, ledger.BulkLane, ledger.RejectedLane, limit, idsOf(upserted))
+}
+
+func (s *statement) deleteDirty(all []*ledger.Dirty) {
+	if len(all) > 0 {
+		s.add(`DELETE FROM mapping_dirty WHERE id = ANY (?::uuid[]) AND`+guarded, idsOf(all))
+	}
+}
+
+// updateDirty stores what is left of some records. The pause before a retry grows to five seconds.
+func (s *statement) updateDirty(all []*ledger.Dirty) {
+	if len(all) == 0 {
+		return
+	}
+	s.add(`UPDATE mapping_dirty d
+		SET narrow = n.narrow, widen = n.widen, lane = n.lane, tenant = n.tenant, attempts = n.attempts,
+			error = coalesce(nullif(n.error, ''), d.error),
+			retry_at = now() + least(n.attempts - 1, 10) * interval '500 ms'
+		FROM (SELECT unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?))
+			n (id, narrow, widen, lane, tenant, attempts, error)
+		WHERE d.id = n.id AND`+guarded,
+		idsOf(all),
+		flags(all, func(d *ledger.Dirty) bool { return d.Pending.Revokes }),
+		flags(all, func(d *ledger.Dirty) bool { return d.Pending.Adds }),
+		numbers(all, func(d *ledger.Dirty) int64 { return int64(d.Cause.Lane) }),
+		texts(all, func(d *ledger.Dirty) string { return d.Tenant }),
+		numbers(all, func(d *ledger.Dirty) int64 { return int64(d.Attempts) }),
+		texts(all, func(d *ledger.Dirty) string { return d.Error }))
+}

@@ -1,0 +1,105 @@
+package store
+
+import (
+	"context"
+	"slices"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
+)
+
+// HasMarkers reports whether a transaction has committed that no round has looked at.
+func (d *Database) HasMarkers(ctx context.Context, b *schedule.Backlog) (found bool, err error) {
+	// Testing only whether an unread transaction has finished avoids reading the markers of a large one that is still running.
+	err = d.query(ctx, into(&found), `
+		SELECT (SELECT xid FROM mapping_markers WHERE xid >= $1 ORDER BY xid, id LIMIT 1) IS NOT NULL
+			OR EXISTS (SELECT FROM unnest($2::bigint[]) xid WHERE pg_visible_in_snapshot(xid::text::xid8, pg_current_snapshot()))`,
+		b.Floor(), bigints(b.Unread()))
+	return found, err
+}
+
+// selectMarkers reads the first $1 markers of each transaction in wanted, and $2 in all.
+const selectMarkers = `
+	SELECT m.xid, id, source, lookup, key, resend, revokes, coalesce(author, ''), coalesce(reason, '')
+	FROM wanted, LATERAL (SELECT * FROM mapping_markers WHERE xid = wanted.xid ORDER BY xid, id LIMIT $1) m
+	LIMIT $2`
+
+func collectMarkers(all *[]*schedule.Marker) func(pgx.Rows) error {
+	var m schedule.Marker
+	var author, why string
+	return each(func() {
+		m.Cause.Note = ledger.NewNote(author, why)
+		*all = append(*all, new(m))
+	}, &m.XID, &m.ID, &m.Source, &m.Lookup, &m.Key, &m.Resend, &m.MayRevoke, &author, &why)
+}
+
+// NewMarkers returns what Backlog.TakeSmall needs.
+func (s *Snapshot) NewMarkers(ctx context.Context, b *schedule.Backlog) (all []*schedule.Marker, err error) {
+	err = s.query(ctx, collectMarkers(&all), `
+		WITH RECURSIVE later (xid) AS (
+			SELECT $4::bigint - 1
+			UNION ALL
+			SELECT m.xid
+			FROM later, LATERAL (SELECT xid FROM mapping_markers WHERE xid > later.xid AND xid < $5 ORDER BY xid, id LIMIT 1) m
+		), wanted (xid) AS (
+			SELECT unnest($3::bigint[])
+			UNION ALL
+			SELECT xid FROM later WHERE xid >= $4
+		)`+selectMarkers,
+		schedule.SmallMarkers+1, schedule.RoundMarkers, bigints(b.Finished(s.Visibility)), b.Floor(), s.Visibility.NextXID)
+	return all, err
+}
+
+// MarkersOf returns what Backlog.TakeShare needs.
+func (s *Snapshot) MarkersOf(ctx context.Context, share schedule.Share) (all []*schedule.Marker, err error) {
+	err = s.query(ctx, collectMarkers(&all), `WITH wanted (xid) AS (SELECT unnest($3::bigint[]))`+selectMarkers,
+		share.Each, schedule.RoundMarkers, bigints(share.XIDs))
+	return all, err
+}
+
+// settleMarkers gives each marker its fate.
+func (s *statement) settleMarkers(markers []*schedule.Marker) {
+	byFate := map[schedule.Fate][]*schedule.Marker{}
+	for _, m := range markers {
+		byFate[m.Fate] = append(byFate[m.Fate], m)
+	}
+	xid := func(m *schedule.Marker) int64 { return m.XID }
+	id := func(m *schedule.Marker) int64 { return m.ID }
+	queue := func(m *schedule.Marker) int64 { return m.Queue }
+	if all := slices.Concat(byFate[schedule.Deleted], byFate[schedule.Expanded]); len(all) > 0 {
+		s.add(`DELETE FROM mapping_markers
+			WHERE ctid = ANY (ARRAY(
+				SELECT (SELECT ctid FROM mapping_markers m WHERE m.xid = n.xid AND m.id = n.id)
+				FROM unnest(?, ?) n (xid, id)
+			)) AND`+guarded, numbers(all, xid), numbers(all, id))
+	}
+	if all := byFate[schedule.Moved]; len(all) > 0 {
+		s.add(`UPDATE mapping_markers m
+			SET xid = n.queue
+			FROM unnest(?, ?, ?) n (xid, id, queue)
+			WHERE m.xid = n.xid AND m.id = n.id AND`+guarded, numbers(all, xid), numbers(all, id), numbers(all, queue))
+	}
+	if all := byFate[schedule.Expanded]; len(all) > 0 {
+		s.add(`INSERT INTO mapping_markers (xid, created_at, revokes, source, key, tenant, author, reason)
+			SELECT n.queue, m.created_at, m.revokes, l.source, l.key, coalesce(nullif(m.tenant, ''), l.tenant), m.author, m.reason
+			FROM unnest(?, ?, ?, ?) n (xid, id, queue, probe),
+				mapping_markers m,
+				LATERAL (SELECT * FROM mapping_ledger WHERE id = n.probe OFFSET 0) l
+			WHERE m.xid = n.xid AND m.id = n.id AND`+guarded,
+			numbers(all, xid), numbers(all, id), numbers(all, queue), ids(all, (*schedule.Marker).ProbeID))
+	}
+}
+
+// insertResendMarkers marks the rows that need some roles or groups.
+func (s *statement) insertResendMarkers(definitions []uuid.UUID) {
+	if len(definitions) == 0 {
+		return
+	}
+	s.add(`INSERT INTO mapping_markers (xid, revokes, resend, source, key, tenant)
+		SELECT ?, false, true, source, key, tenant
+		FROM unnest(?::uuid[]) n (id), LATERAL (SELECT * FROM mapping_ledger WHERE needs @> ARRAY[n.id] OFFSET 0) l
+		WHERE`+guarded, schedule.ResendQueue, uuids(definitions))
+}

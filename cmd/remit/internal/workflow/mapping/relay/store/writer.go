@@ -1,0 +1,95 @@
+package store
+
+import (
+	"context"
+	"crypto/rand"
+
+	"github.com/google/uuid"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
+)
+
+// A Writer makes the writes of one term. Each is a compare-and-set, and fails with fencing.ErrStale once another term has begun.
+type Writer struct {
+	db     *Database
+	term   string
+	round  int64
+	cursor string // the latest that it has acknowledged
+}
+
+// BeginTerm makes a relay the leader, unless the state has changed since it was read. It stores the state's progress.
+func (d *Database) BeginTerm(ctx context.Context, s *State, relayName string) (*Writer, error) {
+	writer := &Writer{db: d, term: rand.Text(), round: s.round + 1, cursor: s.Acknowledged.Value}
+	w := new(statement)
+	w.add(`UPDATE mapping_state
+		SET term = ?, leader = ?, round = round + 1, progress = ?
+		WHERE term = ? AND round = ? AND cursor = ? AND`+durably,
+		writer.term, relayName, asJSON(s.Progress), s.term, s.round, s.Acknowledged.Value)
+	w.add(`INSERT INTO mapping_terms SELECT ?, ? WHERE`+guarded, writer.round, writer.term)
+	w.add(`INSERT INTO mapping_relays
+		SELECT ?, clock_timestamp(), '', false WHERE`+guarded+`
+		ON CONFLICT (name) DO UPDATE SET seen_at = excluded.seen_at`, relayName)
+	if err := d.write(ctx, w); err != nil {
+		return nil, err
+	}
+	return writer, nil
+}
+
+// Term returns the term's random ID.
+func (w *Writer) Term() string { return w.term }
+
+// Round returns the number of the latest committed round.
+func (w *Writer) Round() int64 { return w.round }
+
+// An Outcome is what a round commits before it sends anything.
+type Outcome struct {
+	Progress *schedule.Progress
+	// Markers are those that it has taken, each with its fate.
+	Markers []*schedule.Marker
+	// Changed are the rows whose entries in the ledger are replaced.
+	Changed []*ledger.Row
+	Dirty   []*ledger.Dirty
+	// NewDefinitions get a marker for each row that needs one of them.
+	NewDefinitions []uuid.UUID
+	// UrgentRows are those whose revocations leave the load lane.
+	UrgentRows []uuid.UUID
+	// Retries is how many due records leave the rejected lane at most.
+	Retries int
+}
+
+// Commit writes an outcome atomically. It also fails if the catalog has changed, because the snapshot may then have seen a table as empty
+// that was truncated or rewritten later.
+func (w *Writer) Commit(ctx context.Context, o *Outcome) error {
+	s := new(statement)
+	s.add(`UPDATE mapping_state
+		SET round = round + 1, progress = ?
+		WHERE term = ? AND round = ? AND cursor = ? AND (SELECT mapping_fingerprint()) = ?::jsonb AND`+durably,
+		asJSON(o.Progress), w.term, w.round, w.cursor, asJSON(o.Progress.Fingerprint))
+	s.settleMarkers(o.Markers)
+	s.insertResendMarkers(o.NewDefinitions)
+	s.deleteEntries(o.Changed)
+	s.insertEntries(o.Changed)
+	s.upsertDirty(o.Dirty, w.round+1)
+	s.expediteRevocations(o.UrgentRows, o.Dirty)
+	s.retryRejected(o.Retries, o.Dirty)
+	if err := w.db.write(ctx, s); err != nil {
+		return err
+	}
+	w.round++
+	return nil
+}
+
+// Acknowledge records remit's cursor, the records that it has, and what is left of the others. If that is lost, they are delivered again.
+func (w *Writer) Acknowledge(ctx context.Context, cursor fencing.Cursor, delivered, left []*ledger.Dirty) error {
+	s := new(statement)
+	s.add(`UPDATE mapping_state SET cursor = ?, token = ? WHERE term = ? AND round = ? AND`+lazily, cursor.Value, cursor.Token, w.term, w.round)
+	s.deleteDirty(delivered)
+	s.updateDirty(left)
+	if err := w.db.write(ctx, s); err != nil {
+		return err
+	}
+	w.cursor = cursor.Value
+	return nil
+}

@@ -1,0 +1,153 @@
+package databases
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strings"
+
+	sdk "github.com/remit-io/remit/clients/remit"
+	historyv1 "github.com/remit-io/remit/proto/history/v1"
+)
+
+const (
+	membersTable   = `CREATE TABLE members (ws int NOT NULL, id int PRIMARY KEY);`
+	membersMapping = "tenant: /ws/{ws}\ntables: {members: [grant: {to: 'user:{id}', role: viewer, on: ./root}]}\n"
+)
+
+// testEmptyTables has what pg_dump --schema-only leaves, and follows the advice of the error.
+func (s *mappingRig) testEmptyTables() {
+	const advice = "run remit sync init --mapping, and then remit sync confirm"
+	r := s.twoTenants()
+	for _, table := range []string{"mapping_state", "mapping_file"} {
+		s.rejects(`DELETE FROM remit_sync.`+table+`; SELECT remit_sync.freshness('/ws/1')`, advice)
+	}
+	s.rejects(`SELECT remit_sync.freshness(horizon => '{}')`, "invalid horizon")
+	must(s.t, r.Stop())
+	s.exec(`SET LOCAL search_path = remit_sync; TRUNCATE mapping_state, mapping_file, mapping_terms, mapping_relays, mapping_ledger`)
+	s.exec(`DELETE FROM members WHERE ws = 1`)
+	s.decides(sdk.FreshnessUnknown, s.authorizer(s.client(sdk.Config{}), 1, sdk.AuthorizerConfig{AllowStale: true}), issue{1, 1, "a"})
+	s.fails(advice, "sync status --check")
+	r = s.relay()
+	s.awaitLog(r, advice)
+	s.awaitMetrics(r, "up 0")
+	must(s.t, r.Stop())
+
+	s.install(readApplication(s.t, "workspace").mapping)
+	s.isFresh("/ws/2", "revoking")
+	s.prints("remove 1 grant", "sync confirm --yes")
+	s.relay()
+	s.has(benViews)
+}
+
+func (s *mappingRig) testTriggerWithoutAlways() {
+	r := s.twoTenants("--repair-interval 1h")
+	s.exec(`ALTER TABLE members DISABLE TRIGGER ALL; ALTER TABLE members ENABLE TRIGGER ALL;
+		ALTER TABLE shares_1 DISABLE TRIGGER ALL; ALTER TABLE shares_1 ENABLE TRIGGER ALL`)
+	const repair = "ALTER TABLE public.members ENABLE ALWAYS TRIGGER remit_sync"
+	s.awaitLog(r, repair)
+	s.awaitStatus(false, repair)
+	s.awaitMetrics(r, "mapping_blocked 2")
+	s.has(annaViews, benViews)
+
+	// Either repair also catches up with what the trigger has missed.
+	s.exec(`SET LOCAL session_replication_role = replica; DELETE FROM members WHERE ws = 1; INSERT INTO shares (ws, folder_id, user_id) VALUES (1, 5, 3)`)
+	s.exec(repair)
+	s.has(benViews)
+	s.install(readApplication(s.t, "workspace").mapping)
+	s.has(benViews, "grant user:3 /ws/1/folder/5 viewer")
+	s.awaitMetrics(r, "mapping_blocked 0")
+}
+
+func (s *mappingRig) testInvalidNotes() {
+	// The options of a connection can have bytes that no statement can.
+	notes := []string{"Dana%09Berg", "Dana%0D%0ABerg", "Dana%E2%80%8B", "%E2%80%AEDana", "%01", "Dana%FFBerg", strings.Repeat("%C3%A4", 300)}
+	s.exec(membersTable)
+	s.exec(`INSERT INTO members SELECT 1, generate_series(0, $1::int)`, len(notes)-1)
+	s.install(membersMapping)
+	s.relay("--repair-interval 1h")
+	s.awaitRounds()
+	for id, note := range notes {
+		db := open(s.t, "pgx", s.url+"&remit.on_behalf_of="+note+"&remit.reason="+note)
+		execute(s.t, db, `DELETE FROM members WHERE id = $1`, id)
+	}
+	s.has()
+	request := &historyv1.ListEventsRequest{ProjectName: s.node.Project, OnBehalfOf: `"Dana\tBerg"`}
+	page, err := historyv1.NewHistoryServiceClient(s.node).ListEvents(s.t.Context(), request)
+	must(s.t, err)
+	if len(page.Events) != 1 || page.Events[0].Reason != "Dana\tBerg" {
+		s.t.Errorf("want one event of the escaped author, got %v", page.Events)
+	}
+}
+
+func (s *mappingRig) testSecondMapping() {
+	const warning = "an authorizer covers only one mapping"
+	s.exec(membersTable)
+	if out := s.install(membersMapping); strings.Contains(out, "warning") {
+		s.t.Errorf("the first mapping has a warning: %s", out)
+	}
+	s.relay()
+	s.has()
+	second := strings.Replace(membersMapping, "./root", "./wiki", 1)
+	if out := s.prints("is valid", "sync validate --mapping-schema wiki --mapping "+s.file(second+"project: other")); strings.Contains(out, warning) {
+		s.t.Errorf("a mapping of another project has a warning: %s", out)
+	}
+	for _, command := range []string{"validate", "schema", "init"} {
+		s.prints(warning, "sync "+command+" --mapping-schema wiki --mapping "+s.file(second+"name: wiki"))
+	}
+	s.awaitLog(s.relay("--mapping-schema wiki"), warning)
+	s.awaitValue("false", `SELECT pending FROM wiki.freshness()`)
+	var status struct{ Mapping struct{ Warnings []string } }
+	must(s.t, json.Unmarshal([]byte(s.prints(warning, "sync status --check --mapping-schema wiki -o json")), &status))
+	if len(status.Mapping.Warnings) != 1 {
+		s.t.Errorf("got the warnings %q", status.Mapping.Warnings)
+	}
+}
+
+// testPreflight requires validate to fail exactly while init does, and follows its advice.
+func (s *mappingRig) testPreflight() {
+	s.exec(`CREATE USER migrator; CREATE USER reader;
+		CREATE TABLE members (ws int NOT NULL, id int PRIMARY KEY) PARTITION BY RANGE (id);
+		CREATE TABLE members_1 PARTITION OF members DEFAULT;
+		GRANT SELECT ON members TO migrator, reader`)
+	file := " --mapping " + s.file(membersMapping)
+	migrator := s.at("//postgres:", "//migrator:")
+	reader := s.at("//postgres:", "//reader:")
+	reader.prints("warning: remit sync init lacks privileges as the user reader: it must own the table public.members ", "sync validate"+file)
+
+	s.exec(`ALTER TABLE members OWNER TO migrator; ALTER TABLE members_1 OWNER TO migrator`)
+	advice := regexp.MustCompile(`run ((GRANT|CREATE|ALTER) .*? migrator)`)
+	for _, step := range []struct{ breaks, want, repair string }{
+		{`SELECT`, "run CREATE SCHEMA remit_sync AUTHORIZATION migrator", ""},
+		{`ALTER SCHEMA remit_sync OWNER TO postgres`, "run GRANT USAGE, CREATE ON SCHEMA", ""},
+		{`REVOKE TRIGGER ON members FROM migrator`, "run GRANT TRIGGER ON public.members", ""},
+		{`REVOKE UPDATE, DELETE, TRUNCATE ON members FROM migrator`, "run GRANT UPDATE ON public.members", ""},
+		{`REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC`, "run GRANT USAGE ON LANGUAGE", ""},
+		{`ALTER TABLE members OWNER TO postgres; GRANT ALL ON members TO migrator`, "must own the table public.members ", `ALTER TABLE members OWNER TO migrator`},
+		{`ALTER TABLE members_1 OWNER TO postgres`, "must own the table public.members_1", `ALTER TABLE members_1 OWNER TO migrator`},
+		{
+			`CREATE TRIGGER remit_sync BEFORE UPDATE ON members_1 FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()`,
+			"already has a trigger", `DROP TRIGGER remit_sync ON members_1`,
+		},
+	} {
+		s.exec(step.breaks)
+		migrator.fails("database: ", "sync init"+file)
+		out := migrator.run(false, step.want, "sync validate"+file)
+		if step.repair == "" {
+			step.repair = advice.FindStringSubmatch(out)[1]
+		}
+		s.exec(step.repair)
+		migrator.prints("is valid", "sync validate"+file)
+	}
+	migrator.prints("is ready", "sync init"+file)
+	reader.prints("run it as migrator", "sync validate"+file)
+
+	const rule = "[grant: {to: 'user:{id}', role: viewer, on: /a}]"
+	for mapping, want := range map[string]string{
+		membersMapping + "name: other":                                  "another name",
+		fmt.Sprintf("tables: {members: %[1]s, members_1: %[1]s}", rule): "both by itself and as a partition",
+	} {
+		s.fails(want, "sync validate --mapping "+s.file(mapping))
+		s.fails("database: ", "sync init --mapping "+s.file(mapping))
+	}
+}
