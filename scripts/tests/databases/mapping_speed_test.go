@@ -1,6 +1,7 @@
 package databases
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -50,6 +51,7 @@ func TestMappingSpeed(t *testing.T) {
 	pg := newPostgres(t, dir, "shared_buffers=1GB", "max_wal_size=8GB")
 	nodes := startSyncCluster(t, dir)
 	b := &mappingBenchmark{mappingRig: newMappingRig(t, pg, nodes...), tenth: records / 10}
+	b.node.Binary = cmp.Or(os.Getenv("REMIT_TEST_RELAY"), b.node.Binary)
 	b.unmappedColumn()
 	b.exec(fmt.Sprintf(benchmarkTables, b.tenth))
 	b.install(benchmarkMapping)
