@@ -145,6 +145,22 @@ linters:
           allow:
             - github.com/remit-io/remit/cmd/remit/internal/cli$
 
+        # The mapping and its relay
+
+        mapping:
+          files: ["${base-path}/cmd/remit/internal/workflow/{mapping,syncing}/**"]
+          deny:
+            - {pkg: github.com/remit-io/remit/cmd/remit/internal/workflow/outbox, desc: move what they share to syncing}
+            - {pkg: github.com/remit-io/remit/cmd/remit/internal/workflow/reconcile, desc: move what they share to syncing}
+        relay-decisions:
+          files: ["${base-path}/cmd/remit/internal/workflow/mapping/relay/{ledger,schedule,delivery,fencing}/**"]
+          deny:
+            - {pkg: context, desc: decisions do no I/O}
+            - {pkg: log, desc: decisions do no I/O}
+            - {pkg: github.com/jackc/, desc: SQL belongs to store}
+            - {pkg: github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store, desc: decisions do no I/O}
+            - {pkg: github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote, desc: decisions do no I/O}
+
         # The Go SDK. Its imports become its users' dependencies, even those of its tests, which go mod tidy follows.
 
         sdk:

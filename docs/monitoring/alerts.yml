@@ -143,7 +143,9 @@ groups:
         expr: max by (job) (remit_sync_mapping_blocked > 0 or remit_sync_mapping_rows{state="holding"} > 0)
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.job }} cannot read a table, apply a restriction or load its mapping, so a revocation may be missing"}
+        annotations:
+          summary: "{{ $labels.job }} cannot follow a table, apply a restriction or load its mapping, so a revocation may be missing"
+          description: "remit sync status shows the cause. If a trigger is disabled or has lost ALWAYS, run remit sync init --mapping FILE."
       - alert: RemitMappingHasBadRows
         expr: max by (job) (remit_sync_mapping_rows{state="bad"}) > 0
         for: 5m
