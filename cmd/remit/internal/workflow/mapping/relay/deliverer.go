@@ -48,9 +48,8 @@ func newDeliverer(t *term, callWeight *int) *deliverer {
 	}
 }
 
-// deliver sends the next revocations and, for the tenants that then lack none, the next additions. It returns the records that it has
-// taken, each with what is still pending.
-func (d *deliverer) deliver(ctx context.Context, round *schedule.Round, seen view) ([]*ledger.Dirty, error) {
+// deliver sends the next revocations, and the next additions of the tenants that have no other revocation outstanding.
+func (d *deliverer) deliver(ctx context.Context, round *schedule.Round, seen view) (*delivery.Batch, error) {
 	revocations, err := d.take(ctx, round, &d.revocations, delivery.Holds{})
 	if err != nil {
 		return nil, err
@@ -63,8 +62,7 @@ func (d *deliverer) deliver(ctx context.Context, round *schedule.Round, seen vie
 	if err != nil {
 		return nil, err
 	}
-	records := slices.Concat(revocations, additions)
-	batch := delivery.NewBatch(d.mapping, records, seen.now)
+	batch := delivery.NewBatch(d.mapping, slices.Concat(revocations, additions), seen.now)
 	batch.Hold(holds) // a record that was taken for its revocation can have an addition too
 	if err := d.planRoles(ctx, batch); err != nil {
 		return nil, err
@@ -72,7 +70,7 @@ func (d *deliverer) deliver(ctx context.Context, round *schedule.Round, seen vie
 	if err := d.planClaims(ctx, batch); err != nil {
 		return nil, err
 	}
-	return records, d.send(ctx, round, batch)
+	return batch, d.send(ctx, round, batch)
 }
 
 // take reads the next records of a queue, except those of held tenants.
@@ -91,12 +89,15 @@ func (d *deliverer) take(ctx context.Context, round *schedule.Round, queue *deli
 
 // findHolds returns the tenants that may still lack a revocation after those that are about to be sent. If remit then rejects one of
 // these, retryLater holds its tenant too.
+//
+// It runs after the round's commit, which has deleted the evaluated markers and added the dirty records. The snapshot is closed by then, so
+// its transaction IDs select the markers that it had.
 func (d *deliverer) findHolds(ctx context.Context, seen view, sending []*ledger.Dirty) (delivery.Holds, error) {
 	if d.progress.HasUntrackedRevocations() {
 		return delivery.MissingRevocations{Untracked: true}.Holds(), nil
 	}
-	var markersIn *schedule.Visibility
-	if d.backlog.HasMarkersIn(seen.visibility) {
+	var markersIn *schedule.Visibility // nil saves the search for markers
+	if d.backlog.MayHaveMarkersIn(seen.visibility) {
 		markersIn = &seen.visibility
 	}
 	missing, err := d.db.MissingRevocations(ctx, sending, markersIn)
@@ -152,7 +153,7 @@ func (d *deliverer) planClaims(ctx context.Context, batch *delivery.Batch) error
 	return nil
 }
 
-// send makes calls until nothing of the batch is left to send.
+// send makes calls until nothing of the batch is left to send, or until it yields to the next round.
 func (d *deliverer) send(ctx context.Context, round *schedule.Round, batch *delivery.Batch) (err error) {
 	began := time.Now()
 	var latest remote.Result
@@ -176,7 +177,7 @@ func (d *deliverer) send(ctx context.Context, round *schedule.Round, batch *deli
 			return err
 		}
 	}
-	if latest.Rejection != nil { // an earlier attempt of that call may still be on its way
+	if latest.Rejection != nil { // moving the cursor keeps a delayed duplicate of that call from being applied
 		return d.sender.Advance(ctx, d.writer.Round())
 	}
 	return nil

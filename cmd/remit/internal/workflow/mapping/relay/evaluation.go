@@ -169,7 +169,7 @@ func (e *evaluation) changedRows(ctx context.Context) (changed []*ledger.Row, er
 	if err := e.snapshot.ReadEntries(ctx, e.rows); err != nil {
 		return nil, err
 	}
-	mayHaveOtherCause := e.round.HasMore() || e.backlog.HasMarkersIn(e.snapshot.Visibility)
+	mayHaveOtherCause := e.round.HasMore() || e.backlog.MayHaveMarkersIn(e.snapshot.Visibility)
 	for _, row := range e.rows {
 		if result := e.results[row]; result != nil {
 			row.SetResult(e.mapping, result, e.sources[row.Source].Bound.HasTenant())
@@ -184,8 +184,8 @@ func (e *evaluation) changedRows(ctx context.Context) (changed []*ledger.Row, er
 	return changed, nil
 }
 
-// urgentRows returns the rows that the application has changed during a load. Their revocations must not wait for that, even if it has
-// already moved them from the ledger to its own lane.
+// urgentRows returns the rows that the application has changed during a load. If the load has read such a row first, its revocations are
+// waiting in the load lane, and must leave it.
 func (e *evaluation) urgentRows() (ids []uuid.UUID) {
 	if e.progress.Load == nil {
 		return nil

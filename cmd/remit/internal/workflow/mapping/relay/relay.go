@@ -1,5 +1,11 @@
 // Package relay makes remit follow the tables of a mapping. ../DESIGN.md has the steps, their invariants and a glossary.
 //
+// Triggers write a marker for each changed row. A round evaluates marked rows into records, stores these in the ledger, and delivers the
+// dirty ones to remit. Grants, memberships, roles and links (by which a resource inherits a parent's access) give access. Restrictions take
+// it away: a stop suspends a principal, and a closed resource inherits nothing. delivery/holds.go says why new access can have to wait.
+//
+// A transaction is PostgreSQL's in schedule and store, and remit's in delivery and remote.
+//
 // This package only connects the others. ledger, schedule, delivery and fencing make the decisions, and do no I/O. store has the SQL, and
 // remote has the calls to remit. Start reading at term.runRound.
 package relay

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/delivery"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
@@ -61,11 +62,11 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	if err := t.commit(ctx, outcome); err != nil {
 		return err
 	}
-	records, err := t.deliverer.deliver(ctx, round, seen)
-	if err != nil || len(records) == 0 {
+	batch, err := t.deliverer.deliver(ctx, round, seen)
+	if err != nil || len(batch.Items) == 0 {
 		return err
 	}
-	return t.acknowledge(ctx, records)
+	return t.acknowledge(ctx, batch)
 }
 
 // A view is what a round's delivery must know of its snapshot.
@@ -95,7 +96,7 @@ func (t *term) commit(ctx context.Context, outcome *store.Outcome) error {
 	t.progress.Open = t.backlog.Open()
 	t.progress.UpdateHeldSince(now)
 	outcome.Progress = t.progress
-	outcome.Retries = t.pacer.TakeRetries(now)
+	outcome.Retries = t.pacer.Tick(now)
 	if err := t.writer.Commit(ctx, outcome); err != nil {
 		return err
 	}
@@ -105,21 +106,17 @@ func (t *term) commit(ctx context.Context, outcome *store.Outcome) error {
 	return nil
 }
 
-// acknowledge stores what the delivery has left of its records.
-func (t *term) acknowledge(ctx context.Context, records []*ledger.Dirty) error {
-	var delivered, left []*ledger.Dirty
-	for _, d := range records {
-		if d.Pending.IsZero() {
-			delivered = append(delivered, d)
-		} else {
-			d.Tenant, _ = ledger.TenantsOf(t.mapping, d.Record) // it may have become dirty under a mapping with other tenants
-			left = append(left, d)
-		}
+// acknowledge deletes the settled dirty records, and stores what is pending of the others.
+func (t *term) acknowledge(ctx context.Context, batch *delivery.Batch) error {
+	settled, remaining := batch.Result()
+	for _, d := range remaining {
+		d.Tenant, _ = ledger.TenantsOf(t.mapping, d.Record) // it may have become dirty under a mapping with other tenants
 	}
-	t.auditor.noteDelivered(records)
-	t.log.countLoaded(delivered)
-	t.config.OnDelivered(len(delivered))
-	return t.writer.Acknowledge(ctx, t.sender.Cursor(), delivered, left)
+	t.auditor.noteDelivered(settled)
+	t.auditor.noteDelivered(remaining) // one half may have been sent
+	t.log.countLoaded(settled)
+	t.config.OnDelivered(len(settled))
+	return t.writer.Acknowledge(ctx, t.sender.Cursor(), settled, remaining)
 }
 
 // checkCursor lets a relay with nothing to send notice a restore of remit.

@@ -96,7 +96,11 @@ func (s *Status) describe(state *store.State, triggerProblems []string, now time
 		s.Problems = append(s.Problems, "no relay is following the tables: "+why)
 	}
 	if s.Bad > 0 {
-		s.Problems = append(s.Problems, "bad rows give no access: correct them or the policy")
+		problem := "bad rows give no access: correct them or the policy"
+		if s.Holding > 0 {
+			problem += ", starting with those that hold back their tenant's new access"
+		}
+		s.Problems = append(s.Problems, problem)
 	}
 	if s.LagSeconds > maxLag.Seconds() {
 		s.Problems = append(s.Problems, fmt.Sprintf("a change has been pending for more than %s", maxLag))

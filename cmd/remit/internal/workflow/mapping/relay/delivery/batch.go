@@ -11,10 +11,11 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
 )
 
-// patientRejections is how many rejections a round takes before it gives up atomicity, and then time, to get its revocations through.
+// After patientRejections in a round, all units are split, so that rejected additions no longer delay revocations. After more, the round
+// also stops sending once its time is up.
 const patientRejections = 3
 
-// A Batch has the dirty records of one round. Sending it updates what is pending of each.
+// A Batch has the dirty records of one round. Planning and sending update what is pending of each.
 type Batch struct {
 	Items []*Item
 
@@ -50,6 +51,18 @@ func (b *Batch) Hold(holds Holds) {
 func (b *Batch) NextCall(weight int) Call {
 	weight = min(weight, b.maxCall)
 	return newCall(b.order(min(weight, maxTransactionWeight)), weight)
+}
+
+// Result returns the records of which nothing is pending any more, and those that stay dirty.
+func (b *Batch) Result() (settled, remaining []*ledger.Dirty) {
+	for _, it := range b.Items {
+		if it.Pending.IsZero() {
+			settled = append(settled, it.Dirty)
+		} else {
+			remaining = append(remaining, it.Dirty)
+		}
+	}
+	return settled, remaining
 }
 
 // ShouldYield reports whether the rest must wait for the next round. Each rejection takes a call, and many of them must not delay that

@@ -3,7 +3,10 @@
 // One rule governs it: remit must never allow what no committed state of the tables allowed. Suppose that a transaction suspends Anna and
 // makes her an editor. If the grant arrived before the stop, she could edit in between. So an addition never goes out before a revocation
 // that can affect the same tenant. Within a round, the order of the transactions ensures that (order.go). If the revocation is not part of
-// the round, the addition is held: it stays dirty, and each later round decides again (holds.go). A hold never delays a revocation.
+// the round, the addition is held: it stays dirty, and each later round decides again (holds.go). A hold never delays a revocation,
+// so a user whose role is replaced in a held tenant has neither role until the hold ends.
+//
+// The rule does not cover drift, such as a grant that somebody has made by hand. That holds nothing until a repair has found it.
 //
 // ledger.Effect defines the two terms. In particular, placing a stop is a revocation, and lifting one is an addition.
 package delivery
@@ -26,7 +29,7 @@ type MissingRevocations struct {
 	// Unevaluated have a marker that may revoke, which the round's snapshot has but the ledger does not reflect. It is part of a large
 	// transaction, or its table cannot be read. Later transactions do not count, because the ledger has none of their additions either.
 	Unevaluated []string
-	// BadRows have a row that may have to place a restriction, but is invalid.
+	// BadRows have a row that may have to place a restriction, but is invalid. One whose tenant column is NULL is in no tenant, and holds none.
 	BadRows []string
 	// Undelivered have a dirty revocation that did not fit into the round, or that remit has rejected.
 	Undelivered []string
@@ -61,7 +64,7 @@ func (h Holds) Named() []string { return h.tenants }
 // Covers reports whether an addition in a tenant must wait.
 func (h Holds) Covers(tenant string) bool {
 	switch {
-	case tenant == ledger.NoTenant: // a display name gives no access
+	case tenant == ledger.NoAccessEffect: // a display name gives no access
 		return false
 	case h.all:
 		return true
@@ -76,10 +79,11 @@ func (h Holds) Covers(tenant string) bool {
 type Range struct{ From, Before string }
 
 // Free returns exactly the tenants that Covers does not, as ranges. An index scan thereby skips held records, however many there are.
+// It relies on AnyTenant sorting before all paths, and NoAccessEffect after them.
 func (h Holds) Free() (ranges []Range) {
-	end := successor(ledger.NoTenant)
+	end := successor(ledger.NoAccessEffect)
 	if h.all {
-		return []Range{{ledger.NoTenant, end}}
+		return []Range{{ledger.NoAccessEffect, end}}
 	}
 	if len(h.tenants) == 0 {
 		return []Range{{ledger.AnyTenant, end}}

@@ -33,7 +33,7 @@ func TestHolds(t *testing.T) {
 		{name: "above the limit", missing: MissingRevocations{Unevaluated: many}, linked: one, held: all},
 	} {
 		holds := c.missing.Holds().With(c.linked)
-		for _, tenant := range append(all, ledger.NoTenant) {
+		for _, tenant := range append(all, ledger.NoAccessEffect) {
 			isFree := slices.ContainsFunc(holds.Free(), func(r Range) bool { return r.From <= tenant && tenant < r.Before })
 			if want := slices.Contains(c.held, tenant); holds.Covers(tenant) != want || isFree == want {
 				t.Errorf("%s: %q is covered: %t, and free: %t", c.name, tenant, holds.Covers(tenant), isFree)

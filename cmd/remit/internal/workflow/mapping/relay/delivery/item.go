@@ -7,7 +7,8 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
-// An Item is a dirty record with the changes that deliver it.
+// An Item is a dirty record with the changes that deliver it. Planning corrects what is pending: a half that turns out to need no change,
+// such as granting what has expired, is settled without being sent.
 type Item struct {
 	*ledger.Dirty
 	// revocation and addition are its two halves. Each is sent only while it is pending.
@@ -18,7 +19,7 @@ type Item struct {
 	additionWaits bool
 }
 
-func (it *Item) isRejected() bool { return it.Error != "" }
+func (it *Item) wasRejectedInRound() bool { return it.Error != "" }
 
 func (it *Item) difference(action planner.Action, until planner.Expiry) *planner.Difference {
 	return &planner.Difference{Action: action, Record: it.Record.Record, Value: planner.Value{Until: until}, DisplayName: it.Value.Content}

@@ -7,7 +7,8 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 )
 
-// A unit is what one author has changed in one tenant. It should be one transaction, so that replacing a role never interrupts access.
+// A unit is what one author has changed in one tenant. If it stays whole, as one transaction, replacing a role does not interrupt access.
+// That is best effort: it is split by a hold, a rejection, its size, or another whole unit that can affect its tenant.
 type unit struct {
 	unitKey
 	revocations, additions []Half
@@ -59,7 +60,7 @@ func (b *Batch) linksTenants() bool {
 func (b *Batch) units() (all []*unit) {
 	byKey := map[unitKey]*unit{}
 	for _, it := range b.Items {
-		if it.isRejected() {
+		if it.wasRejectedInRound() {
 			continue
 		}
 		key := unitKey{b.unitTenant(it), it.Cause}
@@ -84,8 +85,8 @@ func (b *Batch) unitTenant(it *Item) string {
 	switch {
 	case it.Cause.Lane == ledger.LoadLane || it.Cause.Note.Reason == ledger.DriftReason: // these need no revision for each tenant
 		return ledger.AnyTenant
-	case it.Tenant == ledger.NoTenant: // a display name goes with the other changes of its resource
-		return cmp.Or(b.mapping.TenantOf(it.Record.Record), ledger.NoTenant)
+	case it.Tenant == ledger.NoAccessEffect: // a display name goes with the other changes of its resource
+		return cmp.Or(b.mapping.TenantOf(it.Record.Record), ledger.NoAccessEffect)
 	default:
 		return it.Tenant
 	}

@@ -25,7 +25,7 @@ const (
 	SendLess Remedy = iota
 	// GiveUp is for such a rejection of the smallest call. It ends the term.
 	GiveUp
-	// Remove is for a record that has expired by the leader's clock.
+	// Remove is for a record that has expired by remit's clock.
 	Remove
 	// ReleaseOnly is for lifting a stop that has gone with its permission.
 	ReleaseOnly
@@ -114,7 +114,7 @@ func (b *Batch) alike(culprit Half, err error) (all []*Item) {
 		hasSameName := it.Record.Kind == record.Kind && it.Record.IsRole == record.IsRole && it.Record.Name == record.Name
 		// An addition must not take a pending revocation with it into the rejected lane.
 		hasSameHalf := !it.Pending.IsZero() && it.Pending.Revokes == culprit.Revokes
-		if it == culprit.Item || hasSameName && hasSameHalf && !it.isRejected() {
+		if it == culprit.Item || hasSameName && hasSameHalf && !it.wasRejectedInRound() {
 			all = append(all, it)
 		}
 	}

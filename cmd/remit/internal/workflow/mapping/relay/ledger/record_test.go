@@ -74,7 +74,7 @@ func TestTenantsOf(t *testing.T) {
 	wildcard := grant
 	wildcard.Resource = "/ws/*"
 	for record, want := range map[Record][2]string{
-		grant: {"/ws/1"}, member: {"/ws/1"}, inner: {"/ws/1"}, link: {"/ws/1", "/ws/2"}, ban: {AnyTenant}, wildcard: {AnyTenant}, label: {NoTenant},
+		grant: {"/ws/1"}, member: {"/ws/1"}, inner: {"/ws/1"}, link: {"/ws/1", "/ws/2"}, ban: {AnyTenant}, wildcard: {AnyTenant}, label: {NoAccessEffect},
 	} {
 		if tenant, parent := TenantsOf(sampleMapping(t), record); [2]string{tenant, parent} != want {
 			t.Errorf("%s: got %q and %q, want %q", record, tenant, parent, want)

@@ -9,14 +9,14 @@ import (
 const (
 	// AnyTenant is for what can affect every tenant, such as a grant above the tenants or a global group.
 	AnyTenant = ""
-	// NoTenant is for display names, which affect nobody's access.
-	NoTenant = "~"
+	// NoAccessEffect is for display names, which affect nobody's access.
+	NoAccessEffect = "~"
 )
 
 // TenantsOf returns the tenant in which a record affects access and, for a link into another tenant, that one.
 func TenantsOf(m *mapping.Mapping, r Record) (tenant, parent string) {
 	if r.Kind.IsName() {
-		return NoTenant, ""
+		return NoAccessEffect, ""
 	}
 	tenant = m.TenantOf(r.Record)
 	if r.Kind != planner.Link {

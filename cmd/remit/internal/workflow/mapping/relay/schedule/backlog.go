@@ -58,8 +58,8 @@ func (b *Backlog) Unread() []int64 { return b.unread }
 // Finished returns those of Unread that a snapshot has.
 func (b *Backlog) Finished(v Visibility) []int64 { return without(b.unread, v.Running) }
 
-// HasMarkersIn reports whether a snapshot can have markers that no round has evaluated.
-func (b *Backlog) HasMarkersIn(v Visibility) bool {
+// MayHaveMarkersIn reports whether a snapshot can have markers that no round has evaluated.
+func (b *Backlog) MayHaveMarkersIn(v Visibility) bool {
 	return b.floor < v.NextXID || len(b.large) > 0 || len(b.Finished(v)) > 0
 }
 
@@ -95,6 +95,7 @@ func (b *Backlog) TakeSmall(round *Round, v Visibility, markers []*Marker) (take
 		case counts[m.XID] > SmallMarkers:
 			b.Queue(m.XID)
 		default:
+			m.Cause.Lane = ledger.SmallLane
 			taken = append(taken, m)
 		}
 	}

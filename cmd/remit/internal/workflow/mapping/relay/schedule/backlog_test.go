@@ -58,7 +58,7 @@ func TestTakeMarkers(t *testing.T) {
 		b := NewBacklog(10, c.open)
 		v := Visibility{NextXID: 20, Running: c.running}
 		c.table.runRound(b, c.kind, v)
-		if !maps.Equal(c.table, c.wantLeft) || !slices.Equal(b.Open(), c.wantOpen) || b.HasMarkersIn(v) != (len(c.wantLeft) > 0) {
+		if !maps.Equal(c.table, c.wantLeft) || !slices.Equal(b.Open(), c.wantOpen) || b.MayHaveMarkersIn(v) != (len(c.wantLeft) > 0) {
 			t.Errorf("%s: left %v, with %+v", c.name, c.table, b)
 		}
 	}
@@ -106,7 +106,7 @@ func TestBacklogLosesNothing(t *testing.T) {
 			}
 			for xid := range table {
 				isTracked := xid >= b.Floor() || slices.Contains(b.Open(), xid)
-				if !isTracked || !b.HasMarkersIn(v) || step > 1000 {
+				if !isTracked || !b.MayHaveMarkersIn(v) || step > 1000 {
 					t.Fatalf("seed %d, step %d: transaction %d is lost in %+v", seed, step, xid, b)
 				}
 			}

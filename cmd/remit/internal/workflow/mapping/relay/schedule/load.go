@@ -8,7 +8,8 @@ import (
 )
 
 // A Load is the first use of a new or changed mapping. It scans all sources, audits remit, and then counts its deletions. Until it is
-// released, its dirty records wait in their own lane, so that a wrong mapping deletes nothing.
+// released, its dirty records wait in their own lane, so that a wrong mapping cannot delete more than --max-deletions. Only the revocations
+// of rows that the application changes meanwhile leave that lane early.
 type Load struct {
 	// IsFirst means that the ledger was empty.
 	IsFirst   bool  `json:"first"`

@@ -29,7 +29,7 @@ type Marker struct {
 type Fate int
 
 const (
-	// Deleted is for a marker whose rows have been evaluated.
+	// Deleted is for a marker whose rows have been evaluated. Each has this fate unless it is postponed.
 	Deleted Fate = iota
 	// Moved leaves the marker to a later round.
 	Moved

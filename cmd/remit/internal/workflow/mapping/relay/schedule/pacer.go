@@ -154,12 +154,12 @@ func (p *Pacer) Finish(r *Round, now time.Time, isRepairing bool) {
 	p.budget = min(p.budget, limit)
 }
 
-// TakeRetries returns how many rejected records to retry now. That is zero except once in each tick.
-func (p *Pacer) TakeRetries(now time.Time) int {
+// Tick schedules the next tick if the current one is due. It then returns how many rejected records to retry, and otherwise zero.
+func (p *Pacer) Tick(now time.Time) (retries int) {
 	if !now.After(p.tickAt) {
 		return 0
 	}
-	retries := min(p.budget, p.maxRetries)
+	retries = min(p.budget, p.maxRetries)
 	p.tickAt = now.Add(Tick)
 	p.maxRetries = MaxBudget
 	return retries

@@ -81,9 +81,9 @@ func TestRetries(t *testing.T) {
 		{"many, if they fail together", 2, 300, 2 * Tick, usualBudget},
 	} {
 		p := NewPacer()
-		p.TakeRetries(start)
+		p.Tick(start)
 		p.NoteRejection(start, c.attempt, c.records)
-		if got := p.TakeRetries(start.Add(c.after)); got != c.want {
+		if got := p.Tick(start.Add(c.after)); got != c.want {
 			t.Errorf("%s: got %d", c.name, got)
 		}
 	}

@@ -49,7 +49,7 @@ func (p *Progress) HasUntrackedRevocations() bool {
 	return false
 }
 
-// UpdateHeldSince must precede each write of the progress, because requests read only that field.
+// UpdateHeldSince must precede each write of the progress, because freshness detects untracked revocations by that field.
 func (p *Progress) UpdateHeldSince(now time.Time) {
 	if !p.HasUntrackedRevocations() {
 		p.HeldSince = time.Time{}

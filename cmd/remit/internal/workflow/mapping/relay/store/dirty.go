@@ -53,8 +53,12 @@ func (d *Database) CountLoadDeletions(ctx context.Context) (n int64, err error) 
 	return n, err
 }
 
-// upsertDirty merges a record with its earlier, undelivered change. An audit does that only if it has found something new, so that it does
-// not reset the attempts of a rejected record.
+// upsertDirty merges a record with its earlier, undelivered change. Usually, the later one wins: if a grant is deleted and then inserted
+// again, its revocation is cancelled. A graded record keeps both: if an expiry moves from March to January and then to February, remit may
+// still have March.
+//
+// A change with an origin comes from a row, and is always merged. One without comes from an audit, and is merged only if it has found
+// something new, so that it does not reset the attempts of a rejected record.
 func (s *statement) upsertDirty(all []*ledger.Dirty, round int64) {
 	if len(all) == 0 {
 		return
@@ -65,8 +69,8 @@ func (s *statement) upsertDirty(all []*ledger.Dirty, round int64) {
 			unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), nullif(unnest(?), ''), ?
 		WHERE`+guarded+`
 		ON CONFLICT (id) DO UPDATE SET
-			narrow = excluded.narrow OR excluded.graded AND d.narrow,
-			widen = excluded.widen OR excluded.graded AND d.widen,
+			narrow = excluded.narrow OR (excluded.graded AND d.narrow),
+			widen = excluded.widen OR (excluded.graded AND d.widen),
 			lane = least(d.lane, excluded.lane),
 			origin = coalesce(excluded.origin, d.origin),
 			attempts = 0,

@@ -28,8 +28,8 @@ func tenantsIn(table, condition string) string {
 // snapshot has. If that is nil, it counts none.
 func (d *Database) MissingRevocations(ctx context.Context, sending []*ledger.Dirty, markersIn *schedule.Visibility) (delivery.MissingRevocations, error) {
 	args := []any{idsOf(sending)}
-	undelivered := tenantsIn("mapping_dirty", `narrow AND id NOT IN (SELECT unnest($1::uuid[]))`)
-	badRows := tenantsIn("mapping_ledger", `error IS NOT NULL AND holds`)
+	undelivered := tenantsIn("mapping_dirty", `narrow AND id NOT IN (SELECT unnest($1::uuid[]))`) // narrow is Pending.Revokes
+	badRows := tenantsIn("mapping_ledger", `error IS NOT NULL AND holds`)                         // holds is LacksRestriction
 	unevaluated := `'{}'::text[]`
 	if markersIn != nil {
 		// "xid + 0" selects the index by tenant.
