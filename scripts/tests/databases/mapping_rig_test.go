@@ -64,10 +64,14 @@ type application struct {
 	writes, bulk, migrations  []string
 }
 
-func readApplication(t *testing.T, name string) (a application) {
-	mapping, err := os.ReadFile("testdata/mappings/" + name + ".yaml")
+func readApplication(t *testing.T, name string) application {
+	return readApplicationIn(t, "testdata/mappings", name)
+}
+
+func readApplicationIn(t *testing.T, dir, name string) application {
+	mapping, err := os.ReadFile(filepath.Join(dir, name+".yaml"))
 	must(t, err)
-	text, err := os.ReadFile("testdata/mappings/" + name + ".sql")
+	text, err := os.ReadFile(filepath.Join(dir, name+".sql"))
 	must(t, err)
 	sections := strings.Split(strings.TrimSpace(string(text)), "\n\n")
 	lines := func(i int) []string { return strings.Split(sections[i], "\n")[1:] }
