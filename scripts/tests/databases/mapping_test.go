@@ -22,6 +22,8 @@ func TestMapping(t *testing.T) {
 	running := make(chan struct{}, 5)
 	for name, test := range map[string]func(*mappingRig){
 		"changes": (*mappingRig).testChanges, "authors": (*mappingRig).testAuthors, "freshness": (*mappingRig).testFreshness,
+		"private by link": (*mappingRig).testPrivateByLink, "private by condition": (*mappingRig).testPrivateByCondition,
+		"private by close": (*mappingRig).testPrivateByClose, "impossible rules": (*mappingRig).testImpossibleRules, "unlikely rules": (*mappingRig).testUnlikelyRules,
 		"bad rows": (*mappingRig).testBadRows, "identifiers": (*mappingRig).testIdentifiers, "conditions": (*mappingRig).testConditions,
 		"ownership": (*mappingRig).testOwnership, "deletions": (*mappingRig).testDeletions, "wrong sides": (*mappingRig).testWrongSides,
 		"drift": (*mappingRig).testDrift, "migrations": (*mappingRig).testMigrations, "locks": (*mappingRig).testLocks,

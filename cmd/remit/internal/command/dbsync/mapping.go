@@ -2,10 +2,13 @@ package dbsync
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
@@ -61,8 +64,8 @@ func inMapping(cmd *cobra.Command, err error) error {
 	return &cli.Failure{Message: message, Cause: err}
 }
 
-// prepare reads the mapping file, validates it against the tables, and prints its warnings.
-func (e *endpoints) prepare(cmd *cobra.Command, db *outbox.Database) (*mapping.Mapping, *store.Installation, error) {
+// prepare reads the mapping file, validates it against the tables and any policies, and prints its warnings.
+func (e *endpoints) prepare(cmd *cobra.Command, db *outbox.Database, policies ...*definitions.Policy) (*mapping.Mapping, *store.Installation, error) {
 	m, err := readMapping(cmd)
 	if err != nil {
 		return nil, nil, err
@@ -71,8 +74,12 @@ func (e *endpoints) prepare(cmd *cobra.Command, db *outbox.Database) (*mapping.M
 	if err != nil {
 		return nil, nil, inMapping(cmd, err)
 	}
-	for _, warning := range in.Warnings {
+	warnings, err := checkRules(cmd.Context(), db, m, policies)
+	for _, warning := range slices.Concat(in.Warnings, warnings) {
 		cmd.PrintErrln("warning:", cli.Printable(warning))
+	}
+	if err != nil {
+		return nil, nil, inMapping(cmd, err)
 	}
 	return m, in, nil
 }
@@ -84,6 +91,25 @@ func (e *endpoints) preflight(cmd *cobra.Command, db *outbox.Database, in *store
 		cmd.PrintErrln("warning:", cli.Printable(warning))
 	}
 	return inMapping(cmd, err)
+}
+
+// checkRules runs the checks that apply to a file, but not to a mapping that is already installed.
+func checkRules(ctx context.Context, db *outbox.Database, m *mapping.Mapping, policies []*definitions.Policy) (warnings []string, _ error) {
+	if len(policies) > 0 {
+		if err := m.CheckPolicies(policies); err != nil {
+			return nil, err
+		}
+	}
+	tx, err := db.Pool().BeginTx(ctx, pgx.TxOptions{BeginQuery: "BEGIN READ ONLY; " + mapping.Settings})
+	if err != nil {
+		return nil, fmt.Errorf("database: %w", err)
+	}
+	defer func() { _ = tx.Rollback(ctx) }() // it has written nothing
+	catalog, err := m.ReadCatalog(ctx, tx)
+	if err != nil {
+		return nil, fmt.Errorf("database: %w", err)
+	}
+	return m.CheckRules(catalog, policies)
 }
 
 func (e *endpoints) printMappingSQL(cmd *cobra.Command, db *outbox.Database, _ []string) error {
@@ -118,24 +144,28 @@ func (e *endpoints) newValidateCommand() *cobra.Command {
 		Long: `Fails if a mapping reads a table or column that the database lacks, or one of the wrong type. Run it in
 your CI, after the migrations. It changes nothing, and needs no node.
 
+It rejects a rule that cannot work for any row, such as a stop of a group. It warns of a close or a stop
+on single rows, because a list can show such a row just as it is created.
+
 With --policy, it also fails if the mapping names an undefined role or permission, has a path that fits
 no resource type, or owns records that a policy file owns.`,
 		Example: `  remit sync validate --mapping mapping.yaml
   remit sync validate --mapping mapping.yaml --policy policy.yaml`,
 		Args: cli.ExactArgs(),
 		RunE: e.withDatabase(func(cmd *cobra.Command, db *outbox.Database, _ []string) error {
-			m, in, err := e.prepare(cmd, db)
-			if err == nil {
-				err = e.preflight(cmd, db, in)
+			var policies []*definitions.Policy
+			for _, path := range paths {
+				policy, err := definitions.ReadPolicy(cmd, path)
+				if err != nil {
+					return err
+				}
+				policies = append(policies, policy)
 			}
-			policies := make([]*definitions.Policy, len(paths))
-			for i := 0; i < len(paths) && err == nil; i++ {
-				policies[i], err = definitions.ReadPolicy(cmd, paths[i])
-			}
-			if err == nil && len(paths) > 0 {
-				err = inMapping(cmd, m.CheckPolicies(policies))
-			}
+			_, in, err := e.prepare(cmd, db, policies...)
 			if err != nil {
+				return err
+			}
+			if err := e.preflight(cmd, db, in); err != nil {
 				return err
 			}
 			return e.say(cmd, struct{}{}, "the mapping is valid")

@@ -75,7 +75,7 @@ live system one tenant at a time. The changes form one operation, which remit un
 differences, and 2 on error.`,
 		Example: `  remit sync reconcile --on /ws/1 --grants @grants.sql --memberships @members.sql --dry-run
   remit sync reconcile --on /ws/1 --links 'SELECT resource, parent FROM links WHERE starts_with(resource, $1)'
-  remit sync reconcile --on / --tenants '/ws/*' --roles @roles.sql --closed @closed.sql --grants @grants.sql`,
+  remit sync reconcile --on / --tenants '/ws/*' --roles @roles.sql --links @links.sql --grants @grants.sql`,
 		Args: cli.ExactArgs(),
 		RunE: e.withRemit(func(cmd *cobra.Command, o *outbox.Outbox) error {
 			if err := r.readFlags(cmd); err != nil {

@@ -31,6 +31,9 @@ func ReadPolicy(cmd *cobra.Command, path string) (*Policy, error) {
 	return &Policy{records, f.path, f.types.schema, f}, nil
 }
 
+// EnforcesTypes reports whether the file has enforce_types: true. Without that, a project can still enforce them.
+func (p *Policy) EnforcesTypes() bool { return p.file.types.enforces() }
+
 // Prunes reports whether --prune deletes records of a kind on any resource or scope that matches a pattern. It is empty for no scope.
 func (p *Policy) Prunes(kind planner.Kind, pattern string) bool {
 	f, segments := p.file, strings.Split(pattern, "/")

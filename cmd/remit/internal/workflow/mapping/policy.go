@@ -54,6 +54,11 @@ func (r *rule) checkPolicy(p *definitions.Policy) error {
 		if strings.Contains(path, ":path}") { // which can be anywhere
 			continue
 		}
+		if scope := scopeOf(t); scope != nil {
+			path = scope.text
+		} else if t.isScopable { // its name can have an @, as an email address does
+			path = ""
+		}
 		path = variableSegment.ReplaceAllString(path, index.Wildcard)
 		if t.slot != parentSlot && r.kind != planner.Membership && p.Prunes(r.kind, path) {
 			return fmt.Errorf("applying the policy with --prune would delete what the rule yields for %s: narrow owns in %s", t.text, p.Path)
