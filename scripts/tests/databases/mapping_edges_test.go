@@ -151,3 +151,32 @@ func (s *mappingRig) testPreflight() {
 		s.fails("database: ", "sync init --mapping "+s.file(mapping))
 	}
 }
+
+// testUnreadableLabels breaks what only a display name reads.
+func (s *mappingRig) testUnreadableLabels() {
+	s.exec(`CREATE TABLE members (ws int NOT NULL, id int PRIMARY KEY, banned boolean NOT NULL DEFAULT false);
+		CREATE TABLE profiles (id int PRIMARY KEY, info text);
+		INSERT INTO members VALUES (1, 1), (2, 2), (3, 3);
+		INSERT INTO profiles VALUES (1, '{"name": "Anna"}'), (4, '{"name": "Dana"}')`)
+	s.install(`{tenant: "/ws/{ws}", tables: {members: {with: {p: profiles.id = id}, let: {name: "p.info::jsonb ->> 'name'"}, rules: [
+		grant: {to: "user:{id}", role: viewer, on: ./root}, stop: {who: "user:{id}", on: ., if: banned}, principal_name: {of: "user:{id}", is: "{name}"}]}}}`)
+	s.relay("--repair-interval 1h")
+	const annasName, annasStop, danaViews = "name user:1 Anna", "stop user:1 /ws/1", "grant user:4 /ws/3/root viewer"
+	s.has(annaViews, annasName, benViews, "grant user:3 /ws/3/root viewer")
+
+	migration := s.begin(`LOCK TABLE profiles`)
+	s.exec(`UPDATE members SET id = 4 WHERE id = 3`)
+	s.has(annaViews, annasName, benViews, danaViews)
+	must(s.t, migration.Commit())
+	s.gets(annaViews, annasName, benViews, danaViews, "name user:4 Dana")
+
+	s.exec(`UPDATE profiles SET info = '{'; UPDATE members SET banned = true WHERE id = 1; DELETE FROM members WHERE id = 4`)
+	s.has(annasStop, annasName, benViews)
+	s.awaitStatus(false, "1 bad row")
+	s.exec(`UPDATE profiles SET info = '{"name": "Anna"}'`)
+	s.has(annaViews, annasStop, annasName, benViews)
+
+	s.exec(`ALTER TABLE profiles RENAME info TO details; DELETE FROM members WHERE id = 2; UPDATE members SET banned = false`)
+	s.has(annaViews, annasName)
+	s.awaitStatus(false, `profiles has no column "info"`)
+}

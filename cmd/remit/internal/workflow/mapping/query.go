@@ -1,6 +1,7 @@
 package mapping
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -132,8 +133,17 @@ func (s *Source) Evaluate(ctx context.Context, tx pgx.Tx, keys []string) (all ma
 }
 
 func (s *Source) addUnreadable(ctx context.Context, tx pgx.Tx, key string, cause error, all map[string]*Row) error {
+	row, err := s.readWithoutLabels(ctx, tx, key)
+	if err != nil {
+		return err
+	}
+	if row != nil { // it is a bad row all the same, but its restrictions are known
+		row.Err = cmp.Or(row.Err, cause)
+		all[key] = row
+		return nil
+	}
 	from, args := s.from([]string{key})
-	err := query(ctx, tx, func(rows pgx.Rows) error {
+	err = query(ctx, tx, func(rows pgx.Rows) error {
 		for rows.Next() {
 			all[key] = &Row{Tenant: s.mapping.TenantAt(string(rows.RawValues()[0])), Err: cause, Holds: s.Watches[0].InsertRevokes}
 		}

@@ -29,6 +29,8 @@ type Row struct {
 	Holds bool
 	// Stops is the principal of that restriction. It is empty if it could apply to anybody.
 	Stops string
+	// LacksLabels means that it was read without its labels, and without what it looks up for those.
+	LacksLabels bool
 }
 
 // A Probe is a value that a lookup has searched for.
@@ -77,13 +79,13 @@ func (r *result) value(name string) []byte { return r.values[r.placeholders[name
 func (r *result) addTo(byKey map[string]*Row) {
 	row := byKey[string(r.values[0])]
 	if row == nil {
-		row = new(Row)
+		row = &Row{LacksLabels: r.lacksLabels}
 		byKey[string(r.values[0])] = row
 	}
 	var tenant string
-	var noTenant error // then there is none to hold
+	var tenantErr error
 	if r.tenant != nil {
-		tenant, noTenant = r.tenant.render(r.value)
+		tenant, tenantErr = r.tenant.render(r.value)
 	}
 	if row.Probes == nil && len(tenant) <= MaxTenantBytes {
 		row.Tenant = tenant
@@ -102,7 +104,9 @@ func (r *result) addTo(byKey map[string]*Row) {
 		record, v, err := r.yield(rule)
 		switch {
 		case err != nil && !rule.kind.IsName():
-			if row.Err = cmp.Or(row.Err, fmt.Errorf("%s: %w", rule.Kind, err)); rule.restricts() && noTenant == nil {
+			row.Err = cmp.Or(row.Err, fmt.Errorf("%s: %w", rule.Kind, err))
+			// If the tenant is NULL or empty, no request can name the path that the restriction would be on.
+			if rule.restricts() && tenantErr == nil {
 				who, unknown := r.first(rule, principalSlot)
 				if unknown != nil || row.Holds && row.Stops != who || len(who) > maxElementBytes {
 					who = ""

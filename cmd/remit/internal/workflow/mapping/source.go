@@ -31,6 +31,9 @@ type Source struct {
 	outputs      []expression
 	placeholders map[string]int
 	ifs          map[*rule]int
+	// withoutLabels is the result of BindWithoutLabels. That source has lacksLabels set.
+	withoutLabels *Source
+	lacksLabels   bool
 }
 
 // A Watch says which changes of a table can affect a source, and so need a marker.
@@ -75,8 +78,17 @@ func (c *column) family() string {
 
 // Bind resolves the columns of a table's rules. Their types are checked whenever rows are evaluated.
 func (m *Mapping) Bind(t *Table, catalog Catalog) (*Source, error) {
+	s, err := m.bind(t, m.rules[t], m.tenants[t], catalog)
+	if err != nil {
+		return nil, err
+	}
+	s.withoutLabels = m.BindWithoutLabels(t, catalog)
+	return s, nil
+}
+
+func (m *Mapping) bind(t *Table, rules []*rule, tenant *template, catalog Catalog) (*Source, error) {
 	s := &Source{
-		Table: t, mapping: m, rules: m.rules[t], tenant: m.tenants[t],
+		Table: t, mapping: m, rules: rules, tenant: tenant,
 		lets: map[string]expression{}, placeholders: map[string]int{}, ifs: map[*rule]int{},
 	}
 	err := at(t.line, s.bindKey(catalog))

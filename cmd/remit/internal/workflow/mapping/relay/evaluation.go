@@ -85,7 +85,6 @@ func (e *evaluation) run(ctx context.Context, observed ledger.Observed) (*store.
 	return outcome, nil
 }
 
-// evaluateRows postpones the rows that it cannot evaluate.
 func (e *evaluation) evaluateRows(ctx context.Context) error {
 	bySource := map[string][]*ledger.Row{}
 	for name := range e.nextScans { // a scan ends only if its source is readable, even if that is empty
@@ -99,21 +98,38 @@ func (e *evaluation) evaluateRows(ctx context.Context) error {
 		if source == nil { // the mapping no longer has it, so its rows yield nothing
 			continue
 		}
-		evaluated, err := e.evaluateSource(ctx, source, rows)
-		if err != nil {
+		if err := e.evaluateSource(ctx, source, rows); err != nil {
 			return err
-		}
-		if evaluated < len(rows) || e.isSuspended(name) {
-			delete(e.nextScans, name)
-			e.postpone(rows[evaluated:], source.Queue)
 		}
 	}
 	return nil
 }
 
-// evaluateSource evaluates the first of some rows, and returns how many.
-func (e *evaluation) evaluateSource(ctx context.Context, source *schedule.Source, rows []*ledger.Row) (int, error) {
-	if e.isSuspended(source.Table.Name) {
+// evaluateSource postpones the rows that it cannot evaluate.
+func (e *evaluation) evaluateSource(ctx context.Context, source *schedule.Source, rows []*ledger.Row) error {
+	name := source.Table.Name
+	evaluated, err := e.evaluateFirst(ctx, source, rows)
+	if err != nil {
+		return err
+	}
+	if evaluated < len(rows) || e.isSuspended(source) {
+		delete(e.nextScans, name)
+	}
+	if e.isSuspended(source) {
+		evaluated, err = e.evaluateFirst(ctx, source.WithoutLabels, rows)
+		if evaluated > 0 { // their labels follow once the source can be read again
+			e.progress.Rescan(name, false)
+		}
+	} else {
+		e.log.clearProblem(name)
+	}
+	e.postpone(rows[evaluated:], source.Queue)
+	return err
+}
+
+// evaluateFirst evaluates the first of some rows, and returns how many.
+func (e *evaluation) evaluateFirst(ctx context.Context, source *schedule.Source, rows []*ledger.Row) (int, error) {
+	if e.isSuspended(source) {
 		return 0, nil
 	}
 	keys := make([]string, len(rows))
@@ -125,7 +141,6 @@ func (e *evaluation) evaluateSource(ctx context.Context, source *schedule.Source
 	if err != nil {
 		return 0, e.suspendOrFail(source, err, time.Since(began))
 	}
-	e.log.clearProblem(source.Table.Name)
 	source.NoteEvaluated(evaluated, len(rows))
 	if evaluated < len(rows) {
 		e.round.NoteMore()
@@ -137,8 +152,8 @@ func (e *evaluation) evaluateSource(ctx context.Context, source *schedule.Source
 }
 
 // isSuspended uses the start of the round, so that a suspension never ends within it.
-func (e *evaluation) isSuspended(source string) bool {
-	return e.sources.IsSuspended(source, e.round.Began)
+func (e *evaluation) isSuspended(source *schedule.Source) bool {
+	return source.IsSuspended(e.round.Began)
 }
 
 // suspendOrFail lets the round continue without a source that is locked or broken. It returns any other error.
@@ -172,7 +187,7 @@ func (e *evaluation) changedRows(ctx context.Context) (changed []*ledger.Row, er
 	mayHaveOtherCause := e.round.HasMore() || e.backlog.MayHaveMarkersIn(e.snapshot.Visibility)
 	for _, row := range e.rows {
 		if result := e.results[row]; result != nil {
-			row.SetResult(e.mapping, result, e.sources[row.Source].Bound.HasTenant())
+			row.SetResult(e.mapping, result, e.sources[row.Source].HasTenant())
 		}
 		if mayHaveOtherCause { // a sweep can reach a row before its marker does
 			row.Cause.IsDrift = false

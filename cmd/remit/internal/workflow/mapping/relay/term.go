@@ -133,7 +133,11 @@ func (t *term) bindSources(ctx context.Context, fingerprint schedule.Fingerprint
 			bound = nil
 			t.log.sourceFailed(table.Name, fmt.Errorf("%w; correct the table or the mapping, and run remit sync init --mapping", err))
 		}
-		t.sources.Add(table, bound)
+		withoutLabels := t.mapping.BindWithoutLabels(table, catalog)
+		if withoutLabels != nil && fingerprint.RequireTriggers(withoutLabels) != nil {
+			withoutLabels = nil
+		}
+		t.sources.Add(table, bound, withoutLabels)
 	}
 	return nil
 }

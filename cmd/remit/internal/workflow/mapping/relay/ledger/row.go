@@ -54,6 +54,9 @@ func (r *Row) NewError() string {
 // SetResult sets After for a row that exists. Before must have been read. hasTenant says whether the row's own columns tell its tenant.
 func (r *Row) SetResult(m *mapping.Mapping, result *mapping.Row, hasTenant bool) {
 	r.After = Entries{}
+	if result.LacksLabels {
+		r.keepLabels()
+	}
 	if result.Err != nil {
 		r.failClosed(result)
 	}
@@ -68,6 +71,16 @@ func (r *Row) SetResult(m *mapping.Mapping, result *mapping.Row, hasTenant bool)
 	}
 	for p := range result.Probes {
 		r.After[ProbeID(r.Source, p.Lookup, p.Key)] = probe
+	}
+}
+
+// keepLabels keeps the display names, and the probes, since those of the labels are among them.
+func (r *Row) keepLabels() {
+	for id, e := range r.Before {
+		isProbe := !e.isRecord() && e.Error == ""
+		if isProbe || e.isRecord() && e.Record.Kind.IsName() {
+			r.After[id] = e
+		}
 	}
 }
 

@@ -23,7 +23,7 @@ func sampleSources(t *testing.T) (*mapping.Mapping, Sources) {
 	}
 	sources := Sources{}
 	for _, table := range m.Tables {
-		sources.Add(table, &mapping.Source{Defines: table.Name == "teams"})
+		sources.Add(table, &mapping.Source{Defines: table.Name == "teams"}, nil)
 	}
 	return m, sources
 }

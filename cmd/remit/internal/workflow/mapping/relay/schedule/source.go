@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
@@ -11,6 +12,8 @@ type Source struct {
 	Table *mapping.Table
 	// Bound is nil if the rules do not fit the catalog. That suspends the source for the whole term.
 	Bound *mapping.Source
+	// WithoutLabels stands in for it while it is suspended, because the cause may be only in a display name. It has no fallback itself.
+	WithoutLabels *Source
 	// Queue is the XID under which its postponed markers wait.
 	Queue int64
 
@@ -18,6 +21,14 @@ type Source struct {
 	// page is how many rows a scan can expect to be evaluated in one round.
 	page int
 }
+
+// IsSuspended reports whether it must not be read now.
+func (s *Source) IsSuspended(now time.Time) bool {
+	return s.Bound == nil || now.Before(s.suspendedUntil)
+}
+
+// HasTenant reports whether a row's own columns tell its tenant. Labels make no difference to that.
+func (s *Source) HasTenant() bool { return cmp.Or(s.Bound, s.WithoutLabels.Bound).HasTenant() }
 
 // Suspend follows a failed read. The longer that took, the longer the pause, so that a broken table gets little of the relay's time.
 func (s *Source) Suspend(now time.Time, took time.Duration) {
@@ -39,20 +50,26 @@ func (s *Source) NoteEvaluated(evaluated, requested int) {
 type Sources map[string]*Source
 
 // Add must be called in the order of the mapping, so that each source has the same queue in every term.
-func (all Sources) Add(table *mapping.Table, bound *mapping.Source) {
-	all[table.Name] = &Source{Table: table, Bound: bound, Queue: ResendQueue - 1 - int64(len(all)), page: MaxBudget}
+func (all Sources) Add(table *mapping.Table, bound, withoutLabels *mapping.Source) {
+	all[table.Name] = &Source{
+		Table:         table,
+		Bound:         bound,
+		WithoutLabels: &Source{Table: table, Bound: withoutLabels},
+		Queue:         ResendQueue - 1 - int64(len(all)),
+		page:          MaxBudget,
+	}
 }
 
-// IsSuspended reports whether a source must not be read now.
+// IsSuspended is false for a source of an earlier mapping.
 func (all Sources) IsSuspended(name string, now time.Time) bool {
 	s := all[name]
-	return s != nil && (s.Bound == nil || now.Before(s.suspendedUntil))
+	return s != nil && s.IsSuspended(now)
 }
 
 // SuspendedQueues returns the queues whose markers cannot be evaluated now.
 func (all Sources) SuspendedQueues(now time.Time) (queues []int64) {
-	for name, s := range all {
-		if all.IsSuspended(name, now) {
+	for _, s := range all {
+		if s.IsSuspended(now) && s.WithoutLabels.IsSuspended(now) {
 			queues = append(queues, s.Queue)
 		}
 	}
