@@ -36,8 +36,29 @@ func (s *mappingRig) testEmptyTables() {
 	s.install(readApplication(s.t, "workspace").mapping)
 	s.isFresh("/ws/2", "revoking")
 	s.prints("remove 1 grant", "sync confirm --yes")
-	s.relay()
+	r = s.relay()
 	s.has(benViews)
+
+	// A partial copy can have the ledger without the state.
+	must(s.t, r.Stop())
+	s.exec(`TRUNCATE remit_sync.mapping_state; DELETE FROM members`)
+	s.install(readApplication(s.t, "workspace").mapping)
+	s.prints("remove 1 grant", "sync confirm --yes")
+	s.relay("--repair-interval 1h")
+	s.has()
+}
+
+// testLastingDivergence has a relay that rejects its database, and then fails for another reason.
+func (s *mappingRig) testLastingDivergence() {
+	s.twoTenants()
+	s.exec(`UPDATE remit_sync.mapping_state SET term = '', progress = progress || '{"server": "1"}'`)
+	s.awaitStatus(false, "is a copy")
+	s.exec(`ALTER TABLE remit_sync.mapping_terms RENAME TO hidden`)
+	s.awaitStatus(false, `"mapping_terms" does not exist`)
+	s.isFresh("/ws/1", "revoking")
+	s.exec(`ALTER TABLE remit_sync.hidden RENAME TO mapping_terms`)
+	s.prints("confirmed", "sync confirm --yes")
+	s.has(annaViews, benViews)
 }
 
 func (s *mappingRig) testTriggerWithoutAlways() {
@@ -92,6 +113,9 @@ func (s *mappingRig) testSecondMapping() {
 	if out := s.prints("is valid", "sync validate --mapping-schema wiki --mapping "+s.file(second+"project: other")); strings.Contains(out, warning) {
 		s.t.Errorf("a mapping of another project has a warning: %s", out)
 	}
+	// Another role's schema is never read, so its project is unknown.
+	s.exec(`CREATE ROLE neighbour; ALTER SCHEMA remit_sync OWNER TO neighbour`)
+	s.prints("if both feed one project", "sync validate --mapping-schema wiki --mapping "+s.file(second+"project: other"))
 	for _, command := range []string{"validate", "schema", "init"} {
 		s.prints(warning, "sync "+command+" --mapping-schema wiki --mapping "+s.file(second+"name: wiki"))
 	}
@@ -141,6 +165,11 @@ func (s *mappingRig) testPreflight() {
 	}
 	migrator.prints("is ready", "sync init"+file)
 	reader.prints("run it as migrator", "sync validate"+file)
+	s.exec(`ALTER VIEW remit_sync.mapping_links OWNER TO postgres`)
+	migrator.fails("database: ", "sync init"+file)
+	out := reader.run(false, "mapping_links", "sync validate"+file)
+	s.exec(advice.FindStringSubmatch(out)[1])
+	migrator.prints("is ready", "sync init"+file)
 
 	const rule = "[grant: {to: 'user:{id}', role: viewer, on: /a}]"
 	for mapping, want := range map[string]string{

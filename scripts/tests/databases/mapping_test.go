@@ -32,8 +32,8 @@ func TestMapping(t *testing.T) {
 		"dates": (*mappingRig).testDates, "batch": (*mappingRig).testBatch,
 		"empty tables": (*mappingRig).testEmptyTables, "trigger without always": (*mappingRig).testTriggerWithoutAlways,
 		"invalid notes": (*mappingRig).testInvalidNotes, "second mapping": (*mappingRig).testSecondMapping, "preflight": (*mappingRig).testPreflight,
-		"unreadable labels": (*mappingRig).testUnreadableLabels,
-		"authorizer":        (*mappingRig).testAuthorizer, "connections": (*mappingRig).testConnections, "later writes": (*mappingRig).testLaterWrites,
+		"unreadable labels": (*mappingRig).testUnreadableLabels, "lasting divergence": (*mappingRig).testLastingDivergence,
+		"authorizer": (*mappingRig).testAuthorizer, "connections": (*mappingRig).testConnections, "later writes": (*mappingRig).testLaterWrites,
 		"stuck stop": (*mappingRig).testStuckStop, "restored": (*mappingRig).testRestored, "shadow": (*mappingRig).testShadow,
 		"unsaved": (*mappingRig).testUnsaved, "stale statistics": (*mappingRig).testStaleStatistics,
 	} {

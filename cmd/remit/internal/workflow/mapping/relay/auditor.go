@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
@@ -88,8 +89,8 @@ func (a *auditor) readLedger(ctx context.Context, limit int) (ledger.Observed, e
 	return a.audit.ObserveLedger(page.Records, page.IsLast), nil
 }
 
-// addFindings sets the finding of each observed record that needs a correction.
-func (a *auditor) addFindings(ctx context.Context, snapshot *store.Snapshot, observed ledger.Observed, tallies ledger.Tallies) error {
+// addFindings sets the finding of each observed record that needs a correction. It calls remit, so no snapshot may be open.
+func (a *auditor) addFindings(ctx context.Context, observed ledger.Observed, tallies ledger.Tallies, now planner.Expiry) error {
 	var differing []uuid.UUID
 	for id, o := range observed {
 		if o.Stored != tallies[id].After {
@@ -99,7 +100,7 @@ func (a *auditor) addFindings(ctx context.Context, snapshot *store.Snapshot, obs
 	if len(differing) == 0 {
 		return nil
 	}
-	isDirty, err := snapshot.WhichAreDirty(ctx, differing)
+	isDirty, err := a.db.WhichAreDirty(ctx, differing)
 	if err != nil {
 		return err
 	}
@@ -113,7 +114,7 @@ func (a *auditor) addFindings(ctx context.Context, snapshot *store.Snapshot, obs
 			}
 			m.IsClaimed = claimant == fencing.CursorName(a.mapping.Name)
 		}
-		tally.Finding = a.audit.Assess(m, snapshot.Now, a.progress.Load != nil)
+		tally.Finding = a.audit.Assess(m, now, a.progress.Load != nil)
 	}
 	return nil
 }

@@ -21,7 +21,6 @@ type evaluation struct {
 	progress *schedule.Progress
 	backlog  *schedule.Backlog
 	sources  schedule.Sources
-	auditor  *auditor
 	log      *reporter
 
 	// markers are those that it has taken.
@@ -32,6 +31,9 @@ type evaluation struct {
 	results   map[*ledger.Row]*mapping.Row
 	// nextScans are where the scans continue, by source, if their selected rows can all be evaluated.
 	nextScans map[string]*schedule.Scan
+	// changed are the rows that differ from the ledger. tallies has their records, and those that the audit has observed.
+	changed []*ledger.Row
+	tallies ledger.Tallies
 }
 
 func newEvaluation(t *term, round *schedule.Round, snapshot *store.Snapshot) *evaluation {
@@ -42,7 +44,6 @@ func newEvaluation(t *term, round *schedule.Round, snapshot *store.Snapshot) *ev
 		progress:  t.progress,
 		backlog:   t.backlog,
 		sources:   t.sources,
-		auditor:   t.auditor,
 		log:       t.log,
 		rows:      map[uuid.UUID]*ledger.Row{},
 		markersOf: map[*ledger.Row][]*schedule.Marker{},
@@ -51,38 +52,37 @@ func newEvaluation(t *term, round *schedule.Round, snapshot *store.Snapshot) *ev
 	}
 }
 
-// run also advances the backlog and the scans, so the round must commit its outcome or end the term.
-func (e *evaluation) run(ctx context.Context, observed ledger.Observed) (*store.Outcome, error) {
+// run sets changed and tallies. It also advances the backlog and the scans, so the round must commit its outcome or end the term.
+func (e *evaluation) run(ctx context.Context, observed ledger.Observed) (err error) {
 	if err := e.selectRows(ctx); err != nil {
-		return nil, err
+		return err
 	}
 	if err := e.evaluateRows(ctx); err != nil {
-		return nil, err
+		return err
 	}
 	e.progress.AdvanceScans(e.nextScans)
-	changed, err := e.changedRows(ctx)
+	e.changed, err = e.changedRows(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	tallies := ledger.NewTallies(changed, observed)
-	if err := e.snapshot.AddUnchanged(ctx, tallies, changed); err != nil {
-		return nil, err
-	}
-	if err := e.auditor.addFindings(ctx, e.snapshot, observed, tallies); err != nil {
-		return nil, err
-	}
+	e.tallies = ledger.NewTallies(e.changed, observed)
+	return e.snapshot.AddUnchanged(ctx, e.tallies, e.changed)
+}
+
+// finish returns what to commit, once the tallies have the audit's findings.
+func (e *evaluation) finish() *store.Outcome {
 	outcome := &store.Outcome{
 		Markers:        e.markers,
-		Changed:        changed,
-		Dirty:          tallies.Dirty(e.mapping),
-		NewDefinitions: tallies.NewDefinitions(),
+		Changed:        e.changed,
+		Dirty:          e.tallies.Dirty(e.mapping),
+		NewDefinitions: e.tallies.NewDefinitions(),
 		UrgentRows:     e.urgentRows(),
 	}
 	if len(outcome.NewDefinitions) > 0 {
 		e.backlog.Queue(schedule.ResendQueue)
 		e.round.NoteMore()
 	}
-	return outcome, nil
+	return outcome
 }
 
 func (e *evaluation) evaluateRows(ctx context.Context) error {

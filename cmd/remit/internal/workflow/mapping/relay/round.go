@@ -48,18 +48,21 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	if err != nil {
 		return err
 	}
-	var outcome *store.Outcome
+	var e *evaluation
 	var seen view
-	err = t.config.Database.InSnapshot(ctx, func(snapshot *store.Snapshot) (err error) {
+	err = t.config.Database.InSnapshot(ctx, func(snapshot *store.Snapshot) error {
 		seen = view{visibility: snapshot.Visibility, now: snapshot.Now}
-		outcome, err = newEvaluation(t, round, snapshot).run(ctx, observed)
-		return err
+		e = newEvaluation(t, round, snapshot)
+		return e.run(ctx, observed)
 	})
 	if err != nil {
 		return err
 	}
+	if err := t.auditor.addFindings(ctx, observed, e.tallies, seen.now); err != nil {
+		return err
+	}
 	t.auditor.finishIfDone()
-	if err := t.commit(ctx, outcome); err != nil {
+	if err := t.commit(ctx, e.finish()); err != nil {
 		return err
 	}
 	batch, err := t.deliverer.deliver(ctx, round, seen)
@@ -69,7 +72,7 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	return t.acknowledge(ctx, batch)
 }
 
-// A view is what a round's delivery must know of its snapshot.
+// A view is what a round still needs of its snapshot once that is closed.
 type view struct {
 	visibility schedule.Visibility
 	now        planner.Expiry

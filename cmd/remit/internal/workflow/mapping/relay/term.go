@@ -109,6 +109,12 @@ func planTerm(ctx context.Context, c *Config, state *store.State, cursor fencing
 	if err := t.bindSources(ctx, state.Fingerprint); err != nil {
 		return nil, err
 	}
+	if progress.Sources == nil { // as before the first load, but a partial copy can have a ledger without the state
+		progress.Sources, err = c.Database.LedgerSources(ctx)
+		if err != nil {
+			return nil, err
+		}
+	}
 	if fencing.IsRestored(state.Acknowledged, cursor) {
 		progress.IsRestored = true
 		c.Logger.Warn("remit has been restored: new access waits until its records have been compared with the tables")

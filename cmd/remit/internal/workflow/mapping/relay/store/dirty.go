@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/google/uuid"
 
@@ -10,6 +11,9 @@ import (
 )
 
 // In mapping_dirty, the column narrow is Pending.Revokes, and widen is Pending.Adds.
+
+// inLane has the number as a constant, so that even a generic plan can use the lane's partial index.
+func inLane(lane ledger.Lane) string { return fmt.Sprintf(" lane = %d ", lane) }
 
 func idsOf(all []*ledger.Dirty) column {
 	return ids(all, func(d *ledger.Dirty) uuid.UUID { return d.ID })
@@ -40,10 +44,10 @@ func (d *Database) ReadDirty(ctx context.Context, q *delivery.Queue, limits deli
 }
 
 // WhichAreDirty returns those of some records that are dirty.
-func (s *Snapshot) WhichAreDirty(ctx context.Context, records []uuid.UUID) (map[uuid.UUID]bool, error) {
+func (d *Database) WhichAreDirty(ctx context.Context, records []uuid.UUID) (map[uuid.UUID]bool, error) {
 	var id uuid.UUID
 	all := map[uuid.UUID]bool{}
-	err := s.query(ctx, each(func() { all[id] = true }, &id), `SELECT id FROM mapping_dirty WHERE id = ANY ($1::uuid[])`, uuids(records))
+	err := d.query(ctx, each(func() { all[id] = true }, &id), `SELECT id FROM mapping_dirty WHERE id = ANY ($1::uuid[])`, uuids(records))
 	return all, err
 }
 
@@ -107,8 +111,8 @@ func (s *statement) expediteRevocations(rows []uuid.UUID, upserted []*ledger.Dir
 	}
 	s.add(`UPDATE mapping_dirty
 		SET lane = ?
-		WHERE lane = ? AND narrow AND origin = ANY (?::uuid[]) AND`+notUpserted+`AND`+guarded,
-		ledger.SmallLane, ledger.LoadLane, uuids(rows), idsOf(upserted))
+		WHERE`+inLane(ledger.LoadLane)+`AND narrow AND origin = ANY (?::uuid[]) AND`+notUpserted+`AND`+guarded,
+		ledger.SmallLane, uuids(rows), idsOf(upserted))
 }
 
 func (s *statement) retryRejected(limit int, upserted []*ledger.Dirty) {
@@ -119,10 +123,10 @@ func (s *statement) retryRejected(limit int, upserted []*ledger.Dirty) {
 		SET lane = ?
 		WHERE ctid = ANY (ARRAY(
 			SELECT ctid FROM mapping_dirty
-			WHERE lane = ? AND retry_at <= now()
+			WHERE`+inLane(ledger.RejectedLane)+`AND retry_at <= now()
 			ORDER BY retry_at
 			LIMIT ?
-		)) AND`+notUpserted+`AND`+guarded, ledger.BulkLane, ledger.RejectedLane, limit, idsOf(upserted))
+		)) AND`+notUpserted+`AND`+guarded, ledger.BulkLane, limit, idsOf(upserted))
 }
 
 func (s *statement) deleteDirty(all []*ledger.Dirty) {

@@ -10,13 +10,17 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 )
 
-// Heartbeat records a relay's latest result, and forgets the relays that have been silent for a minute.
+// Heartbeat records a relay's latest result, and forgets the relays that have been silent for a minute. Requests fail while a
+// divergence is recorded, so another error, such as an outage of remit, must not erase one.
 func (d *Database) Heartbeat(ctx context.Context, name string, result error) error {
 	return d.query(ctx, into(), `
-		WITH forgotten AS (DELETE FROM mapping_relays WHERE name <> $1 AND seen_at < clock_timestamp() - interval '1 min')
-		INSERT INTO mapping_relays
+		WITH forgotten AS (
+			DELETE FROM mapping_relays
+			WHERE name <> $1 AND seen_at < clock_timestamp() - interval '1 min' AND (NOT diverged OR $2 = '' OR $3))
+		INSERT INTO mapping_relays AS r
 		SELECT $1, clock_timestamp(), $2, $3 WHERE`+lazily+`
-		ON CONFLICT (name) DO UPDATE SET seen_at = excluded.seen_at, error = excluded.error, diverged = excluded.diverged`,
+		ON CONFLICT (name) DO UPDATE
+		SET seen_at = excluded.seen_at, error = excluded.error, diverged = excluded.diverged OR (r.diverged AND excluded.error <> '')`,
 		name, ledger.StorableMessage(status.Convert(result).Message()), fencing.IsDivergence(result))
 }
 

@@ -21,6 +21,9 @@ var templates embed.FS
 // format is the version of the tables. A relay leaves those of another version alone.
 const format = 1
 
+// validationSettings keep a command from waiting for a long migration.
+const validationSettings = mapping.Settings + "; SET LOCAL lock_timeout = '3s'"
+
 // An Installation is a mapping that fits the database.
 type Installation struct {
 	// SQL is one statement that installs it.
@@ -34,7 +37,7 @@ type Installation struct {
 // Prepare validates a mapping against the application's tables, and changes nothing.
 func (d *Database) Prepare(ctx context.Context, m *mapping.Mapping) (*Installation, error) {
 	var sources []*mapping.Source
-	err := d.readOnly(ctx, mapping.Settings+"; SET LOCAL lock_timeout = '3s'", func(tx pgx.Tx) (err error) {
+	err := d.readOnly(ctx, validationSettings, func(tx pgx.Tx) (err error) {
 		sources, err = bind(ctx, tx, m)
 		return err
 	})

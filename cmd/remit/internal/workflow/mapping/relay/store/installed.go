@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 )
 
@@ -16,37 +18,43 @@ const OneMappingAdvice = "an authorizer covers only one mapping, and can allow w
 
 // An installedMapping is one of the mappings in the database.
 type installedMapping struct {
-	// isReadable is false if the user lacks the privileges to read the other fields.
+	// isReadable is false if the other fields are unknown, as for lack of privileges.
 	isReadable bool
 	name       string
 	// project is empty until the file or a first load names it.
 	project string
 }
 
-// installedMappings returns them by schema.
+// installedMappings returns them by schema. Besides its own schema, it reads only those of the current user. In another role's, a view could
+// run that role's code with this user's privileges.
 func (d *Database) installedMappings(ctx context.Context) (map[string]installedMapping, error) {
-	var schemas []string
-	err := d.query(ctx, into(&schemas), `
-		SELECT ARRAY(
-			SELECT s.nspname::text
-			FROM pg_proc p
-			JOIN pg_namespace s ON s.oid = p.pronamespace
-			WHERE p.proname = 'mapping_fingerprint')`)
-	if err != nil {
-		return nil, err
-	}
+	var schema string
+	var isOwner bool
+	trusted := map[string]bool{}
+	err := d.query(ctx, each(func() { trusted[schema] = isOwner || schema == d.schema }, &schema, &isOwner), `
+		SELECT s.nspname::text, bool_and(pg_get_userbyid(c.relowner) = current_user AND s.nspowner = c.relowner)
+		FROM pg_class c
+		JOIN pg_namespace s ON s.oid = c.relnamespace
+		WHERE c.relname IN ('mapping_file', 'mapping_state', 'mapping_markers') AND c.relkind = 'r'
+		GROUP BY s.nspname
+		HAVING count(*) = 3`)
 	all := map[string]installedMapping{}
-	for _, schema := range schemas {
-		var m installedMapping
-		err := New(d.pool, schema).query(ctx, into(&m.isReadable, &m.name, &m.project), `
-			SELECT true, coalesce(content ->> 'name', ''), coalesce(nullif(content ->> 'project', ''), progress ->> 'project', '')
-			FROM mapping_file, mapping_state`)
-		if err != nil && code(err) != insufficientPrivilege && code(err) != undefinedTable {
-			return nil, err
+	for schema, isTrusted := range trusted {
+		all[schema] = installedMapping{}
+		if isTrusted {
+			all[schema] = d.readInstalled(ctx, schema)
 		}
-		all[schema] = m
 	}
-	return all, nil
+	return all, err
+}
+
+func (d *Database) readInstalled(ctx context.Context, schema string) (m installedMapping) {
+	query := fmt.Sprintf(`
+		SELECT coalesce(content ->> 'name', ''), coalesce(content ->> 'project', progress ->> 'project', '')
+		FROM %[1]s.mapping_file, %[1]s.mapping_state`, pgx.Identifier{schema}.Sanitize())
+	err := d.readOnly(ctx, validationSettings, func(tx pgx.Tx) error { return tx.QueryRow(ctx, query).Scan(&m.name, &m.project) })
+	m.isReadable = err == nil
+	return m
 }
 
 // coverageWarnings says whether a file that is installed into a schema may be the second mapping of its project.

@@ -114,6 +114,13 @@ func (s *Snapshot) LedgerKeys(ctx context.Context, source string, after uuid.UUI
 	return keys, err
 }
 
+// LedgerSources returns the sources that have rows in the ledger, or nil.
+func (d *Database) LedgerSources(ctx context.Context) (names []string, err error) {
+	var name string
+	err = d.query(ctx, each(func() { names = append(names, name) }, &name), `SELECT DISTINCT source FROM mapping_ledger`)
+	return names, err
+}
+
 // A LedgerPage has the records among some entries of the ledger, by ID.
 type LedgerPage struct {
 	Records map[uuid.UUID]ledger.Record

@@ -98,12 +98,13 @@ func (d *Database) readInstaller(ctx context.Context, in *Installation) (who ins
 	return who, err
 }
 
-// missingPrivileges has a clause for each kind of statement in install.sql.tmpl.
+// missingPrivileges has a clause for each kind of statement in install.sql.tmpl, and for the reads of Prepare.
 func (d *Database) missingPrivileges(ctx context.Context, in *Installation, role string) (all []string, err error) {
 	err = d.query(ctx, into(&all), withTables+`,
 		own_schema (oid) AS (SELECT oid FROM pg_namespace WHERE nspname = $2::name),
 		mapped AS (
-			SELECT c.oid::regclass AS name, c.relowner::regrole AS owner, c.relispartition, g.tgenabled
+			SELECT c.oid::regclass AS name, c.relowner::regrole AS owner, c.relispartition, c.relrowsecurity AND c.relforcerowsecurity AS hides_rows,
+				g.tgenabled
 			FROM tables
 			JOIN pg_class c USING (oid)
 			LEFT JOIN pg_trigger g ON g.tgrelid = c.oid AND g.tgname = $2)
@@ -132,6 +133,19 @@ func (d *Database) missingPrivileges(ctx context.Context, in *Installation, role
 			FROM pg_proc
 			WHERE pronamespace IN (TABLE own_schema) AND (starts_with(proname, 'mapping_') OR proname = 'freshness')
 				AND NOT pg_has_role($3, proowner, 'USAGE')
+			UNION ALL
+			SELECT format('run ALTER TABLE %I.%I OWNER TO %I', $2, relname, $3)
+			FROM pg_class
+			WHERE relnamespace IN (TABLE own_schema) AND NOT pg_has_role($3, relowner, 'USAGE')
+				AND (relname = 'mapping_links' OR (relname = 'mapping_state' AND NOT has_table_privilege($3, oid, 'INSERT')))
+			UNION ALL
+			SELECT format('run GRANT SELECT ON %s TO %I', name, $3)
+			FROM mapped
+			WHERE NOT relispartition AND NOT has_any_column_privilege($3, name, 'SELECT')
+			UNION ALL
+			SELECT format('%s forces row-level security, so run ALTER ROLE %I BYPASSRLS', name, $3)
+			FROM mapped, pg_roles
+			WHERE NOT relispartition AND hides_rows AND rolname = $3 AND NOT (rolbypassrls OR rolsuper)
 			UNION ALL
 			SELECT format('run GRANT USAGE ON LANGUAGE plpgsql TO %I', $3)
 			WHERE NOT has_language_privilege($3, 'plpgsql', 'USAGE'))`, asJSON(in.triggers), d.schema, role)

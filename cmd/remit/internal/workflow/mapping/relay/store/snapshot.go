@@ -37,7 +37,7 @@ type Snapshot struct {
 	ownSettings, active string
 }
 
-// InSnapshot calls a function with a new snapshot, which it must not keep.
+// InSnapshot calls a function with a new snapshot, and then closes it.
 func (d *Database) InSnapshot(ctx context.Context, read func(*Snapshot) error) error {
 	settings := "SET LOCAL lock_timeout TO DEFAULT;" + d.settings
 	return d.readOnly(ctx, settings, func(tx pgx.Tx) error {
