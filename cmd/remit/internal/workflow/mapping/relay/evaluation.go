@@ -3,6 +3,7 @@ package relay
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -115,13 +116,13 @@ func (e *evaluation) evaluateSource(ctx context.Context, source *schedule.Source
 	if evaluated < len(rows) || e.isSuspended(source) {
 		delete(e.nextScans, name)
 	}
-	if e.isSuspended(source) {
-		evaluated, err = e.evaluateFirst(ctx, source.WithoutLabels, rows)
-		if evaluated > 0 { // their labels follow once the source can be read again
-			e.progress.Rescan(name, false)
-		}
-	} else {
+	if !e.isSuspended(source) {
 		e.log.clearProblem(name)
+	} else if slices.ContainsFunc(rows, e.isMarked) {
+		evaluated, err = e.evaluateFirst(ctx, source.WithoutLabels, rows)
+		if evaluated > 0 {
+			e.progress.RescanForLabels(name)
+		}
 	}
 	e.postpone(rows[evaluated:], source.Queue)
 	return err
@@ -150,6 +151,9 @@ func (e *evaluation) evaluateFirst(ctx context.Context, source *schedule.Source,
 	}
 	return evaluated, nil
 }
+
+// isMarked is false for a row that only a scan has selected.
+func (e *evaluation) isMarked(row *ledger.Row) bool { return len(e.markersOf[row]) > 0 }
 
 // isSuspended uses the start of the round, so that a suspension never ends within it.
 func (e *evaluation) isSuspended(source *schedule.Source) bool {
@@ -206,7 +210,7 @@ func (e *evaluation) urgentRows() (ids []uuid.UUID) {
 		return nil
 	}
 	for id, row := range e.rows {
-		if len(e.markersOf[row]) > 0 && !row.Resend {
+		if e.isMarked(row) && !row.Resend {
 			ids = append(ids, id)
 		}
 	}

@@ -112,7 +112,7 @@ func (e *evaluation) continueScan(ctx context.Context, name string, budget int) 
 	if scan.Lane == ledger.LoadLane {
 		e.round.NoteLoad()
 	}
-	for scan != nil && budget > 0 {
+	for scan != nil && scan.Lane == cause.Lane && budget > 0 { // the repetition of a load's scan has another cause
 		began := time.Now()
 		keys, err := e.nextKeys(ctx, name, scan, budget)
 		if err != nil {

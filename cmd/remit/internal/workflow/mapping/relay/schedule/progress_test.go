@@ -132,6 +132,17 @@ func TestRescanKeepsLaneAndHold(t *testing.T) {
 	}
 }
 
+func TestRescanForLabelsProlongsNoHold(t *testing.T) {
+	p := Progress{Scans: map[string]*Scan{"members": {InLedger: true, MayRevoke: true}}}
+	p.RescanForLabels("members")
+	if !p.HasUntrackedRevocations() {
+		t.Fatal("the hold has ended before its scan")
+	}
+	if next := p.Scans["members"].After("members", nil, 1); !reflect.DeepEqual(next, &Scan{Lane: ledger.BulkLane}) {
+		t.Errorf("got %+v", next)
+	}
+}
+
 func TestScanOrder(t *testing.T) {
 	_, sources := sampleSources(t)
 	sources["teams"].Suspend(start, time.Second)

@@ -23,6 +23,8 @@ type Scan struct {
 	IsSweep bool `json:"sweep,omitempty"`
 	// IsFirst means that the ledger was empty.
 	IsFirst bool `json:"first,omitempty"`
+	// Repeats means that another scan follows, which holds nothing.
+	Repeats bool `json:"repeats,omitempty"`
 }
 
 // Cause returns the cause of the rows that it reads.
@@ -37,8 +39,11 @@ func (s Scan) Cause(source string) ledger.Cause {
 // After returns the scan that follows a page of keys, or nil if it is complete.
 func (s Scan) After(source string, keys []string, limit int) *Scan {
 	isLastPage := len(keys) < limit
+	isComplete := isLastPage && (s.InLedger || s.IsFirst)
 	switch {
-	case isLastPage && (s.InLedger || s.IsFirst):
+	case isComplete && s.Repeats:
+		return &Scan{Lane: ledger.BulkLane}
+	case isComplete:
 		return nil
 	case isLastPage:
 		s.InLedger = true
@@ -65,6 +70,15 @@ func (p *Progress) Rescan(source string, mayRevoke bool) {
 		scan.MayRevoke = scan.MayRevoke || unfinished.MayRevoke
 	}
 	p.setScan(source, scan)
+}
+
+// RescanForLabels follows an evaluation without labels. It lets an unfinished scan end first, because additions may be waiting for that.
+func (p *Progress) RescanForLabels(source string) {
+	if unfinished := p.Scans[source]; unfinished != nil && !unfinished.IsSweep {
+		unfinished.Repeats = true
+	} else {
+		p.Rescan(source, false)
+	}
 }
 
 // AdvanceScans takes results of After, by source, once their rows have been evaluated.
