@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
@@ -19,9 +20,12 @@ type Types struct {
 
 // ReadTypes reads the resource types of the project.
 func (c *Connection) ReadTypes(ctx context.Context, fresh Freshness) (Types, error) {
-	response, err := c.Access().GetResourceTypes(ctx, &accessv1.GetResourceTypesRequest{
-		ProjectName: c.Project, Consistency: fresh.Consistency, Token: fresh.Token,
-	})
+	return FetchTypes(ctx, c.Node(), &accessv1.GetResourceTypesRequest{ProjectName: c.Project, Consistency: fresh.Consistency, Token: fresh.Token})
+}
+
+// FetchTypes is ReadTypes for any connection.
+func FetchTypes(ctx context.Context, node grpc.ClientConnInterface, request *accessv1.GetResourceTypesRequest) (Types, error) {
+	response, err := accessv1.NewAccessServiceClient(node).GetResourceTypes(ctx, request)
 	if err != nil {
 		return Types{}, err
 	}

@@ -75,6 +75,7 @@ func (e *endpoints) prepare(cmd *cobra.Command, db *outbox.Database, policies ..
 		return nil, nil, inMapping(cmd, err)
 	}
 	warnings, err := checkRules(cmd.Context(), db, m, policies)
+	warnings = append(warnings, e.identityWarnings(cmd.Context(), db, m, policies)...)
 	for _, warning := range slices.Concat(in.Warnings, warnings) {
 		cmd.PrintErrln("warning:", cli.Printable(warning))
 	}

@@ -2,6 +2,7 @@ package dbsync
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -44,7 +45,7 @@ load that awaits its confirmation also fail --check.`,
 				}
 			}
 			if err == nil && u.mapping {
-				if s.Mapping, err = relay.ReadStatus(cmd.Context(), e.tables(db)); err == nil {
+				if s.Mapping, err = e.mappingStatus(cmd.Context(), db); err == nil {
 					lines, problems = append(lines, describeMapping(s.Mapping)...), append(problems, s.Mapping.Problems...)
 				}
 			}
@@ -59,6 +60,19 @@ load that awaits its confirmation also fail --check.`,
 	}
 	cmd.Flags().BoolVar(&check, "check", false, "exit with 1 if there is a problem")
 	return cmd
+}
+
+func (e *endpoints) mappingStatus(ctx context.Context, db *outbox.Database) (*relay.Status, error) {
+	status, err := relay.ReadStatus(ctx, e.tables(db))
+	if err != nil {
+		return nil, err
+	}
+	if m, err := e.tables(db).Installed(ctx); err != nil {
+		status.Warnings = append(status.Warnings, "could not read the installed mapping: "+err.Error())
+	} else {
+		status.Warnings = append(status.Warnings, e.identityWarnings(ctx, db, m, nil)...)
+	}
+	return status, nil
 }
 
 func describeHealth(h *outbox.Health) []string {

@@ -27,7 +27,42 @@ type column struct {
 	IsNullable, IsEnum bool
 	// IsLoose means that different texts can be equal, as with citext.
 	IsLoose bool
+	Storage storage
 }
+
+// storage is what decides how the values of a column are spelled. Only warnings depend on it.
+type storage struct {
+	// Type is the name in pg_type below all domains. Declared is its SQL name with any length, such as numeric(9,2).
+	Type, Declared string
+	// Locale is that of a nondeterministic collation, and otherwise empty.
+	Locale string
+	// IsLowercase means that a constraint allows only lowercase values.
+	IsLowercase bool
+}
+
+// storageSQL returns the storage of a row of pg_attribute. The column that has a collation's locale depends on PostgreSQL's version.
+const storageSQL = `(
+	WITH RECURSIVE chain (type, modifier) AS (
+		SELECT atttypid, atttypmod
+		UNION ALL
+		SELECT d.typbasetype, d.typtypmod FROM chain JOIN pg_type d ON d.oid = chain.type WHERE d.typtype = 'd')
+	SELECT json_build_object(
+		'Type', base.typname,
+		'Declared', format_type(base.oid, chain.modifier),
+		'Locale', (
+			SELECT coalesce(to_json(l) ->> 'colllocale', to_json(l) ->> 'colliculocale', l.collcollate::text)
+			FROM pg_collation l
+			WHERE l.oid = attcollation AND NOT l.collisdeterministic),
+		'IsLowercase', EXISTS (
+			SELECT FROM pg_constraint
+			WHERE conrelid = attrelid AND contype = 'c' AND convalidated AND conkey = ARRAY[attnum] AND ` + isLowercaseSQL + `))
+	FROM chain JOIN pg_type base ON base.oid = chain.type
+	WHERE base.typtype <> 'd')`
+
+// isLowercaseSQL recognizes CHECK (c::text = lower(c::text)). It reads the stored expression, because pg_get_constraintdef would lock the table.
+const isLowercaseSQL = `
+	ARRAY(SELECT node[1] FROM regexp_matches(conbin::text, '([{][A-Z]+|funcid [0-9]+)', 'g') node WHERE node[1] <> '{RELABELTYPE') =
+	ARRAY['{OPEXPR', 'funcid ' || 'texteq'::regproc::oid, '{VAR', '{FUNCEXPR', 'funcid ' || 'lower(text)'::regprocedure::oid, '{VAR']`
 
 // SQL returns its quoted name.
 func (r *Relation) SQL() string { return pgx.Identifier{r.Schema, r.Name}.Sanitize() }
@@ -65,7 +100,7 @@ func (m *Mapping) CatalogSQL() string {
 		SELECT coalesce(json_object_agg(w.written, json_build_object('Schema', w.schema, 'Name', w.name,
 			'Columns', (
 				SELECT json_object_agg(attname, json_build_object('Name', attname, 'Type', format_type(b.oid, -1), 'IsNullable', NOT attnotnull,
-					'IsEnum', b.typtype = 'e',
+					'IsEnum', b.typtype = 'e', 'Storage', ` + storageSQL + `,
 					'IsLoose', b.typname = 'citext' OR EXISTS (SELECT FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic)))
 				FROM pg_attribute JOIN pg_type t ON t.oid = atttypid JOIN pg_type b ON b.oid = coalesce(nullif(t.typbasetype, 0), t.oid)
 				WHERE attrelid = c.oid AND attnum > 0 AND attgenerated <> 'v'),

@@ -25,7 +25,7 @@ var (
 	keywords  = words("all and any array between case distinct else end false from ilike in is like not null or then true when")
 	functions = words(`abs array_length array_position array_remove array_to_string btrim cardinality coalesce concat concat_ws greatest least
 		left length lower lpad ltrim make_interval md5 num_nonnulls nullif regexp_replace replace right rpad rtrim split_part starts_with
-		string_to_array strpos substr substring to_timestamp trim upper`)
+		string_to_array strpos substr substring to_timestamp trim trim_scale upper`)
 	castTypes = words("bigint bool boolean date int int2 int4 int8 integer interval jsonb numeric smallint text timestamp timestamptz uuid varchar")
 
 	token      = regexp.MustCompile(`^(?:[\pL_][\pL\pN_]*|"(?:[^"]|"")+"|'(?:[^']|'')*'|\d+(?:\.\d+)?|::|[-+*/<>=~!@#%^&|?]+|[(),.\[\]])`)

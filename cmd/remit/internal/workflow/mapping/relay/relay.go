@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/delivery"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
@@ -56,6 +57,8 @@ type Relay struct {
 	result atomic.Pointer[error]
 	// callWeight bounds the next call to remit. It outlives a term, because a call that times out ends one.
 	callWeight int
+	// types are the project's resource types, or nil until they have been read.
+	types atomic.Pointer[api.Types]
 }
 
 // New does not connect yet.
@@ -65,7 +68,9 @@ func New(config Config) *Relay { return &Relay{config: &config, callWeight: deli
 func (r *Relay) Run(ctx context.Context) error {
 	cli.LeaveHeadroom(expectedMemory)
 	stopHeartbeats := r.startHeartbeats(ctx)
+	stopReadingTypes := r.startReadingTypes(ctx)
 	err := r.loop(ctx)
+	stopReadingTypes()
 	stopHeartbeats()
 	if err == nil { // the heartbeat of a relay that has failed stays, so that the status shows why
 		r.signOff(ctx)
@@ -112,6 +117,7 @@ func (r *Relay) step(ctx context.Context) (err error) {
 	if r.term == nil {
 		return err
 	}
+	r.term.compareTypes(r.types.Load())
 	return r.term.step(ctx)
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
@@ -28,6 +29,9 @@ type term struct {
 
 	auditor   *auditor
 	deliverer *deliverer
+
+	// comparedTypes are those that progress.TypeConflicts is about.
+	comparedTypes *api.Types
 }
 
 // beginTerm returns nil while another relay leads.
@@ -96,6 +100,7 @@ func planTerm(ctx context.Context, c *Config, state *store.State, cursor fencing
 	}
 	progress.Project = c.Project.Name
 	progress.Server = state.Server
+	progress.TypeConflicts = nil
 	progress.Problems = map[string]string{}
 	t := &term{
 		config:   c,

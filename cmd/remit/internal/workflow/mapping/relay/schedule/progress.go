@@ -1,6 +1,10 @@
 package schedule
 
-import "time"
+import (
+	"time"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+)
 
 // Progress is what a relay needs to continue where another has stopped. It is stored as JSON, which the SQL function freshness and the
 // relays of earlier releases read too.
@@ -27,6 +31,8 @@ type Progress struct {
 	Problems map[string]string `json:"problems,omitempty"`
 	// Warnings are what the relay has learned from remit, for the status, which reads only the database.
 	Warnings []string `json:"warnings,omitempty"`
+	// TypeConflicts are for commands without a node. They are nil until the relay has read the resource types, and then usually empty.
+	TypeConflicts []mapping.Declaration `json:"type_conflicts,omitzero"`
 	// RepairBegan and RepairEnded are the times of the latest search for drift.
 	RepairBegan time.Time `json:"repair_began,omitzero"`
 	RepairEnded time.Time `json:"repair_ended,omitzero"`

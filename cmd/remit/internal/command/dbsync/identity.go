@@ -1,0 +1,78 @@
+package dbsync
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/definitions"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
+	"github.com/remit-io/remit/fsm"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+)
+
+// beginExamining has short timeouts, so that the search for warnings neither waits for a migration nor holds one up.
+const beginExamining = `BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; ` + mapping.Settings + `; SET LOCAL enable_seqscan = on;
+	SET LOCAL lock_timeout = '100ms'; SET LOCAL statement_timeout = '3s'; SET LOCAL idle_in_transaction_session_timeout = '5s'`
+
+// identityWarnings says where one row or user can have two names. A failure is a warning too, because it must not change an exit code.
+func (e *endpoints) identityWarnings(ctx context.Context, db *outbox.Database, m *mapping.Mapping, policies []*definitions.Policy) (warnings []string) {
+	var conflicts []mapping.Declaration
+	project := m.Project
+	if state, err := e.tables(db).ReadState(ctx); err == nil { // which fails until a mapping is installed
+		conflicts = relay.RecordedConflicts(state, m)
+		project = cmp.Or(project, state.Progress.Project)
+	}
+	types, areKnown := e.resourceTypes(ctx, project, policies)
+	err := pgx.BeginTxFunc(ctx, db.Pool(), pgx.TxOptions{BeginQuery: beginExamining}, func(tx pgx.Tx) error {
+		catalog, err := m.ReadCatalog(ctx, tx)
+		if err != nil {
+			return err
+		}
+		sources := m.Sources(catalog)
+		if areKnown {
+			conflicts = mapping.Conflicts(sources, types)
+		}
+		warnings, err = mapping.IdentityWarnings(ctx, tx, sources, conflicts)
+		return err
+	})
+	if err != nil {
+		warnings = append(warnings, "could not verify that each row has one name in remit, so run the command again: "+err.Error())
+	}
+	return warnings
+}
+
+// resourceTypes returns those of the policy files or, without any, of a node that is configured and responds.
+func (e *endpoints) resourceTypes(ctx context.Context, project string, policies []*definitions.Policy) (types []*fsm.ResourceType, areKnown bool) {
+	for _, p := range policies {
+		types = append(types, p.Types.Types()...)
+	}
+	if len(policies) > 0 {
+		return types, true
+	}
+	if e.Key == "" {
+		return nil, false
+	}
+	types, err := e.fetchResourceTypes(ctx, cmp.Or(project, e.Project))
+	return types, err == nil
+}
+
+func (e *endpoints) fetchResourceTypes(ctx context.Context, project string) ([]*fsm.ResourceType, error) {
+	ctx, cancel := api.Aside(ctx)
+	defer cancel()
+	conn, err := e.Dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	target := &outbox.Outbox{Conn: conn, Project: project}
+	if err := findProject(ctx, target); err != nil {
+		return nil, err
+	}
+	types, err := api.FetchTypes(ctx, conn, &accessv1.GetResourceTypesRequest{ProjectName: target.Project})
+	return types.Types(), err
+}
