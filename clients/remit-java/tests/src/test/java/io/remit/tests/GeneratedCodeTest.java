@@ -7,6 +7,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNullElse;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.remit.client.Names;
 import io.remit.client.RemitException;
 import io.remit.client.Resource;
 import io.remit.client.ResourceType;
@@ -20,6 +21,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Test;
@@ -48,6 +50,23 @@ class GeneratedCodeTest {
         assertThat(List.of(e.reason(), e.metadata().get("column"))).as("%s", c).containsExactly("INVALID_ROW", c.text("invalid"));
       } catch (ClassCastException wouldNotCompile) {
         assertThat(c.has("invalid")).as("%s", c).isTrue();
+      }
+    }
+  }
+
+  @Test
+  void pathsAgreeWithTheMapping() throws IOException {
+    for (Command c : Command.of("{all: " + Files.readString(Path.of(Support.FILES, "../identities.json")) + "}").each("all")) {
+      String kind = c.text("kind");
+      Object value = switch (kind) {
+        case "int" -> Long.valueOf(c.text("value"));
+        case "uuid" -> UUID.fromString(c.text("value"));
+        default -> c.text("value");
+      };
+      ResourceType<Object> type = ResourceType.builder("v", "/v/{id:" + kind + "}").column("id", row -> row).build();
+      assertThat(reasonOf(() -> type.resource(value).path())).as("%s", c).isEqualTo(c.has("path") ? c.text("path") : "INVALID_ROW");
+      if (c.has("path") && !kind.equals("text")) {
+        assertThat(Names.path("v", value)).as("%s", c).isEqualTo(c.text("path"));
       }
     }
   }
