@@ -1,7 +1,6 @@
 package databases
 
 import (
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -60,17 +59,14 @@ request_values: {mfa: bool}
 enforce_types: true`
 )
 
-// encode returns a rule that applies to one row, as a line of a file and as the database stores it.
-func (r impossibleRule) encode(id int) (line string, stored map[string]any) {
-	condition := fmt.Sprint("id = ", id)
-	line = fmt.Sprintf("    - %s: {if: %s", r.kind, condition)
-	fields := map[string][]string{}
+// encode returns a rule that applies to one row, as a line of a file.
+func (r impossibleRule) encode(id int) string {
+	line := fmt.Sprintf("    - %s: {if: id = %d", r.kind, id)
 	for field := range strings.SplitSeq(r.fields, ", ") {
 		name, template, _ := strings.Cut(field, ": ")
-		fields[name] = []string{template}
 		line += fmt.Sprintf(", %s: %q", name, template)
 	}
-	return line + "}\n", map[string]any{"kind": r.kind, "fields": fields, "if": condition}
+	return line + "}\n"
 }
 
 // findLine fails unless a line of some output has a marker, and then a reason.
@@ -91,26 +87,21 @@ func (s *mappingRig) testImpossibleRules() {
 
 	all := slices.Concat(impossibleRules...)
 	text := rulesHeader
-	var stored []map[string]any
 	for i, r := range all {
-		line, rule := r.encode(i + 1)
-		text += line
-		stored = append(stored, rule)
+		text += r.encode(i + 1)
 	}
-	for _, command := range []string{"validate", "init", "schema", "diff"} {
-		s.fails("cannot work for any row", "sync "+command+" --mapping "+s.file(text))
-	}
+	s.fails("cannot work for any row", "sync validate --mapping "+s.file(text))
 	validated := s.run(false, "", "sync validate --mapping "+s.file(text)+" --policy "+policy)
 	for i, r := range all {
 		line := strings.Count(rulesHeader, "\n") + i + 1
 		must(s.t, findLine(validated, fmt.Sprintf("line %d: the %s rule of t cannot work", line, r.kind), r.validate))
 	}
 
-	// Earlier releases installed such rules. These two have the same triggers.
-	s.install(rulesHeader + `    [grant: {to: "{name}{uid}", role: viewer, on: .}, stop: {who: a}]`)
-	rules, err := json.Marshal(stored)
-	must(s.t, err)
-	s.exec(`UPDATE remit_sync.mapping_file SET content = jsonb_set(content, '{tables,0,rules}', $1::jsonb)`, string(rules))
+	// Earlier releases accepted such rules, so the other commands only warn.
+	for _, command := range []string{"schema", "diff", "init"} {
+		out, _ := s.command(s.t.Context(), "sync "+command+" --mapping "+s.file(text)).CombinedOutput() // diff fails for any difference
+		must(s.t, findLine(string(out), "warning: line", "cannot work for any row"))
+	}
 	s.relay()
 	first := 1
 	for _, batch := range impossibleRules {

@@ -248,7 +248,7 @@ func (s *mappingRig) testOwnership() {
 	}
 	s.fails("another name", "sync init --mapping "+s.file(a.mapping+"name: other"))
 
-	s.install(a.mapping + `owns: [grant: {on: ./root}, grant: {on: ./folder/99}]`)
+	s.install(a.mapping + `owns: [grant: {on: ./root}]`)
 	s.has(want[0], want[1], annaViews, benViews)
 	s.exec(`INSERT INTO shares (ws, folder_id, user_id) VALUES (1, 1, 1)`)
 	s.awaitStatus(false, "owns does not cover")

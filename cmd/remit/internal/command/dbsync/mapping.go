@@ -2,17 +2,13 @@ package dbsync
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/definitions"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
@@ -64,55 +60,6 @@ func inMapping(cmd *cobra.Command, err error) error {
 	return &cli.Failure{Message: message, Cause: err}
 }
 
-// prepare reads the mapping file, validates it against the tables and any policies, and prints its warnings.
-func (e *endpoints) prepare(cmd *cobra.Command, db *outbox.Database, policies ...*definitions.Policy) (*mapping.Mapping, *store.Installation, error) {
-	m, err := readMapping(cmd)
-	if err != nil {
-		return nil, nil, err
-	}
-	in, err := e.tables(db).Prepare(cmd.Context(), m)
-	if err != nil {
-		return nil, nil, inMapping(cmd, err)
-	}
-	warnings, err := checkRules(cmd.Context(), db, m, policies)
-	warnings = append(warnings, e.identityWarnings(cmd.Context(), db, m, policies)...)
-	for _, warning := range slices.Concat(in.Warnings, warnings) {
-		cmd.PrintErrln("warning:", cli.Printable(warning))
-	}
-	if err != nil {
-		return nil, nil, inMapping(cmd, err)
-	}
-	return m, in, nil
-}
-
-// preflight fails if remit sync init would.
-func (e *endpoints) preflight(cmd *cobra.Command, db *outbox.Database, in *store.Installation) error {
-	warnings, err := e.tables(db).Preflight(cmd.Context(), in)
-	for _, warning := range warnings {
-		cmd.PrintErrln("warning:", cli.Printable(warning))
-	}
-	return inMapping(cmd, err)
-}
-
-// checkRules runs the checks that apply to a file, but not to a mapping that is already installed.
-func checkRules(ctx context.Context, db *outbox.Database, m *mapping.Mapping, policies []*definitions.Policy) (warnings []string, _ error) {
-	if len(policies) > 0 {
-		if err := m.CheckPolicies(policies); err != nil {
-			return nil, err
-		}
-	}
-	tx, err := db.Pool().BeginTx(ctx, pgx.TxOptions{BeginQuery: "BEGIN READ ONLY; " + mapping.Settings})
-	if err != nil {
-		return nil, fmt.Errorf("database: %w", err)
-	}
-	defer func() { _ = tx.Rollback(ctx) }() // it has written nothing
-	catalog, err := m.ReadCatalog(ctx, tx)
-	if err != nil {
-		return nil, fmt.Errorf("database: %w", err)
-	}
-	return m.CheckRules(catalog, policies)
-}
-
 func (e *endpoints) printMappingSQL(cmd *cobra.Command, db *outbox.Database, _ []string) error {
 	_, in, err := e.prepare(cmd, db)
 	if err == nil {
@@ -135,46 +82,6 @@ func (e *endpoints) installMapping(cmd *cobra.Command, db *outbox.Database) erro
 		return err
 	}
 	return e.say(cmd, struct{}{}, "the mapping of "+cli.Count(len(m.Tables), "table")+" is ready: remit sync loads and follows it")
-}
-
-func (e *endpoints) newValidateCommand() *cobra.Command {
-	var paths []string
-	cmd := &cobra.Command{
-		Use:   "validate",
-		Short: "Check a mapping against the tables and the policy",
-		Long: `Fails if a mapping reads a table or column that the database lacks, or one of the wrong type. Run it in
-your CI, after the migrations. It changes nothing, and needs no node.
-
-It rejects a rule that cannot work for any row, such as a stop of a group. It warns of a close or a stop
-on single rows, because a list can show such a row just as it is created.
-
-With --policy, it also fails if the mapping names an undefined role or permission, has a path that fits
-no resource type, or owns records that a policy file owns.`,
-		Example: `  remit sync validate --mapping mapping.yaml
-  remit sync validate --mapping mapping.yaml --policy policy.yaml`,
-		Args: cli.ExactArgs(),
-		RunE: e.withDatabase(func(cmd *cobra.Command, db *outbox.Database, _ []string) error {
-			var policies []*definitions.Policy
-			for _, path := range paths {
-				policy, err := definitions.ReadPolicy(cmd, path)
-				if err != nil {
-					return err
-				}
-				policies = append(policies, policy)
-			}
-			_, in, err := e.prepare(cmd, db, policies...)
-			if err != nil {
-				return err
-			}
-			if err := e.preflight(cmd, db, in); err != nil {
-				return err
-			}
-			return e.say(cmd, struct{}{}, "the mapping is valid")
-		}),
-	}
-	addMappingFlag(cmd, "the mapping `file` to check")
-	cmd.Flags().StringArrayVar(&paths, "policy", nil, "a policy `file` of the project; repeat it for each one")
-	return cmd
 }
 
 func (e *endpoints) newDiffCommand() *cobra.Command {

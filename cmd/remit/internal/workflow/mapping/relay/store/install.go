@@ -29,6 +29,7 @@ type Installation struct {
 	// SQL is one statement that installs it.
 	SQL      string
 	Warnings []string
+	Catalog  mapping.Catalog
 
 	mapping  *mapping.Mapping
 	triggers []*trigger
@@ -37,14 +38,15 @@ type Installation struct {
 // Prepare validates a mapping against the application's tables, and changes nothing.
 func (d *Database) Prepare(ctx context.Context, m *mapping.Mapping) (*Installation, error) {
 	var sources []*mapping.Source
+	var catalog mapping.Catalog
 	err := d.readOnly(ctx, validationSettings, func(tx pgx.Tx) (err error) {
-		sources, err = bind(ctx, tx, m)
+		sources, catalog, err = bind(ctx, tx, m)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	in := &Installation{mapping: m, triggers: triggersOf(sources)}
+	in := &Installation{Catalog: catalog, mapping: m, triggers: triggersOf(sources)}
 	in.SQL, err = d.installSQL(m, in.triggers)
 	if err != nil {
 		return nil, err

@@ -23,13 +23,13 @@ func (d *Database) ReadCatalog(ctx context.Context, m *mapping.Mapping) (catalog
 }
 
 // bind returns all sources, or all errors.
-func bind(ctx context.Context, tx pgx.Tx, m *mapping.Mapping) (sources []*mapping.Source, err error) {
+func bind(ctx context.Context, tx pgx.Tx, m *mapping.Mapping) (sources []*mapping.Source, _ mapping.Catalog, _ error) {
 	if encoding := tx.Conn().PgConn().ParameterStatus("server_encoding"); encoding != "UTF8" {
-		return nil, fmt.Errorf("the database has the encoding %s, but a mapping needs UTF8: use an outbox", encoding)
+		return nil, nil, fmt.Errorf("the database has the encoding %s, but a mapping needs UTF8: use an outbox", encoding)
 	}
 	catalog, err := m.ReadCatalog(ctx, tx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var all []error
 	for _, t := range m.Tables {
@@ -42,7 +42,7 @@ func bind(ctx context.Context, tx pgx.Tx, m *mapping.Mapping) (sources []*mappin
 		}
 		sources = append(sources, s)
 	}
-	return sources, errors.Join(all...)
+	return sources, catalog, errors.Join(all...)
 }
 
 // A RowVisitor gets what one row yields. An error ends the reading.
@@ -51,7 +51,7 @@ type RowVisitor func(source, key string, row *mapping.Row) error
 // EvaluateAll reads all rows of a mapping in one snapshot. The mapping need not be installed.
 func (d *Database) EvaluateAll(ctx context.Context, m *mapping.Mapping, visit RowVisitor) error {
 	return d.readOnly(ctx, mapping.Settings, func(tx pgx.Tx) error {
-		sources, err := bind(ctx, tx, m)
+		sources, _, err := bind(ctx, tx, m)
 		if err != nil {
 			return err
 		}

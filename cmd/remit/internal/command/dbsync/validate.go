@@ -1,0 +1,104 @@
+package dbsync
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/definitions"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
+)
+
+func (e *endpoints) newValidateCommand() *cobra.Command {
+	var paths []string
+	cmd := &cobra.Command{
+		Use:   "validate",
+		Short: "Check a mapping against the tables and the policy",
+		Long: `Fails if a mapping reads a table or column that the database lacks, or one of the wrong type. Run it in
+your CI, after the migrations. It changes nothing, and needs no node.
+
+It rejects a rule that cannot work for any row, such as a stop of a group, and lists the privileges that
+remit sync init would lack. It warns if a row or user can have two names, as with citext. It also warns of
+a close or a stop on single rows, because a list can show such a row just as it is created.
+
+With --policy, it also fails if the mapping names an undefined role or permission, has a path that fits
+no resource type, or owns records that a policy file owns.`,
+		Example: `  remit sync validate --mapping mapping.yaml
+  remit sync validate --mapping mapping.yaml --policy policy.yaml`,
+		Args: cli.ExactArgs(),
+		RunE: e.withDatabase(func(cmd *cobra.Command, db *outbox.Database, _ []string) error {
+			var policies []*definitions.Policy
+			for _, path := range paths {
+				policy, err := definitions.ReadPolicy(cmd, path)
+				if err != nil {
+					return err
+				}
+				policies = append(policies, policy)
+			}
+			if err := e.validate(cmd, db, policies); err != nil {
+				return err
+			}
+			return e.say(cmd, struct{}{}, "the mapping is valid")
+		}),
+	}
+	addMappingFlag(cmd, "the mapping `file` to check")
+	cmd.Flags().StringArrayVar(&paths, "policy", nil, "a policy `file` of the project; repeat it for each one")
+	return cmd
+}
+
+func (e *endpoints) validate(cmd *cobra.Command, db *outbox.Database, policies []*definitions.Policy) error {
+	m, in, err := e.bindFile(cmd, db, policies)
+	if err != nil {
+		return err
+	}
+	if len(policies) > 0 {
+		if err := m.CheckPolicies(policies); err != nil {
+			return inMapping(cmd, err)
+		}
+	}
+	warnings, rulesErr := m.CheckRules(in.Catalog, policies)
+	printWarnings(cmd, warnings)
+	warnings, installErr := e.tables(db).Preflight(cmd.Context(), in)
+	printWarnings(cmd, warnings)
+	return inMapping(cmd, errors.Join(rulesErr, installErr))
+}
+
+// prepare is the validation of init, schema and diff. It only warns of a rule that cannot work, because deployments may already have such
+// a file, whose other rules do work.
+func (e *endpoints) prepare(cmd *cobra.Command, db *outbox.Database) (*mapping.Mapping, *store.Installation, error) {
+	m, in, err := e.bindFile(cmd, db, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	warnings, err := m.CheckRules(in.Catalog, nil)
+	if err != nil {
+		warnings = append(warnings, strings.Split(err.Error(), "\n")...)
+	}
+	printWarnings(cmd, warnings)
+	return m, in, nil
+}
+
+// bindFile reads the mapping file, requires it to fit the tables, and prints the warnings about those.
+func (e *endpoints) bindFile(cmd *cobra.Command, db *outbox.Database, policies []*definitions.Policy) (*mapping.Mapping, *store.Installation, error) {
+	m, err := readMapping(cmd)
+	if err != nil {
+		return nil, nil, err
+	}
+	in, err := e.tables(db).Prepare(cmd.Context(), m)
+	if err != nil {
+		return nil, nil, inMapping(cmd, err)
+	}
+	printWarnings(cmd, in.Warnings)
+	printWarnings(cmd, e.identityWarnings(cmd.Context(), db, m, policies))
+	return m, in, nil
+}
+
+func printWarnings(cmd *cobra.Command, warnings []string) {
+	for _, warning := range warnings {
+		cmd.PrintErrln("warning:", cli.Printable(warning))
+	}
+}
