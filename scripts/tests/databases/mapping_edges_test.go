@@ -107,7 +107,7 @@ func (s *mappingRig) testSecondMapping() {
 	if out := s.install(membersMapping); strings.Contains(out, "warning") {
 		s.t.Errorf("the first mapping has a warning: %s", out)
 	}
-	s.relay()
+	s.relay("--repair-interval 1s")
 	s.has()
 	second := strings.Replace(membersMapping, "./root", "./wiki", 1)
 	if out := s.prints("is valid", "sync validate --mapping-schema wiki --mapping "+s.file(second+"project: other")); strings.Contains(out, warning) {
@@ -120,9 +120,9 @@ func (s *mappingRig) testSecondMapping() {
 		s.prints(warning, "sync "+command+" --mapping-schema wiki --mapping "+s.file(second+"name: wiki"))
 	}
 	s.awaitLog(s.relay("--mapping-schema wiki"), warning)
-	s.awaitValue("false", `SELECT pending FROM wiki.freshness()`)
+	s.awaitStatus(true, `also has the mapping "wiki"`)
 	var status struct{ Mapping struct{ Warnings []string } }
-	must(s.t, json.Unmarshal([]byte(s.prints(warning, "sync status --check --mapping-schema wiki -o json")), &status))
+	must(s.t, json.Unmarshal([]byte(s.prints(warning, "sync status -o json")), &status))
 	if len(status.Mapping.Warnings) != 1 {
 		s.t.Errorf("got the warnings %q", status.Mapping.Warnings)
 	}

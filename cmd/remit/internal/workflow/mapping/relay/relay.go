@@ -57,8 +57,9 @@ type Relay struct {
 	result atomic.Pointer[error]
 	// callWeight bounds the next call to remit. It outlives a term, because a call that times out ends one.
 	callWeight int
-	// types are the project's resource types, or nil until they have been read.
-	types atomic.Pointer[api.Types]
+	// types and mappings are the project's, or nil until they have been read.
+	types    atomic.Pointer[api.Types]
+	mappings atomic.Pointer[[]string]
 }
 
 // New does not connect yet.
@@ -67,9 +68,11 @@ func New(config Config) *Relay { return &Relay{config: &config, callWeight: deli
 // Run returns nil when the context ends. It fails only if it is misconfigured from the start, and retries everything else.
 func (r *Relay) Run(ctx context.Context) error {
 	cli.LeaveHeadroom(expectedMemory)
-	stopHeartbeats := r.startHeartbeats(ctx)
-	stopReadingTypes := r.startReadingTypes(ctx)
+	stopHeartbeats := repeat(ctx, schedule.Tick, r.heartbeat)
+	stopReadingTypes := repeat(ctx, typesInterval, r.readTypes)
+	stopReadingMappings := repeat(ctx, r.config.RepairInterval, r.readMappings)
 	err := r.loop(ctx)
+	stopReadingMappings()
 	stopReadingTypes()
 	stopHeartbeats()
 	if err == nil { // the heartbeat of a relay that has failed stays, so that the status shows why
@@ -117,7 +120,7 @@ func (r *Relay) step(ctx context.Context) (err error) {
 	if r.term == nil {
 		return err
 	}
-	r.term.compareTypes(r.types.Load())
+	r.updateWarnings(r.term)
 	return r.term.step(ctx)
 }
 
@@ -142,12 +145,14 @@ func (r *Relay) recordResult(ctx context.Context, err error) {
 	}
 }
 
-func (r *Relay) startHeartbeats(ctx context.Context) (stop func()) {
+// repeat runs a task in the background: now, and then after every pause.
+func repeat(ctx context.Context, pause time.Duration, task func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() {
-		for cli.Sleep(ctx, schedule.Tick) == nil {
-			r.heartbeat(ctx)
+		task(ctx)
+		for cli.Sleep(ctx, pause) == nil {
+			task(ctx)
 		}
 	})
 	return func() {

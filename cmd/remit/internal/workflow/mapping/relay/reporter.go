@@ -10,7 +10,6 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
 )
 
 const (
@@ -55,17 +54,6 @@ func (r *reporter) setWarnings(warnings []string) {
 		}
 	}
 	r.progress.Warnings = warnings
-}
-
-func otherMappingWarnings(project string, others []string) (warnings []string) {
-	for _, name := range others[:min(len(others), maxLogged)] {
-		other := fmt.Sprintf("the mapping %.63q", name)
-		if name == "" {
-			other = "a mapping without a name"
-		}
-		warnings = append(warnings, fmt.Sprintf("project %q also has %s, but %s", project, other, store.OneMappingAdvice))
-	}
-	return warnings
 }
 
 // badRows logs the rows that have become bad.

@@ -164,11 +164,10 @@ func (t *term) fence(ctx context.Context) error {
 // announce tells remit and the operator about the mapping. No delivery depends on that, so it only logs its errors.
 func (t *term) announce(ctx context.Context) {
 	logger := t.config.Logger
-	others, err := t.config.Project.PublishOwnership(ctx, t.mapping, t.sender.Cursor().Token)
+	err := t.config.Project.PublishOwnership(ctx, t.mapping, t.sender.Cursor().Token)
 	if err != nil {
 		logger.Warn("previews and the console cannot tell which records are mapped", "error", err)
 	}
-	t.log.setWarnings(otherMappingWarnings(t.config.Project.Name, others))
 	problems, err := t.config.Database.TriggerProblems(ctx)
 	if err != nil {
 		logger.Warn("cannot check the triggers", "error", err)

@@ -11,29 +11,37 @@ import (
 	"github.com/remit-io/remit/server/ownership"
 )
 
-// PublishOwnership stores which records a mapping owns, so that previews and the console can warn of a change that the relay reverts. It
-// returns the names of the project's other mappings, even if it then cannot write.
-func (p *Project) PublishOwnership(ctx context.Context, m *mapping.Mapping, token string) (others []string, err error) {
-	old, expressions := ownership.Read(func(name string) (value string) {
+func (p *Project) readOwnership(ctx context.Context, token string) (parts []string, expressions map[string]string, err error) {
+	parts, expressions = ownership.Read(func(name string) (value string) {
 		value, err = p.cursorValue(ctx, name, token)
 		return value
 	})
+	return parts, expressions, err
+}
+
+// Mappings returns the names of those whose relays have published their ownership.
+func (p *Project) Mappings(ctx context.Context) ([]string, error) {
+	_, expressions, err := p.readOwnership(ctx, "")
+	return slices.Sorted(maps.Keys(expressions)), err
+}
+
+// PublishOwnership stores which records a mapping owns, so that previews and the console can warn of a change that the relay reverts.
+func (p *Project) PublishOwnership(ctx context.Context, m *mapping.Mapping, token string) error {
+	old, expressions, err := p.readOwnership(ctx, token)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	delete(expressions, m.Name)
-	others = slices.Sorted(maps.Keys(expressions))
 	expressions[m.Name] = m.OwnedExpression()
 	parts, err := ownership.Parts(expressions)
 	if err != nil || slices.Equal(old, parts) {
-		return others, err
+		return err
 	}
 	request := &changesv1.ApplyRequest{ProjectName: p.Name}
 	for i := range max(len(old), len(parts)) {
 		request.Changes = append(request.Changes, delivery.SetCursor(ownership.CursorName(i), partAt(old, i), partAt(parts, i)))
 	}
 	_, err = p.Changes().Apply(ctx, request)
-	return others, err
+	return err
 }
 
 func partAt(parts []string, i int) string {

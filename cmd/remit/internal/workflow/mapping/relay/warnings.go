@@ -4,35 +4,21 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"sync"
+	"fmt"
+	"slices"
 	"time"
 
-	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
 )
 
+// Warnings need two things from remit. A relay reads them beside its rounds, so that they cannot delay a revocation, and keeps the previous
+// ones after an error. It stores its conclusions in the progress, for the commands that have no node.
+
 // typesInterval is how often a relay reads the project's resource types.
 const typesInterval = 3 * time.Second
 
-// startReadingTypes runs beside the rounds. The types are only for warnings, so they must not delay a revocation.
-func (r *Relay) startReadingTypes(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	running.Go(func() {
-		r.readTypes(ctx)
-		for cli.Sleep(ctx, typesInterval) == nil {
-			r.readTypes(ctx)
-		}
-	})
-	return func() {
-		cancel()
-		running.Wait()
-	}
-}
-
-// readTypes keeps the previous ones after an error. The rounds report a node that does not respond.
 func (r *Relay) readTypes(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, typesInterval)
 	defer cancel()
@@ -45,11 +31,27 @@ func (r *Relay) readTypes(ctx context.Context) {
 	}
 }
 
-// compareTypes updates the progress, which the next round stores.
-func (t *term) compareTypes(types *api.Types) {
-	if types == t.comparedTypes {
-		return
+// readMappings takes many calls, so it runs only as often as repairs do.
+func (r *Relay) readMappings(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, maxLag)
+	defer cancel()
+	if names, err := r.config.Project.Mappings(ctx); err == nil {
+		r.mappings.Store(&names)
 	}
+}
+
+// updateWarnings updates the progress, which the next round stores.
+func (r *Relay) updateWarnings(t *term) {
+	if types := r.types.Load(); types != t.comparedTypes {
+		t.compareTypes(types)
+	}
+	if names := r.mappings.Load(); names != nil {
+		others := slices.DeleteFunc(slices.Clone(*names), func(name string) bool { return name == t.mapping.Name })
+		t.log.setWarnings(otherMappingWarnings(r.config.Project.Name, others))
+	}
+}
+
+func (t *term) compareTypes(types *api.Types) {
 	var sources []*mapping.Source
 	for _, table := range t.mapping.Tables {
 		if bound := t.sources[table.Name].Bound; bound != nil {
@@ -58,6 +60,17 @@ func (t *term) compareTypes(types *api.Types) {
 	}
 	t.progress.TypeConflicts = mapping.Conflicts(sources, types.Types())
 	t.comparedTypes = types
+}
+
+func otherMappingWarnings(project string, others []string) (warnings []string) {
+	for _, name := range others[:min(len(others), maxLogged)] {
+		other := fmt.Sprintf("the mapping %.63q", name)
+		if name == "" {
+			other = "a mapping without a name"
+		}
+		warnings = append(warnings, fmt.Sprintf("project %q also has %s, but %s", project, other, store.OneMappingAdvice))
+	}
+	return warnings
 }
 
 // RecordedConflicts returns nil unless a relay has compared this very mapping with the resource types.
