@@ -69,7 +69,7 @@ bench: build ## run the benchmarks (BENCHTIME=1s each), then compare checks with
 	$(GO) run ./scripts/benchmarks -only throughput $(if $(filter %x,$(BENCHTIME)),-smoke,-rounds 20 -slice $(BENCHTIME))
 
 bench-instructions: ## compare the instructions per check and per grant with the last release (needs valgrind; AGAINST=HEAD)
-	scripts/benchmarks/instructions/compare $(or $(AGAINST),e2817214)
+	scripts/benchmarks/instructions/compare $(or $(AGAINST),cef604d2)
 
 fuzz: ## run every fuzz target (FUZZTIME=10s each)
 	scripts/fuzz
@@ -251,8 +251,8 @@ test-proxies: build bin/envoy/envoy ## test forward auth and load balancing with
 bin/idp: $(wildcard scripts/tools/idp/*)
 	$(GO) -C scripts/tools/idp build -o $(CURDIR)/$@ .
 
-measure: build bin/etcd bin/remit-e2817214 ## benchmark clusters against etcd and the last release (MEASURE="-only large,hang")
-	$(GO) run ./scripts/benchmarks -against bin/remit-e2817214 $(MEASURE)
+measure: build bin/etcd bin/remit-cef604d2 ## benchmark clusters against etcd and the last release (MEASURE="-only large,hang")
+	$(GO) run ./scripts/benchmarks -against bin/remit-cef604d2 $(MEASURE)
 
 attack: build ## test denial-of-service limits on local nodes (ATTACK=-smoke, ATTACK="-only searches")
 	$(GO) run ./scripts/tests/attack $(ATTACK)
@@ -265,12 +265,16 @@ torture: ## inject faults into a real cluster, and check every call; best as roo
 simulate: ## simulate clusters under faults in virtual time, and check every call (MINUTES=10, SEED=7 repeats one, BROKEN=all)
 	$(GO) run ./scripts/tests/simulation $(if $(SEED),-seed $(SEED)) $(if $(MINUTES),-minutes $(MINUTES)) $(if $(BROKEN),-broken $(BROKEN)) $(SIMULATE)
 
-compat: build ## test backward compatibility with earlier releases (needs Python and Node.js; COMPAT=69e4297, COMPAT="-only commands,data")
+compat: build ## test backward compatibility with earlier releases (needs Python, Node.js, a JDK, Maven, postgresql and libsqlite3-dev; COMPAT=cef604d2, COMPAT="-only commands,data")
 	$(GO) run ./scripts/tests/compat $(COMPAT)
 
 compat-tools: $(COMPARERS)/build/compare.js
 	$(MAKE) -C clients/remit-python install
 	$(MAKE) -C clients/remit-typescript install
+
+bin/japicmp-%-jar-with-dependencies.jar:
+	mvn -q -B org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy -DoutputDirectory=$(CURDIR)/bin \
+		-Dartifact=com.github.siom79.japicmp:japicmp:$*:jar:jar-with-dependencies
 
 $(COMPARERS)/build/compare.js: $(COMPARERS)/compare.ts $(COMPARERS)/package-lock.json
 	cd $(COMPARERS) && npm ci --no-audit --no-fund && npx tsc --noEmitOnError

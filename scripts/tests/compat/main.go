@@ -1,5 +1,5 @@
 // Compat checks that what was written against earlier releases of remit works with the one in this tree: commands,
-// calls, data folders, metrics, Go packages and SDKs. Run it in the repository's root, with bin/remit built:
+// calls, data folders, metrics, mappings, Go packages and SDKs. Run it in the repository's root, with bin/remit built:
 //
 //	go run ./scripts/tests/compat [-only commands,data] [8546b87 v1.2.0 …]
 //
@@ -33,6 +33,7 @@ type comparison struct {
 	treeToday tree
 	dir       string // for all that is temporary
 	authority string // the file with the certificate that signs those of nodes
+	mixed     *mixedTrees
 
 	mu    sync.Mutex
 	nodes harness.Cluster[*node] // all that there ever were
@@ -60,6 +61,9 @@ var parts = []part{
 	{"packages", (*comparison).packages},
 	{"sdk-types", (*comparison).sdkTypes},
 	{"sdk-readmes", (*comparison).sdkReadmes},
+	{"java-api", (*comparison).javaAPI},
+	{"mapping", (*comparison).mapping},
+	{"authorizers", (*comparison).authorizers},
 }
 
 func main() {

@@ -13,7 +13,7 @@ import (
 )
 
 // untagged are the releases from before there were tags. Every tag is one, too.
-var untagged = []string{"8546b87", "69e4297", "c100ae5e", "f84dd6ac", "e2817214"}
+var untagged = []string{"8546b87", "69e4297", "c100ae5e", "f84dd6ac", "e2817214", "cef604d2"}
 
 // A release is what its sources in the history became.
 type release struct {
@@ -22,6 +22,12 @@ type release struct {
 	sources string // a folder that is there for this run alone
 	remit   string
 	protos  string // a file with all descriptors
+}
+
+// has reports whether the release's sources have a file or directory.
+func (r *release) has(path string) bool {
+	_, err := os.Stat(filepath.Join(r.sources, path))
+	return err == nil
 }
 
 // releases returns the names of all releases, unless some were asked for.

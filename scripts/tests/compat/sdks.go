@@ -27,10 +27,7 @@ var sdks = []sdk{
 }
 
 // hasSDKs reports whether the release has the Python and TypeScript SDKs.
-func (r *release) hasSDKs() bool {
-	_, err := os.Stat(filepath.Join(r.sources, sdks[0].dir))
-	return err == nil
-}
+func (r *release) hasSDKs() bool { return r.has(sdks[0].dir) }
 
 // sdkTypes compares the public types of those SDKs.
 func (c *comparison) sdkTypes(ctx context.Context) error {
@@ -74,8 +71,7 @@ func (s sdk) compare(ctx context.Context, before, after string) (string, error) 
 
 // findsBreak fails unless the comparer reports the break in a copy of today's SDK.
 func (s sdk) findsBreak(ctx context.Context, dir string) error {
-	const copying = `mkdir -p "$0" && git ls-files -z --cached --others --exclude-standard | tar --null --ignore-failed-read -T - -c | tar -x -C "$0"`
-	if _, err := harness.Exec(ctx, s.dir, "sh", "-c", copying, dir); err != nil {
+	if err := copySources(ctx, s.dir, dir); err != nil {
 		return err
 	}
 	source, err := os.ReadFile(filepath.Join(dir, s.file))
