@@ -17,7 +17,7 @@ const (
 
 // testEmptyTables has what pg_dump --schema-only leaves, and follows the advice of the error.
 func (s *mappingRig) testEmptyTables() {
-	const advice = "run remit sync init --mapping, and then remit sync confirm"
+	const advice = "run remit sync init --mapping FILE, and then remit sync confirm"
 	r := s.twoTenants()
 	for _, table := range []string{"mapping_state", "mapping_file"} {
 		s.rejects(`DELETE FROM remit_sync.`+table+`; SELECT remit_sync.freshness('/ws/1')`, advice)
@@ -31,12 +31,11 @@ func (s *mappingRig) testEmptyTables() {
 	r = s.relay()
 	s.awaitLog(r, advice)
 	s.awaitMetrics(r, "up 0")
-	must(s.t, r.Stop())
 
 	s.install(readApplication(s.t, "workspace").mapping)
 	s.isFresh("/ws/2", "revoking")
+	s.awaitStatus(false, "has followed another database")
 	s.prints("remove 1 grant", "sync confirm --yes")
-	r = s.relay()
 	s.has(benViews)
 
 	// A partial copy can have the ledger without the state.

@@ -82,7 +82,7 @@ func (r *Relay) Run(ctx context.Context) error {
 }
 
 func (r *Relay) loop(ctx context.Context) error {
-	hasWorked := false
+	isStarting := true
 	for {
 		began := time.Now()
 		err := r.step(ctx)
@@ -97,10 +97,13 @@ func (r *Relay) loop(ctx context.Context) error {
 			err = nil
 		}
 		r.recordResult(ctx, err)
-		if !hasWorked && (syncing.IsMisconfigured(err) || fencing.IsDivergence(err)) {
+		if isStarting && (syncing.IsMisconfigured(err) || fencing.IsDivergence(err)) {
 			return err
 		}
-		hasWorked = hasWorked || err == nil
+		// Filling empty tables leads through a divergence, after which the operator expects the relay to continue.
+		if err == nil || errors.Is(err, store.ErrEmptyTables) {
+			isStarting = false
+		}
 		r.config.OnResult(err)
 		_ = cli.Sleep(ctx, min(pause, schedule.Tick))
 	}

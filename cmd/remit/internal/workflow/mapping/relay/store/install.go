@@ -85,7 +85,7 @@ func (d *Database) installSQL(m *mapping.Mapping, triggers []*trigger) (string, 
 		"Name":           m.Name,
 		"Tenant":         mapping.Literal(m.TenantPattern),
 		"MaxTenantBytes": mapping.MaxTenantBytes,
-		"EmptyTables":    emptyTables + ", " + emptyTablesAdvice,
+		"EmptyTables":    ErrEmptyTables,
 	})
 	return sql.String(), err
 }

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
@@ -9,11 +10,11 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
 )
 
-// The relay and the SQL function freshness report empty tables with these words.
-const (
-	emptyTables       = "the tables of the mapping are empty"
-	emptyTablesAdvice = "as after a copy of only the schema: run remit sync init --mapping, and then remit sync confirm"
-)
+// ErrEmptyTables is also the error of the SQL function freshness.
+var ErrEmptyTables = errors.New(emptyTables + ", as after a copy of only the schema: run remit sync init --mapping FILE, and then remit sync confirm")
+
+// emptyTables must not change, because HasEarlierSQL looks for it.
+const emptyTables = "the tables of the mapping are empty"
 
 // State is the row of mapping_state, with what is true of the database now.
 type State struct {
@@ -51,7 +52,7 @@ func (d *Database) ReadState(ctx context.Context) (*State, error) {
 	case err != nil:
 		return nil, err
 	case !found:
-		return nil, fmt.Errorf("%s in the schema %s, %s", emptyTables, d.schema, emptyTablesAdvice)
+		return nil, fmt.Errorf("schema %s: %w", d.schema, ErrEmptyTables)
 	case version != format:
 		return nil, fmt.Errorf("the mapping's tables have the format %d, not %d: upgrade remit, and run remit sync init --mapping", version, format)
 	}

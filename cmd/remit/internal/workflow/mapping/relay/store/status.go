@@ -84,7 +84,7 @@ func (d *Database) TriggerProblems(ctx context.Context) (problems []string, err 
 	var table, name string
 	read := each(func() {
 		problems = append(problems, fmt.Sprintf("the trigger on %[1]s was enabled without ALWAYS, so it misses writes in replica mode: "+
-			"run remit sync init --mapping, or ALTER TABLE %[1]s ENABLE ALWAYS TRIGGER %[2]s", table, name))
+			"run remit sync init --mapping FILE, or ALTER TABLE %[1]s ENABLE ALWAYS TRIGGER %[2]s", table, name))
 	}, &table, &name)
 	err = d.query(ctx, read, `
 		SELECT tgrelid::regclass::text, quote_ident(tgname)
