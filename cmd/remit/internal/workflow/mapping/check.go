@@ -69,8 +69,8 @@ func (c ruleCheck) run() (warnings []string, _ error) {
 			}
 		}
 	}
-	if race := c.listRace(); race != "" {
-		warnings = append(warnings, subject+" "+race)
+	if leak := cmp.Or(c.listRace(), c.bypassedLink()); leak != "" {
+		warnings = append(warnings, subject+" "+leak)
 	}
 	return warnings, nil
 }

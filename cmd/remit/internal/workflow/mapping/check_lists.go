@@ -27,6 +27,30 @@ func (c ruleCheck) listRace() string {
 		"If rows can be restricted from their first commit, replace the rule: %s", c.rule.templates[resourceSlot][i].text, remedy)
 }
 
+// bypassedLink describes a conditional link that hides no row, or returns "". That is what replacing a close leaves if the grants stay above
+// the rows.
+func (c ruleCheck) bypassedLink() string {
+	if c.rule.kind != planner.Link || c.rule.If == "" {
+		return ""
+	}
+	child := c.rule.templates[resourceSlot][0]
+	parents := c.rule.templates[parentSlot]
+	parent := parents[len(parents)-1] // the root, in a tree
+	isParent := func(t *template) bool { return shapeOf(t) == shapeOf(parent) }
+	isAboveBoth := func(t *template) bool {
+		prefix := strings.TrimSuffix(shapeOf(t), "/") + "/"
+		return strings.HasPrefix(shapeOf(child), prefix) && strings.HasPrefix(shapeOf(parent), prefix)
+	}
+	grants := c.source.mapping.templatesOf(planner.Grant, resourceSlot)
+	links := c.source.mapping.templatesOf(planner.Link, resourceSlot)
+	above := slices.IndexFunc(grants, isAboveBoth)
+	if above < 0 || slices.ContainsFunc(slices.Concat(grants, links), isParent) {
+		return ""
+	}
+	return fmt.Sprintf("hides nothing, because the grants on %s reach every %s, linked or not: to keep rows private, grant on %s instead",
+		grants[above].text, child.text, parent.text)
+}
+
 // restrictsRows reports whether the rule restricts a resource that can be created together with its restriction. A stop in a whole tenant,
 // such as a suspension, and a restriction of a fixed path, such as ./billing, concern what existed before.
 func (c ruleCheck) restrictsRows(t *template) bool {

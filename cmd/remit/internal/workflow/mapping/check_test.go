@@ -198,6 +198,22 @@ func TestListRace(t *testing.T) {
 	}
 }
 
+func TestBypassedLink(t *testing.T) {
+	const (
+		link     = `link: {from: "./page/{id}", to: {first: ["./page/{maybe}", ./root]}, if: id > 0}`
+		onTenant = `grant: {to: "{a}", role: r, on: .}, `
+		onRoot   = `grant: {to: "{a}", role: r, on: ./root}, `
+	)
+	for rules, want := range map[string]string{
+		onTenant + link:          "warning: grant on /ws/{ws}/root instead",
+		onRoot + link:            "",
+		onTenant + onRoot + link: "", // as for admins and members
+		onTenant + `link: {from: "./page/{id}", to: ./root}`: "",
+	} {
+		expectFinding(t, withTenant, rules, want)
+	}
+}
+
 func TestOverlaps(t *testing.T) {
 	for _, c := range []struct {
 		a, b string
