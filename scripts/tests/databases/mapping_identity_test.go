@@ -147,6 +147,8 @@ func (s *mappingRig) testIdentityRemedies() {
 		{"uppercase", inUser, "text", id, "text", strings.ToUpper(id), "UUIDs in lowercase"},
 		{"caseless_path", inPath, "citext", "acme", "citext", "ACME", "is citext"},
 		{"padded_path", inPath, "text", "acme", "char(8)", "acme", "character(8)"},
+		{"scaled_path", inPath, "text", "7.5", "numeric", "7.50", "is numeric"},
+		{"uuid_path", inPath, "uuid", id, "text", strings.ToUpper(id), "a UUID"},
 	}
 	s.exec(`CREATE EXTENSION citext; CREATE DOMAIN email AS citext; CREATE DOMAIN work_email AS email; CREATE DOMAIN code AS char(8);
 		CREATE COLLATION ci (provider = icu, locale = 'und-u-ks-level2', deterministic = false)`)
@@ -188,13 +190,15 @@ func mappingOf(tables map[string]string) string {
 
 func (s *mappingRig) followRemedies(output string, tables map[string]string) {
 	const subject = `(?m)^warning: (?:\{v\} of )?(\w+)`
-	for _, m := range regexp.MustCompile(subject+`.* add (let: \{.*\}) and write (\{\w+\})`).FindAllStringSubmatch(output, -1) {
+	for _, m := range regexp.MustCompile(subject+`[^;\n]* add (let: \{.*\}) and write (\{\w+\})`).FindAllStringSubmatch(output, -1) {
 		table, let, placeholder := m[1], m[2], m[3]
 		tables[table] = let + ", " + strings.ReplaceAll(tables[table], "{v}", placeholder)
 	}
-	for _, m := range regexp.MustCompile(subject+`.* run (ALTER TABLE .*)`).FindAllStringSubmatch(output, -1) {
+	for _, m := range regexp.MustCompile(subject+`.* run (ALTER TABLE [^;\n]*)`).FindAllStringSubmatch(output, -1) {
 		table, statement := m[1], m[2]
-		s.exec(`UPDATE ` + table + ` SET v = lower(v::text)`)
+		if !strings.Contains(statement, "USING") { // which converts the values itself
+			s.exec(`UPDATE ` + table + ` SET v = lower(v::text)`)
+		}
 		s.exec(statement)
 	}
 }
@@ -202,7 +206,7 @@ func (s *mappingRig) followRemedies(output string, tables map[string]string) {
 // testIdentityTypes covers where the commands get the resource types from.
 func (s *mappingRig) testIdentityTypes() {
 	const mapping = `tables: {pages: [grant: {to: anna, role: viewer, on: "/page/{slug}"}]}`
-	const unescaped = "the resource types do not in page.slug"
+	const unescaped = "page.slug is not escaped"
 	declare := func(segment string) {
 		s.prints("", "apply --yes -f "+s.file(identityPolicy+`types: {page: "/page/`+segment+`"}`))
 	}
@@ -219,7 +223,7 @@ func (s *mappingRig) testIdentityTypes() {
 	s.allWarn(s.reports(mapping), "pages", unescaped)
 	s.allWarn(s.reports(mapping, withoutNode), "pages", "")
 	s.exec(`INSERT INTO pages VALUES ('10% cuts')`)
-	s.allWarn(s.reports(mapping, withoutNode), "pages", `unknown (a row has "10% cuts")`)
+	s.allWarn(s.reports(mapping, withoutNode), "pages", `unknown (a row yields "10% cuts")`)
 
 	migration := s.begin(`LOCK TABLE pages`)
 	s.prints("could not verify", "sync status", withoutNode)
@@ -234,6 +238,10 @@ func (s *mappingRig) testIdentityTypes() {
 	s.allWarn(s.reports(mapping), "pages", "")
 	awaitStatus(false)
 	s.allWarn(s.reports(mapping, withoutNode), "pages", "")
+
+	s.exec(`CREATE TABLE codes AS SELECT n, (CASE n WHEN 100001 THEN 'a' ELSE 'ab' END)::char(2) AS code FROM generate_series(1, 100001) n;
+		ALTER TABLE codes ADD PRIMARY KEY (n)`)
+	s.prints(`a row yields "a "`, "sync validate --mapping "+s.file(`tables: {codes: [group: {name: "group:{code}"}]}`))
 
 	// What the relay has recorded says nothing about another mapping.
 	s.prints("are unknown", "sync validate --mapping "+s.file(strings.Replace(mapping, "/page/", "/doc/", 1)), withoutNode)

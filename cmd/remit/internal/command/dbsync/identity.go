@@ -3,6 +3,7 @@ package dbsync
 import (
 	"cmp"
 	"context"
+	"math"
 
 	"github.com/jackc/pgx/v5"
 
@@ -15,12 +16,24 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 )
 
-// beginExamining has short timeouts, so that the search for warnings neither waits for a migration nor holds one up.
+// beginExamining keeps the search for warnings from waiting for a migration. It ends with the name of the search's timeout.
 const beginExamining = `BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; ` + mapping.Settings + `; SET LOCAL enable_seqscan = on;
-	SET LOCAL lock_timeout = '100ms'; SET LOCAL statement_timeout = '3s'; SET LOCAL idle_in_transaction_session_timeout = '5s'`
+	SET LOCAL lock_timeout = '100ms'; SET LOCAL idle_in_transaction_session_timeout = '5s'; SET LOCAL statement_timeout = `
+
+// A search bounds the reading of each table.
+type search struct {
+	maxRows int64
+	timeout string
+}
+
+var (
+	// quickSearch is for the commands that monitoring and deployments run.
+	quickSearch = search{100_000, "'3s'"}
+	fullSearch  = search{math.MaxInt64, "'1min'"}
+)
 
 // identityWarnings says where one row or user can have two names. A failure is a warning too, because it must not change an exit code.
-func (e *endpoints) identityWarnings(ctx context.Context, db *outbox.Database, m *mapping.Mapping, policies []*definitions.Policy) (warnings []string) {
+func (e *endpoints) identityWarnings(ctx context.Context, db *outbox.Database, m *mapping.Mapping, policies []*definitions.Policy, s search) (warnings []string) {
 	var conflicts []mapping.Declaration
 	project := m.Project
 	if state, err := e.tables(db).ReadState(ctx); err == nil { // which fails until a mapping is installed
@@ -28,7 +41,7 @@ func (e *endpoints) identityWarnings(ctx context.Context, db *outbox.Database, m
 		project = cmp.Or(project, state.Progress.Project)
 	}
 	types, areKnown := e.resourceTypes(ctx, project, policies)
-	err := pgx.BeginTxFunc(ctx, db.Pool(), pgx.TxOptions{BeginQuery: beginExamining}, func(tx pgx.Tx) error {
+	err := pgx.BeginTxFunc(ctx, db.Pool(), pgx.TxOptions{BeginQuery: beginExamining + s.timeout}, func(tx pgx.Tx) error {
 		catalog, err := m.ReadCatalog(ctx, tx)
 		if err != nil {
 			return err
@@ -37,7 +50,7 @@ func (e *endpoints) identityWarnings(ctx context.Context, db *outbox.Database, m
 		if areKnown {
 			conflicts = mapping.Conflicts(sources, types)
 		}
-		warnings, err = mapping.IdentityWarnings(ctx, tx, sources, conflicts)
+		warnings, err = mapping.IdentityWarnings(ctx, tx, sources, conflicts, s.maxRows)
 		return err
 	})
 	if err != nil {

@@ -70,7 +70,7 @@ func (e *endpoints) mappingStatus(ctx context.Context, db *outbox.Database) (*re
 	if m, err := e.tables(db).Installed(ctx); err != nil {
 		status.Warnings = append(status.Warnings, "could not read the installed mapping: "+err.Error())
 	} else {
-		status.Warnings = append(status.Warnings, e.identityWarnings(ctx, db, m, nil)...)
+		status.Warnings = append(status.Warnings, e.identityWarnings(ctx, db, m, nil, quickSearch)...)
 	}
 	return status, nil
 }

@@ -51,10 +51,11 @@ no resource type, or owns records that a policy file owns.`,
 }
 
 func (e *endpoints) validate(cmd *cobra.Command, db *outbox.Database, policies []*definitions.Policy) error {
-	m, in, err := e.bindFile(cmd, db, policies)
+	m, in, err := e.bindFile(cmd, db)
 	if err != nil {
 		return err
 	}
+	printWarnings(cmd, e.identityWarnings(cmd.Context(), db, m, policies, fullSearch))
 	if len(policies) > 0 {
 		if err := m.CheckPolicies(policies); err != nil {
 			return inMapping(cmd, err)
@@ -70,10 +71,11 @@ func (e *endpoints) validate(cmd *cobra.Command, db *outbox.Database, policies [
 // prepare is the validation of init, schema and diff. It only warns of a rule that cannot work, because deployments may already have such
 // a file, whose other rules do work.
 func (e *endpoints) prepare(cmd *cobra.Command, db *outbox.Database) (*mapping.Mapping, *store.Installation, error) {
-	m, in, err := e.bindFile(cmd, db, nil)
+	m, in, err := e.bindFile(cmd, db)
 	if err != nil {
 		return nil, nil, err
 	}
+	printWarnings(cmd, e.identityWarnings(cmd.Context(), db, m, nil, quickSearch))
 	warnings, err := m.CheckRules(in.Catalog, nil)
 	if err != nil {
 		warnings = append(warnings, strings.Split(err.Error(), "\n")...)
@@ -83,7 +85,7 @@ func (e *endpoints) prepare(cmd *cobra.Command, db *outbox.Database) (*mapping.M
 }
 
 // bindFile reads the mapping file, requires it to fit the tables, and prints the warnings about those.
-func (e *endpoints) bindFile(cmd *cobra.Command, db *outbox.Database, policies []*definitions.Policy) (*mapping.Mapping, *store.Installation, error) {
+func (e *endpoints) bindFile(cmd *cobra.Command, db *outbox.Database) (*mapping.Mapping, *store.Installation, error) {
 	m, err := readMapping(cmd)
 	if err != nil {
 		return nil, nil, err
@@ -93,7 +95,6 @@ func (e *endpoints) bindFile(cmd *cobra.Command, db *outbox.Database, policies [
 		return nil, nil, inMapping(cmd, err)
 	}
 	printWarnings(cmd, in.Warnings)
-	printWarnings(cmd, e.identityWarnings(cmd.Context(), db, m, policies))
 	return m, in, nil
 }
 

@@ -29,18 +29,20 @@ const (
 
 // A strictKind is a type that has one text for each value, although PostgreSQL parses several.
 type strictKind struct {
-	spelling            spelling
-	noun, cast, variant string
+	spelling      spelling
+	noun, variant string
+	// sqlType is empty if a mapping cannot insert a column of that type without the cast.
+	sqlType, cast       string
 	canonical, parsable string
 }
 
 var strictKinds = map[fsm.ColumnKind]strictKind{
 	fsm.ColumnInt: {
-		spelling: integerText, noun: "an integer", cast: "::bigint", variant: "with leading zeros",
+		spelling: integerText, noun: "an integer", sqlType: "bigint", cast: "::bigint", variant: "with leading zeros",
 		canonical: `^(0|-?[1-9][0-9]*)$`, parsable: `^ *[-+]?[0-9]+([.]0*)? *$`,
 	},
 	fsm.ColumnUUID: {
-		spelling: uuidText, noun: "a UUID", cast: "::uuid", variant: "in uppercase or without hyphens",
+		spelling: uuidText, noun: "a UUID", sqlType: "uuid", cast: "::uuid", variant: "in uppercase or without hyphens",
 		canonical: `^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`, parsable: `^[{]?([0-9a-fA-F]{4}-?){8}[}]?$`,
 	},
 	fsm.ColumnBool: {noun: "true or false", cast: "::boolean::text", variant: "as t or 1", canonical: `^(true|false)$`},
@@ -82,9 +84,13 @@ func (in input) migration() string {
 	case padded:
 		return fmt.Sprintf("run %s ALTER %s TYPE text", alter, name)
 	case scaled:
-		return fmt.Sprintf("run %s ALTER %s TYPE text USING trim_scale(%[2]s)", alter, name)
+		return fmt.Sprintf("change it to bigint if its values are whole, or else run %s ALTER %s TYPE text USING trim_scale(%[2]s)", alter, name)
 	}
 	return fmt.Sprintf("store it in lowercase, and run %s ADD CHECK (%s::text = lower(%[2]s::text))", alter, name)
+}
+
+func (in input) retype(sqlType string) string {
+	return fmt.Sprintf("run ALTER TABLE %s ALTER %s TYPE %s USING %[2]s::%[3]s", in.of.Relation.SQL(), pgx.Identifier{in.Name}.Sanitize(), sqlType)
 }
 
 // doubts returns all that concern a use, the most specific first. The conflicts are nil if the resource types are unknown.
@@ -131,10 +137,11 @@ func (u use) doubtsAbout(in input, peers []use) []doubt {
 		}
 	case in.result == scaled:
 		d.problem = "is numeric, so 7.00 and 7 are equal in PostgreSQL"
-		d.remedy = u.let("trim_scale(", ")") + ", and omit trailing zeros in checks"
+		inMapping = u.let("trim_scale(", ")") + ", and omit trailing zeros in checks"
 	case in.result == formatted && (u.part.isSegment || u.isUser()):
-		d.problem = "is " + in.Storage.Declared + ", so the texts that drivers write for a value are equal in PostgreSQL"
+		d.problem = fmt.Sprintf("%s is %s, which drivers format in different ways, so checks may not match %s", in, in.Storage.Declared, u.template.text)
 		d.remedy = "use an integer, UUID, date or text column instead"
+		return []doubt{d}
 	default:
 		return nil
 	}
@@ -163,7 +170,7 @@ func (u use) doubtsUnder(d Declaration) (all []doubt) {
 	case d.Kind == fsm.ColumnText && !u.part.isPath:
 		unescaped := doubt{
 			topic:   "escaping " + columns,
-			problem: fmt.Sprintf("the mapping escapes %%, / and * in %s, but the resource types do not in %s, so checks name another path", u, columns),
+			problem: fmt.Sprintf("the mapping escapes %%, / and * in %s, but %s is not escaped in the resource types, so checks name another path", u, columns),
 			remedy:  fmt.Sprintf("write {%s:escaped} in the policy file, apply it, and run remit generate", example),
 		}
 		if !u.isFree() {
@@ -195,11 +202,15 @@ func (u use) doubtsIfRespelled(d Declaration) []doubt {
 	if slices.Contains([]spelling{caseless, collated, padded, scaled}, in.spelling()) {
 		remedy = "write {" + in.Name + "} in the mapping, and " + in.migration()
 	}
+	evidence := textSQL(u.value.sql) + " <> " + textSQL(in.sql())
+	if in.spelling() == caseless || in.spelling() == collated { // which exist to store any case
+		evidence = ""
+	}
 	return []doubt{{
 		topic:    in.String(),
 		problem:  fmt.Sprintf("%s differs from %s, which the resource types take as it is stored in %s", u, in, strings.Join(d.Columns, ", ")),
 		remedy:   remedy,
-		evidence: textSQL(u.value.sql) + " <> " + textSQL(in.sql()),
+		evidence: evidence,
 	}}
 }
 
@@ -221,8 +232,17 @@ func (u use) doubtsAs(kind strictKind, columns string) []doubt {
 
 func (u use) textFor(kind strictKind, expectation string) doubt {
 	remedy := u.let("", kind.cast)
-	if u.rule.If != "" { // other rows may have values that the cast rejects
-		remedy = u.let("case when ("+u.rule.If+") is not false then ", kind.cast+" end")
+	if u.rule.If != "" {
+		remedy = u.let("case when ("+u.rule.If+") is not false then ", kind.cast+" end") + ", which casts only the rows of this rule"
+	}
+	if u.part.isSegment && u.value.isColumn() && kind.sqlType != "" {
+		// The SDKs build paths from what is stored, and a trigger cannot tell a tenant from an expression.
+		migration := u.inputs[0].retype(kind.sqlType)
+		if strings.Contains(u.source.Tenant, "{"+u.part.name+"}") {
+			remedy = migration
+		} else {
+			remedy = migration + "; or, if the column must stay text, store each value in one spelling, " + remedy
+		}
 	}
 	return doubt{
 		topic:   u.String(),

@@ -9,9 +9,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// maxExaminedRows bounds the search for evidence in one table, because monitoring runs it.
-const maxExaminedRows = 100_000
-
 // Sources binds the tables that fit the catalog, and omits the others.
 func (m *Mapping) Sources(catalog Catalog) (all []*Source) {
 	for _, t := range m.Tables {
@@ -23,14 +20,14 @@ func (m *Mapping) Sources(catalog Catalog) (all []*Source) {
 }
 
 // IdentityWarnings reports where the database, the mapping and the SDKs can have different names for one row or user. The conflicts are nil
-// if the resource types are unknown. The transaction needs Settings.
-func IdentityWarnings(ctx context.Context, tx pgx.Tx, sources []*Source, conflicts []Declaration) ([]string, error) {
+// if the resource types are unknown. It examines up to maxRows of each table. The transaction needs Settings.
+func IdentityWarnings(ctx context.Context, tx pgx.Tx, sources []*Source, conflicts []Declaration, maxRows int64) ([]string, error) {
 	examples := map[string]string{} // by query, because rules repeat their placeholders
 	return identityWarnings(sources, conflicts, func(sql string) (string, error) {
 		if example, isKnown := examples[sql]; isKnown {
 			return example, nil
 		}
-		example, err := findExample(ctx, tx, sql)
+		example, err := findExample(ctx, tx, sql, maxRows)
 		examples[sql] = example
 		return example, err
 	})
@@ -53,7 +50,7 @@ func identityWarnings(sources []*Source, conflicts []Declaration, find func(sql 
 				if example == "" {
 					continue
 				}
-				d.problem += fmt.Sprintf(" (a row has %.100q)", example)
+				d.problem += fmt.Sprintf(" (a row yields %.100q)", example)
 			}
 			reported[d.topic] = true
 			warnings = append(warnings, d.problem+": "+d.remedy)
@@ -66,17 +63,17 @@ func (u use) exampleSQL(evidence string) string {
 	if i, ok := u.source.ifs[u.rule]; ok && !u.rule.restricts() { // for a restriction, the warning comes before the row needs it
 		evidence = u.source.outputs[i].sql + " AND (" + evidence + ")"
 	}
-	rows := fmt.Sprintf("SELECT %s AS value, %s AS is_evidence FROM %s t%s LIMIT %d",
-		textSQL(u.value.sql), evidence, u.source.Watches[0].Relation.SQL(), u.source.joins, maxExaminedRows)
+	rows := fmt.Sprintf("SELECT %s AS value, %s AS is_evidence FROM %s t%s LIMIT $1",
+		textSQL(u.value.sql), evidence, u.source.Watches[0].Relation.SQL(), u.source.joins)
 	return "SELECT value FROM (" + rows + ") r WHERE is_evidence AND value <> '' LIMIT 1"
 }
 
 // findExample returns the empty string if there is none.
-func findExample(ctx context.Context, tx pgx.Tx, sql string) (example string, err error) {
+func findExample(ctx context.Context, tx pgx.Tx, sql string, maxRows int64) (example string, err error) {
 	err = query(ctx, tx, func(rows pgx.Rows) error {
 		_, err := pgx.ForEachRow(rows, []any{&example}, func() error { return nil })
 		return err
-	}, sql)
+	}, sql, maxRows)
 	const insufficientPrivilege = "42501"
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == insufficientPrivilege { // a user for monitoring need not read rows
 		return "", nil
