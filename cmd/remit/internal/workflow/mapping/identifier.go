@@ -112,6 +112,9 @@ func isTextual(k fsm.ColumnKind) bool { return k == fsm.ColumnText || k == fsm.C
 
 // declarations returns one for each kind that the types' paths and parents give to the segment.
 func (u use) declarations(types []*fsm.ResourceType) (all []Declaration) {
+	if !u.part.isSegment { // a principal can look like a path
+		return nil
+	}
 	if !strings.HasPrefix(u.place, "/") || strings.Contains(u.place, pathHole) { // the number of its segment is unknown
 		return nil
 	}

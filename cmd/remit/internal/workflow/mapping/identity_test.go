@@ -78,6 +78,7 @@ func TestIdentityWarnings(t *testing.T) {
 		{rules: `member: {who: a, of: "group:{email}"}`, always: "lower(email::text)"},
 		{rules: `role: {name: "{email}@/a"}`, always: "is citext"},
 		{rules: `group: {name: "group:{at}"}`},
+		{rules: `grant: {to: "/users/{id}", role: a, on: /a}`, path: "/ws/{id:int}"},
 		{rules: `close: {on: "/a/{code}"}`, byRow: "padding"},
 		{rules: `member: {who: "user:{slug}", of: "group:a"}, stop: {who: "user:{code}"}`, always: "padding"},
 		{rules: `member: {who: "user:{x}", of: "group:a"}`, let: "lower(nocase::text)", byRow: "Unicode forms"},
