@@ -207,4 +207,12 @@ func (s *mappingRig) testUnreadableLabels() {
 	s.exec(`ALTER TABLE profiles RENAME info TO details; DELETE FROM members WHERE id = 2; UPDATE members SET banned = false`)
 	s.has(annaViews, annasName)
 	s.awaitStatus(false, `profiles has no column "info"`)
+
+	// Nor does a change without markers wait for the label.
+	s.exec(`ALTER TABLE members DROP banned; ALTER TABLE members ADD banned boolean NOT NULL DEFAULT true`)
+	s.has(annaViews, annasName, annasStop)
+	s.exec(`TRUNCATE members; INSERT INTO members VALUES (3, 4, false)`)
+	s.has(danaViews)
+	s.exec(`ALTER TABLE profiles RENAME details TO info`)
+	s.has(danaViews, "name user:4 Anna")
 }

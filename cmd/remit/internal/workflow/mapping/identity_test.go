@@ -126,3 +126,22 @@ func TestUnreadableTableHidesNoWarning(t *testing.T) {
 		t.Errorf("got %q, %v", warnings, err)
 	}
 }
+
+// FuzzWarnings looks for panics. A relay computes warnings for whatever is installed, so one would stop all deliveries.
+func FuzzWarnings(f *testing.F) {
+	f.Add("/users/{id}", "./doc/{name}", "r@.")
+	f.Add("group:{name}@/ws/{ws}", "{name:path}/a-{id}", "{name}@/{title:path}")
+	f.Fuzz(func(t *testing.T, principal, resource, role string) {
+		m, err := Parse(fmt.Sprintf(`{tenant: "/ws/{ws}", tables: {t: [grant: {to: %q, on: %q, role: %q}, stop: {who: %[1]q, on: %[2]q},
+			link: {from: %[2]q, to: ./root, if: id > 0}]}}`, principal, resource, role))
+		if err != nil {
+			return
+		}
+		sources := m.Sources(sampleCatalog)
+		conflicts := Conflicts(sources, typeWith(t, "/ws/{ws:int}/doc/{id:uuid}", "/ws/{ws:int}/doc/{parent:uuid}"))
+		if _, err := identityWarnings(sources, conflicts, func(string) (string, error) { return "a value", nil }); err != nil {
+			t.Error(err)
+		}
+		_, _ = m.CheckRules(sampleCatalog, nil) // it may reject the rules
+	})
+}

@@ -32,6 +32,8 @@ type evaluation struct {
 	results   map[*ledger.Row]*mapping.Row
 	// nextScans are where the scans continue, by source, if their selected rows can all be evaluated.
 	nextScans map[string]*schedule.Scan
+	// omittedLabels are the sources of which it has evaluated rows without their labels.
+	omittedLabels []string
 	// changed are the rows that differ from the ledger. tallies has their records, and those that the audit has observed.
 	changed []*ledger.Row
 	tallies ledger.Tallies
@@ -62,6 +64,9 @@ func (e *evaluation) run(ctx context.Context, observed ledger.Observed) (err err
 		return err
 	}
 	e.progress.AdvanceScans(e.nextScans)
+	for _, name := range e.omittedLabels {
+		e.progress.RescanForLabels(name)
+	}
 	e.changed, err = e.changedRows(ctx)
 	if err != nil {
 		return err
@@ -113,16 +118,20 @@ func (e *evaluation) evaluateSource(ctx context.Context, source *schedule.Source
 	if err != nil {
 		return err
 	}
-	if evaluated < len(rows) || e.isSuspended(source) {
-		delete(e.nextScans, name)
-	}
+	scan := e.progress.Scans[name]
 	if !e.isSuspended(source) {
 		e.log.clearProblem(name)
-	} else if slices.ContainsFunc(rows, e.isMarked) {
+	} else if scan.MayOmitLabels() || slices.ContainsFunc(rows, e.isMarked) {
 		evaluated, err = e.evaluateFirst(ctx, source.WithoutLabels, rows)
 		if evaluated > 0 {
-			e.progress.RescanForLabels(name)
+			e.omittedLabels = append(e.omittedLabels, name)
 		}
+	}
+	if evaluated > 0 {
+		source.NoteEvaluated(evaluated, len(rows))
+	}
+	if evaluated < len(rows) || e.isSuspended(source.ReaderFor(scan, e.round.Began)) {
+		delete(e.nextScans, name)
 	}
 	e.postpone(rows[evaluated:], source.Queue)
 	return err
@@ -142,7 +151,6 @@ func (e *evaluation) evaluateFirst(ctx context.Context, source *schedule.Source,
 	if err != nil {
 		return 0, e.suspendOrFail(source, err, time.Since(began))
 	}
-	source.NoteEvaluated(evaluated, len(rows))
 	if evaluated < len(rows) {
 		e.round.NoteMore()
 	}

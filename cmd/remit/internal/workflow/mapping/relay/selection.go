@@ -106,6 +106,10 @@ func (e *evaluation) continueScans(ctx context.Context) (err error) {
 func (e *evaluation) continueScan(ctx context.Context, name string, budget int) (int, error) {
 	scan := e.progress.Scans[name]
 	cause := scan.Cause(name)
+	reader := e.sources[name] // nil if the mapping no longer has it
+	if reader != nil {
+		reader = reader.ReaderFor(scan, e.round.Began)
+	}
 	if !scan.IsSweep {
 		e.round.NoteMore()
 	}
@@ -114,9 +118,9 @@ func (e *evaluation) continueScan(ctx context.Context, name string, budget int) 
 	}
 	for scan != nil && scan.Lane == cause.Lane && budget > 0 { // the repetition of a load's scan has another cause
 		began := time.Now()
-		keys, err := e.nextKeys(ctx, name, scan, budget)
+		keys, err := e.nextKeys(ctx, name, reader, scan, budget)
 		if err != nil {
-			return budget, e.suspendOrFail(e.sources[name], err, time.Since(began))
+			return budget, e.suspendOrFail(reader, err, time.Since(began))
 		}
 		for _, key := range keys {
 			e.selectRow(name, key, cause)
@@ -131,12 +135,11 @@ func (e *evaluation) continueScan(ctx context.Context, name string, budget int) 
 	return budget, nil
 }
 
-func (e *evaluation) nextKeys(ctx context.Context, name string, scan *schedule.Scan, limit int) ([]string, error) {
+func (e *evaluation) nextKeys(ctx context.Context, name string, source *schedule.Source, scan *schedule.Scan, limit int) ([]string, error) {
 	if scan.InLedger {
 		return e.snapshot.LedgerKeys(ctx, name, scan.AfterRow, limit)
 	}
-	source := e.sources[name]
-	if source == nil { // the mapping no longer has it
+	if source == nil {
 		return nil, nil
 	}
 	return e.snapshot.TableKeys(ctx, source.Bound, scan.AfterKey, limit)

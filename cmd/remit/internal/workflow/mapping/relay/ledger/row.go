@@ -55,7 +55,7 @@ func (r *Row) NewError() string {
 func (r *Row) SetResult(m *mapping.Mapping, result *mapping.Row, hasTenant bool) {
 	r.After = Entries{}
 	if result.LacksLabels {
-		r.keepLabels()
+		r.keepLabels(result)
 	}
 	if result.Err != nil {
 		r.failClosed(result)
@@ -74,12 +74,17 @@ func (r *Row) SetResult(m *mapping.Mapping, result *mapping.Row, hasTenant bool)
 	}
 }
 
-// keepLabels keeps the display names, and the probes, since those of the labels are among them.
-func (r *Row) keepLabels() {
+// keepLabels keeps the display names, the descriptions of roles, and the probes, since those of the labels are among them.
+func (r *Row) keepLabels(result *mapping.Row) {
 	for id, e := range r.Before {
 		isProbe := !e.isRecord() && e.Error == ""
 		if isProbe || e.isRecord() && e.Record.Kind.IsName() {
 			r.After[id] = e
+		}
+		if value := result.Records[e.Record.Record]; value.Exists() && e.Record.Kind == planner.Role {
+			role := value.Role()
+			role.Description = e.Value.Role().Description
+			result.Records[e.Record.Record] = mapping.RoleValue(role)
 		}
 	}
 }

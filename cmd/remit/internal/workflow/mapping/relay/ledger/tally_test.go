@@ -102,3 +102,14 @@ func TestBadRowFailsClosed(t *testing.T) {
 		t.Errorf("got %+v", row.After)
 	}
 }
+
+func TestRoleWithoutLabelsKeepsItsDescription(t *testing.T) {
+	described := func(permissions ...string) Entries {
+		return entries(role, mapping.RoleValue(&planner.Definition{Permissions: permissions, Description: "Buys"}))
+	}
+	row := &Row{Before: described("read", "write")}
+	row.SetResult(sampleMapping(t), &mapping.Row{Records: map[planner.Record]mapping.Value{role.Record: roleWith("read")}, LacksLabels: true}, true)
+	if got := row.After[role.ID()].Value; got != described("read")[role.ID()].Value {
+		t.Errorf("got %+v", got)
+	}
+}

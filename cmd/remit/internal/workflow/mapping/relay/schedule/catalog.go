@@ -63,7 +63,7 @@ func (p *Progress) rescanIfChanged(m *mapping.Mapping, s *Source, current Finger
 			continue
 		}
 		// While only a column is missing, the triggers still say which tenants have changed.
-		onlyLacksColumn := s.Bound == nil && exists && before.Rows == after.Rows
+		onlyLacksColumn := s.anyBinding() == nil && exists && before.Rows == after.Rows
 		p.Rescan(s.Table.Name, s.Table.AffectsAccess() && !onlyLacksColumn)
 	}
 }

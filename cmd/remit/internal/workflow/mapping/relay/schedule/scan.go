@@ -27,6 +27,9 @@ type Scan struct {
 	Repeats bool `json:"repeats,omitempty"`
 }
 
+// MayOmitLabels reports whether there is a scan that must not wait for labels. A load does wait, or its audit would delete them.
+func (s *Scan) MayOmitLabels() bool { return s != nil && s.MayRevoke && s.Lane != ledger.LoadLane }
+
 // Cause returns the cause of the rows that it reads.
 func (s Scan) Cause(source string) ledger.Cause {
 	note := ledger.Note{Reason: "Rescan of " + source}
@@ -97,11 +100,13 @@ func (p *Progress) AdvanceScans(next map[string]*Scan) {
 func (p *Progress) ScanOrder(round *Round, sources Sources) []string {
 	var defining, others, sweeps []string
 	for _, name := range slices.Sorted(maps.Keys(p.Scans)) {
+		scan := p.Scans[name]
+		source := sources[name]
 		switch {
-		case sources.IsSuspended(name, round.Began):
-		case p.Scans[name].IsSweep:
+		case source != nil && source.ReaderFor(scan, round.Began).IsSuspended(round.Began):
+		case scan.IsSweep:
 			sweeps = append(sweeps, name)
-		case sources[name] != nil && sources[name].Bound.Defines:
+		case source != nil && source.anyBinding().Defines:
 			defining = append(defining, name)
 		default:
 			others = append(others, name)

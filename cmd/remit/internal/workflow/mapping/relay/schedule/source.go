@@ -27,8 +27,19 @@ func (s *Source) IsSuspended(now time.Time) bool {
 	return s.Bound == nil || now.Before(s.suspendedUntil)
 }
 
+// ReaderFor returns what a scan reads now: the source, or its stand-in without labels. The result can be suspended too.
+func (s *Source) ReaderFor(scan *Scan, now time.Time) *Source {
+	if s.IsSuspended(now) && scan.MayOmitLabels() {
+		return s.WithoutLabels
+	}
+	return s
+}
+
+// anyBinding is nil unless at least the rules that affect access fit the catalog.
+func (s *Source) anyBinding() *mapping.Source { return cmp.Or(s.Bound, s.WithoutLabels.Bound) }
+
 // HasTenant reports whether a row's own columns tell its tenant. Labels make no difference to that.
-func (s *Source) HasTenant() bool { return cmp.Or(s.Bound, s.WithoutLabels.Bound).HasTenant() }
+func (s *Source) HasTenant() bool { return s.anyBinding().HasTenant() }
 
 // Suspend follows a failed read. The longer that took, the longer the pause, so that a broken table gets little of the relay's time.
 func (s *Source) Suspend(now time.Time, took time.Duration) {
