@@ -136,7 +136,7 @@ func (s *mappingRig) testPreflight() {
 	file := " --mapping " + s.file(membersMapping)
 	migrator := s.at("//postgres:", "//migrator:")
 	reader := s.at("//postgres:", "//reader:")
-	reader.prints("warning: remit sync init lacks privileges as the user reader: it must own the table public.members ", "sync validate"+file)
+	reader.prints("warning: the user reader lacks privileges for remit sync init: it must own the table public.members ", "sync validate"+file)
 
 	s.exec(`ALTER TABLE members OWNER TO migrator; ALTER TABLE members_1 OWNER TO migrator`)
 	advice := regexp.MustCompile(`run ((GRANT|CREATE|ALTER) .*? migrator)`)

@@ -27,7 +27,7 @@ func (d *Database) Preflight(ctx context.Context, in *Installation) (warnings []
 		warnings = append(warnings, fmt.Sprintf("this user lacks the privileges for remit sync init: run it as %s, the owner of the installed mapping", who.role))
 	}
 	for _, privilege := range missing {
-		message := fmt.Sprintf("remit sync init lacks privileges as the user %s: %s", who.role, privilege)
+		message := fmt.Sprintf("the user %s lacks privileges for remit sync init: %s", who.role, privilege)
 		if who.isMeant {
 			problems = append(problems, message)
 		} else {
