@@ -29,10 +29,11 @@ type Authorizer struct {
 // authorizerState is what Refresh forgets.
 type authorizerState struct {
 	token     string
-	scopes    []string // for which the token is fresh
-	rows      string   // with a fixture, instead of the two above
+	scopes    []coveredScope
+	rows      string // with a fixture, instead of the two above
 	horizon   string
 	waited    time.Duration
+	staleness time.Duration
 	isPending bool
 	decisions map[decisionKey]bool
 }
@@ -57,11 +58,27 @@ type AuthorizerConfig struct {
 	AllowStale bool
 	// Schema is the relay's --mapping-schema. The default is remit_sync.
 	Schema string
+	// MaxStaleness accepts decisions that may lack a revocation of at most this age, after a wait of 250 ms. It never
+	// applies after a restore of remit, and cannot be combined with AllowStale. The default, 0, accepts none.
+	MaxStaleness time.Duration
+	// AllowStandby accepts a database that is a standby. Decisions are then only as fresh as that replica.
+	AllowStandby bool
 }
 
-// NewAuthorizer makes no call yet.
+func (c AuthorizerConfig) validate() error {
+	if c.MaxStaleness < 0 {
+		return invalidArgument("INVALID_SETTING", "invalid MaxStaleness %v: expected a positive duration, or 0", c.MaxStaleness)
+	}
+	if c.MaxStaleness > 0 && c.AllowStale {
+		return invalidArgument("INVALID_SETTING", "MaxStaleness cannot be combined with AllowStale, which accepts any staleness")
+	}
+	return nil
+}
+
+// NewAuthorizer makes no call yet. If the configuration is invalid, the first use fails.
 func NewAuthorizer(client *Client, db Database, who Subject, config AuthorizerConfig) *Authorizer {
 	config.Tenant = cmp.Or(config.Tenant, "/")
+	config.Wait = cmp.Or(config.Wait, defaultWait)
 	return &Authorizer{client: client, db: db, who: who, config: config}
 }
 
@@ -82,11 +99,12 @@ func (a *Authorizer) ListFilter(ctx context.Context, permission string, table Ta
 	})
 }
 
-// Token returns a revision token for other reads about the tenant, such as [Client.Who].
+// Token returns a revision token for other reads about the tenant, such as [Client.Who]. Unlike a check, it
+// waits for the changes of all users.
 func (a *Authorizer) Token(ctx context.Context) (token string, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	err = a.cover(ctx, []string{a.config.Tenant})
+	err = a.cover(ctx, []string{a.config.Tenant}, allChanges)
 	return a.token, err
 }
 
@@ -98,8 +116,16 @@ func (a *Authorizer) Refresh(ctx context.Context) (isCurrent bool, err error) {
 	if a.authorizerState = (authorizerState{}); a.client.shadow != nil {
 		return true, nil
 	}
-	err = a.cover(ctx, []string{a.config.Tenant})
+	err = a.cover(ctx, []string{a.config.Tenant}, allChanges)
 	return err == nil && !a.isPending, err
+}
+
+// Staleness returns the highest age of a possibly missing revocation that [AuthorizerConfig.MaxStaleness] has
+// accepted since the last [Authorizer.Refresh], or 0 if it has accepted none.
+func (a *Authorizer) Staleness() time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.staleness
 }
 
 // A binder returns checks. It is called late, so that shadow mode also covers its errors.
@@ -168,7 +194,6 @@ func (a *Authorizer) decide(ctx context.Context, bind binder, expected []bool, i
 	var (
 		open   []Question
 		places []int
-		paths  []string
 		o      questionOptions
 	)
 	all, keys := make([]bool, len(questions)), make([]decisionKey, len(questions))
@@ -183,22 +208,16 @@ func (a *Authorizer) decide(ctx context.Context, bind binder, expected []bool, i
 		if all[i] = allowed; isKnown && (len(expected) == 0 || expected[i] == allowed) {
 			continue
 		}
-		if open, places, paths = append(open, q), append(places, i), append(paths, q.Resource); len(expected) > 0 {
+		open = append(open, q)
+		places = append(places, i)
+		if len(expected) > 0 {
 			o.expected = append(o.expected, expected[i])
-		}
-		for _, link := range q.Parents {
-			paths = append(paths, link.Parent)
 		}
 	}
 	if a.mu.Unlock(); len(open) == 0 {
 		return all, nil
 	}
-	var results []bool
-	err = a.read(ctx, paths, isShadow, func(ctx context.Context, token string) (err error) {
-		o.token = token
-		results, err = a.client.checkMany(ctx, open, &o)
-		return err
-	})
+	results, err := a.ask(ctx, open, o.expected, isShadow)
 	if err != nil {
 		return nil, err
 	}
@@ -213,14 +232,80 @@ func (a *Authorizer) decide(ctx context.Context, bind binder, expected []bool, i
 	return all, nil
 }
 
+// ask sends checks, and waits for new access only if remit denies one.
+func (a *Authorizer) ask(ctx context.Context, questions []Question, expected []bool, isShadow bool) ([]bool, error) {
+	if isShadow && a.client.fixture == nil { // shadow mode leaves the database alone
+		return a.send(ctx, readPoint{}, questions, expected)
+	}
+	needed := ownRevocations
+	if len(expected) > 0 { // a node would record a provisional denial as a mismatch
+		needed = ownChanges
+	}
+	point, err := a.pointFor(ctx, pathsOf(questions), needed)
+	if err != nil {
+		return nil, err
+	}
+	results, err := a.send(ctx, point, questions, expected)
+	if err != nil || needed == ownChanges {
+		return results, err
+	}
+	return a.retryDenied(ctx, point, questions, results)
+}
+
+// retryDenied waits for new access that could allow the denied checks, and sends them again if any may have arrived.
+func (a *Authorizer) retryDenied(ctx context.Context, first readPoint, questions []Question, results []bool) ([]bool, error) {
+	var denied []Question
+	var places []int
+	for i, allowed := range results {
+		if !allowed {
+			denied = append(denied, questions[i])
+			places = append(places, i)
+		}
+	}
+	if len(denied) == 0 {
+		return results, nil
+	}
+	point, err := a.pointFor(ctx, pathsOf(denied), ownChanges)
+	if err != nil {
+		return nil, err
+	}
+	if point.token == first.token {
+		return results, nil
+	}
+	retried, err := a.send(ctx, point, denied, nil)
+	if err != nil {
+		return nil, err
+	}
+	for i, place := range places {
+		results[place] = retried[i]
+	}
+	return results, nil
+}
+
+func (a *Authorizer) send(ctx context.Context, point readPoint, questions []Question, expected []bool) ([]bool, error) {
+	return readAt(ctx, a, point, func(ctx context.Context) ([]bool, error) {
+		return a.client.checkMany(ctx, questions, &questionOptions{token: point.token, expected: expected})
+	})
+}
+
+// pathsOf returns the resources and parents of checks.
+func pathsOf(questions []Question) (paths []string) {
+	for _, q := range questions {
+		paths = append(paths, q.Resource)
+		for _, link := range q.Parents {
+			paths = append(paths, link.Parent)
+		}
+	}
+	return paths
+}
+
 func listWith[T any](ctx context.Context, a *Authorizer, table Table, options []QuestionOption, list func(context.Context, []QuestionOption) (T, error)) (result T, _ error) {
 	below := cmp.Or(questionOptionsOf(options).below, a.config.Tenant)
-	err := a.read(ctx, []string{table.scopeOf(below)}, false, func(ctx context.Context, token string) (err error) {
-		result, err = list(ctx, append(options, Below(below), AtLeast(token)))
-		return err
-	})
+	point, err := a.pointFor(ctx, []string{table.scopeOf(below)}, ownChanges)
 	if err != nil {
-		return *new(T), err
+		return result, err
 	}
-	return result, nil
+	return readAt(ctx, a, point, func(ctx context.Context) (T, error) {
+		return list(ctx, append(options, Below(below), AtLeast(point.token)))
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"math"
 	"strings"
 
 	"google.golang.org/grpc/codes"
@@ -14,7 +15,11 @@ type freshnessAnswer struct {
 	token                     string // empty only while revoking, as before the first load
 	scope, horizon            string
 	pending, revoking, recent bool
+	staleSeconds              float64 // the highest possible age of a missing revocation
 }
+
+// unbounded is the staleSeconds of a result that states none.
+const unbounded = math.MaxFloat64
 
 // parseFreshness accepts only an explicit answer. Earlier releases of the function return NULLs if their tables are empty.
 func parseFreshness(result string) (freshnessAnswer, error) {
@@ -45,7 +50,23 @@ func parseFreshness(result string) (freshnessAnswer, error) {
 	case token == "" && !awaitsFirstLoad:
 		return freshnessAnswer{}, invalidFreshness("token", result)
 	}
-	return freshnessAnswer{token: token, scope: scope, horizon: horizon, pending: pending, revoking: revoking, recent: recent}, nil
+	f := freshnessAnswer{token: token, scope: scope, horizon: horizon, pending: pending, revoking: revoking, recent: recent, staleSeconds: unbounded}
+	if revoking && token != "" {
+		f.staleSeconds = staleSecondsOf(horizon)
+	}
+	return f, nil
+}
+
+func staleSecondsOf(horizon string) float64 {
+	var fields map[string]any
+	if err := json.Unmarshal([]byte(horizon), &fields); err != nil {
+		return unbounded
+	}
+	seconds, isNumber := fields["stale_seconds"].(float64)
+	if !isNumber || seconds < 0 {
+		return unbounded
+	}
+	return seconds
 }
 
 func invalidFreshness(part, result string) *Error {

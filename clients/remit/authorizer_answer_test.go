@@ -59,7 +59,7 @@ func TestOnlyAnExplicitAnswerIsFresh(t *testing.T) {
 		t.Fatal(err)
 	}
 	// No field of an earlier poll may stand in for one that is missing.
-	const earlier = `{"token": "earlier", "pending": true, "revoking": false, "recent": true, "scope": "/", "horizon": "{}"}`
+	const earlier = `{"token": "earlier", "pending": true, "revoking": true, "recent": true, "scope": "/", "horizon": "{}"}`
 	for _, v := range vectors {
 		t.Run(v.Name, func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {

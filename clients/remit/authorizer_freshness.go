@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"regexp"
 	"slices"
 	"strings"
@@ -24,35 +25,75 @@ const (
 	FreshnessUnknown = "FRESHNESS_UNKNOWN"
 )
 
-// freshnessSQL returns NULL where the function would abort the application's transaction, or cannot tell.
+// freshnessSQL returns NULL where the function would abort the application's transaction, or cannot tell. The options
+// travel in the horizon, where earlier releases of the function ignore them. Those need a snapshot in every horizon.
 const freshnessSQL = `SELECT CASE WHEN current_setting('transaction_isolation') = 'read committed' THEN
-	(SELECT to_json(f)::text FROM "%s".freshness($1::text, $2::text, $3::text, $4::text) f WHERE scope IS NOT NULL) END`
+	(SELECT to_json(f)::text FROM "%s".freshness($1::text, $2::text, $3::text,
+		(jsonb_build_object('snapshot', pg_current_snapshot()) || $4::text::jsonb || $5::text::jsonb)::text) f WHERE scope IS NOT NULL) END`
 
-const defaultWait, firstPoll, maxPoll = 2 * time.Second, 5 * time.Millisecond, 50 * time.Millisecond
+const (
+	defaultWait = 2 * time.Second
+	// briefWait lets a healthy relay deliver before MaxStaleness applies.
+	briefWait            = 250 * time.Millisecond
+	firstPoll            = 5 * time.Millisecond
+	maxPoll              = 50 * time.Millisecond
+	staleWarningInterval = time.Minute
+)
 
-// read calls remit with a token that is fresh for some paths. In shadow mode, it leaves the database alone.
-func (a *Authorizer) read(ctx context.Context, paths []string, isShadow bool, call func(ctx context.Context, token string) error) error {
-	if isShadow && a.client.fixture == nil {
-		return call(ctx, "")
-	}
+// A coverage says which changes a request waits for. Each includes the ones before it.
+type coverage int
+
+const (
+	ownRevocations coverage = iota // enough to allow a check
+	ownChanges                     // also new access: for a denial or a list
+	allChanges                     // of all users: for Token and Refresh
+)
+
+// A coveredScope is a path for which the request has finished waiting.
+type coveredScope struct {
+	path     string
+	coverage coverage
+}
+
+func (s coveredScope) covers(path string, needed coverage) bool {
+	return s.coverage >= needed && (s.path == "/" || strings.HasPrefix(path+"/", s.path+"/"))
+}
+
+// A readPoint is the state that a call must see.
+type readPoint struct {
+	token string
+	rows  string // with a fixture, instead of the token
+}
+
+// pointFor waits for a state that is fresh for some paths.
+func (a *Authorizer) pointFor(ctx context.Context, paths []string, needed coverage) (readPoint, error) {
 	a.mu.Lock()
-	err := a.cover(ctx, paths)
-	fresh, rows := a.token, a.rows
-	if a.mu.Unlock(); err == nil {
-		err = call(context.WithValue(ctx, fixture.RowsKey{}, rows), fresh)
-	}
-	if err != nil || a.config.AllowStale {
-		return err
+	defer a.mu.Unlock()
+	err := a.cover(ctx, paths, needed)
+	return readPoint{token: a.token, rows: a.rows}, err
+}
+
+// readAt makes a call that sends the point's token, and rejects its result if remit has been restored since then.
+func readAt[T any](ctx context.Context, a *Authorizer, point readPoint, call func(context.Context) (T, error)) (none T, _ error) {
+	result, err := call(context.WithValue(ctx, fixture.RowsKey{}, point.rows))
+	if err != nil {
+		return none, err
 	}
 	// After a restore, the client has replaced the token with a consistent read, and has kept the token of that.
-	if sent, own := token.Parse(fresh), a.client.newest.Load(); !sent.Includes(own) && !own.Includes(sent) {
-		return relayBehind("has not repaired remit since a restore")
+	sent := token.Parse(point.token)
+	own := a.client.newest.Load()
+	isRestored := !sent.Includes(own) && !own.Includes(sent)
+	if isRestored && !a.config.AllowStale {
+		return none, relayBehind("has not repaired remit since a restore")
 	}
-	return nil
+	return result, nil
 }
 
 // cover waits for the tenants that it has not yet waited for.
-func (a *Authorizer) cover(ctx context.Context, paths []string) (err error) {
+func (a *Authorizer) cover(ctx context.Context, paths []string, needed coverage) (err error) {
+	if err := a.config.validate(); err != nil {
+		return err
+	}
 	if f := a.client.fixture; f != nil {
 		if a.rows == "" { // a driver closes the connection of a query that times out, as it could in shadow mode
 			a.rows, err = f.Read(func(sql string) (string, error) { return a.db.text(context.WithoutCancel(ctx), sql) })
@@ -60,48 +101,119 @@ func (a *Authorizer) cover(ctx context.Context, paths []string) (err error) {
 		return err
 	}
 	for _, path := range paths {
-		if slices.ContainsFunc(a.scopes, func(scope string) bool { return scope == "/" || strings.HasPrefix(path+"/", scope+"/") }) {
+		if slices.ContainsFunc(a.scopes, func(scope coveredScope) bool { return scope.covers(path, needed) }) {
 			continue
 		}
 		if _, err := index.ParsePattern(path); err != nil { // which would abort the application's transaction
 			return invalidArgument("INVALID_RESOURCE_URI", "%v", err)
 		}
-		if err := a.await(ctx, path); err != nil {
+		if err := a.await(ctx, path, needed); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (a *Authorizer) await(ctx context.Context, path string) error {
-	wait, query := cmp.Or(a.config.Wait, defaultWait), fmt.Sprintf(freshnessSQL, strings.ReplaceAll(cmp.Or(a.config.Schema, "remit_sync"), `"`, `""`))
-	ctx, cancel := context.WithTimeout(ctx, max(wait, 0)+a.client.timeout)
+func (a *Authorizer) await(ctx context.Context, path string, needed coverage) error {
+	ctx, cancel := context.WithTimeout(ctx, max(a.config.Wait, 0)+a.client.timeout)
 	defer cancel()
 	for pause := firstPoll; ; pause = min(2*pause, maxPoll) {
 		began := time.Now()
-		result, err := a.db.readCommitted(ctx, query, path, cmp.Or(a.who.Principal, "*"), a.who.Actor, a.horizon)
-		if err != nil {
-			return &Error{Code: codes.Unavailable, Reason: FreshnessUnknown, cause: err, Message: "cannot ask the database whether the relay " +
-				"has caught up: " + err.Error() + " (a test without a relay needs the mapping fixture)"}
-		}
-		f, err := parseFreshness(result)
+		f, err := a.query(ctx, path, needed)
 		if err != nil {
 			return err
 		}
 		a.horizon = f.horizon
-		switch mustWait := f.revoking && !a.config.AllowStale; {
-		case mustWait && a.waited < wait, f.recent && a.waited < wait/2: // the rest is for revocations in other tenants
-			a.client.sleep(ctx, min(pause, wait-a.waited), nil)
-			a.waited += time.Since(began)
-		case mustWait:
-			return relayBehind("has not delivered a change that may revoke access in " + f.scope)
-		default:
-			a.token = f.token
-			a.scopes = append(a.scopes, f.scope)
-			a.isPending = a.isPending || f.pending
-			return nil
+		remaining := a.config.waitLimit(f, needed) - a.waited
+		if remaining <= 0 {
+			return a.conclude(ctx, f, needed)
 		}
+		a.client.sleep(ctx, min(pause, remaining), nil)
+		a.waited += time.Since(began)
 	}
+}
+
+// waitLimit returns the request's total wait after which a result is final.
+func (c AuthorizerConfig) waitLimit(f freshnessAnswer, needed coverage) time.Duration {
+	switch {
+	case c.isWithinBound(f):
+		return min(c.Wait, briefWait)
+	case f.revoking && !c.AllowStale:
+		return c.Wait
+	case f.recent && (f.revoking || needed >= ownChanges):
+		return c.Wait / 2 // the rest is for revocations in other tenants
+	}
+	return 0
+}
+
+func (c AuthorizerConfig) isWithinBound(f freshnessAnswer) bool {
+	return c.MaxStaleness > 0 && f.staleSeconds <= c.MaxStaleness.Seconds()
+}
+
+// conclude accepts or rejects the final result for a scope.
+func (a *Authorizer) conclude(ctx context.Context, f freshnessAnswer, reached coverage) error {
+	if a.config.isWithinBound(f) {
+		age := time.Duration(f.staleSeconds * float64(time.Second))
+		a.staleness = max(a.staleness, age)
+		a.client.warnOfStaleness(ctx, f.scope, age)
+	} else if f.revoking && !a.config.AllowStale {
+		return relayBehind("has not delivered a change that may revoke access in " + f.scope + a.config.exceededBound(f))
+	}
+	if a.waited >= a.config.waitLimit(f, ownChanges) { // a denial has nothing more to wait for
+		reached = max(reached, ownChanges)
+	}
+	// A pool can spread queries over standbys that lag by different amounts.
+	found := token.Parse(f.token)
+	if found == nil || !token.Parse(a.token).Includes(found) {
+		a.token = f.token
+	}
+	a.scopes = append(a.scopes, coveredScope{f.scope, reached})
+	a.isPending = a.isPending || f.pending
+	return nil
+}
+
+// exceededBound explains why MaxStaleness does not accept a result.
+func (c AuthorizerConfig) exceededBound(f freshnessAnswer) string {
+	if c.MaxStaleness == 0 {
+		return ""
+	}
+	age := "unknown"
+	if f.staleSeconds != unbounded {
+		age = fmt.Sprintf("up to %.1f s", f.staleSeconds)
+	}
+	return fmt.Sprintf(" (its age is %s, and MaxStaleness is %g s)", age, c.MaxStaleness.Seconds())
+}
+
+// warnOfStaleness is rate-limited, because a relay that is down can affect every request.
+func (c *Client) warnOfStaleness(ctx context.Context, scope string, age time.Duration) {
+	last := c.warnedOfStaleness.Load()
+	if last != nil && time.Since(*last) < staleWarningInterval {
+		return
+	}
+	if c.warnedOfStaleness.CompareAndSwap(last, new(time.Now())) {
+		slog.WarnContext(ctx, "remit: the relay is behind, and MaxStaleness accepts decisions that may lack a revocation", "scope", scope, "age", age)
+	}
+}
+
+func (a *Authorizer) query(ctx context.Context, path string, needed coverage) (freshnessAnswer, error) {
+	query := fmt.Sprintf(freshnessSQL, strings.ReplaceAll(cmp.Or(a.config.Schema, "remit_sync"), `"`, `""`))
+	options := fmt.Sprintf(`{"own":%t,"standby":%t,"staleness":%t}`, needed != allChanges, a.config.AllowStandby, a.config.MaxStaleness > 0)
+	result, err := a.db.readCommitted(ctx, query, path, cmp.Or(a.who.Principal, "*"), a.who.Actor, cmp.Or(a.horizon, "{}"), options)
+	if err != nil {
+		message := fmt.Sprintf("cannot ask the database whether the relay has caught up: %v (%s)", err, a.config.adviceFor(err))
+		return freshnessAnswer{}, &Error{Code: codes.Unavailable, Reason: FreshnessUnknown, Message: message, cause: err}
+	}
+	return parseFreshness(result)
+}
+
+func (c AuthorizerConfig) adviceFor(queryErr error) string {
+	switch {
+	case !strings.Contains(queryErr.Error(), "not a standby"):
+		return "a test without a relay needs the mapping fixture"
+	case c.AllowStandby:
+		return "AllowStandby needs a newer schema: run remit sync init --mapping FILE on the primary"
+	}
+	return "AllowStandby accepts decisions that are only as fresh as the standby"
 }
 
 func relayBehind(problem string) *Error {

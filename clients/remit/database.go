@@ -7,7 +7,8 @@ import (
 	"reflect"
 )
 
-// A Database is a pool, connection or transaction on the primary PostgreSQL server. [SQL] and [Pgx] return one.
+// A Database is a pool, connection or transaction on the primary PostgreSQL server, or on a standby with
+// [AuthorizerConfig.AllowStandby]. [SQL] and [Pgx] return one.
 type Database struct {
 	queryRow func(ctx context.Context, query string, args ...any) scanner
 	// begin is nil unless it is a pool: a connection may be in the application's transaction.

@@ -83,6 +83,8 @@ type Client struct {
 	shadow  *shadow                     // likewise
 	fixture fixture.Follower            // likewise
 
+	warnedOfStaleness atomic.Pointer[time.Time]
+
 	life  context.Context
 	close context.CancelFunc
 }

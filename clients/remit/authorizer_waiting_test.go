@@ -1,0 +1,204 @@
+package remit
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"log"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+)
+
+// waitingVectors are described in ../DESIGN.md.
+type waitingVectors struct {
+	Results   map[string]json.RawMessage
+	Scenarios []waitingScenario
+}
+
+type waitingScenario struct {
+	Name         string
+	WaitMs       int  `json:"wait_ms"`
+	MaxStaleness int  `json:"max_staleness"`
+	AllowStale   bool `json:"allow_stale"`
+	AllowStandby bool `json:"allow_standby"`
+	Steps        []waitingStep
+}
+
+type waitingStep struct {
+	Call, Want, Message string
+	On, Results         []string
+	Sent                []int
+	Expected            *bool
+	Repeats             bool
+	Staleness           float64
+}
+
+var withTokens = strings.NewReplacer("OLD", tokenAt(0, 5), "NEW", tokenAt(0, 6)).Replace
+
+func readWaitingVectors(t *testing.T) (v waitingVectors) {
+	text, err := os.ReadFile("../testdata/waiting.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := json.Unmarshal([]byte(withTokens(string(text))), &v); err != nil {
+		t.Fatal(err)
+	}
+	return v
+}
+
+// allowByName answers like a node that has only the revision of the request's token.
+func allowByName(s seen) (proto.Message, error) {
+	request, isCheck := s.request.(*accessv1.BatchCheckRequest)
+	if !isCheck {
+		return allowEverything(s)
+	}
+	response := &accessv1.BatchCheckResponse{Token: request.Token}
+	for _, check := range request.Checks {
+		name := path.Base(check.ResourceUri)
+		allowed := name == "old" || name == "new" && request.Token == withTokens("NEW")
+		response.Results = append(response.Results, &accessv1.Answer{Allowed: allowed})
+	}
+	return response, nil
+}
+
+func TestAuthorizerWaiting(t *testing.T) {
+	vectors := readWaitingVectors(t)
+	for _, scenario := range vectors.Scenarios {
+		t.Run(scenario.Name, func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) { scenario.run(t, w, vectors.Results) })
+		})
+	}
+}
+
+func (s waitingScenario) run(t *testing.T, w *world, results map[string]json.RawMessage) {
+	const noWait = -1
+	w.answers(allowByName)
+	a := NewAuthorizer(w.client(Config{}), Database{}, Principal("user:1"), AuthorizerConfig{
+		Tenant:       "/ws/1",
+		Wait:         cmp.Or(time.Duration(s.WaitMs)*time.Millisecond, noWait),
+		MaxStaleness: time.Duration(s.MaxStaleness) * time.Second,
+		AllowStale:   s.AllowStale,
+		AllowStandby: s.AllowStandby,
+	})
+	began := time.Now()
+	for _, step := range s.Steps {
+		isOwn := step.Call != "token" && step.Call != "refresh"
+		options := fmt.Sprintf(`{"own":%t,"standby":%t,"staleness":%t}`, isOwn, s.AllowStandby, s.MaxStaleness > 0)
+		queries := 0
+		a.db.queryRow = func(_ context.Context, _ string, args ...any) scanner {
+			queries++
+			if args[4] != options || queries > len(step.Results) && !step.Repeats {
+				t.Fatalf("%+v: unexpected query %d with %v", step, queries, args)
+			}
+			return textRow(results[step.Results[min(queries, len(step.Results))-1]])
+		}
+		got, err := step.call(t.Context(), a)
+		if err != nil {
+			got = Reason(err)
+		}
+		if fmt.Sprint(got) != step.Want || !strings.Contains(fmt.Sprint(err), step.Message) {
+			t.Fatalf("%+v: got %v, %v", step, got, err)
+		}
+		sent := batchSizes(w.calls())
+		if queries < len(step.Results) || !slices.Equal(sent, step.Sent) || a.Staleness().Seconds() != step.Staleness {
+			t.Fatalf("%+v: got %d queries, batches of %v, and a staleness of %v", step, queries, sent, a.Staleness())
+		}
+	}
+	if took := time.Since(began); took > briefWait+maxPoll {
+		t.Errorf("it took %v", took)
+	}
+}
+
+func (s waitingStep) call(ctx context.Context, a *Authorizer) (any, error) {
+	switch s.Call {
+	case "prefetch":
+		return "ok", a.Prefetch(ctx, []string{"read"}, s.On)
+	case "list":
+		_, err := a.ListFilter(ctx, "read", Table{Resource: "/ws/{ws}/doc/{id}"})
+		return "ok", err
+	case "token":
+		return a.Token(ctx)
+	case "refresh":
+		return a.Refresh(ctx)
+	}
+	if s.Expected != nil {
+		return a.Check(ctx, "read", s.On[0], Expected(*s.Expected))
+	}
+	return a.Check(ctx, "read", s.On[0])
+}
+
+func batchSizes(calls []seen) (sizes []int) {
+	for _, call := range calls {
+		if request, isCheck := call.request.(*accessv1.BatchCheckRequest); isCheck {
+			sizes = append(sizes, len(request.Checks))
+		}
+	}
+	return sizes
+}
+
+// Both checks are denied before either waits, so the second finds that the wait is already over.
+func TestAuthorizerRetriesConcurrentDenials(t *testing.T) {
+	results := readWaitingVectors(t).Results
+	inWorld(t, func(t *testing.T, w *world) {
+		var denials, checks sync.WaitGroup
+		denials.Add(2)
+		w.answers(func(s seen) (proto.Message, error) {
+			if s.request.(*accessv1.BatchCheckRequest).Token == withTokens("OLD") {
+				denials.Done()
+				denials.Wait()
+			}
+			return allowByName(s)
+		})
+		db := answering(string(results["adding"]), string(results["delivered"]))
+		a := NewAuthorizer(w.client(Config{}), db, Principal("user:1"), AuthorizerConfig{})
+		for _, permission := range []string{"read", "write"} {
+			checks.Go(func() {
+				if allowed, err := a.Check(t.Context(), permission, "/ws/1/doc/new"); !allowed {
+					t.Errorf("%s is denied: %v", permission, err)
+				}
+			})
+		}
+		checks.Wait()
+	})
+}
+
+func TestAuthorizerWarnsOfStalenessOnceAMinute(t *testing.T) {
+	db := answering(string(readWaitingVectors(t).Results["age 60"]))
+	var logged strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged)
+	inWorld(t, func(t *testing.T, w *world) {
+		client := w.client(Config{})
+		for range 9 {
+			a := NewAuthorizer(client, db, Principal("user:1"), AuthorizerConfig{MaxStaleness: time.Minute})
+			if _, err := a.Token(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(10 * time.Second)
+		}
+	})
+	if strings.Count(logged.String(), "scope=/ws/1 age=1m0s") != 2 {
+		t.Errorf("want two warnings in 90 seconds, got %s", &logged)
+	}
+}
+
+func TestAuthorizerRejectsAnInvalidBound(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		for _, config := range []AuthorizerConfig{{MaxStaleness: -1}, {MaxStaleness: time.Minute, AllowStale: true}} {
+			a := NewAuthorizer(w.client(Config{}), Database{}, Principal("user:1"), config)
+			if _, err := a.Check(t.Context(), "read", "/a"); Reason(err) != "INVALID_SETTING" {
+				t.Errorf("%+v: got %v", config, err)
+			}
+		}
+	})
+}
