@@ -192,7 +192,10 @@ func (s *mappingRig) gets(want ...string) {
 func (s *mappingRig) keeps(want ...string) {
 	s.t.Helper()
 	s.gets(want...)
-	s.awaitValue("true", `SELECT round > $1::bigint + 2 FROM remit_sync.mapping_state`, s.value(`SELECT round FROM remit_sync.mapping_state`))
+	for range 3 { // an idle relay commits no rounds, so each gets a marker for a row that does not exist
+		id := s.value(`INSERT INTO remit_sync.mapping_markers (revokes, source, key, tenant) VALUES (false, 'none', '[]', '~') RETURNING id`)
+		s.awaitValue("0", `SELECT count(*) FROM remit_sync.mapping_markers WHERE id = $1`, id)
+	}
 	must(s.t, s.compare(want))
 }
 

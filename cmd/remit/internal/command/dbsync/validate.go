@@ -19,7 +19,8 @@ func (e *endpoints) newValidateCommand() *cobra.Command {
 		Use:   "validate",
 		Short: "Check a mapping against the tables and the policy",
 		Long: `Fails if a mapping reads a table or column that the database lacks, or one of the wrong type. Run it in
-your CI, after the migrations. It changes nothing, and needs no node.
+your CI, after the migrations. It changes nothing, and needs no node. For each table, it says whose requests
+wait for a change there.
 
 It rejects a rule that cannot work for any row, such as a stop of a group, and lists the privileges that
 remit sync init would lack. It warns if a row or user can have two names, as with citext. It also warns of
@@ -39,10 +40,12 @@ no resource type, or owns records that a policy file owns.`,
 				}
 				policies = append(policies, policy)
 			}
-			if err := e.validate(cmd, db, policies); err != nil {
+			waits, err := e.validate(cmd, db, policies)
+			if err != nil {
 				return err
 			}
-			return e.say(cmd, struct{}{}, "the mapping is valid")
+			printWaits(cmd, waits)
+			return e.say(cmd, map[string]any{"waits": waits}, "the mapping is valid")
 		}),
 	}
 	addMappingFlag(cmd, "the mapping `file` to check")
@@ -50,22 +53,33 @@ no resource type, or owns records that a policy file owns.`,
 	return cmd
 }
 
-func (e *endpoints) validate(cmd *cobra.Command, db *outbox.Database, policies []*definitions.Policy) error {
+func (e *endpoints) validate(cmd *cobra.Command, db *outbox.Database, policies []*definitions.Policy) ([]mapping.Wait, error) {
 	m, in, err := e.bindFile(cmd, db)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	printWarnings(cmd, e.identityWarnings(cmd.Context(), db, m, policies, fullSearch))
 	if len(policies) > 0 {
 		if err := m.CheckPolicies(policies); err != nil {
-			return inMapping(cmd, err)
+			return nil, inMapping(cmd, err)
 		}
 	}
 	warnings, rulesErr := m.CheckRules(in.Catalog, policies)
 	printWarnings(cmd, warnings)
 	warnings, installErr := e.tables(db).Preflight(cmd.Context(), in)
 	printWarnings(cmd, warnings)
-	return inMapping(cmd, errors.Join(rulesErr, installErr))
+	return in.Waits, inMapping(cmd, errors.Join(rulesErr, installErr))
+}
+
+func printWaits(cmd *cobra.Command, waits []mapping.Wait) {
+	cmd.PrintErrln("who waits for a change that may revoke access:")
+	for _, w := range waits {
+		table := w.Table
+		if w.LookedUpBy != "" {
+			table += ", as looked up by " + w.LookedUpBy
+		}
+		cmd.PrintErrf("  %s: %s\n", cli.Printable(table), w.Who)
+	}
 }
 
 // prepare is the validation of init, schema and diff. It only warns of a rule that cannot work, because deployments may already have such

@@ -145,10 +145,14 @@ func (s *Source) addUnreadable(ctx context.Context, tx pgx.Tx, key string, cause
 	from, args := s.from([]string{key})
 	err = query(ctx, tx, func(rows pgx.Rows) error {
 		for rows.Next() {
-			all[key] = &Row{Tenant: s.mapping.TenantAt(string(rows.RawValues()[0])), Err: cause, Holds: s.Watches[0].InsertRevokes}
+			values := rows.RawValues()
+			all[key] = &Row{Tenant: s.mapping.TenantAt(string(values[0])), Err: cause}
+			if s.Restricts() {
+				all[key].hold(string(values[1]))
+			}
 		}
 		return rows.Err()
-	}, "SELECT "+s.Watches[0].TenantSQL("t")+from, args...)
+	}, "SELECT "+s.Watches[0].TenantSQL("t")+", "+s.Watches[0].UserSQL("t")+from, args...)
 	if isDataError(err) { // the key itself does not fit its type any more
 		return nil
 	}

@@ -44,6 +44,15 @@ func (r *Row) Add(record planner.Record, v Value) {
 	r.Records[record] = r.Records[record].Merge(record.Kind, v)
 }
 
+// hold notes that a restriction of a user may be missing, or of anybody if that is empty.
+func (r *Row) hold(who string) {
+	if r.Holds && r.Stops != who {
+		who = ""
+	}
+	r.Holds = true
+	r.Stops = who
+}
+
 // FailClosed makes a bad row give no access, and keep the restrictions that it had before. Its roles and groups continue to exist, because
 // deleting them would also delete grants that are not the mapping's.
 func (r *Row) FailClosed(before map[planner.Record]Value) {
@@ -96,7 +105,7 @@ func (r *result) addTo(byKey map[string]*Row) {
 		row.Probes = map[Probe]bool{}
 	}
 	for _, w := range r.Watches[1:] {
-		if !slices.ContainsFunc(w.values, func(at int) bool { return r.values[at] == nil }) {
+		if r.hasSearched(w) {
 			row.Probes[Probe{w.Lookup, string(r.values[w.probe])}] = true
 		}
 	}
@@ -107,16 +116,47 @@ func (r *result) addTo(byKey map[string]*Row) {
 			row.Err = cmp.Or(row.Err, fmt.Errorf("%s: %w", rule.Kind, err))
 			// If the tenant is NULL or empty, no request can name the path that the restriction would be on.
 			if rule.restricts() && tenantErr == nil {
-				who, unknown := r.first(rule, principalSlot)
-				if unknown != nil || row.Holds && row.Stops != who || len(who) > maxElementBytes {
-					who = ""
-				}
-				row.Holds, row.Stops = true, who
+				r.noteMissingRestriction(row, rule)
 			}
 		case err == nil && v.Until > 0:
 			row.Add(record, v)
 		}
 	}
+}
+
+// noteMissingRestriction makes a bad row hold those whom a rule could have restricted.
+func (r *result) noteMissingRestriction(row *Row, rule *rule) {
+	if !rule.has(principalSlot) {
+		row.hold("")
+		return
+	}
+	for _, t := range rule.templates[principalSlot] {
+		if who, isKnown := t.fill(r.value); isKnown {
+			if who != "" && len(who) <= maxElementBytes { // which no request can name either
+				row.hold(who)
+			}
+			return
+		}
+		if slices.ContainsFunc(t.parts, func(p part) bool { return r.dependsOnMiss(r.placeholders[p.name]) }) {
+			row.hold("")
+			return
+		}
+	}
+	// The user's identifier is NULL, so no request can name that user.
+}
+
+// dependsOnMiss reports whether an output reads a lookup that has searched for a value in vain.
+func (r *result) dependsOnMiss(position int) bool {
+	return slices.ContainsFunc(r.outputs[position].reads, func(c reference) bool {
+		if c.of.Lookup == "" || r.values[c.of.found] != nil {
+			return false
+		}
+		return r.hasSearched(c.of) || slices.ContainsFunc(c.of.values, r.dependsOnMiss)
+	})
+}
+
+func (r *result) hasSearched(w *Watch) bool {
+	return !slices.ContainsFunc(w.values, func(at int) bool { return r.values[at] == nil })
 }
 
 // yield returns the zero value if the rule does not apply.

@@ -124,6 +124,19 @@ func (t *template) render(value func(name string) []byte) (string, error) {
 	return out.String(), t.admit(out.String())
 }
 
+// fill inserts the values as they are, even invalid ones, unless one is NULL.
+func (t *template) fill(value func(name string) []byte) (_ string, isKnown bool) {
+	var out strings.Builder
+	for _, p := range t.parts {
+		if value(p.name) == nil {
+			return "", false
+		}
+		out.WriteString(p.before)
+		out.Write(value(p.name))
+	}
+	return out.String() + t.end, true
+}
+
 // admit fails if values have made a name into another kind of name.
 func (t *template) admit(name string) error {
 	switch t.slot {

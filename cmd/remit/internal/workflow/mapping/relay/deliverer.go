@@ -3,14 +3,12 @@ package relay
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/delivery"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
@@ -18,52 +16,40 @@ import (
 
 // A deliverer makes remit match the dirty records, a batch in each round. Package delivery explains its rules.
 type deliverer struct {
-	db       *store.Database
+	picker   *picker
 	writer   *store.Writer
 	project  *remote.Project
 	sender   *remote.Sender
 	mapping  *mapping.Mapping
 	progress *schedule.Progress
-	backlog  *schedule.Backlog
 	pacer    *schedule.Pacer
 	logger   *slog.Logger
 
-	callWeight             *int
-	revocations, additions delivery.Queue
+	callWeight *int
 }
 
 func newDeliverer(t *term, callWeight *int) *deliverer {
 	return &deliverer{
-		db:          t.config.Database,
-		writer:      t.writer,
-		project:     t.config.Project,
-		sender:      t.sender,
-		mapping:     t.mapping,
-		progress:    t.progress,
-		backlog:     t.backlog,
-		pacer:       t.pacer,
-		logger:      t.config.Logger,
-		callWeight:  callWeight,
-		revocations: delivery.Queue{Revokes: true},
+		picker:     newPicker(t),
+		writer:     t.writer,
+		project:    t.config.Project,
+		sender:     t.sender,
+		mapping:    t.mapping,
+		progress:   t.progress,
+		pacer:      t.pacer,
+		logger:     t.config.Logger,
+		callWeight: callWeight,
 	}
 }
 
-// deliver sends the next revocations, and the next additions of the tenants that have no other revocation outstanding.
-func (d *deliverer) deliver(ctx context.Context, round *schedule.Round, seen view) (*delivery.Batch, error) {
-	revocations, err := d.take(ctx, round, &d.revocations, delivery.Holds{})
+// deliver sends the records that the picker chooses, after the commit of a round's outcome.
+func (d *deliverer) deliver(ctx context.Context, round *schedule.Round, seen view, outcome *store.Outcome) (*delivery.Batch, error) {
+	records, holds, err := d.picker.pick(ctx, round, seen, outcome)
 	if err != nil {
 		return nil, err
 	}
-	holds, err := d.findHolds(ctx, seen, revocations)
-	if err != nil {
-		return nil, err
-	}
-	additions, err := d.take(ctx, round, &d.additions, holds)
-	if err != nil {
-		return nil, err
-	}
-	batch := delivery.NewBatch(d.mapping, slices.Concat(revocations, additions), seen.now)
-	batch.Hold(holds) // a record that was taken for its revocation can have an addition too
+	batch := delivery.NewBatch(d.mapping, records, seen.now)
+	batch.Hold(holds)
 	if err := d.planRoles(ctx, batch); err != nil {
 		return nil, err
 	}
@@ -71,47 +57,6 @@ func (d *deliverer) deliver(ctx context.Context, round *schedule.Round, seen vie
 		return nil, err
 	}
 	return batch, d.send(ctx, round, batch)
-}
-
-// take reads the next records of a queue, except those of held tenants.
-func (d *deliverer) take(ctx context.Context, round *schedule.Round, queue *delivery.Queue, holds delivery.Holds) ([]*ledger.Dirty, error) {
-	limits := delivery.LimitsFor(round, d.progress.Load != nil)
-	for {
-		records, err := d.db.ReadDirty(ctx, queue, limits, holds.Free())
-		if err != nil {
-			return nil, err
-		}
-		if readAgain := queue.Advance(round, limits, records); !readAgain {
-			return records, nil
-		}
-	}
-}
-
-// findHolds returns the tenants that may still lack a revocation after those that are about to be sent. If remit then rejects one of
-// these, retryLater holds its tenant too.
-//
-// It runs after the round's commit, which has deleted the evaluated markers and added the dirty records. The snapshot is closed by then, so
-// its transaction IDs select the markers that it had.
-func (d *deliverer) findHolds(ctx context.Context, seen view, sending []*ledger.Dirty) (delivery.Holds, error) {
-	if d.progress.HasUntrackedRevocations() {
-		return delivery.MissingRevocations{Untracked: true}.Holds(), nil
-	}
-	var markersIn *schedule.Visibility // nil saves the search for markers
-	if d.backlog.MayHaveMarkersIn(seen.visibility) {
-		markersIn = &seen.visibility
-	}
-	missing, err := d.db.MissingRevocations(ctx, sending, markersIn)
-	if err != nil {
-		return delivery.Holds{}, err
-	}
-	return d.withLinked(ctx, missing.Holds())
-}
-
-// withLinked spreads holds along the links between tenants, in both directions. If the child's tenant lacks a revocation, a new grant in the
-// parent's would reach it. If the parent's lacks one, a new link in the child's would pass the revoked access on.
-func (d *deliverer) withLinked(ctx context.Context, holds delivery.Holds) (delivery.Holds, error) {
-	linked, err := d.db.LinkedTenants(ctx, holds.Named())
-	return holds.With(linked), err
 }
 
 func (d *deliverer) planRoles(ctx context.Context, batch *delivery.Batch) error {

@@ -25,15 +25,15 @@ func (d *deliverer) handleRejection(ctx context.Context, round *schedule.Round, 
 		r.Culprit.Item.PostponeAddition()
 		round.NoteMore()
 	case delivery.CheckRename:
-		return d.finishUnlessRenamed(ctx, batch, r)
+		return d.finishUnlessRenamed(ctx, round, batch, r)
 	case delivery.RetryLater:
-		return d.retryLater(ctx, batch, r.Alike, r.Message)
+		return d.retryLater(ctx, round, batch, r.Alike, r.Message)
 	}
 	return nil
 }
 
 // finishUnlessRenamed takes a call for each grant, so it leaves all but the first ones to the next rejection.
-func (d *deliverer) finishUnlessRenamed(ctx context.Context, batch *delivery.Batch, r delivery.Rejection) error {
+func (d *deliverer) finishUnlessRenamed(ctx context.Context, round *schedule.Round, batch *delivery.Batch, r delivery.Rejection) error {
 	for _, it := range r.Alike[:min(len(r.Alike), schedule.MinBudget)] {
 		name, err := d.renamedTo(ctx, it.Record.Record)
 		if err != nil {
@@ -41,7 +41,7 @@ func (d *deliverer) finishUnlessRenamed(ctx context.Context, batch *delivery.Bat
 		}
 		if name != "" {
 			message := fmt.Sprintf("%s, and may have been renamed to %q: rename that back, revoke it, or change the mapping", r.Message, name)
-			return d.retryLater(ctx, batch, []*delivery.Item{it}, message)
+			return d.retryLater(ctx, round, batch, []*delivery.Item{it}, message)
 		}
 		delivery.Half{Item: it, Revokes: r.Culprit.Revokes}.Finish()
 	}
@@ -57,7 +57,7 @@ func (d *deliverer) renamedTo(ctx context.Context, gone planner.Record) (string,
 }
 
 // retryLater leaves some records dirty with their error. The round had counted on their revocations, so it now holds their tenants.
-func (d *deliverer) retryLater(ctx context.Context, batch *delivery.Batch, items []*delivery.Item, message string) error {
+func (d *deliverer) retryLater(ctx context.Context, round *schedule.Round, batch *delivery.Batch, items []*delivery.Item, message string) error {
 	var missing delivery.MissingRevocations
 	for _, it := range items {
 		it.MoveToRejectedLane(message)
@@ -70,7 +70,9 @@ func (d *deliverer) retryLater(ctx context.Context, batch *delivery.Batch, items
 	if first.Attempts == 2 { // the first attempt can precede a role or group that it needs
 		d.logger.Error("remit rejects a record: remit sync status shows its row", "record", first.Record.String(), "error", first.Error)
 	}
-	holds, err := d.withLinked(ctx, missing.Holds())
-	batch.Hold(holds)
+	holds, err := d.picker.withLinked(ctx, missing.Holds())
+	if hasPostponed := batch.Hold(holds); hasPostponed { // the next round can tell whom they really concern
+		round.NoteMore()
+	}
 	return err
 }

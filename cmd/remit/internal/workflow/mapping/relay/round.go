@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
+
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/delivery"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
@@ -14,13 +16,16 @@ import (
 // maxIdle is how long the cursor stands still. An older physical copy of the database is therefore behind it.
 const maxIdle = 30 * time.Second
 
+// triggerInterval is the pause between two searches for partitions that lack a trigger. A new partition also begins a term, and so a search.
+const triggerInterval = time.Minute
+
 // step runs a round, if one is due.
 func (t *term) step(ctx context.Context) error {
-	now := time.Now()
-	hasMarkers, err := t.config.Database.HasMarkers(ctx, t.backlog)
+	hasMarkers, err := t.config.Database.AwaitMarkers(ctx, t.backlog, t.config.PollInterval, t.pacer.DueAt(t.progress.IsRepairing()))
 	if err != nil {
 		return err
 	}
+	now := time.Now()
 	round := t.pacer.Next(now, schedule.Demand{HasMarkers: hasMarkers, IsRepairing: t.progress.IsRepairing()})
 	if round == nil {
 		return nil
@@ -35,6 +40,9 @@ func (t *term) step(ctx context.Context) error {
 		return nil
 	}
 	t.log.loadProgress(round)
+	if err := t.updateTriggers(ctx, now); err != nil {
+		return err
+	}
 	return t.checkCursor(ctx, now)
 }
 
@@ -62,10 +70,12 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 		return err
 	}
 	t.auditor.finishIfDone()
-	if err := t.commit(ctx, e.finish()); err != nil {
+	outcome := e.finish()
+	isIdle, err := t.commit(ctx, outcome, seen)
+	if err != nil || isIdle {
 		return err
 	}
-	batch, err := t.deliverer.deliver(ctx, round, seen)
+	batch, err := t.deliverer.deliver(ctx, round, seen, outcome)
 	if err != nil || len(batch.Items) == 0 {
 		return err
 	}
@@ -93,20 +103,50 @@ func (t *term) releaseLoad(ctx context.Context) error {
 	return nil
 }
 
-func (t *term) commit(ctx context.Context, outcome *store.Outcome) error {
+// commit writes nothing if the round has found nothing. isIdle then means that nothing is left to deliver either.
+func (t *term) commit(ctx context.Context, outcome *store.Outcome, seen view) (isIdle bool, err error) {
 	now := time.Now()
+	outcome.Since = t.progress.EvaluatedUntil
+	outcome.Progress = t.progress
+	outcome.Retries = t.pacer.Tick(now)
 	t.progress.Floor = t.backlog.Floor()
 	t.progress.Open = t.backlog.Open()
 	t.progress.UpdateHeldSince(now)
-	outcome.Progress = t.progress
-	outcome.Retries = t.pacer.Tick(now)
-	if err := t.writer.Commit(ctx, outcome); err != nil {
-		return err
+	t.watermark.Advance(t.progress, t.backlog, seen.visibility, time.UnixMilli(int64(seen.now)).UTC())
+
+	mustWrite := !outcome.IsEmpty() || t.checkpoint.IsDue(t.progress, now)
+	if !mustWrite {
+		left, err := t.writer.Verify(ctx, t.progress)
+		if err != nil {
+			return false, err
+		}
+		isIdle = !left.HasDirty
+		mustWrite = left.HasRetries && outcome.Retries > 0
 	}
+	if mustWrite {
+		if err := t.writer.Commit(ctx, outcome); err != nil {
+			return false, err
+		}
+		t.checkpoint.NoteStored(t.progress, now)
+	}
+	t.memory.evaluatedUntil = t.progress.EvaluatedUntil
 	t.log.badRows(outcome.Changed)
 	drift := t.log.drift(outcome.Dirty)
 	t.config.OnDrift(drift)
-	return nil
+	return isIdle, nil
+}
+
+// updateTriggers ends the term if it has changed one, so that the next baseline has that.
+func (t *term) updateTriggers(ctx context.Context, now time.Time) error {
+	if t.format != store.CurrentFormat || now.Before(t.triggersDueAt) {
+		return nil
+	}
+	t.triggersDueAt = now.Add(triggerInterval)
+	hasChanged, err := t.config.Database.UpdateTriggers(ctx)
+	if hasChanged {
+		return fencing.ErrStale
+	}
+	return err
 }
 
 // acknowledge deletes the settled dirty records, and stores what is pending of the others.

@@ -55,7 +55,12 @@ func (e *evaluation) takeMarkers(ctx context.Context) error {
 	e.backlog.TakeShare(share, markers)
 	e.markers = append(e.markers, markers...)
 	e.round.NoteMore()
-	return nil
+	if !e.format.TracksUsers() {
+		return nil
+	}
+	markers, err = e.snapshot.LaterMarkersOfSameUsers(ctx, markers)
+	e.markers = append(e.markers, markers...)
+	return err
 }
 
 func (e *evaluation) followMarkers(ctx context.Context) error {
@@ -64,8 +69,8 @@ func (e *evaluation) followMarkers(ctx context.Context) error {
 	for _, m := range e.markers {
 		switch {
 		case m.Key == "":
-			if e.sources[m.Source] != nil {
-				e.progress.Rescan(m.Source, m.MayRevoke)
+			if source := e.sources[m.Source]; source != nil {
+				e.progress.Rescan(m.Source, ledger.Effect{Revokes: m.MayRevoke, Adds: source.Table.AffectsAccess()})
 			}
 		case m.Lookup == "":
 			e.selectMarked(m, m.Key)

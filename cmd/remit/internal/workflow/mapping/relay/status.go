@@ -56,8 +56,9 @@ func ReadStatus(ctx context.Context, db *store.Database) (*Status, error) {
 	if s.Relays, err = db.Heartbeats(ctx); err != nil {
 		return nil, err
 	}
-	if s.Warnings, err = readWarnings(ctx, db, state); err != nil {
-		return nil, err
+	s.Warnings = slices.Clone(state.Progress.Warnings)
+	if state.Format != store.CurrentFormat {
+		s.Warnings = append(s.Warnings, earlierFormatWarning)
 	}
 	triggerProblems, err := db.TriggerProblems(ctx)
 	if err != nil {
@@ -67,15 +68,8 @@ func ReadStatus(ctx context.Context, db *store.Database) (*Status, error) {
 	return s, nil
 }
 
-func readWarnings(ctx context.Context, db *store.Database, state *store.State) ([]string, error) {
-	warnings := slices.Clone(state.Progress.Warnings)
-	isEarlier, err := db.HasEarlierSQL(ctx)
-	if isEarlier {
-		warnings = append(warnings, "an earlier release has installed the mapping: to upgrade its SQL without a load, "+
-			"run remit sync init --mapping with the same file")
-	}
-	return warnings, err
-}
+const earlierFormatWarning = "an earlier release has installed the mapping, so requests wait for other users' changes and for maintenance: " +
+	"upgrade all relays, and then run remit sync init --mapping with the same file, which needs no load"
 
 // describe derives the other fields from the counts and the relays.
 func (s *Status) describe(state *store.State, triggerProblems []string, now time.Time) {
@@ -117,7 +111,7 @@ func (s *Status) describeProgress(p *schedule.Progress, current schedule.Fingerp
 		s.Activity = "loading the mapping: read " + cli.Count(int(p.Load.Rows), "row")
 	case p.IsRestored:
 		s.Activity = "repairing remit after a restore"
-	case p.HasUntrackedRevocations() || !maps.Equal(p.Fingerprint.Tables, current.Tables):
+	case p.HasUntrackedRevocations() || current.NeedsRescan(p.Fingerprint):
 		s.Activity = "new access waits until the tables that have changed without a trigger are read again"
 	case p.HasUnfinishedRepair() && now.Sub(p.RepairBegan) > maxRepair:
 		s.Problems = append(s.Problems, "the search for drift that began at "+p.RepairBegan.UTC().Format(time.RFC3339)+

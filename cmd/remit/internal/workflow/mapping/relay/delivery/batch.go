@@ -38,13 +38,15 @@ func NewBatch(m *mapping.Mapping, records []*ledger.Dirty, now planner.Expiry) *
 	return b
 }
 
-// Hold keeps the additions of held tenants out of all further calls.
-func (b *Batch) Hold(holds Holds) {
+// Hold keeps the held additions out of all further calls, and reports whether there were any.
+func (b *Batch) Hold(holds Holds) (hasPostponed bool) {
 	for _, it := range b.Items {
-		if holds.Covers(it.Tenant) {
+		if holds.Keeps(it.Dirty) {
+			hasPostponed = hasPostponed || it.Pending.Adds && !it.wasRejectedInRound()
 			it.PostponeAddition()
 		}
 	}
+	return hasPostponed
 }
 
 // NextCall returns the first transactions of what is left to send, up to a weight. It is empty once nothing is.

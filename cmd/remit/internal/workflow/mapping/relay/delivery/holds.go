@@ -2,9 +2,12 @@
 //
 // One rule governs it: remit must never allow what no committed state of the tables allowed. Suppose that a transaction suspends Anna and
 // makes her an editor. If the grant arrived before the stop, she could edit in between. So an addition never goes out before a revocation
-// that can affect the same tenant. Within a round, the order of the transactions ensures that (order.go). If the revocation is not part of
-// the round, the addition is held: it stays dirty, and each later round decides again (holds.go). A hold never delays a revocation,
-// so a user whose role is replaced in a held tenant has neither role until the hold ends.
+// that can affect the same user in the same tenant. Within a round, the order of the transactions ensures that (order.go). If the revocation
+// is not part of the round, the addition is held: it stays dirty, and each later round decides again (holds.go). A hold never delays a
+// revocation, so a held user whose role is replaced has neither role until the hold ends.
+//
+// Any missing revocation holds its tenant, which is quick to find out. A user's own additions are then exempt if no missing revocation
+// concerns that user. Shared ones, such as links, can reach anybody, and stay held.
 //
 // The rule does not cover drift, such as a grant that somebody has made by hand. That holds nothing until a repair has found it.
 //
@@ -13,6 +16,8 @@ package delivery
 
 import (
 	"slices"
+
+	"github.com/google/uuid"
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
@@ -33,6 +38,9 @@ type MissingRevocations struct {
 	BadRows []string
 	// Undelivered have a dirty revocation that did not fit into the round, or that remit has rejected.
 	Undelivered []string
+	// Stuck are single users with a bad row or a rejected revocation, which the lists above then omit. That can last for days, in which
+	// their own requests fail. So it holds only their own additions, and not those that they share with others.
+	Stuck []ledger.Holder
 }
 
 // Holds returns the tenants that are held for their own sake. The caller adds those that are linked with them.
@@ -40,28 +48,60 @@ func (m MissingRevocations) Holds() Holds {
 	if m.Untracked {
 		return Holds{all: true}
 	}
-	return Holds{}.With(slices.Concat(m.Unevaluated, m.BadRows, m.Undelivered))
+	return Holds{Stuck: m.Stuck}.With(slices.Concat(m.Unevaluated, m.BadRows, m.Undelivered))
 }
 
-// Holds are the tenants whose additions must wait. The zero value holds none.
+// Holds say which additions must wait. The zero value holds none.
 type Holds struct {
+	// Stuck are those of MissingRevocations, and Overtaken are those of LaterChanges.
+	Stuck     []ledger.Holder
+	Overtaken map[uuid.UUID]bool
+
 	all     bool
 	tenants planner.Set // empty if all are held
+	exempt  map[ledger.Holder]bool
 }
 
 // With also holds some more tenants.
 func (h Holds) With(more []string) Holds {
-	tenants := planner.SetOf(h.tenants, more)
-	if h.all || tenants.Has(ledger.AnyTenant) || len(tenants) > MaxHeld {
-		return Holds{all: true}
+	h.tenants = planner.SetOf(h.tenants, more)
+	if h.all || h.tenants.Has(ledger.AnyTenant) || len(h.tenants) > MaxHeld {
+		h.all = true
+		h.tenants = nil
 	}
-	return Holds{tenants: tenants}
+	return h
 }
+
+// Exempt takes some users out of the hold of their tenant.
+func (h *Holds) Exempt(holders []ledger.Holder) {
+	h.exempt = make(map[ledger.Holder]bool, len(holders))
+	for _, holder := range holders {
+		h.exempt[holder] = true
+	}
+}
+
+// Keeps reports whether the addition of a record must wait.
+func (h Holds) Keeps(d *ledger.Dirty) bool {
+	holder, isPersonal := d.Holder()
+	switch {
+	case h.Overtaken[d.ID]:
+		return true
+	case isPersonal && slices.ContainsFunc(h.Stuck, holder.Overlaps):
+		return true
+	case isPersonal && h.exempt[holder]:
+		return false
+	default:
+		return h.Covers(d.Tenant)
+	}
+}
+
+// HasTenants reports whether any tenant is held.
+func (h Holds) HasTenants() bool { return h.all || len(h.tenants) > 0 }
 
 // Named returns the tenants that are held one by one. It is empty if none or all are held.
 func (h Holds) Named() []string { return h.tenants }
 
-// Covers reports whether an addition in a tenant must wait.
+// Covers reports whether a tenant is held.
 func (h Holds) Covers(tenant string) bool {
 	switch {
 	case tenant == ledger.NoAccessEffect: // a display name gives no access

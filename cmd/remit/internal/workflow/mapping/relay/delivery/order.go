@@ -19,20 +19,48 @@ type unitKey struct {
 	cause  ledger.Cause
 }
 
-// order groups what is left to send into transactions, in three phases: revocations, whole units, and additions. A unit that has both
-// stays whole only if no other whole one can affect its tenant, because the additions of the first would precede the revocations of the
-// second. All other units are split between the first and the last phase.
+func (u *unit) add(h Half) {
+	if h.Revokes {
+		u.revocations = append(u.revocations, h)
+	} else {
+		u.additions = append(u.additions, h)
+	}
+}
+
+func (u *unit) hasBoth() bool { return len(u.revocations) > 0 && len(u.additions) > 0 }
+
+func (u *unit) addsShared() bool {
+	return slices.ContainsFunc(u.additions, func(h Half) bool {
+		_, isPersonal := h.Item.Holder()
+		return !isPersonal && h.Item.Tenant != ledger.NoAccessEffect
+	})
+}
+
+// order groups what is left to send into transactions, in four phases: revocations, whole units, swaps and additions. A unit that has both
+// stays whole only if its additions cannot reach anybody whose revocation is in another whole unit or in a swap. All other units are split
+// between the first and the last phase.
 func (b *Batch) order(maxWeight int) [][]Half {
+	isPatient := b.rejections < patientRejections
+	halves := b.halves()
+	var swapped []*unit
+	if isPatient {
+		swapped, halves = swaps(halves)
+	}
+	hasSwap := map[string]bool{} // by tenant
+	for _, u := range swapped {
+		hasSwap[u.tenant] = true
+	}
+
 	var first, whole, last [][]Half
-	hasWhole := map[string]bool{} // by tenant
+	hasWhole := map[string]bool{}
 	isLinked := b.linksTenants()
-	for _, u := range b.units() {
+	for _, u := range b.units(halves) {
 		affected := u.tenant
 		if isLinked {
 			affected = ledger.AnyTenant
 		}
-		hasBoth := len(u.revocations) > 0 && len(u.additions) > 0
-		if hasBoth && b.rejections < patientRejections && !overlaps(hasWhole, affected) {
+		reachesOthers := overlaps(hasWhole, affected) || overlaps(hasSwap, affected) && u.addsShared()
+		if u.hasBoth() && isPatient && !reachesOthers {
 			whole = append(whole, slices.Concat(u.revocations, u.additions))
 			hasWhole[affected] = true
 		} else {
@@ -41,7 +69,7 @@ func (b *Batch) order(maxWeight int) [][]Half {
 		}
 	}
 	// The phases are not combined, so that a rejected addition does not fail a pure revocation.
-	return slices.Concat(combine(first, maxWeight), combine(whole, maxWeight), combine(last, maxWeight))
+	return slices.Concat(combine(first, maxWeight), combine(whole, maxWeight), pack(swapped, maxWeight), combine(last, maxWeight))
 }
 
 func overlaps(tenants map[string]bool, tenant string) bool {
@@ -56,26 +84,34 @@ func (b *Batch) linksTenants() bool {
 	return b.mapping.LinksTenants || slices.ContainsFunc(b.Items, func(it *Item) bool { return it.Parent != "" })
 }
 
-// units returns the halves that may be sent, with the most urgent lane first.
-func (b *Batch) units() (all []*unit) {
-	byKey := map[unitKey]*unit{}
+// halves returns those that may be sent.
+func (b *Batch) halves() (all []Half) {
 	for _, it := range b.Items {
 		if it.wasRejectedInRound() {
 			continue
 		}
-		key := unitKey{b.unitTenant(it), it.Cause}
+		if it.Pending.Revokes {
+			all = append(all, Half{Item: it, Revokes: true})
+		}
+		if it.Pending.Adds && !it.additionWaits {
+			all = append(all, Half{Item: it})
+		}
+	}
+	return all
+}
+
+// units groups halves, with the most urgent lane first.
+func (b *Batch) units(halves []Half) (all []*unit) {
+	byKey := map[unitKey]*unit{}
+	for _, h := range halves {
+		key := unitKey{b.unitTenant(h.Item), h.Item.Cause}
 		u := byKey[key]
 		if u == nil {
 			u = &unit{unitKey: key}
 			byKey[key] = u
 			all = append(all, u)
 		}
-		if it.Pending.Revokes {
-			u.revocations = append(u.revocations, Half{Item: it, Revokes: true})
-		}
-		if it.Pending.Adds && !it.additionWaits {
-			u.additions = append(u.additions, Half{Item: it})
-		}
+		u.add(h)
 	}
 	slices.SortStableFunc(all, func(x, y *unit) int { return cmp.Compare(x.cause.Lane, y.cause.Lane) })
 	return all

@@ -22,6 +22,8 @@ type Dirty struct {
 	Origin uuid.UUID
 	// IsDeletion means that an audit has seen remit store more. A load counts these.
 	IsDeletion bool
+	// IsOverdue means that its change can be of any age: it is drift, or a bad row has lacked it.
+	IsOverdue bool
 	// Attempts counts remit's rejections. Error is that of the current round.
 	Attempts int
 	Error    string

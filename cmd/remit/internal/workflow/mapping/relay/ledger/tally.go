@@ -76,12 +76,14 @@ func (all Tallies) Dirty(m *mapping.Mapping) (dirty []*Dirty) {
 		d := &Dirty{ID: id, Record: t.Record, Value: t.After, Pending: Effect{Adds: t.resend}}
 		if t.Finding != nil {
 			d.Cause = t.Finding.Cause
+			d.IsOverdue = d.Cause.IsDrift
 			d.IsDeletion = isDeletion(t.Record, t.Finding.Stored, t.After)
 			d.Pending = d.Pending.Or(EffectOf(t.Record, t.Finding.Stored, t.After))
 		}
 		if hasChanged {
 			d.Cause = t.changedBy.Cause
 			d.Origin = t.changedBy.ID
+			d.IsOverdue = d.IsOverdue || d.Cause.IsDrift || t.changedBy.Before[d.Origin].LacksRestriction
 			d.Pending = d.Pending.Or(EffectOf(t.Record, t.Before, t.After))
 		}
 		if !d.Pending.IsZero() {

@@ -1,7 +1,12 @@
 package schedule
 
 import (
+	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 )
@@ -11,19 +16,61 @@ type Fingerprint struct {
 	// File is the digest of the installed mapping.
 	File     string `json:"file"`
 	Database string `json:"database"`
-	// Tables are those that the mapping reads and that exist, by schema and name.
+	// Tables are those that the mapping reads, by schema and name.
 	Tables map[string]TableFingerprint `json:"tables"`
+	// Baseline is what the database will compare the catalog with, once a term has stored it. Format 1 has none.
+	Baseline json.RawMessage `json:"baseline,omitempty"`
 }
 
 // A TableFingerprint describes one table with its partitions.
 type TableFingerprint struct {
-	// Rows is a digest of its files, partitions and triggers. Columns is one of the mapped columns.
+	// Change is the result of a comparison with the stored baseline.
+	Change Change `json:"change,omitempty"`
+	// Format 1 has two digests instead: of its files, partitions and triggers, and of the mapped columns.
 	Rows    string `json:"rows"`
 	Columns string `json:"columns"`
 	// IsTracked means that its triggers exist and are enabled.
 	IsTracked bool `json:"tracked"`
 	// IsDateless means that its trigger cannot record a key with a date.
 	IsDateless bool `json:"dateless,omitempty"`
+}
+
+// A Change is what DDL may have done to a table's rows without leaving markers.
+type Change string
+
+const (
+	// Unchanged includes maintenance, such as VACUUM FULL or a new empty partition.
+	Unchanged Change = "none"
+	// NewVisibility is a change of row-level security, after which the relay may be unable to read the same rows.
+	NewVisibility Change = "visibility"
+	// Insertions is a new partition with rows.
+	Insertions Change = "insertions"
+	// NewColumns means that a mapped column was dropped, replaced or retyped.
+	NewColumns Change = "columns"
+	// NewRows is anything else.
+	NewRows Change = "rows"
+)
+
+// ChangeSince compares a table with the fingerprint of the previous term.
+func (f Fingerprint) ChangeSince(recorded Fingerprint, table string) Change {
+	before := recorded.Tables[table]
+	after := f.Tables[table]
+	switch {
+	case after.Change != "":
+		return after.Change
+	case before == after:
+		return Unchanged
+	case before.Rows == after.Rows:
+		return NewColumns
+	default:
+		return NewRows
+	}
+}
+
+// NeedsRescan reports whether the rows of any table may have changed since the previous term.
+func (f Fingerprint) NeedsRescan(recorded Fingerprint) bool {
+	tables := slices.AppendSeq(slices.Collect(maps.Keys(f.Tables)), maps.Keys(recorded.Tables))
+	return slices.ContainsFunc(tables, func(table string) bool { return f.ChangeSince(recorded, table) != Unchanged })
 }
 
 // RequireTriggers fails if a change of a source could go unnoticed.
@@ -52,18 +99,31 @@ func (p *Progress) FollowCatalog(m *mapping.Mapping, sources Sources, current Fi
 		}
 	}
 	p.Fingerprint = current
+	if current.Baseline != nil { // which has the tables, and is stored apart from the progress
+		p.Fingerprint = Fingerprint{File: current.File, Database: current.Database}
+	}
 }
 
 func (p *Progress) rescanIfChanged(m *mapping.Mapping, s *Source, current Fingerprint) {
-	for _, table := range s.Table.Reads() {
+	for i, table := range s.Table.Reads() {
 		schema, name := m.Qualify(table)
-		before := p.Fingerprint.Tables[schema+"."+name]
-		after, exists := current.Tables[schema+"."+name]
-		if before == after {
-			continue
+		change := current.ChangeSince(p.Fingerprint, schema+"."+name)
+		if change != Unchanged {
+			p.Rescan(s.Table.Name, s.effectOf(change, i))
 		}
-		// While only a column is missing, the triggers still say which tenants have changed.
-		onlyLacksColumn := s.anyBinding() == nil && exists && before.Rows == after.Rows
-		p.Rescan(s.Table.Name, s.Table.AffectsAccess() && !onlyLacksColumn)
+	}
+}
+
+// effectOf returns what a rescan may find after a change of one of the tables that the source reads.
+func (s *Source) effectOf(change Change, table int) ledger.Effect {
+	switch {
+	case !s.Table.AffectsAccess() || change == NewVisibility:
+		return ledger.Effect{}
+	case change == NewColumns && s.anyBinding() == nil: // while only a column is missing, the triggers still say which rows have changed
+		return ledger.Effect{}
+	case change == Insertions && s.Bound != nil:
+		return ledger.Effect{Revokes: s.Bound.Watches[table].InsertRevokes, Adds: true}
+	default:
+		return ledger.Effect{Revokes: true, Adds: true}
 	}
 }

@@ -5,7 +5,7 @@ package schedule
 import "time"
 
 const (
-	// Tick is the interval of heartbeats, retries, and rounds without markers, which notice changes of the catalog.
+	// Tick is the interval of retries, and of rounds without markers, which notice changes of the catalog.
 	Tick = 500 * time.Millisecond
 	// RoundTime is what a round with bulk work should take, because the next revocation waits for it to end.
 	RoundTime     = 60 * time.Millisecond
@@ -100,6 +100,18 @@ func NewPacer() *Pacer { return &Pacer{workload: busy, budget: usualBudget, maxR
 
 // IsBusy reports whether bulk work is waiting, so that the next round should follow at once.
 func (p *Pacer) IsBusy() bool { return p.workload != idle }
+
+// DueAt returns when the next round is due even without markers.
+func (p *Pacer) DueAt(isRepairing bool) time.Time {
+	switch {
+	case p.IsBusy():
+		return time.Time{}
+	case isRepairing && p.repairAt.Before(p.tickAt):
+		return p.repairAt
+	default:
+		return p.tickAt
+	}
+}
 
 // Next returns the round to run now, or nil.
 func (p *Pacer) Next(now time.Time, d Demand) *Round {

@@ -17,6 +17,8 @@ type Progress struct {
 	// Floor and Open are those of the Backlog.
 	Floor int64   `json:"floor"`
 	Open  []int64 `json:"open,omitempty"`
+	// EvaluatedUntil is that of the Watermark, by the database's clock. It is zero before the first load ends, and after a restore.
+	EvaluatedUntil time.Time `json:"evaluated_until,omitzero"`
 	// Sources are those that can have rows in the ledger.
 	Sources []string         `json:"sources"`
 	Scans   map[string]*Scan `json:"scans,omitempty"`
@@ -41,10 +43,13 @@ type Progress struct {
 // AuditProblem is a key of Problems that no source can have.
 const AuditProblem = ""
 
+// HoldsEverybody reports whether remit may have access of which even the ledger knows nothing.
+func (p *Progress) HoldsEverybody() bool { return p.Load != nil || p.IsRestored }
+
 // HasUntrackedRevocations reports whether remit may lack a revocation that neither a marker nor a dirty record stands for. Nothing tells
-// which tenant that is in, so all additions are held.
+// which tenant that is in, so all tenants are held.
 func (p *Progress) HasUntrackedRevocations() bool {
-	if p.Load != nil || p.IsRestored {
+	if p.HoldsEverybody() {
 		return true
 	}
 	for _, scan := range p.Scans {

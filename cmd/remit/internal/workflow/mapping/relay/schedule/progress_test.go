@@ -126,7 +126,7 @@ func TestScanAfter(t *testing.T) {
 
 func TestRescanKeepsLaneAndHold(t *testing.T) {
 	p := Progress{Scans: map[string]*Scan{"members": {AfterKey: "b", Lane: ledger.LoadLane, MayRevoke: true, IsFirst: true}}}
-	p.Rescan("members", false)
+	p.Rescan("members", ledger.Effect{})
 	if got := *p.Scans["members"]; got != (Scan{Lane: ledger.LoadLane, MayRevoke: true}) {
 		t.Errorf("got %+v", got)
 	}

@@ -19,6 +19,8 @@ type Scan struct {
 	Lane     ledger.Lane `json:"lane"`
 	// MayRevoke means that it may find a revocation for which there is no marker.
 	MayRevoke bool `json:"holds,omitempty"`
+	// MayAdd is the same for new access.
+	MayAdd bool `json:"adds,omitempty"`
 	// IsSweep means that it is part of a repair, and expects to find nothing.
 	IsSweep bool `json:"sweep,omitempty"`
 	// IsFirst means that the ledger was empty.
@@ -28,7 +30,9 @@ type Scan struct {
 }
 
 // MayOmitLabels reports whether there is a scan that must not wait for labels. A load does wait, or its audit would delete them.
-func (s *Scan) MayOmitLabels() bool { return s != nil && s.MayRevoke && s.Lane != ledger.LoadLane }
+func (s *Scan) MayOmitLabels() bool {
+	return s != nil && (s.MayRevoke || s.MayAdd) && s.Lane != ledger.LoadLane
+}
 
 // Cause returns the cause of the rows that it reads.
 func (s Scan) Cause(source string) ledger.Cause {
@@ -66,11 +70,12 @@ func (p *Progress) setScan(source string, scan *Scan) {
 }
 
 // Rescan starts a source's scan, or starts it over.
-func (p *Progress) Rescan(source string, mayRevoke bool) {
-	scan := &Scan{Lane: ledger.BulkLane, MayRevoke: mayRevoke}
+func (p *Progress) Rescan(source string, mayFind ledger.Effect) {
+	scan := &Scan{Lane: ledger.BulkLane, MayRevoke: mayFind.Revokes, MayAdd: mayFind.Adds}
 	if unfinished := p.Scans[source]; unfinished != nil {
 		scan.Lane = max(scan.Lane, unfinished.Lane)
 		scan.MayRevoke = scan.MayRevoke || unfinished.MayRevoke
+		scan.MayAdd = scan.MayAdd || unfinished.MayAdd
 	}
 	p.setScan(source, scan)
 }
@@ -80,7 +85,7 @@ func (p *Progress) RescanForLabels(source string) {
 	if unfinished := p.Scans[source]; unfinished != nil && !unfinished.IsSweep {
 		unfinished.Repeats = true
 	} else {
-		p.Rescan(source, false)
+		p.Rescan(source, ledger.Effect{})
 	}
 }
 

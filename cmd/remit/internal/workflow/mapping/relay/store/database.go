@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -39,6 +40,8 @@ type Database struct {
 	// settings is a statement that makes the tables' names resolve, and forces index scans. The tables change so fast that the planner's
 	// statistics are always wrong.
 	settings string
+	// isDirect means that the latest poll has met no pooler.
+	isDirect atomic.Bool
 }
 
 // New does not connect yet. The name of the schema must be valid.
@@ -48,7 +51,7 @@ func New(pool *pgxpool.Pool, schema string) *Database {
 	for _, name := range []string{"enable_seqscan", "enable_bitmapscan", "enable_sort", "enable_hashjoin", "enable_mergejoin", "jit", "row_security"} {
 		settings += `, set_config('` + name + `', 'off', true)`
 	}
-	return &Database{pool, schema, settings}
+	return &Database{pool: pool, schema: schema, settings: settings}
 }
 
 // IsInstalled reports whether the database has a mapping, and needs no privileges.

@@ -3,6 +3,10 @@ package store
 import (
 	"context"
 	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
 
 	"github.com/google/uuid"
 
@@ -19,27 +23,43 @@ func idsOf(all []*ledger.Dirty) column {
 	return ids(all, func(d *ledger.Dirty) uuid.UUID { return d.ID })
 }
 
-// ReadDirty returns the next records of a queue, from each lane, within some ranges of tenants.
-func (d *Database) ReadDirty(ctx context.Context, q *delivery.Queue, limits delivery.Limits, tenants []delivery.Range) (all []*ledger.Dirty, err error) {
+const dirtyColumns = `id, record, until, content, lane, author, reason, narrow, widen, tenant, coalesce(parent, ''), attempts`
+
+// collectDirty reads dirtyColumns, and any further ones into more.
+func collectDirty(all *[]*ledger.Dirty, more ...any) func(pgx.Rows) error {
+	var r ledger.Dirty
+	values := []any{
+		&r.ID, &r.Record, &r.Value.Until, &r.Value.Content, &r.Cause.Lane, &r.Cause.Note.Author, &r.Cause.Note.Reason,
+		&r.Pending.Revokes, &r.Pending.Adds, &r.Tenant, &r.Parent, &r.Attempts,
+	}
+	return each(func() { *all = append(*all, new(r)) }, append(values, more...)...)
+}
+
+// ReadDirty returns the next records of a queue, from each lane, except those of held tenants and stuck users.
+func (d *Database) ReadDirty(ctx context.Context, q *delivery.Queue, limits delivery.Limits, holds delivery.Holds) (all []*ledger.Dirty, err error) {
 	var starts [len(limits)]string
 	starts[ledger.BulkLane] = q.NextTenant
-	var r ledger.Dirty
-	read := each(func() { all = append(all, new(r)) },
-		&r.ID, &r.Record, &r.Value.Until, &r.Value.Content, &r.Cause.Lane, &r.Cause.Note.Author, &r.Cause.Note.Reason,
-		&r.Pending.Revokes, &r.Pending.Adds, &r.Tenant, &r.Parent, &r.Attempts)
-	err = d.query(ctx, read, `
-		SELECT id, record, until, content, lane, author, reason, narrow, widen, tenant, coalesce(parent, ''), attempts
+	tenants := holds.Free()
+	var notStuck string
+	if len(holds.Stuck) > 0 {
+		notStuck = `AND (tenant = '~' OR mapping_user(record) <> ALL ($6) OR NOT EXISTS (
+			SELECT FROM unnest($6, $7) stuck (principal, place)
+			WHERE principal = mapping_user(record) AND (place = tenant OR '' IN (place, tenant))))`
+	}
+	err = d.query(ctx, collectDirty(&all), `
+		SELECT `+dirtyColumns+`
 		FROM unnest($2::int[], $3::text[]) WITH ORDINALITY lanes (most, start, number), LATERAL (
 			SELECT d.*
 			FROM unnest($4::text[], $5::text[]) ranges (low, high), LATERAL (
 				SELECT * FROM mapping_dirty
-				WHERE narrow = $1 AND lane = number - 1 AND tenant >= low AND tenant >= start AND tenant < high
+				WHERE narrow = $1 AND lane = number - 1 AND tenant >= low AND tenant >= start AND tenant < high `+notStuck+`
 				ORDER BY tenant, rank
 				LIMIT most) d
 			LIMIT most) d`,
 		q.Revokes, limits[:], starts[:],
 		texts(tenants, func(r delivery.Range) string { return r.From }),
-		texts(tenants, func(r delivery.Range) string { return r.Before }))
+		texts(tenants, func(r delivery.Range) string { return r.Before }),
+		usersOf(holds.Stuck), tenantsOf(holds.Stuck))
 	return all, err
 }
 
@@ -63,26 +83,32 @@ func (d *Database) CountLoadDeletions(ctx context.Context) (n int64, err error) 
 //
 // A change with an origin comes from a row, and is always merged. One without comes from an audit, and is merged only if it has found
 // something new, so that it does not reset the attempts of a rejected record.
-func (s *statement) upsertDirty(all []*ledger.Dirty, round int64) {
+func (s *statement) upsertDirty(all []*ledger.Dirty, round int64, since time.Time) {
 	if len(all) == 0 {
 		return
 	}
+	var sinceValues string
+	if s.format.TracksUsers() {
+		sinceValues = s.bind(`, (ARRAY[?::timestamptz, '-infinity'])[1 + unnest(?)::int]`, timestamp(since), flags(all, isOverdue))
+	}
 	s.add(`INSERT INTO mapping_dirty AS d
-			(id, record, until, content, narrow, widen, graded, deletes, lane, rank, origin, author, reason, tenant, parent, round)
+			(id, record, until, content, narrow, widen, graded, deletes, lane, rank, origin, author, reason, tenant, parent, round`+s.format.ifTracking(`, since`)+`)
 		SELECT unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?),
-			unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), nullif(unnest(?), ''), ?
+			unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), nullif(unnest(?), ''), ?`+sinceValues+`
 		WHERE`+guarded+`
 		ON CONFLICT (id) DO UPDATE SET
 			narrow = excluded.narrow OR (excluded.graded AND d.narrow),
 			widen = excluded.widen OR (excluded.graded AND d.widen),
 			lane = least(d.lane, excluded.lane),
 			origin = coalesce(excluded.origin, d.origin),
+			round = CASE WHEN d.attempts > 1 AND NOT d.narrow THEN excluded.round ELSE d.round END, -- dirty_floor has passed a stuck addition
+			`+s.format.ifTracking(`since = CASE WHEN d.narrow THEN least(d.since, excluded.since) ELSE excluded.since END,`)+`
 			attempts = 0,
 			error = NULL,
 			until = excluded.until, content = excluded.content, graded = excluded.graded, deletes = excluded.deletes, rank = excluded.rank,
 			author = excluded.author, reason = excluded.reason, tenant = excluded.tenant, parent = excluded.parent,
 			created_at = excluded.created_at
-		WHERE excluded.origin IS NOT NULL
+		WHERE excluded.origin IS NOT NULL`+s.format.ifTracking(` OR excluded.since < d.since`)+`
 			OR excluded.deletes > d.deletes OR excluded.narrow > d.narrow OR excluded.widen > d.widen`,
 		idsOf(all),
 		texts(all, func(d *ledger.Dirty) string { return d.Record.Text() }),
@@ -100,6 +126,41 @@ func (s *statement) upsertDirty(all []*ledger.Dirty, round int64) {
 		texts(all, func(d *ledger.Dirty) string { return d.Tenant }),
 		texts(all, func(d *ledger.Dirty) string { return d.Parent }),
 		round)
+}
+
+func isOverdue(d *ledger.Dirty) bool { return d.IsOverdue }
+
+func timestamp(t time.Time) string {
+	if t.IsZero() {
+		return "-infinity"
+	}
+	return t.Format(time.RFC3339Nano)
+}
+
+// lowerDirtyBounds returns the assignments that make the bounds in mapping_state cover a round's dirty records.
+func (s *statement) lowerDirtyBounds(o *Outcome) string {
+	if !s.format.TracksUsers() || len(o.Dirty) == 0 {
+		return ""
+	}
+	since := o.Since
+	if slices.ContainsFunc(o.Dirty, isOverdue) {
+		since = time.Time{}
+	}
+	return s.bind(`, dirty_floor = least(dirty_floor, round + 1), dirty_since = least(dirty_since, ?)`, timestamp(since))
+}
+
+// clearDirtyBounds returns the assignments that clear those bounds, if nothing is left for them to cover.
+func (s *statement) clearDirtyBounds(delivered []*ledger.Dirty) string {
+	if !s.format.TracksUsers() {
+		return ""
+	}
+	// In the order of the keys, revocations follow additions.
+	return s.bind(`, (dirty_floor, dirty_since) = (
+		SELECT dirty_floor, CASE WHEN narrow THEN dirty_since END
+		FROM mapping_dirty d
+		WHERE`+dirtyKey+`< 's' AND d.round >= dirty_floor AND id NOT IN (SELECT unnest(?::uuid[]))
+		ORDER BY`+dirtyKey+`DESC
+		LIMIT 1)`, idsOf(delivered))
 }
 
 // notUpserted leaves out the records of upsertDirty, because one statement must not change a row twice.

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"time"
 
 	"google.golang.org/grpc/status"
 
@@ -10,17 +11,24 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 )
 
+// HeartbeatInterval is a compromise, because heartbeats are most of what an idle relay writes.
+const HeartbeatInterval = time.Second
+
 // Heartbeat records a relay's latest result, and forgets the relays that have been silent for a minute. Requests fail while a
 // divergence is recorded, so another error, such as an outage of remit, must not erase one.
 func (d *Database) Heartbeat(ctx context.Context, name string, result error) error {
 	return d.query(ctx, into(), `
 		WITH forgotten AS (
 			DELETE FROM mapping_relays
-			WHERE name <> $1 AND seen_at < clock_timestamp() - interval '1 min' AND (NOT diverged OR $2 = '' OR $3))
-		INSERT INTO mapping_relays AS r
-		SELECT $1, clock_timestamp(), $2, $3 WHERE`+lazily+`
-		ON CONFLICT (name) DO UPDATE
-		SET seen_at = excluded.seen_at, error = excluded.error, diverged = excluded.diverged OR (r.diverged AND excluded.error <> '')`,
+			WHERE name <> $1 AND seen_at < clock_timestamp() - interval '1 min' AND (NOT diverged OR $2 = '' OR $3)),
+		renewed AS ( -- ON CONFLICT would lock the row first, which writes half as much WAL again
+			UPDATE mapping_relays
+			SET seen_at = clock_timestamp(), error = $2, diverged = $3 OR (diverged AND $2 <> '')
+			WHERE name = $1 AND`+lazily+`
+			RETURNING 1)
+		INSERT INTO mapping_relays
+		SELECT $1, clock_timestamp(), $2, $3 WHERE NOT EXISTS (TABLE renewed)
+		ON CONFLICT (name) DO NOTHING`,
 		name, ledger.StorableMessage(status.Convert(result).Message()), fencing.IsDivergence(result))
 }
 

@@ -24,12 +24,19 @@ func tenantsIn(table, condition string) string {
 		TABLE found LIMIT %[3]d)`, table, condition, maxTenants)
 }
 
-// MissingRevocations reads the three lists of its result. It ignores the records that are being sent, and counts only the markers that a
+const (
+	// isUndelivered is about a dirty record. $1 are those that are being sent.
+	isUndelivered = ` narrow AND id NOT IN (SELECT unnest($1::uuid[])) `
+	// lacksRestriction is about an entry of the ledger.
+	lacksRestriction = ` error IS NOT NULL AND holds `
+)
+
+// MissingRevocations reads the three lists of tenants. It ignores the records that are being sent, and counts only the markers that a
 // snapshot has. If that is nil, it counts none.
 func (d *Database) MissingRevocations(ctx context.Context, sending []*ledger.Dirty, markersIn *schedule.Visibility) (delivery.MissingRevocations, error) {
 	args := []any{idsOf(sending)}
-	undelivered := tenantsIn("mapping_dirty", `narrow AND id NOT IN (SELECT unnest($1::uuid[]))`) // narrow is Pending.Revokes
-	badRows := tenantsIn("mapping_ledger", `error IS NOT NULL AND holds`)                         // holds is LacksRestriction
+	undelivered := tenantsIn("mapping_dirty", isUndelivered)
+	badRows := tenantsIn("mapping_ledger", lacksRestriction)
 	unevaluated := `'{}'::text[]`
 	if markersIn != nil {
 		// "xid + 0" selects the index by tenant.
@@ -39,6 +46,43 @@ func (d *Database) MissingRevocations(ctx context.Context, sending []*ledger.Dir
 	var m delivery.MissingRevocations
 	err := d.query(ctx, into(&m.Undelivered, &m.BadRows, &m.Unevaluated), `SELECT `+undelivered+`, `+badRows+`, `+unevaluated, args...)
 	return m, err
+}
+
+// NarrowToStuckUsers moves what is stuck for single users out of the lists of tenants. It leaves a tenant with links there, because a new link
+// would take the access to where the user's requests do not wait. It does nothing if there are too many.
+func (d *Database) NarrowToStuckUsers(ctx context.Context, sending []*ledger.Dirty, m *delivery.MissingRevocations) error {
+	if len(m.Undelivered)+len(m.BadRows) == 0 {
+		return nil
+	}
+	const namesUser = ` content <> '' AND NOT starts_with(content, 'group:') `
+	isStuck := inLane(ledger.RejectedLane) + `AND attempts > 1 AND mapping_user(record) <> '' `
+	var stuck []ledger.Holder
+	var linked []string
+	var holder ledger.Holder
+	var hasLinks bool
+	read := each(func() {
+		stuck = append(stuck, holder)
+		if hasLinks {
+			linked = append(linked, holder.Tenant)
+		}
+	}, &holder.User, &holder.Tenant, &hasLinks)
+	err := d.query(ctx, read, `
+		SELECT principal, tenant, tenant <> '' AND (
+			EXISTS (SELECT FROM mapping_links WHERE tenant = s.tenant OFFSET 0) OR EXISTS (SELECT FROM mapping_links WHERE parent = s.tenant OFFSET 0))
+		FROM (
+			SELECT mapping_user(record), tenant FROM mapping_dirty WHERE narrow AND`+isStuck+`
+			UNION ALL
+			SELECT content, tenant FROM mapping_ledger WHERE`+lacksRestriction+`AND`+namesUser+`
+			LIMIT $1) s (principal, tenant)`, maxTenants)
+	if err != nil || len(stuck) == 0 || len(stuck) == maxTenants {
+		return err
+	}
+	undelivered := tenantsIn("mapping_dirty", isUndelivered+`AND NOT (`+isStuck+`)`)
+	badRows := tenantsIn("mapping_ledger", lacksRestriction+`AND NOT (`+namesUser+`)`)
+	err = d.query(ctx, into(&m.Undelivered, &m.BadRows), `SELECT `+undelivered+`, `+badRows, idsOf(sending))
+	m.BadRows = append(m.BadRows, linked...)
+	m.Stuck = stuck
+	return err
 }
 
 // LinkedTenants returns some tenants, and all that mapped links connect them with: in either direction, and through any others.

@@ -157,20 +157,45 @@ func (d *Database) KnownRecords(ctx context.Context) (map[uuid.UUID]bool, error)
 	return all, err
 }
 
-func (s *statement) deleteEntries(changed []*ledger.Row) {
-	rows := inLedger(changed)
-	if len(rows) == 0 {
-		return
-	}
-	s.add(`DELETE FROM mapping_ledger
-		WHERE ctid = ANY (ARRAY(
-			SELECT l.ctid
-			FROM unnest(?, ?) r (source, origin),
-				LATERAL (SELECT ctid FROM mapping_ledger WHERE source = r.source AND origin = r.origin OFFSET 0) l
-		)) AND`+guarded, texts(rows, sourceOf), ids(rows, rowID))
+// maxCompared bounds the entries of a row that are compared with each other. A larger row has all of them replaced.
+const maxCompared = 50
+
+func keepsEntry(r *ledger.Row, id uuid.UUID) bool {
+	before, existed := r.Before[id]
+	after, exists := r.After[id]
+	return existed && exists && before == after && len(r.Before) <= maxCompared
 }
 
-func (s *statement) insertEntries(changed []*ledger.Row) {
+func keptEntries(r *ledger.Row) string {
+	var kept uuid.UUIDs
+	for id := range r.Before {
+		if keepsEntry(r, id) {
+			kept = append(kept, id)
+		}
+	}
+	return arrayOf(kept)
+}
+
+func arrayOf(all uuid.UUIDs) string { return "{" + strings.Join(all.Strings(), ",") + "}" }
+
+// replaceEntries writes only those that differ.
+func (s *statement) replaceEntries(changed []*ledger.Row) {
+	condition := guarded
+	if rows := inLedger(changed); len(rows) > 0 {
+		deletion := s.add(`DELETE FROM mapping_ledger
+			WHERE ctid = ANY (ARRAY(
+				SELECT l.ctid
+				FROM unnest(?, ?, ?) r (source, origin, kept),
+					LATERAL (SELECT ctid, id FROM mapping_ledger WHERE source = r.source AND origin = r.origin OFFSET 0) l
+				WHERE l.id <> ALL (kept::uuid[])
+			)) AND`+guarded+`
+			RETURNING 1`, texts(rows, sourceOf), ids(rows, rowID), texts(rows, keptEntries))
+		condition += `AND (SELECT count(*) FROM ` + deletion + `) >= 0` // which thus runs first, and frees the primary keys
+	}
+	s.insertEntries(changed, condition)
+}
+
+func (s *statement) insertEntries(changed []*ledger.Row, condition string) {
 	type entry struct {
 		*ledger.Entry
 		id  uuid.UUID
@@ -179,7 +204,9 @@ func (s *statement) insertEntries(changed []*ledger.Row) {
 	var all []entry
 	for _, row := range changed {
 		for id, e := range row.After {
-			all = append(all, entry{&e, id, row})
+			if !keepsEntry(row, id) {
+				all = append(all, entry{&e, id, row})
+			}
 		}
 	}
 	if len(all) == 0 {
@@ -188,7 +215,7 @@ func (s *statement) insertEntries(changed []*ledger.Row) {
 	s.add(`INSERT INTO mapping_ledger (origin, source, key, id, until, content, tenant, holds, record, parent, error, needs)
 		SELECT unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?),
 			nullif(unnest(?), ''), nullif(unnest(?), ''), nullif(unnest(?), ''), nullif(unnest(?), '{}')::uuid[]
-		WHERE`+guarded,
+		WHERE`+condition,
 		ids(all, func(e entry) uuid.UUID { return e.row.ID }),
 		texts(all, func(e entry) string { return e.row.Source }),
 		texts(all, func(e entry) string { return e.row.Key }),
@@ -200,5 +227,5 @@ func (s *statement) insertEntries(changed []*ledger.Row) {
 		texts(all, func(e entry) string { return e.Record.Text() }),
 		texts(all, func(e entry) string { return e.Parent }),
 		texts(all, func(e entry) string { return e.Error }),
-		texts(all, func(e entry) string { return "{" + strings.Join(e.Record.Needs(e.Value).Strings(), ",") + "}" }))
+		texts(all, func(e entry) string { return arrayOf(e.Record.Needs(e.Value)) }))
 }

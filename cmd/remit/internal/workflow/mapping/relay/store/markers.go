@@ -11,19 +11,14 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
 )
 
-// HasMarkers reports whether a transaction has committed that no round has looked at.
-func (d *Database) HasMarkers(ctx context.Context, b *schedule.Backlog) (found bool, err error) {
-	// Testing only whether an unread transaction has finished avoids reading the markers of a large one that is still running.
-	err = d.query(ctx, into(&found), `
-		SELECT (SELECT xid FROM mapping_markers WHERE xid >= $1 ORDER BY xid, id LIMIT 1) IS NOT NULL
-			OR EXISTS (SELECT FROM unnest($2::bigint[]) xid WHERE pg_visible_in_snapshot(xid::text::xid8, pg_current_snapshot()))`,
-		b.Floor(), bigints(b.Unread()))
-	return found, err
-}
+// allRows is the target of a marker that stands for all rows of its source.
+var allRows = uuid.Nil
+
+const markerColumns = `m.xid, id, source, lookup, key, resend, revokes, coalesce(author, ''), coalesce(reason, '')`
 
 // selectMarkers reads the first $1 markers of each transaction in wanted, and $2 in all.
 const selectMarkers = `
-	SELECT m.xid, id, source, lookup, key, resend, revokes, coalesce(author, ''), coalesce(reason, '')
+	SELECT ` + markerColumns + `
 	FROM wanted, LATERAL (SELECT * FROM mapping_markers WHERE xid = wanted.xid ORDER BY xid, id LIMIT $1) m
 	LIMIT $2`
 
@@ -83,8 +78,9 @@ func (s *statement) settleMarkers(markers []*schedule.Marker) {
 			WHERE m.xid = n.xid AND m.id = n.id AND`+guarded, numbers(all, xid), numbers(all, id), numbers(all, queue))
 	}
 	if all := byFate[schedule.Expanded]; len(all) > 0 {
-		s.add(`INSERT INTO mapping_markers (xid, created_at, revokes, source, key, tenant, author, reason)
+		s.add(`INSERT INTO mapping_markers (xid, created_at, revokes, source, key, tenant, author, reason`+s.format.ifTracking(`, adds, principal, target`)+`)
 			SELECT n.queue, m.created_at, m.revokes, l.source, l.key, coalesce(nullif(m.tenant, ''), l.tenant), m.author, m.reason
+				`+s.format.ifTracking(`, m.adds, m.principal, CASE WHEN m.target IS NOT NULL THEN l.origin END`)+`
 			FROM unnest(?, ?, ?, ?) n (xid, id, queue, probe),
 				mapping_markers m,
 				LATERAL (SELECT * FROM mapping_ledger WHERE id = n.probe OFFSET 0) l

@@ -13,10 +13,12 @@ import (
 // sourceSettings keep a locked or slow table from delaying the others.
 const sourceSettings = mapping.Settings + "; SET LOCAL lock_timeout = '10ms'; SET LOCAL statement_timeout = '20s'"
 
+// limitIdleTime releases the locks of a process that hangs, for which a migration would wait.
+const limitIdleTime = `SET LOCAL idle_in_transaction_session_timeout = '5s'`
+
 // readOnly runs several reads in one snapshot.
 func (d *Database) readOnly(ctx context.Context, settings string, read func(pgx.Tx) error) error {
-	// The timeout releases the locks of a process that hangs, for which a migration would wait.
-	const begin = `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL idle_in_transaction_session_timeout = '5s'; `
+	const begin = `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; ` + limitIdleTime + `; `
 	tx, err := d.pool.BeginTx(ctx, pgx.TxOptions{BeginQuery: begin + settings})
 	if err != nil {
 		return d.explain(err)

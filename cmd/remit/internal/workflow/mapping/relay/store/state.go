@@ -11,13 +11,11 @@ import (
 )
 
 // ErrEmptyTables is also the error of the SQL function freshness.
-var ErrEmptyTables = errors.New(emptyTables + ", as after a copy of only the schema: run remit sync init --mapping FILE, and then remit sync confirm")
-
-// emptyTables must not change, because HasEarlierSQL looks for it.
-const emptyTables = "the tables of the mapping are empty"
+var ErrEmptyTables = errors.New("the tables of the mapping are empty, as after a copy of only the schema: run remit sync init --mapping FILE, and then remit sync confirm")
 
 // State is the row of mapping_state, with what is true of the database now.
 type State struct {
+	Format Format
 	// Leader is the relay that has begun the latest term.
 	Leader     string
 	IsLeaderUp bool
@@ -33,28 +31,27 @@ type State struct {
 	round int64
 }
 
-// ReadState fails unless a mapping of this format is installed.
+// ReadState fails unless a mapping of a known format is installed.
 func (d *Database) ReadState(ctx context.Context) (*State, error) {
 	s := new(State)
-	var version int
 	var found bool
 	read := each(func() { found = true },
 		&s.term, &s.round, &s.Leader, &s.Acknowledged.Value, &s.Acknowledged.Token, &s.Progress,
-		&version, &s.File, &s.Fingerprint, &s.Server, &s.IsLeaderUp)
+		&s.Format, &s.File, &s.Fingerprint, &s.Server, &s.IsLeaderUp)
 	err := d.query(ctx, read, `
 		SELECT term, round, leader, cursor, token, progress,
 			format, content, mapping_fingerprint(), (pg_control_system()).system_identifier::text,
 			EXISTS (
 				SELECT FROM mapping_relays
-				WHERE name = leader AND error = '' AND clock_timestamp() - seen_at BETWEEN '-1 s' AND '2 s')
+				WHERE name = leader AND error = '' AND clock_timestamp() - seen_at BETWEEN '-1 s' AND '2.5 s')
 		FROM mapping_state, mapping_file`)
 	switch {
 	case err != nil:
 		return nil, err
 	case !found:
 		return nil, fmt.Errorf("schema %s: %w", d.schema, ErrEmptyTables)
-	case version != format:
-		return nil, fmt.Errorf("the mapping's tables have the format %d, not %d: upgrade remit, and run remit sync init --mapping", version, format)
+	case s.Format < oldestFormat || s.Format > CurrentFormat:
+		return nil, fmt.Errorf("the mapping's tables have the format %d, not %d: upgrade remit, and run remit sync init --mapping", s.Format, CurrentFormat)
 	}
 	return s, nil
 }

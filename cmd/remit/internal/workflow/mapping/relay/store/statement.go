@@ -10,8 +10,9 @@ import (
 
 // A statement writes to several tables, if its first part has updated the state. Parts without rows are left out, which saves planning them.
 type statement struct {
-	sql  string
-	args []any
+	format Format
+	sql    string
+	args   []any
 }
 
 const (
@@ -22,17 +23,25 @@ const (
 	lazily  = ` set_config('synchronous_commit', 'off', true) <> '' `
 )
 
-// add appends a part, in which each "?" stands for an argument: a string, a number or a column.
-func (s *statement) add(sql string, args ...any) {
+// add appends a part, in which each "?" stands for an argument: a string, a number or a column. It returns the part's name.
+func (s *statement) add(sql string, args ...any) (name string) {
+	sql = s.bind(sql, args...)
+	if s.sql == "" {
+		s.sql = "WITH state AS (" + sql + " RETURNING 1)"
+		return "state"
+	}
+	name = fmt.Sprint("part", len(s.sql))
+	s.sql += ", " + name + " AS (" + sql + ")"
+	return name
+}
+
+// bind replaces each "?" in some SQL with the number of a new argument.
+func (s *statement) bind(sql string, args ...any) string {
 	for _, arg := range args {
 		s.args = append(s.args, arg)
 		sql = strings.Replace(sql, "?", fmt.Sprint("$", len(s.args)), 1)
 	}
-	if s.sql == "" {
-		s.sql = "WITH state AS (" + sql + " RETURNING 1)"
-	} else {
-		s.sql += fmt.Sprintf(", part%d AS (%s)", len(s.sql), sql)
-	}
+	return sql
 }
 
 // write fails with fencing.ErrStale unless the first part has updated the state.

@@ -94,13 +94,3 @@ func (d *Database) TriggerProblems(ctx context.Context) (problems []string, err 
 		LIMIT 20`, d.schema)
 	return problems, err
 }
-
-// HasEarlierSQL reports whether the function freshness is that of a release in which it did not fail for empty tables.
-func (d *Database) HasEarlierSQL(ctx context.Context) (found bool, err error) {
-	err = d.query(ctx, into(&found), `
-		SELECT strpos(p.prosrc, $2) = 0
-		FROM pg_proc p
-		JOIN pg_namespace s ON s.oid = p.pronamespace
-		WHERE s.nspname = $1 AND p.proname = 'freshness'`, d.schema, emptyTables)
-	return found, err
-}

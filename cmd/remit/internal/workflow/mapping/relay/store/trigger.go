@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -59,5 +60,31 @@ func changedSQL(columns planner.Set) string {
 }
 
 func marksSQL(w *mapping.Watch, before, after string) string {
-	return "ARRAY[" + strings.Join([]string{w.KeySQL(before), w.TenantSQL(before), w.KeySQL(after), w.TenantSQL(after)}, ", ") + "]"
+	return arraySQL(w.KeySQL(before), w.TenantSQL(before), w.UserSQL(before), w.KeySQL(after), w.TenantSQL(after), w.UserSQL(after))
+}
+
+// fallbacksSQL returns the expressions for mapping_first_readable: the marks with their user, and without.
+func fallbacksSQL(w *mapping.Watch) string {
+	const before, after = "($1)", "($2)"
+	withoutUser := arraySQL(w.KeySQL(before), w.TenantSQL(before), "''", w.KeySQL(after), w.TenantSQL(after), "''")
+	return mapping.Literal(marksSQL(w, before, after)) + ", " + mapping.Literal(withoutUser)
+}
+
+func arraySQL(elements ...string) string {
+	return "ARRAY[" + strings.Join(elements, ", ") + "]::text[]"
+}
+
+// truncateTrigger returns the name of the second trigger, within PostgreSQL's limit. The first has the name of the schema.
+func truncateTrigger(schema string) string {
+	const suffix, maxBytes = "_truncate", 63
+	if len(schema+suffix) > maxBytes {
+		return ledger.Hash(schema).String() + suffix
+	}
+	return schema + suffix
+}
+
+// UpdateTriggers gives new partitions their trigger for TRUNCATE, unless they are in use. It needs the current format.
+func (d *Database) UpdateTriggers(ctx context.Context) (hasChanged bool, err error) {
+	err = d.query(ctx, into(&hasChanged), `SELECT mapping_update_triggers()`)
+	return hasChanged, err
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"crypto/rand"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -14,14 +15,15 @@ import (
 // A Writer makes the writes of one term. Each is a compare-and-set, and fails with fencing.ErrStale once another term has begun.
 type Writer struct {
 	db     *Database
+	format Format
 	term   string
 	round  int64
 	cursor string // the latest that it has acknowledged
 }
 
-// BeginTerm makes a relay the leader, unless the state has changed since it was read. It stores the state's progress.
+// BeginTerm makes a relay the leader, unless the state has changed since it was read. It stores the state's progress and baseline.
 func (d *Database) BeginTerm(ctx context.Context, s *State, relayName string) (*Writer, error) {
-	writer := &Writer{db: d, term: rand.Text(), round: s.round + 1, cursor: s.Acknowledged.Value}
+	writer := &Writer{db: d, format: s.Format, term: rand.Text(), round: s.round + 1, cursor: s.Acknowledged.Value}
 	w := new(statement)
 	w.add(`UPDATE mapping_state
 		SET term = ?, leader = ?, round = round + 1, progress = ?
@@ -31,6 +33,12 @@ func (d *Database) BeginTerm(ctx context.Context, s *State, relayName string) (*
 	w.add(`INSERT INTO mapping_relays
 		SELECT ?, clock_timestamp(), '', false WHERE`+guarded+`
 		ON CONFLICT (name) DO UPDATE SET seen_at = excluded.seen_at`, relayName)
+	if baseline := s.Fingerprint.Baseline; baseline != nil {
+		values := w.bind(`(SELECT `+baselineColumns+` FROM jsonb_populate_record(NULL::mapping_file, ?))`, string(baseline))
+		w.add(`UPDATE mapping_file
+			SET (` + baselineColumns + `) = ` + values + `
+			WHERE ((` + baselineColumns + `) = ` + values + `) IS NOT TRUE AND` + guarded)
+	}
 	if err := d.write(ctx, w); err != nil {
 		return nil, err
 	}
@@ -57,21 +65,48 @@ type Outcome struct {
 	UrgentRows []uuid.UUID
 	// Retries is how many due records leave the rejected lane at most.
 	Retries int
+	// Since is a time after which the changes of the dirty records were committed, or zero if none is known.
+	Since time.Time
+}
+
+// IsEmpty reports whether it has nothing but progress and retries.
+func (o *Outcome) IsEmpty() bool {
+	return len(o.Markers)+len(o.Changed)+len(o.Dirty)+len(o.NewDefinitions) == 0
+}
+
+// Leftovers are what earlier rounds have left to deliver.
+type Leftovers struct{ HasDirty, HasRetries bool }
+
+// Verify fails where Commit would, but writes nothing.
+func (w *Writer) Verify(ctx context.Context, p *schedule.Progress) (left Leftovers, err error) {
+	s := &statement{format: w.format}
+	sql := `
+		SELECT EXISTS (SELECT FROM mapping_state WHERE` + w.isCurrent(s, p) + `),
+			EXISTS (SELECT FROM mapping_dirty WHERE narrow IN (true, false)),
+			EXISTS (SELECT FROM mapping_dirty WHERE` + inLane(ledger.RejectedLane) + `AND retry_at <= now())`
+	var isCurrent bool
+	err = w.db.query(ctx, into(&isCurrent, &left.HasDirty, &left.HasRetries), sql, s.args...)
+	if err == nil && !isCurrent {
+		return left, fencing.ErrStale
+	}
+	return left, err
+}
+
+func (w *Writer) isCurrent(s *statement, p *schedule.Progress) string {
+	return s.bind(` term = ? AND round = ? AND cursor = ? AND`, w.term, w.round, w.cursor) + s.sameCatalog(p)
 }
 
 // Commit writes an outcome atomically. It also fails if the catalog has changed, because the snapshot may then have seen a table as empty
 // that was truncated or rewritten later.
 func (w *Writer) Commit(ctx context.Context, o *Outcome) error {
-	s := new(statement)
+	s := &statement{format: w.format}
 	s.add(`UPDATE mapping_state
-		SET round = round + 1, progress = ?
-		WHERE term = ? AND round = ? AND cursor = ? AND (SELECT mapping_fingerprint()) = ?::jsonb AND`+durably,
-		asJSON(o.Progress), w.term, w.round, w.cursor, asJSON(o.Progress.Fingerprint))
+		SET round = round + 1, progress = ?`+s.lowerDirtyBounds(o)+`
+		WHERE`+w.isCurrent(s, o.Progress)+`AND`+durably, asJSON(o.Progress))
 	s.settleMarkers(o.Markers)
 	s.insertResendMarkers(o.NewDefinitions)
-	s.deleteEntries(o.Changed)
-	s.insertEntries(o.Changed)
-	s.upsertDirty(o.Dirty, w.round+1)
+	s.replaceEntries(o.Changed)
+	s.upsertDirty(o.Dirty, w.round+1, o.Since)
 	s.expediteRevocations(o.UrgentRows, o.Dirty)
 	s.retryRejected(o.Retries, o.Dirty)
 	if err := w.db.write(ctx, s); err != nil {
@@ -83,8 +118,10 @@ func (w *Writer) Commit(ctx context.Context, o *Outcome) error {
 
 // Acknowledge records remit's cursor, the records that it has, and what is left of the others. If that is lost, they are delivered again.
 func (w *Writer) Acknowledge(ctx context.Context, cursor fencing.Cursor, delivered, left []*ledger.Dirty) error {
-	s := new(statement)
-	s.add(`UPDATE mapping_state SET cursor = ?, token = ? WHERE term = ? AND round = ? AND`+lazily, cursor.Value, cursor.Token, w.term, w.round)
+	s := &statement{format: w.format}
+	s.add(`UPDATE mapping_state
+		SET cursor = ?, token = ?`+s.clearDirtyBounds(delivered)+`
+		WHERE term = ? AND round = ? AND`+lazily, cursor.Value, cursor.Token, w.term, w.round)
 	s.deleteDirty(delivered)
 	s.updateDirty(left)
 	if err := w.db.write(ctx, s); err != nil {

@@ -1,0 +1,66 @@
+package delivery
+
+import (
+	"slices"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
+)
+
+// A bulk change does not fit into one transaction. But each user's part does, so that replacing a role does not interrupt that user's access.
+
+// swaps returns a unit for each user who both loses and gains something in a bulk change, and has no other change in the batch.
+func swaps(halves []Half) (all []*unit, rest []Half) {
+	if !slices.ContainsFunc(halves, func(h Half) bool { return h.Revokes && h.Item.Cause.Lane == ledger.BulkLane }) {
+		return nil, halves
+	}
+	byUser := map[string]*unit{}
+	hasOtherCause := map[string]bool{}
+	for _, h := range halves {
+		holder, isPersonal := h.Item.Holder()
+		if !isPersonal {
+			continue
+		}
+		u := byUser[holder.User]
+		if u == nil {
+			u = &unit{unitKey: unitKey{holder.Tenant, h.Item.Cause}}
+			byUser[holder.User] = u
+		}
+		if u.tenant != holder.Tenant {
+			u.tenant = ledger.AnyTenant
+		}
+		if u.cause != h.Item.Cause {
+			hasOtherCause[holder.User] = true
+		}
+		u.add(h)
+	}
+	for _, h := range halves {
+		holder, _ := h.Item.Holder()
+		u := byUser[holder.User]
+		isSwap := u != nil && u.hasBoth() && u.cause.Lane == ledger.BulkLane && !hasOtherCause[holder.User]
+		if !isSwap {
+			rest = append(rest, h)
+		} else if h == u.revocations[0] {
+			all = append(all, u)
+		}
+	}
+	return all, rest
+}
+
+// pack joins the swaps of each tenant and cause into as few transactions as it can, without splitting one.
+func pack(swaps []*unit, maxWeight int) (all [][]Half) {
+	type open struct{ index, room int }
+	latest := map[unitKey]open{}
+	for _, u := range swaps {
+		halves := slices.Concat(u.revocations, u.additions)
+		weight := weightOf(halves)
+		target := latest[u.unitKey]
+		if weight > target.room {
+			target = open{index: len(all), room: maxWeight}
+			all = append(all, nil)
+		}
+		all[target.index] = append(all[target.index], halves...)
+		target.room -= weight
+		latest[u.unitKey] = target
+	}
+	return all
+}

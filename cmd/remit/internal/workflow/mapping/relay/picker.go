@@ -1,0 +1,159 @@
+package relay
+
+import (
+	"context"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/delivery"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
+)
+
+// A picker chooses the dirty records that a round sends. delivery/holds.go explains its rules.
+type picker struct {
+	db       *store.Database
+	format   store.Format
+	progress *schedule.Progress
+	backlog  *schedule.Backlog
+
+	revocations, additions delivery.Queue
+	// heldAfter is where the search for additions in held tenants continues.
+	heldAfter string
+}
+
+func newPicker(t *term) *picker {
+	return &picker{db: t.config.Database, format: t.format, progress: t.progress, backlog: t.backlog, revocations: delivery.Queue{Revokes: true}}
+}
+
+// pick returns the next revocations, and the next additions that no other revocation holds. A record that is picked for its revocation can
+// have a held addition too.
+func (p *picker) pick(ctx context.Context, round *schedule.Round, seen view, outcome *store.Outcome) ([]*ledger.Dirty, delivery.Holds, error) {
+	var holds delivery.Holds
+	records, err := p.takeRevocations(ctx, round)
+	if err != nil {
+		return nil, holds, err
+	}
+	holds, err = p.findHolds(ctx, seen, records)
+	if err != nil {
+		return nil, holds, err
+	}
+	additions, err := p.take(ctx, round, &p.additions, holds)
+	if err != nil {
+		return nil, holds, err
+	}
+	records = union(records, additions)
+
+	if p.format.TracksUsers() && holds.HasTenants() && !p.progress.HoldsEverybody() {
+		records, err = p.exemptUsers(ctx, round, seen, outcome, records, &holds)
+		if err != nil {
+			return nil, holds, err
+		}
+	}
+	if p.format.TracksUsers() && slices.ContainsFunc(outcome.Dirty, isAddition) && slices.ContainsFunc(records, isAddition) {
+		later, err := p.db.LaterChanges(ctx, seen.visibility)
+		if err != nil {
+			return nil, holds, err
+		}
+		holds.Overtaken = later.Overtaken(outcome.Changed)
+		if len(holds.Overtaken) > 0 {
+			round.NoteMore()
+		}
+	}
+	return slices.DeleteFunc(records, func(d *ledger.Dirty) bool { return !d.Pending.Revokes && holds.Keeps(d) }), holds, nil
+}
+
+func isAddition(d *ledger.Dirty) bool { return d.Pending.Adds }
+
+func union(lists ...[]*ledger.Dirty) []*ledger.Dirty {
+	seen := map[uuid.UUID]bool{}
+	return slices.DeleteFunc(slices.Concat(lists...), func(d *ledger.Dirty) bool {
+		isRepeated := seen[d.ID]
+		seen[d.ID] = true
+		return isRepeated
+	})
+}
+
+// takeRevocations includes the other records of each user in a bulk change, so that they can be swapped atomically.
+func (p *picker) takeRevocations(ctx context.Context, round *schedule.Round) ([]*ledger.Dirty, error) {
+	revocations, err := p.take(ctx, round, &p.revocations, delivery.Holds{})
+	if err != nil || !p.format.TracksUsers() {
+		return revocations, err
+	}
+	inBulk := ledger.HoldersOf(revocations, func(d *ledger.Dirty) bool { return d.Cause.Lane == ledger.BulkLane })
+	others, err := p.db.ReadDirtyOf(ctx, inBulk)
+	return union(revocations, others), err
+}
+
+// take reads the next records of a queue, except those of held tenants and stuck users.
+func (p *picker) take(ctx context.Context, round *schedule.Round, queue *delivery.Queue, holds delivery.Holds) ([]*ledger.Dirty, error) {
+	limits := delivery.LimitsFor(round, p.progress.Load != nil)
+	for {
+		records, err := p.db.ReadDirty(ctx, queue, limits, holds)
+		if err != nil {
+			return nil, err
+		}
+		if readAgain := queue.Advance(round, limits, records); !readAgain {
+			return records, nil
+		}
+	}
+}
+
+// findHolds returns the tenants that may still lack a revocation after those that are about to be sent. If remit then rejects one of
+// these, retryLater holds its tenant too.
+//
+// It runs after the round's commit, which has deleted the evaluated markers and added the dirty records. The snapshot is closed by then, so
+// its transaction IDs select the markers that it had.
+func (p *picker) findHolds(ctx context.Context, seen view, sending []*ledger.Dirty) (delivery.Holds, error) {
+	if p.progress.HasUntrackedRevocations() {
+		return delivery.MissingRevocations{Untracked: true}.Holds(), nil
+	}
+	var markersIn *schedule.Visibility // nil saves the search for markers
+	if p.backlog.MayHaveMarkersIn(seen.visibility) {
+		markersIn = &seen.visibility
+	}
+	missing, err := p.db.MissingRevocations(ctx, sending, markersIn)
+	if err == nil && p.format.TracksUsers() {
+		err = p.db.NarrowToStuckUsers(ctx, sending, &missing)
+	}
+	if err != nil {
+		return delivery.Holds{}, err
+	}
+	return p.withLinked(ctx, missing.Holds())
+}
+
+// withLinked spreads holds along the links between tenants, in both directions. If the child's tenant lacks a revocation, a new grant in the
+// parent's would reach it. If the parent's lacks one, a new link in the child's would pass the revoked access on.
+func (p *picker) withLinked(ctx context.Context, holds delivery.Holds) (delivery.Holds, error) {
+	linked, err := p.db.LinkedTenants(ctx, holds.Named())
+	return holds.With(linked), err
+}
+
+// exemptUsers adds the additions of users in held tenants to the records, and exempts those whom no missing revocation concerns. It asks
+// about the round's own additions, and about a page of older ones.
+func (p *picker) exemptUsers(
+	ctx context.Context, round *schedule.Round, seen view, outcome *store.Outcome, records []*ledger.Dirty, holds *delivery.Holds,
+) ([]*ledger.Dirty, error) {
+	isHeld := func(d *ledger.Dirty) bool { return d.Pending.Adds && holds.Covers(d.Tenant) }
+	unpicked := union(records, outcome.Dirty)[len(records):]
+	own, err := p.db.ReadDirtyOf(ctx, ledger.HoldersOf(unpicked, isHeld))
+	if err != nil {
+		return nil, err
+	}
+	var older []*ledger.Dirty
+	if round.Kind != schedule.Brief {
+		older, p.heldAfter, err = p.db.NextAdditions(ctx, p.heldAfter, round.Budget)
+		if err != nil {
+			return nil, err
+		}
+	}
+	records = union(records, own, older)
+	free, err := p.db.Unheld(ctx, ledger.HoldersOf(records, isHeld), records, seen.visibility)
+	holds.Exempt(free)
+	if len(free) > 0 {
+		round.NoteMore()
+	}
+	return records, err
+}

@@ -1,0 +1,126 @@
+package store
+
+import (
+	"context"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/delivery"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
+)
+
+// The queries in this file need a format that tracks users.
+
+// maxPerHolder bounds the markers and records of one user that a round takes out of turn. A larger swap is not atomic.
+const maxPerHolder = 200
+
+const dirtyKey = ` mapping_dirty_key(narrow, attempts, record, tenant) `
+
+func usersOf(all []ledger.Holder) column {
+	return texts(all, func(h ledger.Holder) string { return h.User })
+}
+
+func tenantsOf(all []ledger.Holder) column {
+	return texts(all, func(h ledger.Holder) string { return h.Tenant })
+}
+
+// LaterMarkersOfSameUsers completes a share of large transactions with their other markers for the users who may lose access in it.
+func (s *Snapshot) LaterMarkersOfSameUsers(ctx context.Context, share []*schedule.Marker) (all []*schedule.Marker, err error) {
+	if !slices.ContainsFunc(share, func(m *schedule.Marker) bool { return m.MayRevoke }) {
+		return nil, nil
+	}
+	type span struct{ xid, first, last int64 }
+	var spans []span
+	for i, m := range share {
+		if i == 0 || share[i-1].XID != m.XID {
+			spans = append(spans, span{xid: m.XID, first: m.ID})
+		}
+		spans[len(spans)-1].last = m.ID
+	}
+	err = s.query(ctx, collectMarkers(&all), `
+		SELECT `+markerColumns+`
+		FROM unnest($1::bigint[], $2::bigint[], $3::bigint[]) span (xid, first, last), LATERAL (
+			SELECT DISTINCT mapping_key('', principal, tenant)
+			FROM (SELECT * FROM mapping_markers WHERE xid = span.xid AND id BETWEEN first AND last OFFSET 0) taken
+			WHERE revokes AND principal <> ''
+		) holder (rest), LATERAL (
+			SELECT * FROM mapping_markers
+			WHERE mapping_marker_key(revokes, adds, principal, tenant) = ANY (ARRAY['a' || rest, 'b' || rest, 'r' || rest])
+				AND xid - 0 = span.xid AND id + 0 > last
+			LIMIT $4) m
+		LIMIT $5`,
+		numbers(spans, func(s span) int64 { return s.xid }),
+		numbers(spans, func(s span) int64 { return s.first }),
+		numbers(spans, func(s span) int64 { return s.last }),
+		maxPerHolder, maxPerHolder*schedule.MinBudget)
+	for _, m := range all {
+		m.Cause.Lane = ledger.BulkLane
+	}
+	return all, err
+}
+
+// ReadDirtyOf returns the records of some holders in the small and the bulk lane.
+func (d *Database) ReadDirtyOf(ctx context.Context, holders []ledger.Holder) (all []*ledger.Dirty, err error) {
+	if len(holders) == 0 {
+		return nil, nil
+	}
+	err = d.query(ctx, collectDirty(&all), `
+		SELECT `+dirtyColumns+`
+		FROM (SELECT mapping_key('', unnest($1::text[]), unnest($2::text[]))) holder (rest), LATERAL (
+			SELECT * FROM mapping_dirty WHERE`+dirtyKey+`= ANY (ARRAY['a' || rest, 'r' || rest]) LIMIT $3) d
+		WHERE lane < $4
+		LIMIT $5`, usersOf(holders), tenantsOf(holders), maxPerHolder, ledger.LoadLane, maxPerHolder*schedule.MinBudget)
+	return all, err
+}
+
+// NextAdditions returns some users' additions after a position, which is empty at the start and at the end.
+func (d *Database) NextAdditions(ctx context.Context, after string, limit int) (all []*ledger.Dirty, next string, err error) {
+	// The first range omits the shared records, and the second has the stuck additions.
+	err = d.query(ctx, collectDirty(&all, &next), `
+		SELECT `+dirtyColumns+`, key
+		FROM unnest(ARRAY['a', 's']) kind, LATERAL (
+			SELECT *,`+dirtyKey+`AS key FROM mapping_dirty
+			WHERE`+dirtyKey+`> greatest($1 COLLATE "C", mapping_key(kind, '', '~')) AND`+dirtyKey+`< kind || chr(10)
+			ORDER BY key
+			LIMIT $2) d
+		LIMIT $2`, after, limit)
+	if len(all) < limit {
+		next = ""
+	}
+	return slices.DeleteFunc(all, func(d *ledger.Dirty) bool { return d.Cause.Lane == ledger.RejectedLane }), next, err
+}
+
+// Unheld returns those of some holders who lack none of a snapshot's revocations, except the ones that are being sent.
+func (d *Database) Unheld(ctx context.Context, holders []ledger.Holder, sending []*ledger.Dirty, v schedule.Visibility) (free []ledger.Holder, err error) {
+	if len(holders) == 0 {
+		return nil, nil
+	}
+	var position int
+	read := each(func() { free = append(free, holders[position-1]) }, &position)
+	err = d.query(ctx, read, `SELECT mapping_unheld($1, $2, $3, $4, $5)`,
+		usersOf(holders), tenantsOf(holders), idsOf(sending), v.NextXID, bigints(v.Running))
+	return free, err
+}
+
+// LaterChanges reads what was committed after a snapshot. It must follow the round's commit.
+func (d *Database) LaterChanges(ctx context.Context, v schedule.Visibility) (delivery.LaterChanges, error) {
+	var targets [][16]byte
+	c := delivery.LaterChanges{Targets: map[uuid.UUID]bool{}}
+	err := d.query(ctx, into(&c.Exist, &c.AreUnknown, &targets), `
+		SELECT bool_or(revokes) IS TRUE, count(*) = $3 OR NOT mapping_is_unchanged(), array_remove(array_agg(target), NULL)
+		FROM (
+			SELECT revokes, target FROM mapping_markers
+			WHERE xid >= $1 AND xid < pg_snapshot_xmax(pg_current_snapshot())::text::bigint
+			UNION ALL
+			SELECT revokes, target FROM mapping_markers
+			WHERE xid = ANY (ARRAY(SELECT x FROM unnest($2::bigint[]) x WHERE pg_visible_in_snapshot(x::text::xid8, pg_current_snapshot())))
+			LIMIT $3) m`, v.NextXID, bigints(v.Running), schedule.RoundMarkers)
+	for _, id := range targets {
+		c.Targets[id] = true
+	}
+	c.AreUnknown = c.AreUnknown || c.Targets[allRows]
+	c.Exist = c.Exist || c.AreUnknown
+	return c, err
+}
