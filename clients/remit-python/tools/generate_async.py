@@ -41,8 +41,9 @@ AUTHORIZER = {
     r"time\.sleep": "await asyncio.sleep",
     r"with self\._lock": r"async \g<0>",
     r"\bread_(committed|own_rows)\b": r"async_\g<0>",
-    r"    def (?!__init__\(|_values_for\(|_question\()": "    async def ",
-    r"\b(async_read_\w+|self\.(_?check|_send|_decide|_cover|_wait|_begin_list|_client\.[a-z]\w+))\(": r"await \g<0>",
+    r"    def (?!__init__\(|staleness\(|_values_for\(|_question\()": "    async def ",
+    r"\basync_read_\w+\(": r"await \g<0>",
+    r"\bself\.(_?check|_send|_decide|_ask|_ask_at|_cover|_wait|_begin_list|_client\.[a-z]\w+)\(": r"await \g<0>",
     r'The synchronous authorizer\.[^"]*': "The asyncio authorizer.",
     r'Makes the checks of one request[^"]*': "Like `Authorizer`, for `AsyncRemit` and an asyncio connection.",
 }

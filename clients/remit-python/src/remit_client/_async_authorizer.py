@@ -13,7 +13,7 @@ from ._async_client import AsyncRemit
 from ._attempts import encode
 from ._connections import async_read_committed, async_read_own_rows
 from ._core import batch_fields
-from ._freshness import RelayState, freshness_unknown, parent_paths, scope_of, with_plain_addresses
+from ._freshness import Coverage, RelayState, freshness_unknown, paths_of, scope_of, with_plain_addresses
 from ._links import Parents
 from ._list_filter import Fixed, ListFilter, TableDescription
 from ._list_page import AsyncPageQuery
@@ -42,14 +42,21 @@ class AsyncAuthorizer:
         wait: float = 2.0,
         allow_stale: bool = False,
         schema: str = "remit_sync",
+        max_staleness: float | None = None,
+        allow_standby: bool = False,
     ) -> None:
         if not isinstance(client, AsyncRemit):
             raise TypeError(f"invalid client {client!r}: AsyncAuthorizer needs a client of type AsyncRemit")
         if not isinstance(tenant, str) or not tenant.startswith("/"):
             raise ValueError(f"invalid tenant {tenant!r}: expected a path such as '/ws/1'")
         self._client, self._db, self._subject, self._tenant, self._values = client, db, subject, tenant, values or {}
-        self._state = RelayState(subject, schema, wait, allow_stale)
+        self._state = RelayState(subject, schema, wait, allow_stale, max_staleness, allow_standby, client._stale_log)
         self._lock = asyncio.Lock()
+
+    @property
+    def staleness(self) -> float:
+        """The highest age, in seconds, that `max_staleness` has accepted since the last `refresh`, or else 0."""
+        return self._state.staleness
 
     async def check(
         self,
@@ -135,8 +142,8 @@ class AsyncAuthorizer:
         return rows
 
     async def token(self) -> str | None:
-        """Return a revision token for other reads about the tenant, such as `who`."""
-        return await self._cover([self._tenant])
+        """Return a revision token for other reads about the tenant, such as `who`. It waits for all users' changes."""
+        return await self._cover([self._tenant], Coverage.ALL_CHANGES)
 
     async def refresh(self) -> bool:
         """Forget all decisions, read the database now, and return whether remit has all of the tenant's changes.
@@ -145,7 +152,7 @@ class AsyncAuthorizer:
         """
         self._state = replace(self._state)
         if not self._client._shadow:
-            await self._cover([self._tenant])
+            await self._cover([self._tenant], Coverage.ALL_CHANGES)
         return not self._state.is_pending
 
     def _values_for(self, kind: ResourceType[Any, Any, Any] | None, more: Values | None = None) -> Any:
@@ -162,11 +169,8 @@ class AsyncAuthorizer:
         else:
             kind._declared(permission)
             table, values = kind.table, kind._request_values(self._values_for(kind))
-        return table, {
-            "below": self._tenant,
-            "values": values,
-            "token": await self._cover([scope_of(table, self._tenant)]),
-        }
+        token = await self._cover([scope_of(table, self._tenant)], Coverage.OWN_CHANGES)
+        return table, {"below": self._tenant, "values": values, "token": token}
 
     async def _check(self, bind: Callable[[], list[Question]], given: object) -> bool:
         expected = decision_of(given)
@@ -198,35 +202,57 @@ class AsyncAuthorizer:
             if key not in known or expected not in (None, known[key])
         }
         if unknown:
-            paths = [path for q in unknown.values() for path in (q.resource, *parent_paths(q.parents))]
-            token = None if is_shadow and not self._client._fixture else await self._cover(paths)
-            results = await self._client.check_many(
-                unknown.values(), token=token, timeout=SHADOW_TIMEOUT if is_shadow else None
-            )
-            state.reject_restore(token, self._client.token)
+            results = await self._ask(list(unknown.values()), is_shadow)
             known.update(zip(unknown, results, strict=True))
         return [known[key] for key in keys]
 
-    async def _cover(self, paths: Iterable[str]) -> str | None:
+    async def _ask(self, questions: list[Question], is_shadow: bool) -> list[bool]:
+        """Send checks, and wait for new access only if remit denies one."""
+        if is_shadow and not self._client._fixture:  # shadow mode leaves the database alone
+            return await self._ask_at(None, questions, is_shadow)
+        if is_shadow or any(q.expected is not None for q in questions):
+            # A node would record a provisional denial as a mismatch.
+            token = await self._cover(paths_of(questions), Coverage.OWN_CHANGES)
+            return await self._ask_at(token, questions, is_shadow)
+
+        token = await self._cover(paths_of(questions), Coverage.OWN_REVOCATIONS)
+        results = await self._ask_at(token, questions)
+        denied = [q for q, allowed in zip(questions, results, strict=True) if not allowed]
+        if not denied:
+            return results
+        later_token = await self._cover(paths_of(denied), Coverage.OWN_CHANGES)
+        if later_token == token:
+            return results
+        retried = iter(await self._ask_at(later_token, denied))
+        return [allowed or next(retried) for allowed in results]
+
+    async def _ask_at(self, token: str | None, questions: list[Question], is_shadow: bool = False) -> list[bool]:
+        results = await self._client.check_many(questions, token=token, timeout=SHADOW_TIMEOUT if is_shadow else None)
+        self._state.reject_restore(token, self._client.token)
+        return results
+
+    async def _cover(self, paths: Iterable[str], needed: Coverage) -> str | None:
         """Wait for the tenants that it has not yet waited for, and return the token."""
         async with self._lock:
             state = self._state
             while self._client._fixture and not state.token:
                 follower = self._client._fixture()
-                state.token, state.scopes = follower.send(await async_read_own_rows(self._db, follower.sql)), ["/"]
+                state.token = follower.send(await async_read_own_rows(self._db, follower.sql))
+                state.scopes = [("/", Coverage.ALL_CHANGES)]
             for path in paths:
-                if not state.covers(path):
-                    await self._wait(state, path)
+                if not state.covers(path, needed):
+                    await self._wait(state, path, needed)
             return state.token
 
-    async def _wait(self, state: RelayState, path: str) -> None:
+    async def _wait(self, state: RelayState, path: str, needed: Coverage) -> None:
         while True:
-            query, began = state.query(path), time.monotonic()
+            query = state.query(path, needed)
+            began = time.monotonic()
             try:
                 result = await async_read_committed(self._db, query)
             except Exception as error:
-                raise freshness_unknown(error) from error
-            if not (pause := state.pause_after(result)):
+                raise freshness_unknown(error, state.allow_standby) from error
+            if not (pause := state.pause_after(result, needed)):
                 return
             await asyncio.sleep(pause)
             state.waited += max(pause, time.monotonic() - began)

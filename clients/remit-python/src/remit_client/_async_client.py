@@ -28,6 +28,7 @@ from ._changes import (
     UpdatePermissionRules,
 )
 from ._core import Core
+from ._freshness import StaleLog
 from ._links import Link, Parents, ResourceDescription
 from ._list_filter import FilterRequest, Fixed, ListFilter, TableDescription
 from ._list_page import AsyncPageQuery, ColumnsOf, Pager
@@ -81,6 +82,7 @@ class AsyncRemit:
         if not isinstance(shadow, bool):  # the text of an environment variable would be true
             raise TypeError(f"invalid shadow {shadow!r}: expected True or False")
         self._shadow = Shadow() if shadow else None
+        self._stale_log = StaleLog()
         self._fixture: Callable[[], Follower] | None = None
         settings = read_settings(url, key, project, ca, insecure, timeout)
         self._core = Core(settings, cache, look_up=transport is None)

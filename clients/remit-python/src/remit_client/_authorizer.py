@@ -12,7 +12,7 @@ from ._attempts import encode
 from ._client import Remit
 from ._connections import read_committed, read_own_rows
 from ._core import batch_fields
-from ._freshness import RelayState, freshness_unknown, parent_paths, scope_of, with_plain_addresses
+from ._freshness import Coverage, RelayState, freshness_unknown, paths_of, scope_of, with_plain_addresses
 from ._links import Parents
 from ._list_filter import Fixed, ListFilter, TableDescription
 from ._list_page import PageQuery
@@ -39,6 +39,9 @@ class Authorizer:
         wait: How many seconds the request waits for the relay in total.
         allow_stale: Accept decisions that may lack a revocation, instead of raising `RELAY_BEHIND`.
         schema: The relay's `--mapping-schema`.
+        max_staleness: Accept decisions that may lack a revocation of at most this many seconds, after a wait of 250 ms.
+            It never applies after a restore of remit, and cannot be combined with `allow_stale`.
+        allow_standby: Accept a `db` that is a standby. Decisions are then only as fresh as that replica.
     """
 
     def __init__(
@@ -52,14 +55,21 @@ class Authorizer:
         wait: float = 2.0,
         allow_stale: bool = False,
         schema: str = "remit_sync",
+        max_staleness: float | None = None,
+        allow_standby: bool = False,
     ) -> None:
         if not isinstance(client, Remit):
             raise TypeError(f"invalid client {client!r}: Authorizer needs a client of type Remit")
         if not isinstance(tenant, str) or not tenant.startswith("/"):
             raise ValueError(f"invalid tenant {tenant!r}: expected a path such as '/ws/1'")
         self._client, self._db, self._subject, self._tenant, self._values = client, db, subject, tenant, values or {}
-        self._state = RelayState(subject, schema, wait, allow_stale)
+        self._state = RelayState(subject, schema, wait, allow_stale, max_staleness, allow_standby, client._stale_log)
         self._lock = threading.Lock()
+
+    @property
+    def staleness(self) -> float:
+        """The highest age, in seconds, that `max_staleness` has accepted since the last `refresh`, or else 0."""
+        return self._state.staleness
 
     def check(
         self,
@@ -145,8 +155,8 @@ class Authorizer:
         return rows
 
     def token(self) -> str | None:
-        """Return a revision token for other reads about the tenant, such as `who`."""
-        return self._cover([self._tenant])
+        """Return a revision token for other reads about the tenant, such as `who`. It waits for all users' changes."""
+        return self._cover([self._tenant], Coverage.ALL_CHANGES)
 
     def refresh(self) -> bool:
         """Forget all decisions, read the database now, and return whether remit has all of the tenant's changes.
@@ -155,7 +165,7 @@ class Authorizer:
         """
         self._state = replace(self._state)
         if not self._client._shadow:
-            self._cover([self._tenant])
+            self._cover([self._tenant], Coverage.ALL_CHANGES)
         return not self._state.is_pending
 
     def _values_for(self, kind: ResourceType[Any, Any, Any] | None, more: Values | None = None) -> Any:
@@ -172,7 +182,8 @@ class Authorizer:
         else:
             kind._declared(permission)
             table, values = kind.table, kind._request_values(self._values_for(kind))
-        return table, {"below": self._tenant, "values": values, "token": self._cover([scope_of(table, self._tenant)])}
+        token = self._cover([scope_of(table, self._tenant)], Coverage.OWN_CHANGES)
+        return table, {"below": self._tenant, "values": values, "token": token}
 
     def _check(self, bind: Callable[[], list[Question]], given: object) -> bool:
         expected = decision_of(given)
@@ -202,35 +213,57 @@ class Authorizer:
             if key not in known or expected not in (None, known[key])
         }
         if unknown:
-            paths = [path for q in unknown.values() for path in (q.resource, *parent_paths(q.parents))]
-            token = None if is_shadow and not self._client._fixture else self._cover(paths)
-            results = self._client.check_many(
-                unknown.values(), token=token, timeout=SHADOW_TIMEOUT if is_shadow else None
-            )
-            state.reject_restore(token, self._client.token)
+            results = self._ask(list(unknown.values()), is_shadow)
             known.update(zip(unknown, results, strict=True))
         return [known[key] for key in keys]
 
-    def _cover(self, paths: Iterable[str]) -> str | None:
+    def _ask(self, questions: list[Question], is_shadow: bool) -> list[bool]:
+        """Send checks, and wait for new access only if remit denies one."""
+        if is_shadow and not self._client._fixture:  # shadow mode leaves the database alone
+            return self._ask_at(None, questions, is_shadow)
+        if is_shadow or any(q.expected is not None for q in questions):
+            # A node would record a provisional denial as a mismatch.
+            token = self._cover(paths_of(questions), Coverage.OWN_CHANGES)
+            return self._ask_at(token, questions, is_shadow)
+
+        token = self._cover(paths_of(questions), Coverage.OWN_REVOCATIONS)
+        results = self._ask_at(token, questions)
+        denied = [q for q, allowed in zip(questions, results, strict=True) if not allowed]
+        if not denied:
+            return results
+        later_token = self._cover(paths_of(denied), Coverage.OWN_CHANGES)
+        if later_token == token:
+            return results
+        retried = iter(self._ask_at(later_token, denied))
+        return [allowed or next(retried) for allowed in results]
+
+    def _ask_at(self, token: str | None, questions: list[Question], is_shadow: bool = False) -> list[bool]:
+        results = self._client.check_many(questions, token=token, timeout=SHADOW_TIMEOUT if is_shadow else None)
+        self._state.reject_restore(token, self._client.token)
+        return results
+
+    def _cover(self, paths: Iterable[str], needed: Coverage) -> str | None:
         """Wait for the tenants that it has not yet waited for, and return the token."""
         with self._lock:
             state = self._state
             while self._client._fixture and not state.token:
                 follower = self._client._fixture()
-                state.token, state.scopes = follower.send(read_own_rows(self._db, follower.sql)), ["/"]
+                state.token = follower.send(read_own_rows(self._db, follower.sql))
+                state.scopes = [("/", Coverage.ALL_CHANGES)]
             for path in paths:
-                if not state.covers(path):
-                    self._wait(state, path)
+                if not state.covers(path, needed):
+                    self._wait(state, path, needed)
             return state.token
 
-    def _wait(self, state: RelayState, path: str) -> None:
+    def _wait(self, state: RelayState, path: str, needed: Coverage) -> None:
         while True:
-            query, began = state.query(path), time.monotonic()
+            query = state.query(path, needed)
+            began = time.monotonic()
             try:
                 result = read_committed(self._db, query)
             except Exception as error:
-                raise freshness_unknown(error) from error
-            if not (pause := state.pause_after(result)):
+                raise freshness_unknown(error, state.allow_standby) from error
+            if not (pause := state.pause_after(result, needed)):
                 return
             time.sleep(pause)
             state.waited += max(pause, time.monotonic() - began)

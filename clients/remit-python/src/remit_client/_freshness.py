@@ -1,26 +1,61 @@
 """What one request knows about the relay, and when it must wait. It does no I/O."""
 
+import json
+import logging
 import math
 import re
+import time
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
+from enum import IntEnum
 from ipaddress import ip_address
 from typing import Any
 
 from ._database import Query
 from ._errors import UnavailableError
-from ._freshness_answer import parse_freshness
+from ._freshness_answer import FreshnessAnswer, is_seconds, parse_freshness
 from ._links import Link, is_missing
 from ._list_filter import TableDescription
-from ._questions import Subject, Who
+from ._questions import Question, Subject, Who
 from ._resources import covers, parse, segments
 from ._tokens import parse_token
 
-# NULL where the function would abort the application's transaction, or cannot tell.
+# NULL where the function would abort the application's transaction, or cannot tell. The options travel in the
+# horizon, where earlier releases of the function ignore them. Those need a snapshot in every horizon.
 _SQL = """SELECT CASE WHEN current_setting('transaction_isolation') = 'read committed' THEN (SELECT
-CAST(to_json(f) AS text) FROM "{}".freshness(:path, :principal, :actor, :horizon) f WHERE scope IS NOT NULL) END"""
+CAST(to_json(f) AS text) FROM "{}".freshness(:path, :principal, :actor, CAST(
+jsonb_build_object('snapshot', pg_current_snapshot())
+|| CAST(CAST(:horizon AS text) AS jsonb) || CAST(CAST(:options AS text) AS jsonb)
+AS text)) f WHERE scope IS NOT NULL) END"""
 FIRST_POLL, MAX_POLL = 0.005, 0.05
+BRIEF_WAIT = 0.25  # lets a healthy relay deliver before max_staleness applies
+STALE_WARNING_INTERVAL = 60.0
+
+logger = logging.getLogger("remit_client")
+
+
+class Coverage(IntEnum):
+    """Which changes a request waits for. Each includes the ones before it."""
+
+    OWN_REVOCATIONS = 0  # enough to allow a check
+    OWN_CHANGES = 1  # also new access: for a denial or a list
+    ALL_CHANGES = 2  # of all users: for token and refresh
+
+
+class StaleLog:
+    """A client's warnings are rate-limited, because a relay that is down can affect every request."""
+
+    def __init__(self) -> None:
+        self._resumes = -math.inf
+
+    def report(self, scope: str, seconds: float) -> None:
+        now = time.monotonic()
+        if now < self._resumes:
+            return
+        self._resumes = now + STALE_WARNING_INTERVAL
+        message = "the relay is up to %.1f s behind in %s: max_staleness accepts decisions that may lack a revocation"
+        logger.warning(message, seconds, scope)
 
 
 @dataclass
@@ -29,12 +64,16 @@ class RelayState:
     schema: str
     wait: float
     allow_stale: bool
+    max_staleness: float | None
+    allow_standby: bool
+    stale_log: StaleLog
 
     token: str | None = field(init=False, default=None)
-    scopes: list[str] = field(init=False, default_factory=list)
-    """The paths for which the token is fresh."""
+    scopes: list[tuple[str, Coverage]] = field(init=False, default_factory=list)
+    """The paths for which the request has finished waiting."""
     horizon: str = field(init=False, default="")
     waited: float = field(init=False, default=0)
+    staleness: float = field(init=False, default=0.0)
     is_pending: bool = field(init=False, default=False)
     decisions: dict[tuple[str, bool], bool] = field(init=False, default_factory=dict)
     """By question, and by whether shadow mode has asked it, whose decisions may be stale."""
@@ -46,33 +85,82 @@ class RelayState:
             raise ValueError(f"invalid wait {self.wait!r}: expected a number of seconds")
         if not isinstance(self.allow_stale, bool):
             raise TypeError(f"invalid allow_stale {self.allow_stale!r}: expected True or False")
+        if not isinstance(self.allow_standby, bool):
+            raise TypeError(f"invalid allow_standby {self.allow_standby!r}: expected True or False")
+        if self.max_staleness is not None and not is_seconds(self.max_staleness):
+            raise ValueError(f"invalid max_staleness {self.max_staleness!r}: expected a number of seconds")
+        if self.max_staleness and self.allow_stale:
+            raise ValueError("max_staleness cannot be combined with allow_stale, which accepts any staleness")
 
-    def covers(self, path: str) -> bool:
-        return any(covers(scope, path) for scope in self.scopes)
+    def covers(self, path: str, needed: Coverage) -> bool:
+        return any(reached >= needed and covers(scope, path) for scope, reached in self.scopes)
 
-    def query(self, path: str) -> Query:
+    def query(self, path: str, needed: Coverage) -> Query:
         who = self.subject if isinstance(self.subject, Subject) else Subject(self.subject)
         principal = who.principal if isinstance(who.principal, str) else "*"
         path = parse(path, wildcards=True)  # the function's error would abort the application's transaction
-        return Query(
-            _SQL.format(self.schema),
-            {"path": path, "principal": principal, "actor": who.actor or "", "horizon": self.horizon},
-        )
+        options = {
+            "own": needed != Coverage.ALL_CHANGES,
+            "standby": self.allow_standby,
+            "staleness": bool(self.max_staleness),
+        }
+        parameters: dict[str, object] = {
+            "path": path,
+            "principal": principal,
+            "actor": who.actor or "",
+            "horizon": self.horizon or "{}",
+            "options": json.dumps(options),
+        }
+        return Query(_SQL.format(self.schema), parameters)
 
-    def pause_after(self, result: str) -> float:
+    def pause_after(self, result: str, needed: Coverage) -> float:
         """Return how long to wait before running the query again, or 0 once its path is covered."""
         found = parse_freshness(result)
-        must_wait = found.revoking and not self.allow_stale
         self.horizon = found.horizon
-        # New access leaves half of the time for revocations in other tenants.
-        if (must_wait and self.waited < self.wait) or (found.recent and self.waited < self.wait / 2):
-            return min(FIRST_POLL + self.waited / 2, MAX_POLL, self.wait - self.waited)
-        if must_wait:
-            raise _behind(f"has not delivered a change that may revoke access in {found.scope}")
-        self.token = found.token
-        self.is_pending = self.is_pending or found.pending
-        self.scopes.append(found.scope)
+        remaining = self._wait_limit(found, needed) - self.waited
+        if remaining > 0:
+            return min(FIRST_POLL + self.waited / 2, MAX_POLL, remaining)
+        self._conclude(found, needed)
         return 0
+
+    def _wait_limit(self, found: FreshnessAnswer, needed: Coverage) -> float:
+        """Return the request's total wait after which a result is final."""
+        if self._is_within_bound(found):
+            return min(self.wait, BRIEF_WAIT)
+        if found.revoking and not self.allow_stale:
+            return self.wait
+        if found.recent and (found.revoking or needed >= Coverage.OWN_CHANGES):
+            return self.wait / 2  # the rest is for revocations in other tenants
+        return 0
+
+    def _is_within_bound(self, found: FreshnessAnswer) -> bool:
+        if not self.max_staleness:
+            return False
+        return found.stale_seconds <= self.max_staleness
+
+    def _conclude(self, found: FreshnessAnswer, reached: Coverage) -> None:
+        """Accept or reject the final result for a scope."""
+        if self._is_within_bound(found):
+            self.staleness = max(self.staleness, found.stale_seconds)
+            self.stale_log.report(found.scope, found.stale_seconds)
+        elif found.revoking and not self.allow_stale:
+            problem = f"has not delivered a change that may revoke access in {found.scope}"
+            raise _behind(problem + self._exceeded_bound(found))
+        if self.waited >= self._wait_limit(found, Coverage.OWN_CHANGES):  # a denial has nothing more to wait for
+            reached = max(reached, Coverage.OWN_CHANGES)
+        # A pool can spread queries over standbys that lag by different amounts.
+        known = parse_token(self.token or "")
+        offered = parse_token(found.token or "")
+        if not (known and offered and known.includes(offered)):
+            self.token = found.token
+        self.is_pending = self.is_pending or found.pending
+        self.scopes.append((found.scope, reached))
+
+    def _exceeded_bound(self, found: FreshnessAnswer) -> str:
+        if not self.max_staleness:
+            return ""
+        age = "unknown" if math.isinf(found.stale_seconds) else f"up to {found.stale_seconds:.1f} s"
+        return f" (its age is {age}, and max_staleness is {self.max_staleness:g} s)"
 
     def reject_restore(self, sent: str | None, own: str) -> None:
         """After a restore, a client replaces the token with a consistent read, and keeps the token of that."""
@@ -85,9 +173,19 @@ def _behind(problem: str) -> UnavailableError:
     return UnavailableError("RELAY_BEHIND", f"the relay {problem}: run remit sync status")
 
 
-def freshness_unknown(cause: Exception) -> UnavailableError:
-    message = f"cannot ask the database whether the relay has caught up: {cause}"
-    return UnavailableError("FRESHNESS_UNKNOWN", f"{message} (a test without a relay needs the mapping fixture)")
+def freshness_unknown(cause: Exception, allow_standby: bool) -> UnavailableError:
+    if "not a standby" not in str(cause):
+        advice = "a test without a relay needs the mapping fixture"
+    elif allow_standby:
+        advice = "allow_standby needs a newer schema: run remit sync init --mapping FILE on the primary"
+    else:
+        advice = "allow_standby accepts decisions that are only as fresh as the standby"
+    message = f"cannot ask the database whether the relay has caught up: {cause} ({advice})"
+    return UnavailableError("FRESHNESS_UNKNOWN", message)
+
+
+def paths_of(questions: Iterable[Question]) -> list[str]:
+    return [path for q in questions for path in (q.resource, *parent_paths(q.parents))]
 
 
 def parent_paths(parents: Iterable[Any]) -> list[str]:

@@ -1,6 +1,8 @@
 """Validates the result of the SQL function `freshness`."""
 
 import json
+import math
+import sys
 from dataclasses import dataclass
 
 from ._errors import UnavailableError
@@ -15,6 +17,8 @@ class FreshnessAnswer:
     pending: bool
     revoking: bool
     recent: bool
+    stale_seconds: float
+    """The highest possible age of a missing revocation. It is infinite if the result states none."""
 
 
 def parse_freshness(result: str) -> FreshnessAnswer:
@@ -39,7 +43,20 @@ def parse_freshness(result: str) -> FreshnessAnswer:
     awaits_first_load = row["revoking"] and "token" in row and token is None
     if not has_token and not awaits_first_load:
         raise _invalid("token", result)
-    return FreshnessAnswer(token, scope, horizon, row["pending"], row["revoking"], row["recent"])
+    stale_seconds = _stale_seconds(horizon) if row["revoking"] and has_token else math.inf
+    return FreshnessAnswer(token, scope, horizon, row["pending"], row["revoking"], row["recent"], stale_seconds)
+
+
+def _stale_seconds(horizon: str) -> float:
+    try:
+        seconds = json.loads(horizon)["stale_seconds"]
+    except (ValueError, TypeError, KeyError):
+        return math.inf
+    return float(seconds) if is_seconds(seconds) else math.inf
+
+
+def is_seconds(value: object) -> bool:
+    return isinstance(value, int | float) and not isinstance(value, bool) and 0 <= value <= sys.float_info.max
 
 
 def _invalid(part: str, result: str) -> UnavailableError:
