@@ -198,9 +198,10 @@ test-sync-versions: build bin/remit-f84dd6ac ## test remit sync on the oldest an
 			$(DATABASES) -vet=off -timeout 30m -run 'TestSync|TestReconcile|TestMapping' . || exit; \
 	done
 
-bench-sync: build $(RELAY:%=bin/remit-%) ## measure the latency and throughput of remit sync (needs the same; RECORDS=1000000 for a mapping, ROWS=50000 for an outbox; 0 skips one; RELAY=cef604d2 maps with that release)
-	REMIT_TEST_RELAY=$(RELAY:%=$(CURDIR)/bin/remit-%) \
-		REMIT_TEST_RECORDS=$(or $(RECORDS),1000000) REMIT_TEST_BACKLOG=$(or $(ROWS),50000) $(DATABASES) -vet=off -timeout 40m -run 'Test(Mapping|Sync)Speed' .
+bench-sync: build bin/remit-cef604d2 $(RELAY:%=bin/remit-%) ## measure the latency, throughput and cost of remit sync (needs the same; RUN=TestMappingCost/idle; RECORDS=1000000 for a mapping, ROWS=50000 for an outbox; 0 skips one; RELAY=cef604d2 maps with that release)
+	REMIT_TEST_RELAY=$(RELAY:%=$(CURDIR)/bin/remit-%) REMIT_TEST_AGAINST=$(CURDIR)/bin/remit-cef604d2 \
+		REMIT_TEST_RECORDS=$(or $(RECORDS),1000000) REMIT_TEST_BACKLOG=$(or $(ROWS),50000) $(DATABASES) -vet=off -timeout 50m \
+		-run '$(or $(RUN),TestMappingCost|TestMappingSpeed|TestSyncSpeed)' .
 
 test-mapping-broken: build ## plant a bug in each step of the mapping's relay, and require the random test to find it (needs the same)
 	REMIT_TEST_PLANTED=1 $(DATABASES) -vet=off -timeout 40m -parallel 3 -run TestMappingPlantedBugs .

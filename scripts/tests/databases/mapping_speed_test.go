@@ -44,10 +44,7 @@ func TestMappingSpeed(t *testing.T) {
 	if records == 0 {
 		t.Skip("run make bench-sync")
 	}
-	dir, err := os.MkdirTemp("/var/tmp", "remit-sync") // on disk, which /tmp may not be
-	must(t, err)
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	must(t, os.Chmod(dir, 0o777))
+	dir := diskDir(t)
 	pg := newPostgres(t, dir, "shared_buffers=1GB", "max_wal_size=8GB")
 	nodes := startSyncCluster(t, dir)
 	b := &mappingBenchmark{mappingRig: newMappingRig(t, pg, nodes...), tenth: records / 10}
@@ -74,6 +71,14 @@ func TestMappingSpeed(t *testing.T) {
 	b.awaitStatus(true, "0 bad rows")
 }
 
+func diskDir(t *testing.T) string {
+	dir, err := os.MkdirTemp("/var/tmp", "remit-sync") // on disk, which /tmp may not be
+	must(t, err)
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	must(t, os.Chmod(dir, 0o777))
+	return dir
+}
+
 func (b *mappingBenchmark) isPending() bool {
 	return b.value(`SELECT pending FROM remit_sync.freshness()`) == "true"
 }
@@ -97,7 +102,7 @@ func (b *mappingBenchmark) untilDenied(statement string, args ...any) time.Durat
 		resp, err := b.node.Permissions().Check(b.t.Context(), request)
 		return !resp.GetPassed(), err
 	}))
-	return time.Since(committed).Round(time.Millisecond)
+	return time.Since(committed).Round(100 * time.Microsecond)
 }
 
 func (b *mappingBenchmark) revocations(name string, goesOn func(n int) bool) {
