@@ -149,9 +149,9 @@ func (s *mappingRig) testBadRows() {
 	s.prints("", "role create auditor --permission read")
 	s.gets(annaViews, "grant user:3 /ws/1/root auditor", banned)
 
-	s.exec(`UPDATE bans SET who = NULL; DELETE FROM members WHERE id > 1; INSERT INTO members VALUES (1, 5, 'viewer'), (2, 2, 'viewer')`)
+	s.exec(`UPDATE bans SET who = 5, what = NULL; DELETE FROM members WHERE id > 1; INSERT INTO members VALUES (1, 5, 'viewer'), (2, 2, 'viewer')`)
 	s.keeps(annaViews, benViews, banned)
-	s.awaitStatus(false, "who is NULL (holds back new access)")
+	s.awaitStatus(false, "what is NULL (holds back new access)")
 	s.exec(`UPDATE bans SET who = 5, what = 'export'`)
 	s.awaitStatus(false, "export")
 	s.keeps(annaViews, benViews, banned)
@@ -275,7 +275,7 @@ func (s *mappingRig) testDeletions() {
 	s.prints("nothing awaits", "sync confirm")
 	s.install(`tables: {teams: [group: {name: "group:{id}"}]}`)
 	s.has()
-	s.awaitValue("teams", `SELECT string_agg(tgrelid::regclass::text, ' ') FROM pg_trigger WHERE NOT tgisinternal`)
+	s.awaitValue("teams", `SELECT string_agg(DISTINCT tgrelid::regclass::text, ' ') FROM pg_trigger WHERE starts_with(tgname, 'remit_sync')`)
 }
 
 func (s *mappingRig) testWrongSides() {
@@ -532,7 +532,7 @@ func (s *mappingRig) testGuide() {
 	s.exec(asApp + block("SELECT token"))
 	s.rejects(asApp+`DELETE FROM remit_sync.mapping_markers`, "permission denied")
 	s.rejects(asApp+`CREATE TEMP TABLE own (id int); CREATE TRIGGER own AFTER INSERT ON own EXECUTE FUNCTION `+
-		s.value(`SELECT tgfoid::regprocedure::text FROM pg_trigger`), "permission denied")
+		s.value(`SELECT tgfoid::regprocedure::text FROM pg_trigger WHERE tgname = 'remit_sync'`), "permission denied")
 	s.exec(block("BEGIN"))
 	want := []string{annaViews, "grant user:1 /ws/1/issue/3 editor", "stop user:1 /ws/1"}
 	s.has(want...)

@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -135,32 +134,6 @@ func timestamp(t time.Time) string {
 		return "-infinity"
 	}
 	return t.Format(time.RFC3339Nano)
-}
-
-// lowerDirtyBounds returns the assignments that make the bounds in mapping_state cover a round's dirty records.
-func (s *statement) lowerDirtyBounds(o *Outcome) string {
-	if !s.format.TracksUsers() || len(o.Dirty) == 0 {
-		return ""
-	}
-	since := o.Since
-	if slices.ContainsFunc(o.Dirty, isOverdue) {
-		since = time.Time{}
-	}
-	return s.bind(`, dirty_floor = least(dirty_floor, round + 1), dirty_since = least(dirty_since, ?)`, timestamp(since))
-}
-
-// clearDirtyBounds returns the assignments that clear those bounds, if nothing is left for them to cover.
-func (s *statement) clearDirtyBounds(delivered []*ledger.Dirty) string {
-	if !s.format.TracksUsers() {
-		return ""
-	}
-	// In the order of the keys, revocations follow additions.
-	return s.bind(`, (dirty_floor, dirty_since) = (
-		SELECT dirty_floor, CASE WHEN narrow THEN dirty_since END
-		FROM mapping_dirty d
-		WHERE`+dirtyKey+`< 's' AND d.round >= dirty_floor AND id NOT IN (SELECT unnest(?::uuid[]))
-		ORDER BY`+dirtyKey+`DESC
-		LIMIT 1)`, idsOf(delivered))
 }
 
 // notUpserted leaves out the records of upsertDirty, because one statement must not change a row twice.

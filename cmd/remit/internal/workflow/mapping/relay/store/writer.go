@@ -101,7 +101,7 @@ func (w *Writer) isCurrent(s *statement, p *schedule.Progress) string {
 func (w *Writer) Commit(ctx context.Context, o *Outcome) error {
 	s := &statement{format: w.format}
 	s.add(`UPDATE mapping_state
-		SET round = round + 1, progress = ?`+s.lowerDirtyBounds(o)+`
+		SET round = round + 1, progress = ?`+s.widenSummary(o)+`
 		WHERE`+w.isCurrent(s, o.Progress)+`AND`+durably, asJSON(o.Progress))
 	s.settleMarkers(o.Markers)
 	s.insertResendMarkers(o.NewDefinitions)
@@ -120,7 +120,7 @@ func (w *Writer) Commit(ctx context.Context, o *Outcome) error {
 func (w *Writer) Acknowledge(ctx context.Context, cursor fencing.Cursor, delivered, left []*ledger.Dirty) error {
 	s := &statement{format: w.format}
 	s.add(`UPDATE mapping_state
-		SET cursor = ?, token = ?`+s.clearDirtyBounds(delivered)+`
+		SET cursor = ?, token = ?`+s.narrowSummary(delivered)+`
 		WHERE term = ? AND round = ? AND`+lazily, cursor.Value, cursor.Token, w.term, w.round)
 	s.deleteDirty(delivered)
 	s.updateDirty(left)
