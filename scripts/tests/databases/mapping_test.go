@@ -154,7 +154,7 @@ func (s *mappingRig) testBadRows() {
 	s.awaitStatus(false, "what is NULL (holds back new access)")
 	s.exec(`UPDATE bans SET who = 5, what = 'export'`)
 	s.awaitStatus(false, "export")
-	s.keeps(annaViews, benViews, banned)
+	s.keeps(annaViews, benViews) // only the access of user 5 waits for that stop
 	s.awaitMetrics(r, `mapping_rows{state="holding"} 1`)
 	s.isFresh("/ws/1", "revoking")
 	s.isFresh("/ws/2", "fresh")

@@ -106,7 +106,7 @@ func (s *Source) from(keys []string) (sql string, args []any) {
 }
 
 // Evaluate returns those of the first n rows that exist, by key. It stops early at many bad or large rows, but always makes progress.
-// An error concerns the whole source, so without keys it validates the rules.
+// A key that its type cannot have gets a nil row. An error concerns the whole source, so without keys it validates the rules.
 func (s *Source) Evaluate(ctx context.Context, tx pgx.Tx, keys []string) (all map[string]*Row, n int, err error) {
 	if all, err = s.read(ctx, tx, keys); len(keys) == 0 || !isDataError(err) {
 		return all, len(keys), err
@@ -154,6 +154,7 @@ func (s *Source) addUnreadable(ctx context.Context, tx pgx.Tx, key string, cause
 		return rows.Err()
 	}, "SELECT "+s.Watches[0].TenantSQL("t")+", "+s.Watches[0].UserSQL("t")+from, args...)
 	if isDataError(err) { // the key itself does not fit its type any more
+		all[key] = nil
 		return nil
 	}
 	return err

@@ -35,6 +35,8 @@ type evaluation struct {
 	nextScans map[string]*schedule.Scan
 	// omittedLabels are the sources of which it has evaluated rows without their labels.
 	omittedLabels []string
+	// lostRows are the sources with a marker whose key has become invalid, as when an enum's label is renamed. Only a scan finds its row.
+	lostRows []*schedule.Source
 	// changed are the rows that differ from the ledger. tallies has their records, and those that the audit has observed.
 	changed []*ledger.Row
 	tallies ledger.Tallies
@@ -68,6 +70,9 @@ func (e *evaluation) run(ctx context.Context, observed ledger.Observed) (err err
 	e.progress.AdvanceScans(e.nextScans)
 	for _, name := range e.omittedLabels {
 		e.progress.RescanForLabels(name)
+	}
+	for _, source := range e.lostRows {
+		e.progress.Rescan(source.Table.Name, ledger.Effect{Revokes: source.Bound.Restricts(), Adds: source.Table.AffectsAccess()})
 	}
 	e.changed, err = e.changedRows(ctx)
 	if err != nil {
@@ -157,7 +162,11 @@ func (e *evaluation) evaluateFirst(ctx context.Context, source *schedule.Source,
 		e.round.NoteMore()
 	}
 	for _, row := range rows[:evaluated] {
-		e.results[row] = results[row.Key]
+		result, isListed := results[row.Key]
+		e.results[row] = result
+		if isListed && result == nil && e.isMarked(row) {
+			e.lostRows = append(e.lostRows, source)
+		}
 	}
 	return evaluated, nil
 }
