@@ -13,7 +13,7 @@ export GO FUZZTIME
 export GOFLAGS := -gcflags=all=-dwarf=false -ldflags=-w $(shell $(GO) env GOFLAGS)
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example test-adoption packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions bench-sync test-mapping-broken test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio test-runbooks chart release test-release test-packages nightly clean
+.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example test-adoption packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions bench-sync test-routine test-mapping-broken test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio test-runbooks chart release test-release test-packages nightly clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -205,6 +205,9 @@ bench-sync: build bin/remit-cef604d2 $(RELAY:%=bin/remit-%) ## measure the laten
 
 test-mapping-broken: build ## plant a bug in each step of the mapping's relay, and require the random test to find it (needs the same)
 	REMIT_TEST_PLANTED=1 $(DATABASES) -vet=off -timeout 40m -parallel 3 -run TestMappingPlantedBugs .
+
+test-routine: build ## do routine database work under traffic, and require that bystanders are served (also needs pg_repack; ROWS=600000 OPERATIONS="vacuum-full reindex")
+	REMIT_TEST_ROUTINE_ROWS=$(or $(ROWS),60000) REMIT_TEST_OPERATIONS="$(OPERATIONS)" $(DATABASES) -vet=off -timeout 60m -run TestRoutine .
 
 test-helm: ## test the chart with Helm 3 and 4 against a real Kubernetes control plane (needs those on PATH, or micromamba)
 	scripts/tests/kubernetes/with-programs $(GO) test -count=1 -parallel 6 -timeout 30m ./scripts/tests/kubernetes

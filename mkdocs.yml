@@ -87,6 +87,7 @@ nav:
       - operations/restore-tenant.md
       - operations/disaster-recovery.md
       - operations/upgrade.md
+      - operations/database-maintenance.md
       - operations/monitoring.md
       - operations/audit-logs.md
       - operations/troubleshooting.md

@@ -42,7 +42,7 @@ jobs:
       - run: >-
           apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends
           python3-venv zsh chromium-headless-shell iproute2 e2fsprogs prometheus postgresql libsqlite3-dev rpm logrotate systemd
-          default-jdk-headless maven mariadb-server-core pgbouncer nginx caddy haproxy firefox-esr bzip2
+          default-jdk-headless maven mariadb-server-core pgbouncer postgresql-15-repack nginx caddy haproxy firefox-esr bzip2
       - uses: mamba-org/setup-micromamba@v2 # for MySQL, Traefik, Helm and Kubernetes
         with:
           init-shell: none
