@@ -70,6 +70,11 @@ func (r *rule) isPersonal() bool {
 	return r.has(principalSlot) && !slices.ContainsFunc(r.templates[principalSlot], mayBeGroup)
 }
 
+// NamesUser reports whether any of its markers can name a user.
+func (s *Source) NamesUser() bool {
+	return slices.ContainsFunc(s.Watches, func(w *Watch) bool { return w.user != nil })
+}
+
 // onlyUser returns the one user that all rules name, or nil.
 func (s *Source) onlyUser() (user *template) {
 	for _, r := range s.accessRules() {

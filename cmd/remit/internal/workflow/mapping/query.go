@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -46,21 +48,67 @@ func query(ctx context.Context, tx pgx.Tx, read func(pgx.Rows) error, sql string
 	return err
 }
 
-// Keys returns the keys of the next rows after one, or of the first rows.
-func (s *Source) Keys(ctx context.Context, tx pgx.Tx, after string, limit int) (keys []string, err error) {
-	w, where := s.Watches[0], ""
-	columns := strings.Join(w.keyColumns("t"), ", ")
+// page returns a query for some expressions of the next rows after a key, or of the first rows.
+func (s *Source) page(expressions, after string, limit int) string {
+	w := s.Watches[0]
+	var where string
 	if values := s.parseKey(after); values != nil {
 		for i, c := range w.key {
 			values[i] = Literal(values[i]) + "::" + c.Type
 		}
-		where = " WHERE (" + columns + ") > (" + strings.Join(values, ", ") + ")"
+		where = " WHERE (" + s.keyList() + ") > (" + strings.Join(values, ", ") + ")"
 	}
+	return fmt.Sprintf("SELECT %s FROM %s t%s ORDER BY %s LIMIT %d", expressions, w.Relation.SQL(), where, s.keyList(), limit)
+}
+
+func (s *Source) keyList() string { return strings.Join(s.Watches[0].keyColumns("t"), ", ") }
+
+func (s *Source) columnList() string {
+	var names []string
+	for _, name := range s.Watches[0].Columns {
+		names = append(names, pgx.Identifier{name}.Sanitize())
+	}
+	return strings.Join(names, ", ")
+}
+
+// Keys returns the keys of the next rows after one, or of the first rows.
+func (s *Source) Keys(ctx context.Context, tx pgx.Tx, after string, limit int) (keys []string, err error) {
 	err = query(ctx, tx, func(rows pgx.Rows) (err error) {
 		keys, err = pgx.CollectRows(rows, pgx.RowTo[string])
 		return err
-	}, fmt.Sprintf("SELECT %s FROM %s t%s ORDER BY %s LIMIT %d", w.KeySQL("t"), w.Relation.SQL(), where, columns, limit))
+	}, s.page(s.Watches[0].KeySQL("t"), after, limit))
 	return keys, err
+}
+
+// Skim is a quicker Keys and Evaluate in one query. The row that visit gets is valid only during the call. It is nil if only Evaluate can
+// tell: for the last key, which further rows may have too, and from where a value has made the query fail.
+func (s *Source) Skim(ctx context.Context, tx pgx.Tx, after string, limit int, visit func(key string, row *Row)) error {
+	var key string
+	row := &Row{Records: map[planner.Record]Value{}, Probes: map[Probe]bool{}}
+	from := " FROM (" + s.page(s.columnList(), after, limit) + ") t" + s.joins + " ORDER BY " + s.keyList()
+	err := s.readResults(ctx, tx, from, nil, func(r *result) {
+		isFirst := string(r.values[0]) != key
+		if isFirst {
+			if key != "" {
+				visit(key, row)
+				after = key
+				limit--
+			}
+			key = string(r.values[0])
+			row.reset()
+		}
+		r.merge(row, isFirst)
+	})
+	var unread []string
+	if isDataError(err) {
+		unread, err = s.Keys(ctx, tx, after, max(limit, 1))
+	} else if key != "" {
+		unread = []string{key}
+	}
+	for _, key := range unread {
+		visit(key, nil)
+	}
+	return err
 }
 
 // parseKey returns nil if no row can have the key, as after a change of its type.
@@ -96,13 +144,9 @@ func (s *Source) from(keys []string) (sql string, args []any) {
 		arrays, names = append(arrays, fmt.Sprintf("$%d::%s[]", i+1, w.key[i].Type)), append(names, fmt.Sprint("c", i))
 		on, args = append(on, name+" = k."+names[i]), append(args, columns[i])
 	}
-	var selected []string
-	for _, name := range w.Columns {
-		selected = append(selected, pgx.Identifier{name}.Sanitize())
-	}
 	// OFFSET keeps the planner from reading the whole table for each page of a scan.
 	return fmt.Sprintf(" FROM unnest(%s) k (%s) CROSS JOIN LATERAL (SELECT %s FROM %s t WHERE %s OFFSET 0) t", strings.Join(arrays, ", "),
-		strings.Join(names, ", "), strings.Join(selected, ", "), w.Relation.SQL(), strings.Join(on, " AND ")), args
+		strings.Join(names, ", "), s.columnList(), w.Relation.SQL(), strings.Join(on, " AND ")), args
 }
 
 // Evaluate returns those of the first n rows that exist, by key. It stops early at many bad or large rows, but always makes progress.
@@ -167,11 +211,17 @@ func isDataError(err error) bool {
 }
 
 func (s *Source) read(ctx context.Context, tx pgx.Tx, keys []string) (map[string]*Row, error) {
-	outputs, all := make([]string, len(s.outputs)), map[string]*Row{}
+	all := map[string]*Row{}
+	from, args := s.from(keys)
+	err := s.readResults(ctx, tx, from+s.joins, args, func(r *result) { r.addTo(all) })
+	return all, err
+}
+
+func (s *Source) readResults(ctx context.Context, tx pgx.Tx, from string, args []any, visit func(*result)) error {
+	outputs := make([]string, len(s.outputs))
 	for i, e := range s.outputs {
 		outputs[i] = e.sql
 	}
-	from, args := s.from(keys)
 	var invalid error
 	err := query(ctx, tx, func(rows pgx.Rows) error {
 		if rows.Err() != nil || len(rows.FieldDescriptions()) == 0 { // the statement has failed
@@ -184,15 +234,12 @@ func (s *Source) read(ctx context.Context, tx pgx.Tx, keys []string) (map[string
 			if r.values = rows.RawValues(); n == maxResults {
 				invalid = errTooMany
 			}
-			r.addTo(all)
+			visit(&r)
 		}
 		rows.Close()
 		return rows.Err()
-	}, fmt.Sprint("SELECT ", strings.Join(outputs, ", "), from, s.joins, " LIMIT ", maxResults+1), args...)
-	if err == nil {
-		err = invalid
-	}
-	return all, err
+	}, fmt.Sprint("SELECT ", strings.Join(outputs, ", "), from, " LIMIT ", maxResults+1), args...)
+	return cmp.Or(err, invalid)
 }
 
 // typeAt returns the name of an output's type. Those that the application has defined, such as enums, count as text.

@@ -44,6 +44,13 @@ func (r *Row) Add(record planner.Record, v Value) {
 	r.Records[record] = r.Records[record].Merge(record.Kind, v)
 }
 
+// reset keeps the memory of the maps.
+func (r *Row) reset() {
+	clear(r.Records)
+	clear(r.Probes)
+	*r = Row{Records: r.Records, Probes: r.Probes}
+}
+
 // hold notes that a restriction of a user may be missing, or of anybody if that is empty.
 func (r *Row) hold(who string) {
 	if r.Holds && r.Stops != who {
@@ -87,22 +94,25 @@ func (r *result) value(name string) []byte { return r.values[r.placeholders[name
 
 func (r *result) addTo(byKey map[string]*Row) {
 	row := byKey[string(r.values[0])]
-	if row == nil {
-		row = &Row{LacksLabels: r.lacksLabels}
+	isFirst := row == nil
+	if isFirst {
+		row = &Row{Probes: map[Probe]bool{}}
 		byKey[string(r.values[0])] = row
 	}
+	r.merge(row, isFirst)
+}
+
+func (r *result) merge(row *Row, isFirst bool) {
+	row.LacksLabels = r.lacksLabels
 	var tenant string
 	var tenantErr error
 	if r.tenant != nil {
 		tenant, tenantErr = r.tenant.render(r.value)
 	}
-	if row.Probes == nil && len(tenant) <= MaxTenantBytes {
+	if isFirst && len(tenant) <= MaxTenantBytes {
 		row.Tenant = tenant
 	} else if row.Tenant != tenant {
 		row.Tenant = ""
-	}
-	if row.Probes == nil {
-		row.Probes = map[Probe]bool{}
 	}
 	for _, w := range r.Watches[1:] {
 		if r.hasSearched(w) {

@@ -68,6 +68,7 @@ func (e *evaluation) run(ctx context.Context, observed ledger.Observed) (err err
 		return err
 	}
 	e.progress.AdvanceScans(e.nextScans)
+	e.noteEvaluated()
 	for _, name := range e.omittedLabels {
 		e.progress.RescanForLabels(name)
 	}

@@ -67,6 +67,8 @@ func (p *picker) pick(ctx context.Context, round *schedule.Round, seen view, out
 
 func isAddition(d *ledger.Dirty) bool { return d.Pending.Adds }
 
+func isBulk(d *ledger.Dirty) bool { return d.Cause.Lane == ledger.BulkLane }
+
 func union(lists ...[]*ledger.Dirty) []*ledger.Dirty {
 	seen := map[uuid.UUID]bool{}
 	return slices.DeleteFunc(slices.Concat(lists...), func(d *ledger.Dirty) bool {
@@ -82,7 +84,7 @@ func (p *picker) takeRevocations(ctx context.Context, round *schedule.Round) ([]
 	if err != nil || !p.format.TracksUsers() {
 		return revocations, err
 	}
-	inBulk := ledger.HoldersOf(revocations, func(d *ledger.Dirty) bool { return d.Cause.Lane == ledger.BulkLane })
+	inBulk := ledger.HoldersOf(revocations, isBulk)
 	others, err := p.db.ReadDirtyOf(ctx, inBulk)
 	return union(revocations, others), err
 }

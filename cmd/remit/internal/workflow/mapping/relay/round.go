@@ -2,6 +2,7 @@ package relay
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
@@ -71,6 +72,9 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	}
 	t.auditor.finishIfDone()
 	outcome := e.finish()
+	if len(e.nextScans)+len(e.markers) > 0 && !slices.ContainsFunc(outcome.Dirty, isBulk) {
+		round.NoteFruitless()
+	}
 	isIdle, err := t.commit(ctx, outcome, seen)
 	if err != nil || isIdle {
 		return err

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
@@ -55,12 +54,17 @@ func (e *evaluation) takeMarkers(ctx context.Context) error {
 	e.backlog.TakeShare(share, markers)
 	e.markers = append(e.markers, markers...)
 	e.round.NoteMore()
-	if !e.format.TracksUsers() {
+	if !e.format.TracksUsers() || !slices.ContainsFunc(markers, e.mayRevokeFromUser) {
 		return nil
 	}
 	markers, err = e.snapshot.LaterMarkersOfSameUsers(ctx, markers)
 	e.markers = append(e.markers, markers...)
 	return err
+}
+
+func (e *evaluation) mayRevokeFromUser(m *schedule.Marker) bool {
+	source := e.sources[m.Source]
+	return m.MayRevoke && source != nil && source.Bound != nil && source.Bound.NamesUser()
 }
 
 func (e *evaluation) followMarkers(ctx context.Context) error {
@@ -93,59 +97,4 @@ func (e *evaluation) followMarkers(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// continueScans shares the round's budget among the scans, in their order.
-func (e *evaluation) continueScans(ctx context.Context) (err error) {
-	budget := e.round.Budget
-	for _, name := range e.progress.ScanOrder(e.round, e.sources) {
-		budget, err = e.continueScan(ctx, name, min(budget, e.sources.Page(name)))
-		if err != nil || budget == 0 {
-			return err
-		}
-	}
-	return nil
-}
-
-// continueScan selects the next rows of a source, and returns what is left of the budget.
-func (e *evaluation) continueScan(ctx context.Context, name string, budget int) (int, error) {
-	scan := e.progress.Scans[name]
-	cause := scan.Cause(name)
-	reader := e.sources[name] // nil if the mapping no longer has it
-	if reader != nil {
-		reader = reader.ReaderFor(scan, e.round.Began)
-	}
-	if !scan.IsSweep {
-		e.round.NoteMore()
-	}
-	if scan.Lane == ledger.LoadLane {
-		e.round.NoteLoad()
-	}
-	for scan != nil && scan.Lane == cause.Lane && budget > 0 { // the repetition of a load's scan has another cause
-		began := time.Now()
-		keys, err := e.nextKeys(ctx, name, reader, scan, budget)
-		if err != nil {
-			return budget, e.suspendOrFail(reader, err, time.Since(began))
-		}
-		for _, key := range keys {
-			e.selectRow(name, key, cause)
-		}
-		if e.progress.Load != nil && !scan.InLedger {
-			e.progress.Load.Rows += int64(len(keys))
-		}
-		scan = scan.After(name, keys, budget)
-		budget -= len(keys)
-	}
-	e.nextScans[name] = scan
-	return budget, nil
-}
-
-func (e *evaluation) nextKeys(ctx context.Context, name string, source *schedule.Source, scan *schedule.Scan, limit int) ([]string, error) {
-	if scan.InLedger {
-		return e.snapshot.LedgerKeys(ctx, name, scan.AfterRow, limit)
-	}
-	if source == nil {
-		return nil, nil
-	}
-	return e.snapshot.TableKeys(ctx, source.Bound, scan.AfterKey, limit)
 }

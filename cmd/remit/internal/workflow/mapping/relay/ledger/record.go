@@ -116,6 +116,13 @@ func ProbeID(source, lookup, key string) uuid.UUID { return Hash(source, lookup,
 
 // Hash returns an ID for texts that can be too long for an index. Users choose them, so it must resist collisions.
 func Hash(texts ...string) uuid.UUID {
-	sum := sha256.Sum256([]byte(strings.Join(texts, "\x00")))
+	joined := make([]byte, 0, 256) // on the stack
+	for i, text := range texts {
+		if i > 0 {
+			joined = append(joined, 0)
+		}
+		joined = append(joined, text...)
+	}
+	sum := sha256.Sum256(joined)
 	return uuid.UUID(sum[:16])
 }

@@ -60,17 +60,22 @@ func (r *Row) SetResult(m *mapping.Mapping, result *mapping.Row, hasTenant bool)
 	if result.Err != nil {
 		r.failClosed(result)
 	}
+	eachEntry(m, r.Source, result, hasTenant, func(id uuid.UUID, e Entry) { r.After[id] = e })
+}
+
+// eachEntry visits the records and the probes of a result.
+func eachEntry(m *mapping.Mapping, source string, result *mapping.Row, hasTenant bool, visit func(uuid.UUID, Entry)) {
 	for record, value := range result.Records {
 		e := Entry{Record: Record{record}, Value: value}
 		e.Tenant, e.Parent = TenantsOf(m, e.Record)
-		r.After[e.Record.ID()] = e
+		visit(e.Record.ID(), e)
 	}
 	probe := Entry{Tenant: AnyTenant} // a change of the looked-up row can move this one anywhere
 	if hasTenant {
 		probe.Tenant = result.Tenant
 	}
 	for p := range result.Probes {
-		r.After[ProbeID(r.Source, p.Lookup, p.Key)] = probe
+		visit(ProbeID(source, p.Lookup, p.Key), probe)
 	}
 }
 

@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"maps"
+
 	"github.com/google/uuid"
 
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
@@ -36,6 +38,10 @@ func NewTallies(changed []*Row, observed Observed) Tallies {
 	for id, e := range observed {
 		all.of(id, e.Record)
 	}
+	maps.DeleteFunc(all, func(id uuid.UUID, t *Tally) bool { // a row's other records cannot become dirty
+		_, isObserved := observed[id]
+		return t.changedBy == nil && !isObserved
+	})
 	return all
 }
 

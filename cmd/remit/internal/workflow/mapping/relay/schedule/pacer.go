@@ -42,7 +42,7 @@ type Round struct {
 	Budget int
 	Began  time.Time
 
-	hasMore, hasLoad bool
+	hasMore, hasLoad, isFruitless bool
 }
 
 // NoteMore reports that the round leaves work for the next one.
@@ -56,6 +56,9 @@ func (r *Round) NoteLoad() { r.hasLoad = true }
 
 // HasLoad reports whether a step has called NoteLoad.
 func (r *Round) HasLoad() bool { return r.hasLoad }
+
+// NoteFruitless reports that the round has read rows in bulk, but none has changed any record, as in a reordered tree.
+func (r *Round) NoteFruitless() { r.isFruitless = true }
 
 // Demand is the work that the pacer does not know of by itself.
 type Demand struct {
@@ -157,6 +160,8 @@ func (p *Pacer) Finish(r *Round, now time.Time, isRepairing bool) {
 	target, limit := RoundTime, usualBudget
 	if r.hasLoad {
 		target, limit = loadRoundTime, MaxBudget
+	} else if r.isFruitless && r.hasMore {
+		limit = RoundMarkers
 	}
 	usedBudget := r.hasMore || r.Kind == Repair && isRepairing
 	if usedBudget {

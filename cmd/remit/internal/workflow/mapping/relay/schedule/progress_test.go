@@ -118,7 +118,7 @@ func TestScanAfter(t *testing.T) {
 		{"within the ledger", Scan{InLedger: true}, full, &Scan{InLedger: true, AfterRow: ledger.RowID("members", "b")}},
 		{"end of the ledger", Scan{InLedger: true}, full[:1], nil},
 	} {
-		if got := c.scan.After("members", c.keys, len(full)); !reflect.DeepEqual(got, c.want) {
+		if got := c.scan.After("members", c.keys, len(c.keys) < len(full)); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: got %+v", c.name, got)
 		}
 	}
@@ -138,7 +138,7 @@ func TestRescanForLabelsProlongsNoHold(t *testing.T) {
 	if !p.HasUntrackedRevocations() {
 		t.Fatal("the hold has ended before its scan")
 	}
-	if next := p.Scans["members"].After("members", nil, 1); !reflect.DeepEqual(next, &Scan{Lane: ledger.BulkLane}) {
+	if next := p.Scans["members"].After("members", nil, true); !reflect.DeepEqual(next, &Scan{Lane: ledger.BulkLane}) {
 		t.Errorf("got %+v", next)
 	}
 }

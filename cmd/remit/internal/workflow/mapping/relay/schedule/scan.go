@@ -27,6 +27,8 @@ type Scan struct {
 	IsFirst bool `json:"first,omitempty"`
 	// Repeats means that another scan follows, which holds nothing.
 	Repeats bool `json:"repeats,omitempty"`
+	// Digests let it skip unchanged rows. They are only in memory, so each term reads them again.
+	Digests *ledger.Digests `json:"-"`
 }
 
 // MayOmitLabels reports whether there is a scan that must not wait for labels. A load does wait, or its audit would delete them.
@@ -44,8 +46,7 @@ func (s Scan) Cause(source string) ledger.Cause {
 }
 
 // After returns the scan that follows a page of keys, or nil if it is complete.
-func (s Scan) After(source string, keys []string, limit int) *Scan {
-	isLastPage := len(keys) < limit
+func (s Scan) After(source string, keys []string, isLastPage bool) *Scan {
 	isComplete := isLastPage && (s.InLedger || s.IsFirst)
 	switch {
 	case isComplete && s.Repeats:

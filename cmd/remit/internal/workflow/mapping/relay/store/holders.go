@@ -28,17 +28,7 @@ func tenantsOf(all []ledger.Holder) column {
 
 // LaterMarkersOfSameUsers completes a share of large transactions with their other markers for the users who may lose access in it.
 func (s *Snapshot) LaterMarkersOfSameUsers(ctx context.Context, share []*schedule.Marker) (all []*schedule.Marker, err error) {
-	if !slices.ContainsFunc(share, func(m *schedule.Marker) bool { return m.MayRevoke }) {
-		return nil, nil
-	}
-	type span struct{ xid, first, last int64 }
-	var spans []span
-	for i, m := range share {
-		if i == 0 || share[i-1].XID != m.XID {
-			spans = append(spans, span{xid: m.XID, first: m.ID})
-		}
-		spans[len(spans)-1].last = m.ID
-	}
+	spans := spansOf(share, func(previous, next int64) bool { return next > previous })
 	err = s.query(ctx, collectMarkers(&all), `
 		SELECT `+markerColumns+`
 		FROM unnest($1::bigint[], $2::bigint[], $3::bigint[]) span (xid, first, last), LATERAL (
@@ -50,11 +40,7 @@ func (s *Snapshot) LaterMarkersOfSameUsers(ctx context.Context, share []*schedul
 			WHERE mapping_marker_key(revokes, adds, principal, tenant) = ANY (ARRAY['a' || rest, 'b' || rest, 'r' || rest])
 				AND xid - 0 = span.xid AND id + 0 > last
 			LIMIT $4) m
-		LIMIT $5`,
-		numbers(spans, func(s span) int64 { return s.xid }),
-		numbers(spans, func(s span) int64 { return s.first }),
-		numbers(spans, func(s span) int64 { return s.last }),
-		maxPerHolder, maxPerHolder*schedule.MinBudget)
+		LIMIT $5`, append(spans, maxPerHolder, maxPerHolder*schedule.MinBudget)...)
 	for _, m := range all {
 		m.Cause.Lane = ledger.BulkLane
 	}

@@ -2,9 +2,14 @@ package store
 
 import (
 	"context"
+	"encoding/binary"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 
 	"github.com/google/uuid"
 
@@ -112,6 +117,25 @@ func (s *Snapshot) LedgerKeys(ctx context.Context, source string, after uuid.UUI
 		ORDER BY origin
 		LIMIT $3`, source, after, limit)
 	return keys, err
+}
+
+// ReadDigests adds the next rows of a source, with about as many entries as the limit, and returns the number of entries.
+func (s *Snapshot) ReadDigests(ctx context.Context, source string, digests *ledger.Digests, limit int) (entries int, err error) {
+	read := func(rows pgx.Rows) error {
+		defer rows.Close()
+		for ; rows.Next(); entries++ {
+			v := rows.RawValues() // which is much quicker than Scan
+			value := mapping.Value{Until: planner.Expiry(binary.BigEndian.Uint64(v[2])), Content: string(v[3])}
+			digests.Add(uuid.UUID(v[0]), uuid.UUID(v[1]), ledger.Entry{Value: value, Tenant: string(v[4]), Parent: string(v[5])})
+		}
+		return rows.Err()
+	}
+	err = s.query(ctx, read, `
+		SELECT origin, id, until, content, tenant, parent FROM mapping_ledger
+		WHERE source = $1 AND origin > $2
+		ORDER BY origin
+		FETCH FIRST ($3) ROWS WITH TIES`, source, digests.LastRow(), limit)
+	return entries, err
 }
 
 // LedgerSources returns the sources that have rows in the ledger, or nil.

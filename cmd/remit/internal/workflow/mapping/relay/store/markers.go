@@ -55,6 +55,21 @@ func (s *Snapshot) MarkersOf(ctx context.Context, share schedule.Share) (all []*
 	return all, err
 }
 
+// spansOf joins neighbouring markers of a transaction, if their IDs meet a condition. It returns the XID, first ID and last ID of each span.
+func spansOf(markers []*schedule.Marker, continues func(previous, next int64) bool) (columns []any) {
+	var xids, firsts, lasts []int64
+	for i, m := range markers {
+		if i > 0 && markers[i-1].XID == m.XID && continues(markers[i-1].ID, m.ID) {
+			lasts[len(lasts)-1] = m.ID
+			continue
+		}
+		xids = append(xids, m.XID)
+		firsts = append(firsts, m.ID)
+		lasts = append(lasts, m.ID)
+	}
+	return []any{bigints(xids), bigints(firsts), bigints(lasts)}
+}
+
 // settleMarkers gives each marker its fate.
 func (s *statement) settleMarkers(markers []*schedule.Marker) {
 	byFate := map[schedule.Fate][]*schedule.Marker{}
@@ -67,9 +82,10 @@ func (s *statement) settleMarkers(markers []*schedule.Marker) {
 	if all := slices.Concat(byFate[schedule.Deleted], byFate[schedule.Expanded]); len(all) > 0 {
 		s.add(`DELETE FROM mapping_markers
 			WHERE ctid = ANY (ARRAY(
-				SELECT (SELECT ctid FROM mapping_markers m WHERE m.xid = n.xid AND m.id = n.id)
-				FROM unnest(?, ?) n (xid, id)
-			)) AND`+guarded, numbers(all, xid), numbers(all, id))
+				SELECT m.ctid
+				FROM unnest(?, ?, ?) span (xid, first, last),
+					LATERAL (SELECT ctid FROM mapping_markers WHERE xid = span.xid AND id BETWEEN first AND last OFFSET 0) m
+			)) AND`+guarded, spansOf(all, func(previous, next int64) bool { return next == previous+1 })...)
 	}
 	if all := byFate[schedule.Moved]; len(all) > 0 {
 		s.add(`UPDATE mapping_markers m

@@ -104,3 +104,11 @@ func (s *Snapshot) Evaluate(ctx context.Context, source *mapping.Source, keys []
 	rows, n, err = source.Evaluate(ctx, s.tx, keys)
 	return rows, n, s.explainSource(err)
 }
+
+// Skim is mapping.Source.Skim. It can fail with a SourceError.
+func (s *Snapshot) Skim(ctx context.Context, source *mapping.Source, after string, limit int, visit func(string, *mapping.Row)) error {
+	if err := s.use(ctx, sourceSettings); err != nil {
+		return err
+	}
+	return s.explainSource(source.Skim(ctx, s.tx, after, limit, visit))
+}
