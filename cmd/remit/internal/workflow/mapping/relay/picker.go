@@ -153,8 +153,15 @@ func (p *picker) exemptUsers(
 	}
 	records = union(records, own, older)
 	free, err := p.db.Unheld(ctx, ledger.HoldersOf(records, isHeld), records, seen.visibility)
-	holds.Exempt(free)
-	if len(free) > 0 {
+	if err != nil || len(free) == 0 {
+		return records, err
+	}
+	var needed []uuid.UUID
+	for _, d := range records {
+		needed = append(needed, d.Record.Needs(d.Value)...)
+	}
+	isDirty, err := p.db.WhichAreDirty(ctx, needed)
+	if exempted := holds.Exempt(records, free, isDirty); exempted > 0 {
 		round.NoteMore()
 	}
 	return records, err

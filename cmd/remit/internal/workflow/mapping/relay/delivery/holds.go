@@ -59,7 +59,7 @@ type Holds struct {
 
 	all     bool
 	tenants planner.Set // empty if all are held
-	exempt  map[ledger.Holder]bool
+	exempt  map[uuid.UUID]bool
 }
 
 // With also holds some more tenants.
@@ -72,12 +72,22 @@ func (h Holds) With(more []string) Holds {
 	return h
 }
 
-// Exempt takes some users out of the hold of their tenant.
-func (h *Holds) Exempt(holders []ledger.Holder) {
-	h.exempt = make(map[ledger.Holder]bool, len(holders))
-	for _, holder := range holders {
-		h.exempt[holder] = true
+// Exempt takes the records of some users out of the hold of their tenant, and returns how many. It leaves those that need a dirty role or
+// group, because that is held, and remit would reject them without it.
+func (h *Holds) Exempt(records []*ledger.Dirty, free []ledger.Holder, isDirty map[uuid.UUID]bool) int {
+	isFree := make(map[ledger.Holder]bool, len(free))
+	for _, holder := range free {
+		isFree[holder] = true
 	}
+	h.exempt = map[uuid.UUID]bool{}
+	for _, d := range records {
+		holder, _ := d.Holder()
+		lacksDefinition := slices.ContainsFunc(d.Record.Needs(d.Value), func(id uuid.UUID) bool { return isDirty[id] })
+		if isFree[holder] && !lacksDefinition {
+			h.exempt[d.ID] = true
+		}
+	}
+	return len(h.exempt)
 }
 
 // Keeps reports whether the addition of a record must wait.
@@ -88,7 +98,7 @@ func (h Holds) Keeps(d *ledger.Dirty) bool {
 		return true
 	case isPersonal && slices.ContainsFunc(h.Stuck, holder.Overlaps):
 		return true
-	case isPersonal && h.exempt[holder]:
+	case isPersonal && h.exempt[d.ID]:
 		return false
 	default:
 		return h.Covers(d.Tenant)

@@ -64,6 +64,9 @@ func (d *Database) ReadDirty(ctx context.Context, q *delivery.Queue, limits deli
 
 // WhichAreDirty returns those of some records that are dirty.
 func (d *Database) WhichAreDirty(ctx context.Context, records []uuid.UUID) (map[uuid.UUID]bool, error) {
+	if len(records) == 0 {
+		return nil, nil
+	}
 	var id uuid.UUID
 	all := map[uuid.UUID]bool{}
 	err := d.query(ctx, each(func() { all[id] = true }, &id), `SELECT id FROM mapping_dirty WHERE id = ANY ($1::uuid[])`, uuids(records))

@@ -32,12 +32,12 @@ func (s *Snapshot) LaterMarkersOfSameUsers(ctx context.Context, share []*schedul
 	err = s.query(ctx, collectMarkers(&all), `
 		SELECT `+markerColumns+`
 		FROM unnest($1::bigint[], $2::bigint[], $3::bigint[]) span (xid, first, last), LATERAL (
-			SELECT DISTINCT mapping_key('', principal, tenant)
+			SELECT DISTINCT substr(user_key, 2)
 			FROM (SELECT * FROM mapping_markers WHERE xid = span.xid AND id BETWEEN first AND last OFFSET 0) taken
-			WHERE revokes AND principal <> ''
+			WHERE revokes AND target IS NULL
 		) holder (rest), LATERAL (
 			SELECT * FROM mapping_markers
-			WHERE mapping_marker_key(revokes, adds, principal, tenant) = ANY (ARRAY['a' || rest, 'b' || rest, 'r' || rest])
+			WHERE user_key = ANY (ARRAY['a' || rest, 'b' || rest, 'r' || rest])
 				AND xid - 0 = span.xid AND id + 0 > last
 			LIMIT $4) m
 		LIMIT $5`, append(spans, maxPerHolder, maxPerHolder*schedule.MinBudget)...)

@@ -94,9 +94,9 @@ func (s *statement) settleMarkers(markers []*schedule.Marker) {
 			WHERE m.xid = n.xid AND m.id = n.id AND`+guarded, numbers(all, xid), numbers(all, id), numbers(all, queue))
 	}
 	if all := byFate[schedule.Expanded]; len(all) > 0 {
-		s.add(`INSERT INTO mapping_markers (xid, created_at, revokes, source, key, tenant, author, reason`+s.format.ifTracking(`, adds, principal, target`)+`)
+		s.add(`INSERT INTO mapping_markers (xid, created_at, revokes, source, key, tenant, author, reason`+s.format.ifTracking(`, user_key, target`)+`)
 			SELECT n.queue, m.created_at, m.revokes, l.source, l.key, coalesce(nullif(m.tenant, ''), l.tenant), m.author, m.reason
-				`+s.format.ifTracking(`, m.adds, m.principal, CASE WHEN m.target IS NOT NULL THEN l.origin END`)+`
+				`+s.format.ifTracking(`, m.user_key || CASE m.tenant WHEN '' THEN l.tenant ELSE '' END, CASE WHEN m.target IS NOT NULL THEN l.origin END`)+`
 			FROM unnest(?, ?, ?, ?) n (xid, id, queue, probe),
 				mapping_markers m,
 				LATERAL (SELECT * FROM mapping_ledger WHERE id = n.probe OFFSET 0) l
@@ -110,8 +110,8 @@ func (s *statement) insertResendMarkers(definitions []uuid.UUID) {
 	if len(definitions) == 0 {
 		return
 	}
-	s.add(`INSERT INTO mapping_markers (xid, revokes, resend, source, key, tenant)
-		SELECT ?, false, true, source, key, tenant
+	s.add(`INSERT INTO mapping_markers (xid, revokes, resend, source, key, tenant`+s.format.ifTracking(`, user_key`)+`)
+		SELECT ?, false, true, source, key, tenant`+s.format.ifTracking(`, mapping_marker_key(false, true, '', tenant)`)+`
 		FROM unnest(?::uuid[]) n (id), LATERAL (SELECT * FROM mapping_ledger WHERE needs @> ARRAY[n.id] OFFSET 0) l
 		WHERE`+guarded, schedule.ResendQueue, uuids(definitions))
 }
