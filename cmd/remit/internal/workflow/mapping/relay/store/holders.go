@@ -85,7 +85,9 @@ func (d *Database) Unheld(ctx context.Context, holders []ledger.Holder, sending 
 	}
 	var position int
 	read := each(func() { free = append(free, holders[position-1]) }, &position)
-	err = d.query(ctx, read, `SELECT mapping_unheld($1, $2, $3, $4, $5)`,
+	err = d.query(ctx, read, `
+		WITH locked AS (SELECT FROM mapping_state, mapping_markers, mapping_dirty, mapping_ledger) -- before the snapshot: see mapping_own_files
+		SELECT mapping_unheld($1, $2, $3, $4, $5)`,
 		usersOf(holders), tenantsOf(holders), idsOf(sending), v.NextXID, bigints(v.Running))
 	return free, err
 }
