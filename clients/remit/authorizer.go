@@ -31,7 +31,7 @@ type authorizerState struct {
 	token     string
 	scopes    []coveredScope
 	rows      string // with a fixture, instead of the two above
-	horizon   string
+	horizon   map[string]any
 	waited    time.Duration
 	staleness time.Duration
 	isPending bool

@@ -13,7 +13,8 @@ import (
 // A freshnessAnswer is a validated row of the SQL function freshness.
 type freshnessAnswer struct {
 	token                     string // empty only while revoking, as before the first load
-	scope, horizon            string
+	scope                     string
+	horizon                   map[string]any
 	pending, revoking, recent bool
 	staleSeconds              float64 // the highest possible age of a missing revocation
 }
@@ -50,23 +51,16 @@ func parseFreshness(result string) (freshnessAnswer, error) {
 	case token == "" && !awaitsFirstLoad:
 		return freshnessAnswer{}, invalidFreshness("token", result)
 	}
-	f := freshnessAnswer{token: token, scope: scope, horizon: horizon, pending: pending, revoking: revoking, recent: recent, staleSeconds: unbounded}
-	if revoking && token != "" {
-		f.staleSeconds = staleSecondsOf(horizon)
+	f := freshnessAnswer{token: token, scope: scope, pending: pending, revoking: revoking, recent: recent, staleSeconds: unbounded}
+	if err := json.Unmarshal([]byte(horizon), &f.horizon); err != nil {
+		f.horizon = nil // so the next query takes a later snapshot, which covers more
+	}
+	seconds, isNumber := f.horizon["stale_seconds"].(float64)
+	hasAge := isNumber && seconds >= 0
+	if hasAge && revoking && token != "" {
+		f.staleSeconds = seconds
 	}
 	return f, nil
-}
-
-func staleSecondsOf(horizon string) float64 {
-	var fields map[string]any
-	if err := json.Unmarshal([]byte(horizon), &fields); err != nil {
-		return unbounded
-	}
-	seconds, isNumber := fields["stale_seconds"].(float64)
-	if !isNumber || seconds < 0 {
-		return unbounded
-	}
-	return seconds
 }
 
 func invalidFreshness(part, result string) *Error {

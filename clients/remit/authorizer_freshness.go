@@ -3,8 +3,10 @@ package remit
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"log/slog"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -25,11 +27,10 @@ const (
 	FreshnessUnknown = "FRESHNESS_UNKNOWN"
 )
 
-// freshnessSQL returns NULL where the function would abort the application's transaction, or cannot tell. The options
-// travel in the horizon, where earlier releases of the function ignore them. Those need a snapshot in every horizon.
+// freshnessSQL returns NULL where the function would abort the application's transaction. The options travel in the
+// horizon, where earlier releases of the function ignore them. Those need a snapshot in every horizon.
 const freshnessSQL = `SELECT CASE WHEN current_setting('transaction_isolation') = 'read committed' THEN
-	(SELECT to_json(f)::text FROM "%s".freshness($1::text, $2::text, $3::text,
-		(jsonb_build_object('snapshot', pg_current_snapshot()) || $4::text::jsonb || $5::text::jsonb)::text) f WHERE scope IS NOT NULL) END`
+	row_to_json("%s".freshness($1, $2, $3, '{"snapshot":"' || pg_current_snapshot()::text || '",' || $4))::text END`
 
 const (
 	defaultWait = 2 * time.Second
@@ -197,13 +198,24 @@ func (c *Client) warnOfStaleness(ctx context.Context, scope string, age time.Dur
 
 func (a *Authorizer) query(ctx context.Context, path string, needed coverage) (freshnessAnswer, error) {
 	query := fmt.Sprintf(freshnessSQL, strings.ReplaceAll(cmp.Or(a.config.Schema, "remit_sync"), `"`, `""`))
-	options := fmt.Sprintf(`{"own":%t,"standby":%t,"staleness":%t}`, needed != allChanges, a.config.AllowStandby, a.config.MaxStaleness > 0)
-	result, err := a.db.readCommitted(ctx, query, path, cmp.Or(a.who.Principal, "*"), a.who.Actor, cmp.Or(a.horizon, "{}"), options)
+	principal := cmp.Or(a.who.Principal, "*")
+	result, err := a.db.readCommitted(ctx, a.config.AllowStandby, query, path, principal, a.who.Actor, a.horizonTail(needed))
 	if err != nil {
 		message := fmt.Sprintf("cannot ask the database whether the relay has caught up: %v (%s)", err, a.config.adviceFor(err))
 		return freshnessAnswer{}, &Error{Code: codes.Unavailable, Reason: FreshnessUnknown, Message: message, cause: err}
 	}
 	return parseFreshness(result)
+}
+
+// horizonTail completes the JSON object that the query begins. The last duplicate key wins, so the request's first snapshot stays.
+func (a *Authorizer) horizonTail(needed coverage) string {
+	members := map[string]any{}
+	maps.Copy(members, a.horizon)
+	members["own"] = needed != allChanges
+	members["standby"] = a.config.AllowStandby
+	members["staleness"] = a.config.MaxStaleness > 0
+	object, _ := json.Marshal(members) // it cannot fail for decoded JSON
+	return strings.TrimPrefix(string(object), "{")
 }
 
 func (c AuthorizerConfig) adviceFor(queryErr error) string {

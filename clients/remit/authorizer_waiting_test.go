@@ -93,11 +93,16 @@ func (s waitingScenario) run(t *testing.T, w *world, results map[string]json.Raw
 	began := time.Now()
 	for _, step := range s.Steps {
 		isOwn := step.Call != "token" && step.Call != "refresh"
-		options := fmt.Sprintf(`{"own":%t,"standby":%t,"staleness":%t}`, isOwn, s.AllowStandby, s.MaxStaleness > 0)
+		type options struct{ Own, Standby, Staleness bool }
+		want := options{isOwn, s.AllowStandby, s.MaxStaleness > 0}
 		queries := 0
 		a.db.queryRow = func(_ context.Context, _ string, args ...any) scanner {
 			queries++
-			if args[4] != options || queries > len(step.Results) && !step.Repeats {
+			var got options
+			if err := json.Unmarshal([]byte("{"+args[3].(string)), &got); err != nil {
+				t.Fatal(err)
+			}
+			if got != want || queries > len(step.Results) && !step.Repeats {
 				t.Fatalf("%+v: unexpected query %d with %v", step, queries, args)
 			}
 			return textRow(results[step.Results[min(queries, len(step.Results))-1]])
@@ -201,4 +206,18 @@ func TestAuthorizerRejectsAnInvalidBound(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The function can return a horizon as it was sent, with both snapshots.
+func TestAuthorizerKeepsOnlyItsFirstSnapshot(t *testing.T) {
+	const result = `{"token": "t", "pending": false, "revoking": false, "recent": false, "scope": "/", "horizon": %q}`
+	f, err := parseFreshness(fmt.Sprintf(result, `{"snapshot":"9:9:","snapshot":"7:7:","own":true,"additions":12345678901}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := Authorizer{authorizerState: authorizerState{horizon: f.horizon}}
+	const want = `"additions":12345678901,"own":false,"snapshot":"7:7:","staleness":false,"standby":false}`
+	if got := a.horizonTail(allChanges); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"reflect"
+	"strings"
 )
 
 // A Database is a pool, connection or transaction on the primary PostgreSQL server, or on a standby with
@@ -12,7 +13,7 @@ import (
 type Database struct {
 	queryRow func(ctx context.Context, query string, args ...any) scanner
 	// begin is nil unless it is a pool: a connection may be in the application's transaction.
-	begin func(context.Context) (tx Database, rollback func(), err error)
+	begin func(ctx context.Context, isReadOnly bool) (tx Database, rollback func(), err error)
 }
 
 type scanner interface{ Scan(dest ...any) error }
@@ -28,8 +29,8 @@ func SQL(db interface {
 		Stats() sql.DBStats
 		BeginTx(context.Context, *sql.TxOptions) (*sql.Tx, error)
 	}); ok {
-		d.begin = func(ctx context.Context) (Database, func(), error) {
-			tx, err := pool.BeginTx(ctx, nil)
+		d.begin = func(ctx context.Context, isReadOnly bool) (Database, func(), error) {
+			tx, err := pool.BeginTx(ctx, &sql.TxOptions{ReadOnly: isReadOnly})
 			return SQL(tx), func() { _ = tx.Rollback() }, err
 		}
 	}
@@ -43,7 +44,7 @@ func Pgx[R scanner](db interface {
 	d := Database{queryRow: func(ctx context.Context, query string, args ...any) scanner { return db.QueryRow(ctx, query, args...) }}
 	// Without importing pgx, no interface can name the result of Begin.
 	if pool := reflect.ValueOf(db); pool.MethodByName("AcquireAllIdle").IsValid() {
-		d.begin = func(ctx context.Context) (Database, func(), error) {
+		d.begin = func(ctx context.Context, _ bool) (Database, func(), error) {
 			results := pool.MethodByName("Begin").Call([]reflect.Value{reflect.ValueOf(ctx)})
 			if err, ok := results[1].Interface().(error); ok {
 				return Database{}, nil, err
@@ -68,15 +69,18 @@ func (d Database) text(ctx context.Context, query string, args ...any) (string, 
 	return result.String, err
 }
 
-// readCommitted runs a query again in a transaction of its own, if it returns NULL to ask for that.
-func (d Database) readCommitted(ctx context.Context, query string, args ...any) (string, error) {
-	if result, err := d.text(ctx, query, args...); result != "" || err != nil {
+// readCommitted runs the freshness query again in a transaction of its own, if it returns NULL or a NULL scope to ask for that.
+func (d Database) readCommitted(ctx context.Context, allowStandby bool, query string, args ...any) (string, error) {
+	result, err := d.text(ctx, query, args...)
+	hasAnswer := result != "" && !strings.Contains(result, `"scope":null`)
+	if hasAnswer || err != nil {
 		return result, err
 	}
 	if d.begin == nil {
 		return "", errors.New("this transaction is not READ COMMITTED, or has altered a table: pass the pool, and call Refresh before the transaction")
 	}
-	tx, rollback, err := d.begin(ctx)
+	// A standby rejects the BEGIN READ WRITE that lib/pq sends by default, but a proxy may route READ ONLY to a standby.
+	tx, rollback, err := d.begin(ctx, allowStandby)
 	if err != nil {
 		return "", err
 	}

@@ -213,6 +213,7 @@ func (s *mappingRig) testRestored() {
 	for range 2 { // the second time, the client knows of the restore
 		s.decides(sdk.RelayBehind, s.authorizer(client, 1, hasty), issue{1, 1, "a"})
 	}
+	s.decides(sdk.RelayBehind, s.authorizer(client, 1, bounded), issue{1, 1, "a"})
 	s.decides("true", s.authorizer(client, 1, sdk.AuthorizerConfig{AllowStale: true}), issue{1, 1, "a"})
 	s.awaitLog(s.relay(), "has been restored")
 	s.awaitValue(client.Token()[:44], `SELECT left(token, 44) FROM remit_sync.freshness()`)

@@ -15,7 +15,7 @@ _NEEDS_ANOTHER = (
 
 
 def read_committed(db: Any, query: Query) -> str:
-    """Return the only value of a query. In the caller's transaction, NULL asks for another connection."""
+    """Return the result of the freshness query, from another connection if the caller's transaction cannot tell."""
     db = _synchronous(db)
     if _is_engine(db):
         with db.connect() as connection:
@@ -63,7 +63,8 @@ async def async_read_committed(db: Any, query: Query) -> str:
     if not _is_async_psycopg(db):
         return await _adapted(read_committed, db, query)
     if in_transaction(db):
-        if result := await _async_value(db, *query.positional()):
+        result = await _async_value(db, *query.positional())
+        if _if_scoped(result):
             return result
         raise RuntimeError(_NEEDS_ANOTHER)
     async with db.transaction():
@@ -129,7 +130,12 @@ def _text(row: object) -> str:
 
 
 def _value(db: Any, query: Query) -> str:
-    return _text(_first_row(db, query))
+    return _if_scoped(_text(_first_row(db, query)))
+
+
+def _if_scoped(result: str) -> str:
+    """A NULL scope asks for another connection, like a NULL result."""
+    return "" if '"scope":null' in result else result
 
 
 async def _async_value(db: Any, sql: str, parameters: list[object] | None) -> str:

@@ -21,13 +21,11 @@ from ._questions import Question, Subject, Who
 from ._resources import covers, parse, segments
 from ._tokens import parse_token
 
-# NULL where the function would abort the application's transaction, or cannot tell. The options travel in the
-# horizon, where earlier releases of the function ignore them. Those need a snapshot in every horizon.
-_SQL = """SELECT CASE WHEN current_setting('transaction_isolation') = 'read committed' THEN (SELECT
-CAST(to_json(f) AS text) FROM "{}".freshness(:path, :principal, :actor, CAST(
-jsonb_build_object('snapshot', pg_current_snapshot())
-|| CAST(CAST(:horizon AS text) AS jsonb) || CAST(CAST(:options AS text) AS jsonb)
-AS text)) f WHERE scope IS NOT NULL) END"""
+# NULL where the function would abort the application's transaction. The options travel in the horizon, where
+# earlier releases of the function ignore them. Those need a snapshot in every horizon.
+_SQL = """SELECT CASE WHEN current_setting('transaction_isolation') = 'read committed' THEN
+CAST(row_to_json("{}".freshness(:path, :principal, :actor,
+'{{"snapshot":"' || CAST(pg_current_snapshot() AS text) || '",' || :tail)) AS text) END"""
 FIRST_POLL, MAX_POLL = 0.005, 0.05
 BRIEF_WAIT = 0.25  # lets a healthy relay deliver before max_staleness applies
 STALE_WARNING_INTERVAL = 60.0
@@ -71,7 +69,7 @@ class RelayState:
     token: str | None = field(init=False, default=None)
     scopes: list[tuple[str, Coverage]] = field(init=False, default_factory=list)
     """The paths for which the request has finished waiting."""
-    horizon: str = field(init=False, default="")
+    horizon: dict[str, Any] = field(init=False, default_factory=dict)
     waited: float = field(init=False, default=0)
     staleness: float = field(init=False, default=0.0)
     is_pending: bool = field(init=False, default=False)
@@ -108,8 +106,8 @@ class RelayState:
             "path": path,
             "principal": principal,
             "actor": who.actor or "",
-            "horizon": self.horizon or "{}",
-            "options": json.dumps(options),
+            # It completes the object that the query begins. The last duplicate key wins, so the first snapshot stays.
+            "tail": json.dumps(self.horizon | options).removeprefix("{"),
         }
         return Query(_SQL.format(self.schema), parameters)
 

@@ -4,6 +4,7 @@ import json
 import math
 import sys
 from dataclasses import dataclass
+from typing import Any
 
 from ._errors import UnavailableError
 
@@ -13,7 +14,7 @@ class FreshnessAnswer:
     token: str | None
     """None only while revoking, as before the first load."""
     scope: str
-    horizon: str
+    horizon: dict[str, Any]
     pending: bool
     revoking: bool
     recent: bool
@@ -43,16 +44,19 @@ def parse_freshness(result: str) -> FreshnessAnswer:
     awaits_first_load = row["revoking"] and "token" in row and token is None
     if not has_token and not awaits_first_load:
         raise _invalid("token", result)
-    stale_seconds = _stale_seconds(horizon) if row["revoking"] and has_token else math.inf
-    return FreshnessAnswer(token, scope, horizon, row["pending"], row["revoking"], row["recent"], stale_seconds)
+    members = _members_of(horizon)
+    is_bounded = row["revoking"] and has_token and is_seconds(members.get("stale_seconds"))
+    stale_seconds = float(members["stale_seconds"]) if is_bounded else math.inf
+    return FreshnessAnswer(token, scope, members, row["pending"], row["revoking"], row["recent"], stale_seconds)
 
 
-def _stale_seconds(horizon: str) -> float:
+def _members_of(horizon: str) -> dict[str, Any]:
+    """A malformed horizon is empty, so the next query takes a later snapshot, which covers more."""
     try:
-        seconds = json.loads(horizon)["stale_seconds"]
-    except (ValueError, TypeError, KeyError):
-        return math.inf
-    return float(seconds) if is_seconds(seconds) else math.inf
+        members = json.loads(horizon)
+    except ValueError:
+        return {}
+    return members if isinstance(members, dict) else {}
 
 
 def is_seconds(value: object) -> bool:

@@ -129,6 +129,15 @@ def test_only_a_revocation_that_applies_fails(s):
     assert reads(s.remit, s.db, user="user:2") is True
 
 
+def test_a_bystander_is_served_and_staleness_is_bounded(s):
+    with undelivered(s, "DELETE FROM members WHERE ws = 1"):
+        assert reads(s.remit, s.db, user="user:2", wait=0) is False
+        with pytest.raises(RemitError, match="RELAY_BEHIND"):
+            Authorizer(s.remit, s.db, "user:2", "/ws/1", wait=0).token()
+        assert reads(s.remit, s.db, wait=0, max_staleness=3600) is True
+        assert reads(s.remit, s.db, wait=0, max_staleness=1e-9) == "RELAY_BEHIND"
+
+
 @pytest.mark.parametrize("level", ["READ COMMITTED", "SERIALIZABLE"])
 @pytest.mark.parametrize("name", DRIVERS)
 def test_a_transaction_sees_later_revocations_but_not_its_own(s, name, level):
@@ -144,6 +153,14 @@ def test_a_transaction_sees_later_revocations_but_not_its_own(s, name, level):
         assert results == (["FRESHNESS_UNKNOWN"] * 2 if has_no_other else [True, "RELAY_BEHIND"])
         db.commit()
         assert reads(s.remit, db) is False
+
+
+@pytest.mark.parametrize("name", DRIVERS)
+def test_uncommitted_ddl_needs_a_second_connection(s, name):
+    with connect(name, s.url) as db:
+        execute(db, "ALTER TABLE bans DISABLE TRIGGER ALL")
+        assert reads(s.remit, db) == ("FRESHNESS_UNKNOWN" if name.startswith("psycopg") else True)
+        db.rollback()
 
 
 def test_an_idle_connection_needs_no_second_one(s):
@@ -228,6 +245,7 @@ def test_a_restore_fails_until_it_is_repaired(s, tmp_path):
     with undelivered(s, "SELECT"):
         s.node.cli("snapshot", "restore", "--yes", backup)
         assert [reads(s.remit, s.db, wait=0) for _ in range(2)] == ["RELAY_BEHIND"] * 2
+        assert reads(s.remit, s.db, wait=0, max_staleness=3600) == "RELAY_BEHIND"
     deadline = time.monotonic() + 60
     while (result := reads(s.remit, s.db)) == "RELAY_BEHIND" and time.monotonic() < deadline:
         time.sleep(0.05)

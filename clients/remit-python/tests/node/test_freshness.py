@@ -36,7 +36,7 @@ async def assert_outcome(authz: Any, vector: dict[str, Any], token: str, allow_s
         authz.refresh,
     ]
     if vector["outcome"] == "unknown":
-        invalid = vector.get("invalid", "row")
+        invalid = vector.get("invalid", "(row|scope)")
         for call in calls:
             with pytest.raises(RemitError, match=f'no valid "{invalid}".*remit sync init') as failure:
                 await result_of(call)
@@ -89,7 +89,8 @@ async def assert_step(authz: Any, scenario: dict[str, Any], step: dict[str, Any]
     sent: list[int] = []
 
     def read(_: object, query: Any) -> str:
-        queries.append(json.loads(query.parameters["options"]))
+        horizon = json.loads("{" + query.parameters["tail"])
+        queries.append({option: horizon[option] for option in ("own", "standby", "staleness")})
         name = step["results"][min(len(queries), len(step["results"])) - 1]
         result = WAITING["results"][name]
         return json.dumps(result | {"token": tokens.get(result["token"])})
