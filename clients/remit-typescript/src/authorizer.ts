@@ -4,7 +4,7 @@ import { parentsField } from './links.js';
 import type { ListFilter, TableDescription } from './list-filter.js';
 import type { ListPageOptions } from './list-page.js';
 import type { ExpectedOption, ListFilterOptions, ReadOptions } from './options.js';
-import { type Database, queryableOf, type RelaySettings, RelayState, scopeOf } from './relay-state.js';
+import { Coverage, type Database, queryableOf, type RelaySettings, RelayState, scopeOf } from './relay-state.js';
 import { type Binder, byPermission, type RowCheckOptions } from './resource-type.js';
 import { compare, sessionOf } from './session.js';
 import { atLeast, isSet } from './settings.js';
@@ -27,6 +27,13 @@ export interface AuthorizerOptions {
   allowStale?: boolean | undefined;
   /** The relay's `--mapping-schema`. Defaults to `remit_sync`. */
   schema?: string | undefined;
+  /**
+   * Accepts decisions that may lack a revocation of at most this age, after a wait of 250 ms. It never applies after a
+   * restore of remit, and cannot be combined with `allowStale`. The default, 0, accepts none.
+   */
+  maxStalenessMs?: number | undefined;
+  /** Accepts a database that is a standby. Decisions are then only as fresh as that replica. */
+  allowStandby?: boolean | undefined;
 }
 
 /** A generated type. */
@@ -50,7 +57,7 @@ export class Authorizer {
   #relay: RelayState;
   #decisions = new Map<string, boolean>();
 
-  /** @param db It must be on the primary. */
+  /** @param db It must be on the primary, unless you set `allowStandby`. */
   constructor(remit: Remit, db: Database, subject: Subject, options: AuthorizerOptions = {}) {
     if (typeof options !== 'object') throw invalid('INVALID_SETTING', 'expected an options object, such as { tenant }');
     const { tenant = '/', values = {}, schema = 'remit_sync' } = options;
@@ -58,11 +65,32 @@ export class Authorizer {
       atLeast(0, 'waitMs', options.waitMs ?? 2000),
       isSet('allowStale', options.allowStale),
     ];
+    const maxStalenessMs = atLeast(0, 'maxStalenessMs', options.maxStalenessMs ?? 0);
+    const allowStandby = isSet('allowStandby', options.allowStandby);
+    if (maxStalenessMs > 0 && allowStale)
+      throw invalid(
+        'INVALID_SETTING',
+        'maxStalenessMs cannot be combined with allowStale, which accepts any staleness',
+      );
     if (!uri(tenant).startsWith('/'))
       throw invalid('INVALID_SETTING', `invalid tenant ${quote(tenant)}: expected a path such as /ws/1`);
     [this.#remit, this.#tenant, this.#values] = [remit, tenant, values];
-    this.#settings = { session: sessionOf(remit), db: queryableOf(db), subject, schema, waitMs, allowStale };
+    this.#settings = {
+      session: sessionOf(remit),
+      db: queryableOf(db),
+      subject,
+      schema,
+      waitMs,
+      allowStale,
+      maxStalenessMs,
+      allowStandby,
+    };
     this.#relay = new RelayState(this.#settings);
+  }
+
+  /** The highest age that `maxStalenessMs` has accepted since the last `refresh`, or else 0. */
+  get stalenessMs(): number {
+    return this.#relay.stalenessMs;
   }
 
   /** Returns whether the user has the permission on the row. */
@@ -142,9 +170,9 @@ export class Authorizer {
     );
   }
 
-  /** Returns a revision token for other reads about the tenant, such as `who`. */
+  /** Returns a revision token for other reads about the tenant, such as `who`. It waits for all users' changes. */
   token(): Promise<string | undefined> {
-    return this.#relay.cover([this.#tenant]);
+    return this.#relay.cover([this.#tenant], Coverage.allChanges);
   }
 
   /**
@@ -184,9 +212,8 @@ export class Authorizer {
     binder?.declared(permission);
     const values =
       binder?.requestValues({ values: this.#valuesFor(binder.requestKinds) }) ?? this.#valuesFor(untypedKinds);
-    return this.#relay.read([scopeOf(table, this.#tenant)], (token) =>
-      call(table, { below: this.#tenant, values, token }),
-    );
+    const token = await this.#relay.cover([scopeOf(table, this.#tenant)], Coverage.ownChanges);
+    return this.#relay.readAt(token, () => call(table, { below: this.#tenant, values, token }));
   }
 
   async #check(options: ExpectedOption, bind: () => Check[]): Promise<boolean> {
@@ -205,10 +232,10 @@ export class Authorizer {
 
   /** Sends the checks that it does not remember, and one whose mismatch a node must record. */
   async #decide(checks: readonly Check[], isShadow: boolean, expected?: boolean): Promise<boolean[]> {
-    const { subject, session } = this.#settings;
+    const { subject } = this.#settings;
     if (this.#decisions.size > maxDecisions) this.#decisions = new Map();
     const known = this.#decisions; // which refresh replaces, so that a call in flight adds nothing to the new ones
-    const [open, paths] = [new Map<string, Question>(), new Set<string>()];
+    const open = new Map<string, Question>();
     const keys = checks.map((check) => {
       const { parents = [] } = parentsField(check.parents);
       // A decision for shadow mode may be stale.
@@ -221,18 +248,45 @@ export class Authorizer {
       ]);
       if (!known.has(key) || (expected !== undefined && expected !== known.get(key))) {
         open.set(key, { ...check, subject, ...(expected !== undefined && { expected }) });
-        for (const path of [check.resource, ...parents.map((link) => link.parent_uri)]) paths.add(path);
       }
       return key;
     });
     if (open.size > 0) {
-      const send = (token?: string) =>
-        this.#remit.checkMany([...open.values()], { token, timeoutMs: isShadow ? shadowTimeoutMs : undefined });
-      const results = await (isShadow && !session.follow ? send() : this.#relay.read([...paths], send));
+      const results = await this.#ask([...open.values()], isShadow);
       [...open.keys()].forEach((key, i) => known.set(key, results[i] === true));
     }
     return keys.map((key) => known.get(key) === true);
   }
+
+  /** Sends checks, and waits for new access only if remit denies one. */
+  async #ask(questions: Question[], isShadow: boolean): Promise<boolean[]> {
+    const relay = this.#relay;
+    const timeoutMs = isShadow ? shadowTimeoutMs : undefined;
+    const send = (batch: Question[], token?: string): Promise<boolean[]> =>
+      relay.readAt(token, () => this.#remit.checkMany(batch, { token, timeoutMs }));
+    if (isShadow && !this.#settings.session.follow) return send(questions); // shadow mode leaves the database alone
+
+    // A node would record a provisional denial as a mismatch.
+    const isCompared = questions.some((question) => 'expected' in question);
+    const token = await relay.cover(pathsOf(questions), isCompared ? Coverage.ownChanges : Coverage.ownRevocations);
+    const results = await send(questions, token);
+    const denied = questions.filter((_, i) => !results[i]);
+    if (isCompared || denied.length === 0) return results;
+
+    const laterToken = await relay.cover(pathsOf(denied), Coverage.ownChanges);
+    if (laterToken === token) return results;
+    const retried = await send(denied, laterToken);
+    const allowedLater = new Set(denied.filter((_, i) => retried[i]));
+    return questions.map((question, i) => results[i] === true || allowedLater.has(question));
+  }
+}
+
+/** Returns the resources and parents of checks. */
+function pathsOf(checks: readonly Check[]): string[] {
+  return checks.flatMap((check) => {
+    const { parents = [] } = parentsField(check.parents);
+    return [check.resource, ...parents.map((link) => link.parent_uri)];
+  });
 }
 
 /** Drops a port and a zone. An address that is missing meets no condition, but an invalid one fails the check. */

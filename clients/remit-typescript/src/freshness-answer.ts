@@ -1,15 +1,17 @@
 // Validates the result of the SQL function `freshness`.
-import { isBoolean, isString, parseAnswer } from './answer.js';
+import { type Answer, isBoolean, isString, parseAnswer } from './answer.js';
 import { RemitError } from './errors.js';
 
 export interface FreshnessAnswer {
   /** Undefined only while revoking, as before the first load. */
   readonly token: string | undefined;
   readonly scope: string;
-  readonly horizon: string;
+  readonly horizon: Answer;
   readonly pending: boolean;
   readonly revoking: boolean;
   readonly recent: boolean;
+  /** The highest possible age of a missing revocation. It is infinite if the result states none. */
+  readonly staleMs: number;
 }
 
 /** Accepts only an explicit answer. Earlier releases of the function return NULLs if their tables are empty. */
@@ -25,7 +27,15 @@ export function parseFreshness(result: string): FreshnessAnswer {
   const hasToken = isString(token) && token !== '';
   const awaitsFirstLoad = revoking && token === null;
   if (!hasToken && !awaitsFirstLoad) throw invalidFreshness('token', result);
-  return { token: hasToken ? token : undefined, scope, horizon, pending, revoking, recent };
+  // After a malformed horizon, the next query takes a later snapshot, which covers more.
+  const members = parseAnswer(horizon) ?? {};
+  const staleMs = revoking && hasToken ? staleMsOf(members) : Infinity;
+  return { token: hasToken ? token : undefined, scope, horizon: members, pending, revoking, recent, staleMs };
+}
+
+function staleMsOf(horizon: Answer): number {
+  const seconds = horizon.stale_seconds;
+  return typeof seconds === 'number' && seconds >= 0 ? seconds * 1000 : Infinity;
 }
 
 function invalidFreshness(part: string, result: string): RemitError {

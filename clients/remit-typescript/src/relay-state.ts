@@ -1,7 +1,9 @@
 // What one request knows about the relay, and when it must wait.
-import { isObject, isString } from './answer.js';
+import { warn } from '#platform';
+
+import { type Answer, isObject, isString } from './answer.js';
 import { invalid, RemitError } from './errors.js';
-import { parseFreshness } from './freshness-answer.js';
+import { type FreshnessAnswer, parseFreshness } from './freshness-answer.js';
 import { parentsField } from './links.js';
 import type { TableDescription } from './list-filter.js';
 import type { Queryable } from './outbox.js';
@@ -9,11 +11,32 @@ import { valid } from './resource.js';
 import type { Session } from './session.js';
 import { type Subject, subjectFields } from './subject.js';
 import { sleep, within } from './time.js';
-import { isSameEpoch, parseToken } from './token.js';
+import { isAtLeast, isSameEpoch, parseToken } from './token.js';
 
 const firstPollMs = 5;
 const maxPollMs = 50;
 const queryTimeoutMs = 10_000;
+/** Lets a healthy relay deliver before `maxStalenessMs` applies. */
+const briefWaitMs = 250;
+const staleWarningIntervalMs = 60_000;
+
+// NULL where the function would abort the application's transaction. The options travel in the horizon, where
+// earlier releases of the function ignore them. Those need a snapshot in every horizon.
+const freshnessSql = (schema: string): string =>
+  `SELECT CASE WHEN current_setting('transaction_isolation') = 'read committed' THEN
+    row_to_json("${schema.replaceAll('"', '""')}".freshness($1::text, $2::text, $3::text,
+      '{"snapshot":"' || pg_current_snapshot()::text || '",' || $4::text))::text END AS result`;
+
+/** Which changes a request waits for. Each includes the ones before it. */
+export const Coverage = {
+  /** Enough to allow a check. */
+  ownRevocations: 0,
+  /** Also new access: for a denial or a list. */
+  ownChanges: 1,
+  /** Of all users: for `token` and `refresh`. */
+  allChanges: 2,
+} as const;
+export type Coverage = (typeof Coverage)[keyof typeof Coverage];
 
 const ignore = () => {};
 
@@ -24,15 +47,18 @@ export interface RelaySettings {
   readonly schema: string;
   readonly waitMs: number;
   readonly allowStale: boolean;
+  readonly maxStalenessMs: number;
+  readonly allowStandby: boolean;
 }
 
 export class RelayState {
   isPending = false;
+  stalenessMs = 0;
   readonly #settings: RelaySettings;
-  /** The paths for which the token is fresh. */
-  readonly #scopes: string[] = [];
+  /** The paths for which the request has finished waiting. */
+  readonly #scopes: { scope: string; reached: Coverage }[] = [];
   #token: string | undefined;
-  #horizon = '';
+  #horizon: Answer = {};
   #waitedMs = 0;
   #previous: Promise<unknown> = Promise.resolve();
 
@@ -40,10 +66,9 @@ export class RelayState {
     this.#settings = settings;
   }
 
-  /** Calls remit with a token that is fresh for some paths. */
-  async read<T>(paths: readonly string[], call: (token: string | undefined) => Promise<T>): Promise<T> {
-    const token = await this.cover(paths);
-    const result = await call(token);
+  /** Makes a call that sends a token, and rejects its result if remit has been restored since that token. */
+  async readAt<T>(token: string | undefined, call: () => Promise<T>): Promise<T> {
+    const result = await call();
     // After a restore, the client has replaced the token with a consistent read, and has kept the token of that.
     const [sent, own] = [parseToken(token ?? ''), this.#settings.session.token];
     if (sent && own && !isSameEpoch(sent, own) && !this.#settings.allowStale)
@@ -52,13 +77,13 @@ export class RelayState {
   }
 
   /** Waits for the tenants that it has not yet waited for, and returns the token. Concurrent calls share a query. */
-  cover(paths: readonly string[]): Promise<string | undefined> {
+  cover(paths: readonly string[], needed: Coverage): Promise<string | undefined> {
     const { session, db } = this.#settings;
     const covered = this.#previous.then(async () => {
       if (session.follow) return (this.#token ??= await session.follow(db));
       for (const path of paths) {
-        if (this.#scopes.some((scope) => scope === '/' || `${path}/`.startsWith(`${scope}/`))) continue;
-        await this.#wait(valid(path, 'pattern')); // the function's error would abort the application's transaction
+        if (this.#covers(path, needed)) continue;
+        await this.#wait(valid(path, 'pattern'), needed); // the function's error would abort the application's transaction
       }
       return this.#token;
     });
@@ -66,41 +91,105 @@ export class RelayState {
     return covered;
   }
 
-  async #wait(path: string): Promise<void> {
-    const { waitMs, allowStale } = this.#settings;
+  #covers(path: string, needed: Coverage): boolean {
+    return this.#scopes.some(
+      ({ scope, reached }) => reached >= needed && (scope === '/' || `${path}/`.startsWith(`${scope}/`)),
+    );
+  }
+
+  async #wait(path: string, needed: Coverage): Promise<void> {
     for (let pauseMs = firstPollMs; ; pauseMs = Math.min(2 * pauseMs, maxPollMs)) {
       const began = performance.now();
-      const result = await this.#query(path, this.#horizon);
+      const result = await this.#query(path, needed);
       const found = parseFreshness(result);
       this.#horizon = found.horizon;
-      const mustWait = found.revoking && !allowStale;
-      // New access leaves half of the time for revocations in other tenants.
-      if (this.#waitedMs >= (mustWait ? waitMs : waitMs / 2) || !(mustWait || found.recent)) {
-        if (mustWait) throw behind(`has not delivered a change that may revoke access in ${found.scope}`);
-        this.#token = found.token;
-        this.#scopes.push(found.scope);
-        this.isPending ||= found.pending;
+      const remainingMs = this.#waitLimitMs(found, needed) - this.#waitedMs;
+      if (remainingMs <= 0) {
+        this.#conclude(found, needed);
         return;
       }
-      await sleep(Math.min(pauseMs, waitMs - this.#waitedMs), {});
+      await sleep(Math.min(pauseMs, remainingMs), {});
       this.#waitedMs += performance.now() - began;
     }
   }
 
-  async #query(path: string, horizon: string): Promise<string> {
-    const { db, schema, subject } = this.#settings;
-    // NULL where the function would abort the application's transaction, or cannot tell.
-    const sql = `SELECT CASE WHEN current_setting('transaction_isolation') = 'read committed' THEN (SELECT to_json(f)::text
-      FROM "${schema.replaceAll('"', '""')}".freshness($1::text, $2::text, $3::text, $4::text) f WHERE scope IS NOT NULL) END AS result`;
+  /** Returns the request's total wait after which a result is final. */
+  #waitLimitMs(found: FreshnessAnswer, needed: Coverage): number {
+    const { waitMs, allowStale } = this.#settings;
+    if (this.#isWithinBound(found)) return Math.min(waitMs, briefWaitMs);
+    if (found.revoking && !allowStale) return waitMs;
+    // The rest is for revocations in other tenants.
+    if (found.recent && (found.revoking || needed >= Coverage.ownChanges)) return waitMs / 2;
+    return 0;
+  }
+
+  #isWithinBound(found: FreshnessAnswer): boolean {
+    const { maxStalenessMs } = this.#settings;
+    return maxStalenessMs > 0 && found.staleMs <= maxStalenessMs;
+  }
+
+  /** Accepts or rejects the final result for a scope. */
+  #conclude(found: FreshnessAnswer, needed: Coverage): void {
+    const { session, allowStale, maxStalenessMs } = this.#settings;
+    if (this.#isWithinBound(found)) {
+      this.stalenessMs = Math.max(this.stalenessMs, found.staleMs);
+      warnOfStaleness(session, found);
+    } else if (found.revoking && !allowStale) {
+      const problem = `has not delivered a change that may revoke access in ${found.scope}`;
+      throw behind(problem + exceededBound(found, maxStalenessMs));
+    }
+    // A pool can spread queries over standbys that lag by different amounts.
+    const known = parseToken(this.#token ?? '');
+    const offered = parseToken(found.token ?? '');
+    if (!(known && offered && isAtLeast(known, offered))) this.#token = found.token;
+    const isDenialFinal = this.#waitedMs >= this.#waitLimitMs(found, Coverage.ownChanges);
+    const reached = isDenialFinal && needed === Coverage.ownRevocations ? Coverage.ownChanges : needed;
+    this.#scopes.push({ scope: found.scope, reached });
+    this.isPending ||= found.pending;
+  }
+
+  async #query(path: string, needed: Coverage): Promise<string> {
+    const { db, schema, subject, allowStandby, maxStalenessMs } = this.#settings;
     const who = subjectFields(subject, undefined);
-    const values = [path, (who.acting ?? who).principal_id ?? '*', who.acting?.actor_id ?? '', horizon];
+    const principal = (who.acting ?? who).principal_id ?? '*';
+    const options = { own: needed !== Coverage.allChanges, standby: allowStandby, staleness: maxStalenessMs > 0 };
+    // It completes the object that the query begins. The last duplicate key wins, so the first snapshot stays.
+    const tail = JSON.stringify({ ...this.#horizon, ...options }).slice(1);
+    const values = [path, principal, who.acting?.actor_id ?? '', tail];
     try {
-      return await within(queryTimeoutMs, {}, () => readCommitted(db, sql, values));
+      return await within(queryTimeoutMs, {}, () => readCommitted(db, freshnessSql(schema), values));
     } catch (cause) {
-      const message = `cannot ask the database whether the relay has caught up: ${String(cause)} (a test without a relay needs the mapping fixture)`;
+      const advice = adviceFor(String(cause), allowStandby);
+      const message = `cannot ask the database whether the relay has caught up: ${String(cause)} (${advice})`;
       throw new RemitError('UNAVAILABLE', 'FRESHNESS_UNKNOWN', message, {}, { cause });
     }
   }
+}
+
+function adviceFor(queryError: string, allowStandby: boolean): string {
+  if (!queryError.includes('not a standby')) return 'a test without a relay needs the mapping fixture';
+  if (allowStandby) return 'allowStandby needs a newer schema: run remit sync init --mapping FILE on the primary';
+  return 'allowStandby accepts decisions that are only as fresh as the standby';
+}
+
+function ageOf({ staleMs }: FreshnessAnswer): string {
+  return Number.isFinite(staleMs) ? `up to ${(staleMs / 1000).toFixed(1)} s` : 'unknown';
+}
+
+function exceededBound(found: FreshnessAnswer, maxStalenessMs: number): string {
+  return maxStalenessMs > 0 ? ` (its age is ${ageOf(found)}, and maxStalenessMs is ${maxStalenessMs})` : '';
+}
+
+const nextStaleWarnings = new WeakMap<Session, number>();
+
+/** Is rate-limited, because a relay that is down can affect every request. */
+function warnOfStaleness(session: Session, found: FreshnessAnswer): void {
+  const now = performance.now();
+  if (now < (nextStaleWarnings.get(session) ?? 0)) return;
+  nextStaleWarnings.set(session, now + staleWarningIntervalMs);
+  warn(
+    `the relay is ${ageOf(found)} behind in ${found.scope}: maxStalenessMs accepts decisions that may lack a revocation`,
+  );
 }
 
 function behind(problem: string): RemitError {
@@ -141,10 +230,10 @@ export async function resultOf(db: Queryable, sql: string, values: string[] = []
   throw new Error('the query returned no column "result": return rows as pg does');
 }
 
-/** Runs a query again in a transaction of its own, if it returns NULL to ask for that. */
+/** Runs the freshness query again in a transaction of its own, if it returns NULL or a NULL scope to ask for that. */
 async function readCommitted(db: Queryable, sql: string, values: string[]): Promise<string> {
   const result = await resultOf(db, sql, values);
-  if (result) return result;
+  if (result && !result.includes('"scope":null')) return result;
   if (!isPool(db)) {
     throw new Error(
       'this transaction is not READ COMMITTED, or has altered a table: pass the pool, and call refresh before the transaction',

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { after, test } from 'node:test';
+import { after, test, type TestContext } from 'node:test';
 
-import { Authorizer, type AuthorizerOptions, Remit, RemitError } from '@remit-io/client';
+import { Authorizer, type AuthorizerOptions, type Question, Remit, RemitError } from '@remit-io/client';
 import { startMappingFixture, startNode } from '@remit-io/client/fixture';
 import { drizzle } from 'drizzle-orm/node-postgres';
 import { Pool } from 'pg';
@@ -89,10 +89,18 @@ test('only a committed revocation that applies fails, at any isolation level', a
   for (const db of [pool, serializable, tx, drizzle(serializable)]) {
     assert.deepEqual([await reads(node.client, db), await reads(node.client, db, issue(2))], [true, 'RELAY_BEHIND']);
   }
+  await tx.query('ALTER TABLE bans DISABLE TRIGGER ALL');
+  await assert.rejects(new Authorizer(node.client, tx, 'user:1').token(), /has altered a table/);
   await tx.query('ROLLBACK; BEGIN ISOLATION LEVEL REPEATABLE READ');
   assert.equal(await reads(node.client, tx), 'FRESHNESS_UNKNOWN');
   assert.equal((await tx.query('COMMIT')).command, 'COMMIT');
   assert.equal(await reads(node.client, pool, issue(2), { allowStale: true }), true);
+  assert.equal(await reads(node.client, serializable, issue(2), { maxStalenessMs: 3_600_000 }), true);
+  assert.equal(await reads(node.client, pool, issue(2), { maxStalenessMs: 1 }), 'RELAY_BEHIND');
+
+  const bystander = new Authorizer(node.client, pool, 'user:3', { tenant: '/ws/2', waitMs: 0 });
+  assert.equal(await bystander.check(issueType, 'issue.read', issue(2)), false);
+  await assert.rejects(bystander.token(), { reason: 'RELAY_BEHIND' });
 
   const authz = new Authorizer(node.client, pool, 'user:1', { tenant: '/ws/1', waitMs: 0 });
   assert.equal(await authz.refresh(), false);
@@ -148,6 +156,103 @@ test('only an explicit answer is fresh', async (t) => {
   }
 });
 
+interface WaitingStep {
+  call: 'check' | 'prefetch' | 'list' | 'token' | 'refresh';
+  on: string[];
+  expected?: boolean;
+  results: string[];
+  repeats?: boolean;
+  sent: number[];
+  want: string;
+  message?: string;
+  staleness?: number;
+}
+
+interface WaitingScenario {
+  name: string;
+  wait_ms: number;
+  max_staleness?: number;
+  allow_stale?: boolean;
+  allow_standby?: boolean;
+  steps: WaitingStep[];
+}
+
+function callStep(authz: Authorizer, { call, on, expected }: WaitingStep): Promise<unknown> {
+  if (call === 'check') return authz.checkPath('issue.read', on[0] ?? '', expected === undefined ? {} : { expected });
+  if (call === 'prefetch') return authz.prefetchPaths(['issue.read'], on).then(() => 'ok');
+  if (call === 'list') return authz.listFilter(issueType, 'issue.read').then(() => 'ok');
+  return authz[call]();
+}
+
+async function assertScenario(
+  t: TestContext,
+  scenario: WaitingScenario,
+  results: Record<string, object>,
+  newToken: string,
+): Promise<void> {
+  const remit = new Remit(settings);
+  const warnings = t.mock.method(process, 'emitWarning', () => {});
+  let sent: number[] = [];
+  t.mock.method(remit, 'checkMany', (questions: Question[], { token }: { token: string }) => {
+    sent.push(questions.length);
+    const allowed = token === newToken ? /(old|new)$/ : /old$/;
+    return Promise.resolve(questions.map(({ resource }) => allowed.test(resource)));
+  });
+  let names: string[] = [];
+  let queries: unknown[] = [];
+  const query = (_: string, values: string[]) => {
+    const { own, standby, staleness } = JSON.parse(`{${values[3]}`);
+    queries.push({ own, standby, staleness });
+    const name = names[Math.min(queries.length, names.length) - 1] ?? assert.fail('an unexpected query');
+    return Promise.resolve({ rows: [{ result: JSON.stringify(results[name]) }] });
+  };
+  const { wait_ms: waitMs, allow_stale: allowStale, allow_standby: allowStandby = false } = scenario;
+  const maxStalenessMs = (scenario.max_staleness ?? 0) * 1000;
+  const authz = new Authorizer(remit, { query }, 'user:1', {
+    tenant: '/ws/1',
+    waitMs,
+    allowStale,
+    allowStandby,
+    maxStalenessMs,
+  });
+  for (const step of scenario.steps) {
+    names = step.results;
+    queries = [];
+    sent = [];
+    if (step.want === 'RELAY_BEHIND') {
+      await assert.rejects(callStep(authz, step), { reason: step.want, message: new RegExp(step.message ?? '') });
+    } else {
+      assert.equal(String(await callStep(authz, step)), step.want);
+    }
+    const own = step.call !== 'token' && step.call !== 'refresh';
+    for (const options of queries)
+      assert.deepEqual(options, { own, standby: allowStandby, staleness: maxStalenessMs > 0 });
+    assert.ok(step.repeats ? queries.length < 20 : queries.length === names.length, `${queries.length} queries`);
+    assert.deepEqual(sent, step.sent);
+    assert.equal(authz.stalenessMs, (step.staleness ?? 0) * 1000);
+  }
+  assert.equal(warnings.mock.callCount(), scenario.steps.some((step) => step.staleness) ? 1 : 0);
+}
+
+test('a request waits only as long as it must', async (t) => {
+  const oldToken = await node.client.grant({ principal: 'staff:old', resource: '/ws/9', roles: ['reader'] });
+  const newToken = await node.client.grant({ principal: 'staff:new', resource: '/ws/9', roles: ['reader'] });
+  const text = readFileSync('../testdata/waiting.json', 'utf8');
+  const vectors: { results: Record<string, object>; scenarios: WaitingScenario[] } = JSON.parse(
+    text.replaceAll(/OLD|NEW/g, (name) => (name === 'OLD' ? oldToken : newToken)),
+  );
+  for (const scenario of vectors.scenarios) {
+    await t.test(scenario.name, (own) => assertScenario(own, scenario, vectors.results, newToken));
+  }
+});
+
+test('invalid freshness options are rejected', () => {
+  const bounds = [-1, NaN, Infinity, '60', true].map((maxStalenessMs) => ({ maxStalenessMs }));
+  for (const options of [...bounds, { maxStalenessMs: 1, allowStale: true }, { allowStandby: 'false' }]) {
+    assert.throws(() => new Authorizer(node.client, pool, 'user:1', untyped(options)), { reason: 'INVALID_SETTING' });
+  }
+});
+
 test('mismatches are reported, and only shadow mode returns the old decision', async (t) => {
   await deliver();
   const enforcing = new Authorizer(node.client, pool, 'user:1');
@@ -180,6 +285,7 @@ test('after a restore, checks fail until the relay has repaired it', async () =>
   await deliver('DELETE FROM members');
   await node.cli('snapshot', 'restore', '--yes', backup);
   assert.deepEqual([await reads(node.client, pool), await reads(node.client, pool)], ['RELAY_BEHIND', 'RELAY_BEHIND']);
+  assert.equal(await reads(node.client, pool, issue(), { maxStalenessMs: 3_600_000 }), 'RELAY_BEHIND');
   await deliver('INSERT INTO bans VALUES (9, 9)');
   assert.equal(await reads(node.client, pool), false);
 });
