@@ -1,5 +1,6 @@
 package io.remit.client;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 
@@ -32,7 +33,7 @@ public interface Authorizer {
   /** Returns the next allowed rows of your query, like {@link Remit#listPage}. */
   <R, T extends R, C> List<T> listPage(Listing<R> listing, KeysetPage<R, T, C> page);
 
-  /** Returns a revision token for other reads about a tenant, such as {@link Remit#who}. */
+  /** Returns a revision token for other reads about a tenant, such as {@link Remit#who}. It waits for the changes of all users. */
   String token(String tenant);
 
   /** Forgets all decisions, so that its next use asks the database again. Call it after you commit a change of access. */
@@ -40,4 +41,9 @@ public interface Authorizer {
 
   /** Refreshes, asks the database now, and reports whether remit has all of a tenant's changes. In shadow mode, it only forgets. */
   boolean refresh(String tenant);
+
+  /** Returns the highest age that {@link AuthorizerBuilder#maxStaleness} has accepted since the last refresh, or else zero. */
+  default Duration staleness() {
+    return Duration.ZERO;
+  }
 }

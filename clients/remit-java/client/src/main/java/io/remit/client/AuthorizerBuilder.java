@@ -14,6 +14,8 @@ public final class AuthorizerBuilder {
   private final Map<String, Object> values = new HashMap<>();
   private Duration maxWait = Duration.ofSeconds(2);
   private boolean allowStale;
+  private Duration maxStaleness = Duration.ZERO;
+  private boolean allowStandby;
   private String schema = "remit_sync";
   private Function<String, RuntimeException> denial = DeniedException::new;
 
@@ -41,6 +43,24 @@ public final class AuthorizerBuilder {
     return this;
   }
 
+  /**
+   * Accepts decisions that may lack a revocation of at most this age, after a wait of 250 ms. It never applies after a restore of remit,
+   * and cannot be combined with {@link #allowStale}. The default, zero, accepts none.
+   */
+  public AuthorizerBuilder maxStaleness(Duration maxStaleness) {
+    if (maxStaleness.isNegative()) {
+      throw new IllegalArgumentException("invalid maxStaleness " + maxStaleness + ": expected a positive duration, or zero");
+    }
+    this.maxStaleness = maxStaleness;
+    return this;
+  }
+
+  /** Accepts a database that is a standby. Decisions are then only as fresh as that replica. */
+  public AuthorizerBuilder allowStandby(boolean allowStandby) {
+    this.allowStandby = allowStandby;
+    return this;
+  }
+
   /** Sets the relay's {@code --mapping-schema}. The default is {@code remit_sync}. */
   public AuthorizerBuilder schema(String schema) {
     this.schema = schema;
@@ -55,7 +75,10 @@ public final class AuthorizerBuilder {
 
   /** Returns the authorizer, which makes no call yet. */
   public Authorizer build() {
-    var options = new Freshness.Options(remit, subject, database, maxWait, allowStale, schema);
+    if (allowStale && !maxStaleness.isZero()) {
+      throw new IllegalArgumentException("maxStaleness cannot be combined with allowStale, which accepts any staleness");
+    }
+    var options = new Freshness.Options(remit, subject, database, maxWait, allowStale, maxStaleness, allowStandby, schema);
     return new RequestAuthorizer(options, Map.copyOf(values), denial);
   }
 }

@@ -4,7 +4,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import javax.sql.DataSource;
 
-/** Lends an {@link Authorizer} connections to the primary PostgreSQL server that has the mapped tables. */
+/** Lends an {@link Authorizer} connections to the PostgreSQL server that has the mapped tables, which by default must be the primary. */
 public interface Database {
   /**
    * Returns a database that takes a connection from a pool for each query. Pass the pool itself, not a proxy that joins transactions. If

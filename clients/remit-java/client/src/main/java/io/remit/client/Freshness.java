@@ -3,6 +3,7 @@ package io.remit.client;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
+import com.google.gson.JsonObject;
 import io.grpc.Status.Code;
 import io.remit.client.internal.Fixture;
 import java.sql.Connection;
@@ -13,31 +14,57 @@ import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Waits until the relay has delivered what was committed before an authorizer's first use. The rules are in the SQL function. */
 final class Freshness {
-  /** Returns NULL where the function would abort the application's transaction, or cannot tell. */
+  /**
+   * Returns NULL where the function would abort the application's transaction. The options travel in the horizon, where
+   * earlier releases of the function ignore them. Those need a snapshot in every horizon.
+   */
   private static final String QUERY = """
       SELECT CASE WHEN current_setting('transaction_isolation') = 'read committed' THEN
-        (SELECT to_json(f)::text FROM "SCHEMA".freshness(?::text, ?::text, ?::text, ?::text) f WHERE scope IS NOT NULL) END""";
+        row_to_json("SCHEMA".freshness(?::text, ?::text, ?::text,
+          '{"snapshot":"' || pg_current_snapshot()::text || '",' || ?::text))::text END""";
   private static final long FIRST_POLL_MILLIS = 5;
   private static final long MAX_POLL_MILLIS = 50;
+  /** Lets a healthy relay deliver before a staleness bound applies. */
+  private static final Duration BRIEF_WAIT = Duration.ofMillis(250);
 
-  record Options(Remit remit, Subject subject, @Nullable Database database, Duration maxWait, boolean allowStale, String schema) {}
+  record Options(Remit remit, Subject subject, @Nullable Database database, Duration maxWait, boolean allowStale, Duration maxStaleness,
+      boolean allowStandby, String schema) {}
+
+  /** Which changes a request waits for. Each includes the ones before it. */
+  enum Coverage {
+    /** Enough to allow a check. */
+    OWN_REVOCATIONS,
+    /** Also new access: for a denial or a list. */
+    OWN_CHANGES,
+    /** Of all users: for a token or a refresh. */
+    ALL_CHANGES
+  }
+
+  /** A path for which the request has finished waiting. */
+  private record CoveredScope(String scope, Coverage reached) {
+    boolean covers(String path, Coverage needed) {
+      return reached.compareTo(needed) >= 0 && (scope.equals("/") || (path + "/").startsWith(scope + "/"));
+    }
+  }
 
   private final Options options;
   private final Remit remit;
   /** Unlike a monitor, it does not pin a virtual thread while that waits. */
   private final ReentrantLock lock = new ReentrantLock();
-  private final List<String> scopes = new ArrayList<>();
+  private final List<CoveredScope> scopes = new ArrayList<>();
   private String token = "";
-  private String horizon = "";
+  private JsonObject horizon = new JsonObject();
   private Duration waited = Duration.ZERO;
   private volatile String fixtureRows = "";
   volatile boolean isPending;
+  volatile Duration staleness = Duration.ZERO;
 
   Freshness(Options options) {
     this.options = options;
@@ -57,7 +84,11 @@ final class Freshness {
     if (database == null || isShadow) {
       return call.apply(isShadow ? remit.withTimeout(Shadow.TIMEOUT) : remit);
     }
-    String fresh = cover(database, paths);
+    return readAt(cover(paths, Coverage.OWN_CHANGES), call);
+  }
+
+  /** Calls remit with a token, and rejects the result if remit has been restored since that token. */
+  <T> T readAt(String fresh, Function<Remit, T> call) {
     Token sent = Token.parse(fresh);
     T result = call.apply(remit.atLeast(fresh));
     // After a restore, the client has replaced the token with a consistent read, and has kept the token of that.
@@ -70,22 +101,23 @@ final class Freshness {
 
   /** Makes no call, so it cannot notice a restore. */
   String tokenFor(String tenant) {
-    boolean hasRelay = options.database != null && remit.transport.settings.fixture() == null;
-    return hasRelay ? cover(requireNonNull(options.database), List.of(tenant)) : read(List.of(), false, fresh -> fresh.atLeast);
+    return hasRelay() ? cover(List.of(tenant), Coverage.ALL_CHANGES) : read(List.of(), false, fresh -> fresh.atLeast);
   }
 
-  private String cover(Database database, List<String> paths) {
+  boolean hasRelay() {
+    return options.database != null && remit.transport.settings.fixture() == null;
+  }
+
+  /** Waits for the tenants that it has not yet waited for, and returns the token. It needs a relay. */
+  String cover(List<String> paths, Coverage needed) {
+    Database database = requireNonNull(options.database);
     lock.lock();
     try {
       for (String path : paths) {
-        if (scopes.stream().noneMatch(scope -> scope.equals("/") || (path + "/").startsWith(scope + "/"))) {
+        if (scopes.stream().noneMatch(scope -> scope.covers(path, needed))) {
           String valid = Names.requirePath(path, true); // the function's error would abort the application's transaction
-          FreshnessAnswer found = remit.transport.observe("Freshness", () -> await(database, valid));
-          token = found.token();
-          scopes.add(found.scope());
-          if (found.pending()) {
-            isPending = true;
-          }
+          FreshnessAnswer found = remit.transport.observe("Freshness", () -> await(database, valid, needed));
+          accept(found, needed);
         }
       }
       return token;
@@ -94,17 +126,15 @@ final class Freshness {
     }
   }
 
-  private FreshnessAnswer await(Database database, String path) {
+  private FreshnessAnswer await(Database database, String path, Coverage needed) {
     for (long pause = FIRST_POLL_MILLIS; ; pause = Math.min(2 * pause, MAX_POLL_MILLIS)) {
       long began = System.nanoTime();
-      FreshnessAnswer found = FreshnessAnswer.parse(query(database, path));
+      FreshnessAnswer found = FreshnessAnswer.parse(query(database, path, needed));
       horizon = found.horizon();
-      boolean mustWait = found.revoking() && !options.allowStale;
-      // New access leaves half of the time for revocations in other tenants.
-      Duration limit = mustWait ? options.maxWait : found.recent() ? options.maxWait.dividedBy(2) : Duration.ZERO;
+      Duration limit = waitLimit(found, needed);
       if (waited.compareTo(limit) >= 0 || Call.isCancelled()) {
-        if (mustWait) {
-          throw relayBehind("has not delivered a change that may revoke access in " + found.scope());
+        if (found.revoking() && !options.allowStale && !isWithinBound(found)) {
+          throw relayBehind("has not delivered a change that may revoke access in " + found.scope() + exceededBound(found));
         }
         return found;
       }
@@ -113,18 +143,73 @@ final class Freshness {
     }
   }
 
-  private String query(Database database, String path) {
+  /** Returns the request's total wait after which a result is final. */
+  private Duration waitLimit(FreshnessAnswer found, Coverage needed) {
+    if (isWithinBound(found)) {
+      return options.maxWait.compareTo(BRIEF_WAIT) < 0 ? options.maxWait : BRIEF_WAIT;
+    }
+    if (found.revoking() && !options.allowStale) {
+      return options.maxWait;
+    }
+    if (found.recent() && (found.revoking() || needed != Coverage.OWN_REVOCATIONS)) {
+      return options.maxWait.dividedBy(2); // the rest is for revocations in other tenants
+    }
+    return Duration.ZERO;
+  }
+
+  private boolean isWithinBound(FreshnessAnswer found) {
+    Duration age = found.staleness();
+    return age != null && !options.maxStaleness.isZero() && age.compareTo(options.maxStaleness) <= 0;
+  }
+
+  private String exceededBound(FreshnessAnswer found) {
+    if (options.maxStaleness.isZero()) {
+      return "";
+    }
+    Duration age = found.staleness();
+    String shown = age == null ? "unknown" : String.format(Locale.ROOT, "up to %.1f s", age.toMillis() / 1000.0);
+    return " (its age is " + shown + ", and maxStaleness is " + options.maxStaleness + ")";
+  }
+
+  private void accept(FreshnessAnswer found, Coverage needed) {
+    if (isWithinBound(found)) {
+      Duration age = requireNonNull(found.staleness());
+      if (age.compareTo(staleness) > 0) {
+        staleness = age;
+      }
+      remit.transport.staleReporter.report(found.scope(), age);
+    }
+    // A pool can spread queries over standbys that lag by different amounts.
+    Token known = Token.parse(token);
+    Token offered = Token.parse(found.token());
+    if (known == null || offered == null || !known.includes(offered)) {
+      token = found.token();
+    }
+    boolean isDenialFinal = waited.compareTo(waitLimit(found, Coverage.OWN_CHANGES)) >= 0;
+    Coverage reached = isDenialFinal && needed == Coverage.OWN_REVOCATIONS ? Coverage.OWN_CHANGES : needed;
+    scopes.add(new CoveredScope(found.scope(), reached));
+    if (found.pending()) {
+      isPending = true;
+    }
+  }
+
+  private String query(Database database, String path, Coverage needed) {
     String advice = "it must be the primary PostgreSQL server, after remit sync init; a test needs @RemitTest with a mapping";
     try {
-      String result = database.query(connection -> queryOn(connection, path));
-      if (result.isEmpty()) {
+      String result = database.query(connection -> queryOn(connection, path, needed));
+      if (result.isEmpty() || result.contains("\"scope\":null")) {
         advice = "this transaction needs a second connection, unless you call refresh(tenant) before it";
         try (Connection second = database.connect()) {
-          result = queryReadCommitted(second, path);
+          result = queryReadCommitted(second, path, needed);
         }
       }
       return result;
     } catch (SQLException | RuntimeException e) {
+      if (e.toString().contains("not a standby")) {
+        advice = options.allowStandby
+            ? "allowStandby needs a newer schema: run remit sync init --mapping FILE on the primary"
+            : "allowStandby accepts decisions that are only as fresh as the standby";
+      }
       var failure = new RemitException(Code.UNAVAILABLE, "FRESHNESS_UNKNOWN", "cannot ask the database whether the relay has caught up: "
           + e.getMessage() + " (" + advice + ")");
       failure.initCause(e);
@@ -132,29 +217,38 @@ final class Freshness {
     }
   }
 
-  private String queryReadCommitted(Connection connection, String path) throws SQLException {
+  private String queryReadCommitted(Connection connection, String path, Coverage needed) throws SQLException {
     boolean autoCommit = connection.getAutoCommit();
     connection.setAutoCommit(false);
     try (Statement statement = connection.createStatement()) {
       statement.execute("SET TRANSACTION ISOLATION LEVEL READ COMMITTED");
-      return queryOn(connection, path);
+      return queryOn(connection, path, needed);
     } finally {
       connection.rollback();
       connection.setAutoCommit(autoCommit);
     }
   }
 
-  private String queryOn(Connection connection, String path) throws SQLException {
+  private String queryOn(Connection connection, String path, Coverage needed) throws SQLException {
     try (PreparedStatement statement = connection.prepareStatement(QUERY.replace("SCHEMA", options.schema.replace("\"", "\"\"")))) {
       statement.setQueryTimeout((int) Math.min(remit.timeout.toSeconds() + 1, Integer.MAX_VALUE));
       statement.setString(1, path);
       statement.setString(2, options.subject.isEveryone() ? "*" : options.subject.principal());
       statement.setString(3, requireNonNullElse(options.subject.actor(), ""));
-      statement.setString(4, horizon);
+      statement.setString(4, horizonTail(needed));
       try (ResultSet row = statement.executeQuery()) {
         return row.next() ? requireNonNullElse(row.getString(1), "") : "";
       }
     }
+  }
+
+  /** Completes the JSON object that the query begins. The last duplicate key wins, so the request's first snapshot stays. */
+  private String horizonTail(Coverage needed) {
+    JsonObject members = horizon.deepCopy();
+    members.addProperty("own", needed != Coverage.ALL_CHANGES);
+    members.addProperty("standby", options.allowStandby);
+    members.addProperty("staleness", !options.maxStaleness.isZero());
+    return members.toString().substring(1);
   }
 
   private static RemitException relayBehind(String problem) {

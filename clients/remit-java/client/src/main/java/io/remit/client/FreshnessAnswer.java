@@ -6,9 +6,15 @@ import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import com.google.gson.JsonPrimitive;
 import io.grpc.Status.Code;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 
-/** A validated row of the SQL function {@code freshness}. The token is empty only while revoking, as before the first load. */
-record FreshnessAnswer(String token, String scope, String horizon, boolean pending, boolean revoking, boolean recent) {
+/**
+ * A validated row of the SQL function {@code freshness}. The token is empty only while revoking, as before the first load. The staleness is
+ * the highest possible age of a missing revocation, or null if the result states none.
+ */
+record FreshnessAnswer(
+    String token, String scope, JsonObject horizon, boolean pending, boolean revoking, boolean recent, @Nullable Duration staleness) {
   /** Accepts only an explicit answer. Earlier releases of the function return NULLs if their tables are empty. */
   static FreshnessAnswer parse(String result) {
     JsonObject row = rowOf(result);
@@ -19,13 +25,31 @@ record FreshnessAnswer(String token, String scope, String horizon, boolean pendi
     if (!scope.startsWith("/")) {
       throw invalid("scope", result);
     }
-    String horizon = text(row, "horizon", result);
+    JsonObject horizon = membersOf(text(row, "horizon", result));
     boolean awaitsFirstLoad = revoking && row.get("token") instanceof JsonNull;
     String token = awaitsFirstLoad ? "" : text(row, "token", result);
     if (token.isEmpty() && !awaitsFirstLoad) {
       throw invalid("token", result);
     }
-    return new FreshnessAnswer(token, scope, horizon, pending, revoking, recent);
+    Duration staleness = revoking && !token.isEmpty() ? stalenessOf(horizon) : null;
+    return new FreshnessAnswer(token, scope, horizon, pending, revoking, recent, staleness);
+  }
+
+  /** A malformed horizon is empty, so the next query takes a later snapshot, which covers more. */
+  private static JsonObject membersOf(String horizon) {
+    try {
+      return JsonParser.parseString(horizon).getAsJsonObject();
+    } catch (JsonParseException | IllegalStateException malformed) {
+      return new JsonObject();
+    }
+  }
+
+  private static @Nullable Duration stalenessOf(JsonObject horizon) {
+    if (horizon.get("stale_seconds") instanceof JsonPrimitive value && value.isNumber()) {
+      double seconds = value.getAsDouble();
+      return Double.isFinite(seconds) && seconds >= 0 ? Duration.ofMillis((long) Math.ceil(seconds * 1000)) : null;
+    }
+    return null;
   }
 
   private static JsonObject rowOf(String result) {

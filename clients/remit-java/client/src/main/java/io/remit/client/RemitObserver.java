@@ -17,4 +17,7 @@ public interface RemitObserver {
 
   /** Reports a call in shadow mode that failed or was skipped, so that its checks were not compared. */
   default void onShadowFailure() {}
+
+  /** Reports that {@link AuthorizerBuilder#maxStaleness} has accepted a state that may lack a revocation of up to this age. */
+  default void onStale(Duration age) {}
 }

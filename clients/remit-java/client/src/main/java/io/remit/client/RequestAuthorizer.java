@@ -1,7 +1,8 @@
 package io.remit.client;
 
+import io.remit.client.Freshness.Coverage;
+import java.time.Duration;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -9,6 +10,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 import permio.permissions.v1.Permissions.Link;
 
 /** Remembers decisions, and leaves the database to {@link Freshness}. */
@@ -21,6 +23,9 @@ final class RequestAuthorizer implements Authorizer {
 
   /** A refresh replaces it, so that a call in flight adds nothing to the new one. */
   private record State(Freshness freshness, Map<Key, Boolean> decisions) {}
+
+  /** A check that must be sent, with its index in the caller's list. */
+  private record OpenCheck(int index, Key key, Check check) {}
 
   private final Freshness.Options options;
   private final Remit remit;
@@ -90,30 +95,60 @@ final class RequestAuthorizer implements Authorizer {
       current.decisions.clear();
     }
     var all = new ArrayList<Boolean>();
-    var open = new LinkedHashMap<Integer, Key>();
-    var questions = new ArrayList<Question>();
-    var paths = new ArrayList<String>();
+    var open = new ArrayList<OpenCheck>();
     for (Check check : checks) {
       Resource resource = resourceOf(check, all.size());
       var key = new Key(check.permission, resource.path(), resource.parents(), resource.values(), isShadow);
       Boolean known = current.decisions.get(key);
       if (known == null || (check.expected != null && !check.expected.equals(known))) {
-        open.put(all.size(), key);
-        questions.add(new Question(options.subject(), new Check(check.permission, check.expected, () -> resource)));
-        paths.add(resource.path());
-        resource.parents().forEach(link -> paths.add(link.getParentUri()));
+        open.add(new OpenCheck(all.size(), key, new Check(check.permission, check.expected, () -> resource)));
       }
       all.add(known != null && known);
     }
     if (!open.isEmpty()) {
-      var results = current.freshness.read(paths, isShadow, fresh -> send(fresh, questions, List.copyOf(open.keySet()))).iterator();
-      open.forEach((index, key) -> {
-        Boolean expected = checks.get(index).expected;
-        all.set(index, results.next());
-        current.decisions.put(key, (isShadow && expected != null) ? expected : all.get(index)); // so that a mismatch is reported once
-      });
+      var results = ask(current.freshness, open, isShadow).iterator();
+      for (OpenCheck sent : open) {
+        Boolean expected = sent.check.expected;
+        Boolean allowed = results.next();
+        all.set(sent.index, allowed);
+        current.decisions.put(sent.key, (isShadow && expected != null) ? expected : allowed); // so that a mismatch is reported once
+      }
     }
     return all;
+  }
+
+  /** Sends checks, and waits for new access only if remit denies one. */
+  private List<Boolean> ask(Freshness freshness, List<OpenCheck> open, boolean isShadow) {
+    // A node would record a provisional denial as a mismatch.
+    boolean isCompared = open.stream().anyMatch(each -> each.check.expected != null);
+    if (isCompared || isShadow || !freshness.hasRelay()) {
+      return freshness.read(pathsOf(open), isShadow, fresh -> send(fresh, open));
+    }
+    String token = freshness.cover(pathsOf(open), Coverage.OWN_REVOCATIONS);
+    List<Boolean> results = freshness.readAt(token, fresh -> send(fresh, open));
+    List<OpenCheck> denied = IntStream.range(0, open.size()).filter(i -> !results.get(i)).mapToObj(open::get).toList();
+    if (denied.isEmpty()) {
+      return results;
+    }
+    String laterToken = freshness.cover(pathsOf(denied), Coverage.OWN_CHANGES);
+    if (laterToken.equals(token)) {
+      return results;
+    }
+    var retried = freshness.readAt(laterToken, fresh -> send(fresh, denied)).iterator();
+    var merged = new ArrayList<Boolean>();
+    for (boolean allowed : results) {
+      merged.add(allowed || retried.next());
+    }
+    return merged;
+  }
+
+  private static List<String> pathsOf(List<OpenCheck> open) {
+    var paths = new ArrayList<String>();
+    for (OpenCheck each : open) {
+      paths.add(each.key.path);
+      each.key.parents.forEach(link -> paths.add(link.getParentUri()));
+    }
+    return paths;
   }
 
   private Resource resourceOf(Check check, int index) {
@@ -124,12 +159,13 @@ final class RequestAuthorizer implements Authorizer {
     }
   }
 
-  private static List<Boolean> send(Remit fresh, List<Question> questions, List<Integer> indexes) {
+  private List<Boolean> send(Remit fresh, List<OpenCheck> open) {
+    List<Question> questions = open.stream().map(each -> new Question(options.subject(), each.check)).toList();
     try {
       return fresh.read().decide(questions);
     } catch (RemitException e) {
       String sent = e.metadata().get("question");
-      throw sent == null ? e : e.with("question", indexes.get(Integer.parseInt(sent)));
+      throw sent == null ? e : e.with("question", open.get(Integer.parseInt(sent)).index);
     }
   }
 
@@ -167,5 +203,10 @@ final class RequestAuthorizer implements Authorizer {
       freshness.tokenFor(tenant);
     }
     return !freshness.isPending;
+  }
+
+  @Override
+  public Duration staleness() {
+    return state.freshness.staleness;
   }
 }

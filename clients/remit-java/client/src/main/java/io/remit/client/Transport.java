@@ -10,12 +10,14 @@ final class Transport {
   final Settings settings;
   final Nodes nodes;
   final Shadow shadow;
+  final StaleReporter staleReporter;
   final AtomicReference<@Nullable Token> latest = new AtomicReference<>();
 
   Transport(Settings settings) {
     this.settings = settings;
     this.nodes = new Nodes(settings);
     this.shadow = new Shadow(settings.observers());
+    this.staleReporter = new StaleReporter(settings.observers());
   }
 
   /** Makes later reads see the state of a response. */

@@ -102,5 +102,10 @@ class MonitoringConfiguration {
     public void onShadowFailure() {
       registry.counter("remit.client.shadow.failures").increment();
     }
+
+    @Override
+    public void onStale(Duration age) {
+      registry.timer("remit.client.staleness").record(age);
+    }
   }
 }

@@ -68,6 +68,7 @@ public final class RemitAutoConfiguration {
       }
       AuthorizerBuilder builder = database == null ? remit.authorizerWithoutFreshness(subject) : remit.authorizer(subject, database);
       builder.maxWait(freshness.maxWait()).allowStale(freshness.allowStale()).schema(freshness.schema()).denial(AccessDeniedException::new);
+      builder.maxStaleness(freshness.maxStaleness()).allowStandby(freshness.allowStandby());
       customizers.orderedStream().forEach(customizer -> customizer.customize(builder, authentication));
       return builder.build();
     });

@@ -38,13 +38,28 @@ record RemitProperties(
    * @param enabled Whether to ask PostgreSQL if the relay has caught up. Disable it only if you have no mapping.
    * @param maxWait How long a request waits for the relay in total.
    * @param allowStale Whether to accept decisions that may lack a revocation, instead of failing.
+   * @param maxStaleness Highest age of a revocation that decisions may lack, after a brief wait. Zero accepts none.
+   * @param allowStandby Whether to accept a standby. Decisions are then only as fresh as that replica.
    * @param schema Schema of the mapping.
    */
   record Freshness(
       @DefaultValue("true") boolean enabled,
       @DefaultValue("2s") Duration maxWait,
       boolean allowStale,
-      @DefaultValue("remit_sync") String schema) {}
+      @DefaultValue("0s") Duration maxStaleness,
+      boolean allowStandby,
+      @DefaultValue("remit_sync") String schema) {
+
+    // The builder would reject these too, but only in each request.
+    Freshness {
+      if (maxStaleness.isNegative()) {
+        throw new IllegalArgumentException("invalid remit.freshness.max-staleness: expected a positive duration, or 0s");
+      }
+      if (allowStale && !maxStaleness.isZero()) {
+        throw new IllegalArgumentException("remit.freshness.max-staleness cannot be combined with allow-stale");
+      }
+    }
+  }
 
   /** Omits the API key. */
   @Override

@@ -113,6 +113,12 @@ class AuthorizerTest {
     assertThat(authorizer.refresh("/ws/3")).isFalse();
     assertThat(builder().allowStale(true).build().check(READ)).isTrue();
     assertThat(reasonOf(() -> builder().allowStale(true).schema("a\"b").build().check(READ))).isEqualTo("FRESHNESS_UNKNOWN");
+
+    assertThat(builder().maxStaleness(Duration.ofHours(1)).allowStandby(true).build().check(READ)).isTrue();
+    assertThat(reasonOf(() -> builder().maxStaleness(Duration.ofMillis(1)).build().check(READ))).isEqualTo("RELAY_BEHIND");
+    Authorizer bystander = node.client().authorizer(Subject.of("user:2"), Database.of(postgres.source())).maxWait(Duration.ZERO).build();
+    assertThat(bystander.check(READ)).isFalse();
+    assertThat(reasonOf(() -> bystander.token("/ws/1"))).isEqualTo("RELAY_BEHIND");
   }
 
   record FreshnessVector(String name, String outcome, String invalid, JsonElement result) {}
@@ -157,6 +163,8 @@ class AuthorizerTest {
       statement.execute("SELECT 1; COMMIT; BEGIN");
       assertThat(reasonOf(() -> authorizer.check(Check.of("issue.read", "ws")))).isEqualTo("INVALID_RESOURCE_URI");
       assertThat(authorizer.check(READ)).isTrue();
+      statement.execute("ALTER TABLE bans DISABLE TRIGGER ALL");
+      assertThatThrownBy(() -> authorizer.refresh("/")).hasMessageContaining("needs a second connection");
     }
   }
 
@@ -184,6 +192,7 @@ class AuthorizerTest {
     for (int i = 0; i < 2; i++) { // before and after the client has a token of the new epoch
       assertThat(reasonOf(() -> builder().build().check(READ))).isEqualTo("RELAY_BEHIND");
     }
+    assertThat(reasonOf(() -> builder().maxStaleness(Duration.ofHours(1)).build().check(READ))).isEqualTo("RELAY_BEHIND");
     relay = postgres.startRelay(node);
     try (idle) { // which still has a token of the old epoch
       await().atMost(Duration.ofMinutes(2)).ignoreExceptions().until(() -> !builder().build().check(READ));

@@ -8,9 +8,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.remit.client.Authorizer;
 import io.remit.client.Changes;
 import io.remit.client.Check;
+import io.remit.client.Database;
 import io.remit.client.Remit;
 import io.remit.client.RemitBuilder;
 import io.remit.junit.RemitNode;
@@ -78,6 +80,22 @@ class AutoConfigurationTest {
   void freshnessIsNeverDroppedSilently() {
     runner.withPropertyValues("remit.freshness.enabled=true")
         .run(context -> assertThat(context).getFailure().hasStackTraceContaining("remit.freshness.enabled=false"));
+  }
+
+  @Test
+  void aStalenessBoundIsValidatedAndMeasured() {
+    Database behind = query -> """
+        {"token": "t", "pending": true, "revoking": true, "recent": true, "scope": "/", "horizon": "{\\"stale_seconds\\": 5}"}""";
+    var bounded = runner.withBean(Database.class, () -> behind).withBean(SimpleMeterRegistry.class)
+        .withPropertyValues("remit.freshness.enabled=true", "remit.freshness.max-wait=0s", "remit.freshness.max-staleness=60s");
+    bounded.run(context -> {
+      assertThat(context.getBean(Authorizer.class).refresh("/")).isFalse();
+      assertThat(context.getBean(SimpleMeterRegistry.class).timer("remit.client.staleness").count()).isOne();
+    });
+    bounded.withPropertyValues("remit.freshness.allow-stale=true")
+        .run(context -> assertThat(context).getFailure().hasStackTraceContaining("cannot be combined"));
+    bounded.withPropertyValues("remit.freshness.max-staleness=-1s")
+        .run(context -> assertThat(context).getFailure().hasStackTraceContaining("invalid remit.freshness.max-staleness"));
   }
 
   @Test

@@ -1,0 +1,165 @@
+package io.remit.tests;
+
+import static io.remit.tests.Support.JSON;
+import static io.remit.tests.Types.ISSUE_READ;
+import static java.util.Objects.requireNonNullElse;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import access.v1.AccessServiceGrpc;
+import access.v1.AccessServiceOuterClass.BatchCheckRequest;
+import access.v1.AccessServiceOuterClass.BatchCheckResponse;
+import access.v1.AccessServiceOuterClass.Expression;
+import access.v1.AccessServiceOuterClass.GetListFilterRequest;
+import access.v1.AccessServiceOuterClass.GetListFilterResponse;
+import access.v1.AccessServiceOuterClass.Operator;
+import com.google.common.net.InetAddresses;
+import com.google.gson.JsonObject;
+import com.google.gson.annotations.SerializedName;
+import io.grpc.Server;
+import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+import io.grpc.stub.StreamObserver;
+import io.remit.client.Authorizer;
+import io.remit.client.Check;
+import io.remit.client.Remit;
+import io.remit.client.RemitBuilder;
+import io.remit.client.RemitException;
+import io.remit.client.RemitObserver;
+import io.remit.client.Subject;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestFactory;
+
+/** When an authorizer waits, in the scenarios that all SDKs share. */
+class WaitingTest {
+  /** Revisions 5 and 6 of one epoch. */
+  private static final String OLD = "AQEAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAVZtHbD";
+  private static final String NEW = "AQEAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAbAvSd5";
+
+  record Vectors(Map<String, JsonObject> results, List<Scenario> scenarios) {}
+
+  record Scenario(String name, @SerializedName("wait_ms") long waitMs, @SerializedName("max_staleness") long maxStaleness,
+      @SerializedName("allow_stale") boolean allowStale, @SerializedName("allow_standby") boolean allowStandby, List<Step> steps) {}
+
+  record Step(String call, List<String> on, Boolean expected, List<String> results, boolean repeats, List<Integer> sent, String want,
+      String message, long staleness) {}
+
+  private final List<Integer> sent = new CopyOnWriteArrayList<>();
+  private final List<Duration> observed = new ArrayList<>();
+  private List<JsonObject> results;
+  private int queries;
+  private Server server;
+  private Remit remit;
+
+  /** Has only the revision of the request's token. */
+  private final class Mock extends AccessServiceGrpc.AccessServiceImplBase {
+    @Override
+    public void batchCheck(BatchCheckRequest request, StreamObserver<BatchCheckResponse> response) {
+      sent.add(request.getChecksCount());
+      String allowed = request.getToken().equals(NEW) ? ".*/(old|new)" : ".*/old";
+      var message = BatchCheckResponse.newBuilder();
+      request.getChecksList().forEach(check -> message.addResultsBuilder().setAllowed(check.getResourceUri().matches(allowed)));
+      response.onNext(message.build());
+      response.onCompleted();
+    }
+
+    @Override
+    public void getListFilter(GetListFilterRequest request, StreamObserver<GetListFilterResponse> response) {
+      response.onNext(GetListFilterResponse.newBuilder().setFilter(Expression.newBuilder().setOperator(Operator.ALWAYS)).build());
+      response.onCompleted();
+    }
+  }
+
+  @BeforeEach
+  void start() throws IOException {
+    var address = new InetSocketAddress(InetAddresses.forString("127.0.0.1"), 0);
+    server = NettyServerBuilder.forAddress(address).addService(new Mock()).build().start();
+    RemitBuilder builder = Remit.builder().addresses(List.of("127.0.0.1:" + server.getPort())).key("secret").timeout(Duration.ofMinutes(1));
+    builder.observer(new RemitObserver() {
+      @Override
+      public void onStale(Duration age) {
+        observed.add(age);
+      }
+    });
+    remit = builder.build();
+  }
+
+  @AfterEach
+  void stop() throws InterruptedException {
+    remit.close();
+    server.shutdownNow().awaitTermination();
+  }
+
+  @TestFactory
+  Stream<DynamicTest> waitsOnlyAsLongAsItMust() throws IOException {
+    String text = Files.readString(Path.of("../../testdata/waiting.json")).replace("OLD", OLD).replace("NEW", NEW);
+    Vectors vectors = JSON.fromJson(text, Vectors.class);
+    return DynamicTest.stream(vectors.scenarios().stream(), Scenario::name, scenario -> {
+      Authorizer authorizer = remit.authorizer(Subject.of("user:1"), query -> nextResult())
+          .maxWait(Duration.ofMillis(scenario.waitMs()))
+          .maxStaleness(Duration.ofSeconds(scenario.maxStaleness()))
+          .allowStale(scenario.allowStale())
+          .allowStandby(scenario.allowStandby())
+          .build();
+      for (Step step : scenario.steps()) {
+        results = step.results().stream().map(vectors.results()::get).toList();
+        assertStep(authorizer, step);
+      }
+    });
+  }
+
+  private String nextResult() {
+    queries++;
+    return results.get(Math.min(queries, results.size()) - 1).toString();
+  }
+
+  private void assertStep(Authorizer authorizer, Step step) {
+    queries = 0;
+    sent.clear();
+    observed.clear();
+    if (step.want().equals("RELAY_BEHIND")) {
+      assertThatThrownBy(() -> call(authorizer, step))
+          .hasMessageContaining(requireNonNullElse(step.message(), ""))
+          .isInstanceOfSatisfying(RemitException.class, e -> assertThat(e.reason()).isEqualTo(step.want()));
+    } else {
+      Object got = call(authorizer, step);
+      if (!step.want().equals("ok")) {
+        assertThat(got).hasToString(step.want());
+      }
+    }
+    assertThat(queries).isBetween(results.size(), step.repeats() ? 20 : results.size());
+    assertThat(sent).isEqualTo(step.sent());
+    assertThat(authorizer.staleness()).hasSeconds(step.staleness());
+    assertThat(observed).hasSize(step.staleness() > 0 && queries > 0 ? 1 : 0);
+  }
+
+  private static Object call(Authorizer authorizer, Step step) {
+    List<Check> checks = step.on().stream().map(path -> Check.of("read", path)).toList();
+    return switch (step.call()) {
+      case "prefetch" -> authorizer.checkMany(checks);
+      case "list" -> authorizer.listFilter(ISSUE_READ.below("/ws/1"));
+      case "token" -> authorizer.token("/ws/1");
+      case "refresh" -> authorizer.refresh("/ws/1");
+      default -> authorizer.check(step.expected() == null ? checks.get(0) : checks.get(0).expecting(step.expected()));
+    };
+  }
+
+  @Test
+  void rejectsAnInvalidBound() {
+    var builder = remit.authorizer(Subject.EVERYONE, query -> nextResult());
+    assertThatThrownBy(() -> builder.maxStaleness(Duration.ofSeconds(-1))).hasMessageContaining("invalid maxStaleness");
+    assertThatThrownBy(builder.maxStaleness(Duration.ofMinutes(1)).allowStale(true)::build).hasMessageContaining("cannot be combined");
+  }
+}
