@@ -33,6 +33,7 @@ func TestMappingGolden(t *testing.T) {
 	limited := s.at("//postgres:", "//"+s.relayUser()+":")
 	relay := limited.relay()
 	s.awaitValue("false", `SELECT pending FROM remit_sync.freshness()`)
+	s.awaitStatus(true, "an earlier release has installed the mapping")
 	must(t, relay.Stop())
 	s.expectLoad()
 	if ledger := s.value(ledgerQuery); ledger != read("ledger.jsonl") {
@@ -43,6 +44,7 @@ func TestMappingGolden(t *testing.T) {
 	s.keepsInstallation(func() { s.install(read("mapping.yaml")) })
 	s.isFresh("/ws/1", "revoking")
 	s.isFresh("/ws/2", "fresh")
+	s.rejects(read("install.sql"), "remit: this SQL is for format 1")
 	limited.relay()
 	s.has("grant user:2 /ws/2/root viewer")
 	s.expectNoLoad()

@@ -64,12 +64,23 @@ func (r *releaseRun) testUpgradedSchema() {
 	r.follow(r.current)
 }
 
+// testReleasedRelay rolls the relay back, which works until the schema is upgraded. From then on, it must say why it delivers nothing.
 func (r *releaseRun) testReleasedRelay() {
-	r.installAndLoad(r.current)
+	r.installAndLoad(r.released)
 	r.leaveBacklog(r.current)
 	r.follow(r.released)
 	r.repairsNothing(r.released)
+
+	relay := r.startRelay(r.released, noRepairs)
+	r.awaitLog(relay, "the relay is running")
+	r.installWith(r.current)
+	r.change()
+	r.awaitLog(relay, newerFormat)
+	must(r.t, r.compare(r.base.lines()))
+	r.follow(r.current)
 }
+
+const newerFormat = "have the format 2, not 1: upgrade remit"
 
 // testReleasedSQL repeats an old migration on the current schema. It may be rejected with a message, but must not damage anything.
 func (r *releaseRun) testReleasedSQL() {
@@ -88,7 +99,7 @@ func (r *releaseRun) testReleasedSQL() {
 	r.follow(r.current)
 }
 
-// testBothRelays makes each relay take over from the other, before and after the schema is upgraded.
+// testBothRelays makes each relay take over from the other, and then upgrades the schema while both run.
 func (r *releaseRun) testBothRelays() {
 	r.installAndLoad(r.released)
 	r.relays[0] = r.startRelay(r.released, noRepairs)
@@ -101,8 +112,9 @@ func (r *releaseRun) testBothRelays() {
 	r.failOver()
 	r.failOver()
 	r.installWith(r.current)
-	r.failOver()
-	r.failOver()
+	r.awaitLog(r.relays[0], newerFormat)
+	r.change()
+	r.verify()
 }
 
 // using returns a rig that runs its commands with another binary.

@@ -35,6 +35,8 @@ func TestMapping(t *testing.T) {
 		"unreadable labels": (*mappingRig).testUnreadableLabels, "lasting divergence": (*mappingRig).testLastingDivergence,
 		"authorizer": (*mappingRig).testAuthorizer, "connections": (*mappingRig).testConnections, "later writes": (*mappingRig).testLaterWrites,
 		"stuck stop": (*mappingRig).testStuckStop, "restored": (*mappingRig).testRestored, "shadow": (*mappingRig).testShadow,
+		"bad restrictions": (*mappingRig).testBadRestrictions, "bulk swap": (*mappingRig).testBulkSwap, "later partitions": (*mappingRig).testLaterPartitions,
+		"renamed label": (*mappingRig).testRenamedLabel, "repacked markers": (*mappingRig).testRepackedMarkers, "age": (*mappingRig).testAge,
 		"unsaved": (*mappingRig).testUnsaved, "stale statistics": (*mappingRig).testStaleStatistics,
 	} {
 		running <- struct{}{}

@@ -96,7 +96,7 @@ func (s *Source) userIn(w *Watch) *template {
 	if user == nil {
 		return nil
 	}
-	t := &template{parts: slices.Clone(user.parts), end: user.end}
+	t := &template{text: user.text, parts: slices.Clone(user.parts), end: user.end}
 	for i, p := range t.parts {
 		c, isColumn := s.columnAt(s.placeholders[p.name])
 		if !isColumn || !c.hasFixedText() {
@@ -143,7 +143,7 @@ func (w *Watch) UserSQL(row string) string {
 	}
 	parts = append(parts, Literal(w.user.end))
 	name := "concat(" + strings.Join(parts, ", ") + `) COLLATE "C"`
-	if placeholderOnly := w.user.end == "" && len(w.user.parts) > 0 && w.user.parts[0].before == ""; placeholderOnly {
+	if mayBeEmpty := placeholder.ReplaceAllString(w.user.text, "") == ""; mayBeEmpty {
 		return "coalesce(nullif(" + name + ", ''), ' ')" // a row without a user affects nobody, rather than anybody
 	}
 	return name

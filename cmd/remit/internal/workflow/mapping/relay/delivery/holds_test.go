@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/google/uuid"
+
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 )
 
@@ -38,6 +40,78 @@ func TestHolds(t *testing.T) {
 			if want := slices.Contains(c.held, tenant); holds.Covers(tenant) != want || isFree == want {
 				t.Errorf("%s: %q is covered: %t, and free: %t", c.name, tenant, holds.Covers(tenant), isFree)
 			}
+		}
+	}
+}
+
+func TestHoldsOfUsers(t *testing.T) {
+	inTenant := ledger.Holder{User: "a", Tenant: "/ws/1"}
+	for _, c := range []struct {
+		name    string
+		missing MissingRevocations
+		free    []ledger.Holder
+		want    string
+	}{
+		{"a held tenant", MissingRevocations{Unevaluated: []string{"/ws/1"}}, nil, "+a"},
+		{"an exempt user", MissingRevocations{Unevaluated: []string{"/ws/1"}}, []ledger.Holder{inTenant}, "+a+a"},
+		{"a stuck user", MissingRevocations{Stuck: []ledger.Holder{inTenant}}, nil, "+a+b+group:g"},
+		{"a user who is stuck everywhere", MissingRevocations{Stuck: []ledger.Holder{{User: "a"}}}, nil, "+b+group:g"},
+	} {
+		b := grants("+a /ws/1", "+a /ws/2", "+a /", "+b /ws/1", "+group:g /ws/1")
+		_, records := b.Result()
+		holds := c.missing.Holds()
+		holds.Exempt(records, c.free, nil)
+		var got string
+		for _, d := range records {
+			if !holds.Keeps(d) {
+				got += "+" + d.Record.Principal
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s: sends %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+func TestGrantWaitsForItsHeldRole(t *testing.T) {
+	_, records := grants("+a /ws/1").Result()
+	grant := records[0]
+	grant.Record.Name = "buyer@/ws/1"
+	for _, isDirty := range []bool{false, true} {
+		holds := Holds{}.With([]string{"/ws/1"})
+		holds.Exempt(records, []ledger.Holder{{User: "a", Tenant: "/ws/1"}}, map[uuid.UUID]bool{grant.Record.Needs(grant.Value)[0]: isDirty})
+		if holds.Keeps(grant) != isDirty {
+			t.Errorf("the role is dirty: %t, but the grant is held: %t", isDirty, !isDirty)
+		}
+	}
+}
+
+func TestOvertaken(t *testing.T) {
+	id := func(name string) uuid.UUID { return ledger.Hash(name) }
+	grant := ledger.Entry{Tenant: "/ws/1"}
+	row := &ledger.Row{
+		ID:     id("row"),
+		Before: ledger.Entries{id("old"): grant},
+		After:  ledger.Entries{id("old"): grant, id("new"): grant, id("probe"): {}, id("link"): {Tenant: "/ws/1", Parent: "/ws/2"}},
+	}
+	marker := func(target string) LaterChanges {
+		return LaterChanges{Exist: true, Targets: map[uuid.UUID]bool{id(target): true}}
+	}
+	for _, c := range []struct {
+		name  string
+		later LaterChanges
+		want  []string
+	}{
+		{"nothing", LaterChanges{}, nil},
+		{"another row", marker("other"), []string{"link"}},
+		{"the row", marker("row"), []string{"new", "link"}},
+		{"what it has looked up", marker("probe"), []string{"new", "link"}},
+		{"any row", LaterChanges{Exist: true, AreUnknown: true}, []string{"new", "link"}},
+	} {
+		overtaken := c.later.Overtaken([]*ledger.Row{row})
+		got := slices.DeleteFunc([]string{"old", "new", "link"}, func(name string) bool { return !overtaken[id(name)] })
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: withholds %q, want %q", c.name, got, c.want)
 		}
 	}
 }

@@ -22,6 +22,7 @@ func grants(lines ...string) *Batch {
 	for _, line := range lines {
 		fields := append(strings.Fields(line[1:]), "")
 		records = append(records, &ledger.Dirty{
+			ID:      ledger.Hash(line),
 			Record:  ledger.Record{Record: planner.Record{Kind: planner.Grant, IsRole: true, Principal: fields[0], Resource: fields[1], Name: "viewer"}},
 			Value:   mapping.Value{Until: map[byte]planner.Expiry{'+': planner.Never, '*': 2 * now}[line[0]]},
 			Cause:   ledger.Cause{Note: ledger.Note{Author: fields[2]}},
@@ -115,6 +116,45 @@ func TestNoAdditionOvertakesARevocation(t *testing.T) {
 			}
 		}
 		if slices.ContainsFunc(b.Items, func(it *Item) bool { return !it.Pending.IsZero() }) {
+			t.Fatalf("seed %d: of %q, only %s is sent", seed, lines, describe(all))
+		}
+	}
+}
+
+func TestBulkSwapsEachUser(t *testing.T) {
+	principals := []string{"a", "b", "c", "d", "group:g"}
+	for seed := range uint64(500) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		lines := []string{"-z /ws/1 bulk", "+z /ws/1 bulk"}
+		for range random.IntN(12) {
+			author := []string{"bulk", "bulk", "anna"}[random.IntN(3)]
+			lines = append(lines, fmt.Sprintf("%c%s /ws/1 %s", "+-"[random.IntN(2)], principals[random.IntN(len(principals))], author))
+		}
+		b := grants(lines...)
+		for i, it := range b.Items {
+			it.Record.Name = fmt.Sprint("role", i)
+			if it.Cause.Note.Author == "bulk" {
+				it.Cause.Lane = ledger.BulkLane
+			}
+		}
+		all := drain(b, 2*changeWeight<<random.IntN(5))
+		hasGained := map[string]bool{}
+		for _, one := range all {
+			for _, h := range one.sources {
+				who := h.Item.Record.Principal
+				isLate := hasGained[who] || hasGained["group:g"] || who == "group:g" && len(hasGained) > 0
+				if h.Revokes && isLate {
+					t.Fatalf("seed %d: an addition overtakes a revocation in %s", seed, describe(all))
+				}
+				if !h.Revokes {
+					hasGained[who] = true
+				}
+			}
+			if text := describe(Call{one}); strings.Contains(text, "-z") != strings.Contains(text, "+z") {
+				t.Fatalf("seed %d: a swap is split in %s", seed, describe(all))
+			}
+		}
+		if _, left := b.Result(); len(left) > 0 {
 			t.Fatalf("seed %d: of %q, only %s is sent", seed, lines, describe(all))
 		}
 	}

@@ -3,18 +3,27 @@ package delivery
 import (
 	"slices"
 
+	"github.com/google/uuid"
+
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 )
 
 // A bulk change does not fit into one transaction. But each user's part does, so that replacing a role does not interrupt that user's access.
 
-// swaps returns a unit for each user who both loses and gains something in a bulk change, and has no other change in the batch.
+// swaps returns a unit for each user who both loses and gains something in a bulk change. It excludes a user who has another change in
+// the batch, or needs a role or group from it.
 func swaps(halves []Half) (all []*unit, rest []Half) {
 	if !slices.ContainsFunc(halves, func(h Half) bool { return h.Revokes && h.Item.Cause.Lane == ledger.BulkLane }) {
 		return nil, halves
 	}
 	byUser := map[string]*unit{}
-	hasOtherCause := map[string]bool{}
+	isExcluded := map[string]bool{}
+	isDefinedLater := map[uuid.UUID]bool{}
+	for _, h := range halves {
+		if !h.Revokes && h.Item.Record.IsDefinition() {
+			isDefinedLater[h.Item.ID] = true
+		}
+	}
 	for _, h := range halves {
 		holder, isPersonal := h.Item.Holder()
 		if !isPersonal {
@@ -28,15 +37,16 @@ func swaps(halves []Half) (all []*unit, rest []Half) {
 		if u.tenant != holder.Tenant {
 			u.tenant = ledger.AnyTenant
 		}
-		if u.cause != h.Item.Cause {
-			hasOtherCause[holder.User] = true
+		lacksDefinition := slices.ContainsFunc(h.Item.Record.Needs(h.Item.Value), func(id uuid.UUID) bool { return isDefinedLater[id] })
+		if u.cause != h.Item.Cause || lacksDefinition {
+			isExcluded[holder.User] = true
 		}
 		u.add(h)
 	}
 	for _, h := range halves {
 		holder, _ := h.Item.Holder()
 		u := byUser[holder.User]
-		isSwap := u != nil && u.hasBoth() && u.cause.Lane == ledger.BulkLane && !hasOtherCause[holder.User]
+		isSwap := u != nil && u.hasBoth() && u.cause.Lane == ledger.BulkLane && !isExcluded[holder.User]
 		if !isSwap {
 			rest = append(rest, h)
 		} else if h == u.revocations[0] {

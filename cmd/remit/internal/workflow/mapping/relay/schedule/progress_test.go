@@ -23,7 +23,7 @@ func sampleSources(t *testing.T) (*mapping.Mapping, Sources) {
 	}
 	sources := Sources{}
 	for _, table := range m.Tables {
-		sources.Add(table, &mapping.Source{Defines: table.Name == "teams"}, nil)
+		sources.Add(table, &mapping.Source{Defines: table.Name == "teams", Watches: []*mapping.Watch{{}, {InsertRevokes: true}}}, nil)
 	}
 	return m, sources
 }
@@ -43,6 +43,10 @@ func TestFollowCatalog(t *testing.T) {
 		{"column dropped", "members", &TableFingerprint{Rows: "1", Columns: "2"}, true, []string{"members"}, false},
 		{"trigger disabled", "members", &TableFingerprint{Rows: "2", Columns: "1"}, true, []string{"members"}, true},
 		{"table dropped", "members", nil, true, []string{"members"}, true},
+		{"maintenance", "members", &TableFingerprint{Change: Unchanged}, false, nil, false},
+		{"row-level security", "members", &TableFingerprint{Change: NewVisibility}, false, []string{"members"}, false},
+		{"partition with grants", "members", &TableFingerprint{Change: Insertions}, false, []string{"members"}, false},
+		{"partition that can revoke", "users", &TableFingerprint{Change: Insertions}, false, []string{"members"}, true},
 		{"only display names", "titles", &TableFingerprint{Rows: "2", Columns: "1"}, false, []string{"titles"}, false},
 	} {
 		m, sources := sampleSources(t)
