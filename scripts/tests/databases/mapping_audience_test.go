@@ -96,6 +96,25 @@ func (s *mappingRig) testLaterPartitions() {
 	s.awaitValue("0", triggers)
 }
 
+// testRewrites has mapped columns that were added later, whose rows in the catalog even a harmless rewrite updates.
+func (s *mappingRig) testRewrites() {
+	s.exec(`CREATE TABLE wide (id int PRIMARY KEY, note text); INSERT INTO wide VALUES (1);
+		ALTER TABLE wide ADD ws int DEFAULT 1; ALTER TABLE wide ALTER ws DROP DEFAULT;
+		CREATE TABLE narrow (id int PRIMARY KEY); INSERT INTO narrow VALUES (2);
+		ALTER TABLE narrow ADD ws int DEFAULT 2`)
+	s.install(fmt.Sprintf(`{tenant: "/ws/{ws}", tables: {wide: %[1]s, narrow: %[1]s}}`, `[grant: {to: "user:{id}", role: viewer, on: ./root}]`))
+	r := s.relay()
+	s.has(annaViews, benViews)
+	must(s.t, r.Stop())
+	for table, n := range map[string]string{"wide": "1", "narrow": "2"} {
+		s.exec(`ALTER TABLE ` + table + ` ALTER ws SET NOT NULL`)
+		s.exec(`VACUUM FULL ` + table)
+		s.mustWait(false, "/ws/"+n, "user:"+n)
+		s.exec(`ALTER TABLE ` + table + ` ALTER ws TYPE int USING 3`)
+		s.mustWait(true, "/ws/"+n, "user:"+n)
+	}
+}
+
 func (s *mappingRig) testRenamedLabel() {
 	s.exec(`CREATE TYPE cause AS ENUM ('spam'); CREATE TABLE bans (id int, cause cause, PRIMARY KEY (id, cause))`)
 	s.install(`tables: {bans: [stop: {who: "user:{id}"}]}`)
