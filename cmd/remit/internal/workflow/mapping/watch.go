@@ -115,15 +115,16 @@ func (s *Source) tenantIn(w *Watch) *template {
 	}
 	t := &template{parts: slices.Clone(s.tenant.parts), end: s.tenant.end}
 	for i, p := range t.parts {
-		e := s.outputs[s.placeholders[p.name]]
-		if len(e.reads) != 1 || e.sql != e.reads[0].sql() {
+		c, isColumn := s.columnAt(s.placeholders[p.name])
+		if _, isNamed := s.lets[p.name]; isNamed || !isColumn { // installed triggers have no tenant from an expression
 			return nil
 		}
-		if n := slices.IndexFunc(w.values, func(at int) bool { return s.outputs[at].sql == "("+e.sql+")" }); n >= 0 && e.reads[0].of.Lookup == "" {
-			t.parts[i].name = w.key[n].Name
-		} else if t.parts[i].name = e.reads[0].Name; e.reads[0].of != w || w.Lookup != "" && s.Watches[0].InsertRevokes {
-			return nil // a restriction whose lookup misses has no tenant
+		equal := s.equalColumn(w, c)
+		isLookedUp := c.of.Lookup != ""
+		if equal == nil || isLookedUp && (c.of != w || s.Restricts()) { // a restriction whose lookup misses has no tenant
+			return nil
 		}
+		t.parts[i].name = equal.Name
 	}
 	return t
 }
