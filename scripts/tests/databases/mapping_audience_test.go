@@ -165,3 +165,28 @@ func (s *mappingRig) testAge() {
 	s.awaitStatus(false, "holds back")
 	requireAge()
 }
+
+// testUnreferencedImport has more markers than a request follows, in a table that a restriction looks up.
+func (s *mappingRig) testUnreferencedImport() {
+	s.exec(`CREATE TABLE folders (id int PRIMARY KEY, private boolean); CREATE TABLE docs (ws int PRIMARY KEY, folder_id int);
+		INSERT INTO docs VALUES (1, 5001), (2, 5002)`)
+	s.install(`{tenant: "/ws/{ws}", tables: {docs: {with: {f: folders.id = folder_id}, rules: [close: {on: ./doc, if: f.private is true}]}}}`)
+	r := s.relay()
+	s.has()
+	must(s.t, r.Stop())
+	s.exec(`INSERT INTO folders SELECT generate_series(1, 5001), true; INSERT INTO docs VALUES (3, 7)`)
+	for tenant, want := range map[string]bool{"/ws/1": true, "/ws/2": false, "/ws/3": true, "/ws/4": false, "/": true} {
+		s.mustWait(want, tenant, "user:1")
+	}
+}
+
+func (s *mappingRig) testLockedPartition() {
+	must(s.t, s.twoTenants().Stop())
+	s.exec(`CREATE TABLE shares_4 PARTITION OF shares FOR VALUES IN (4); DELETE FROM members WHERE ws = 2`)
+	migration := s.begin(`LOCK TABLE shares_4`)
+	s.relay()
+	s.gets(annaViews)
+	s.mustWait(false, "/ws/1", "user:1")
+	must(s.t, migration.Commit())
+	s.has(annaViews)
+}

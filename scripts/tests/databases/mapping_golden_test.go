@@ -42,6 +42,7 @@ func TestMappingGolden(t *testing.T) {
 
 	s.exec(`DELETE FROM members WHERE ws = 1; DELETE FROM teams; DELETE FROM roles; DELETE FROM folders; DELETE FROM shares`)
 	s.keepsInstallation(func() { s.install(read("mapping.yaml")) })
+	s.exec(`VACUUM FULL members`)
 	s.isFresh("/ws/1", "revoking")
 	s.isFresh("/ws/2", "fresh")
 	s.rejects(read("install.sql"), "remit: this SQL is for format 1")

@@ -37,6 +37,7 @@ func TestMapping(t *testing.T) {
 		"stuck stop": (*mappingRig).testStuckStop, "restored": (*mappingRig).testRestored, "shadow": (*mappingRig).testShadow,
 		"bad restrictions": (*mappingRig).testBadRestrictions, "bulk swap": (*mappingRig).testBulkSwap, "later partitions": (*mappingRig).testLaterPartitions,
 		"renamed label": (*mappingRig).testRenamedLabel, "repacked markers": (*mappingRig).testRepackedMarkers, "age": (*mappingRig).testAge,
+		"unreferenced import": (*mappingRig).testUnreferencedImport, "locked partition": (*mappingRig).testLockedPartition,
 		"rewrites": (*mappingRig).testRewrites, "unsaved": (*mappingRig).testUnsaved, "stale statistics": (*mappingRig).testStaleStatistics,
 	} {
 		running <- struct{}{}

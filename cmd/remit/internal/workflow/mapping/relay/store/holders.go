@@ -97,18 +97,19 @@ func (d *Database) LaterChanges(ctx context.Context, v schedule.Visibility) (del
 	var targets [][16]byte
 	c := delivery.LaterChanges{Targets: map[uuid.UUID]bool{}}
 	err := d.query(ctx, into(&c.Exist, &c.AreUnknown, &targets), `
-		SELECT bool_or(revokes) IS TRUE, count(*) = $3 OR NOT mapping_is_unchanged(), array_remove(array_agg(target), NULL)
+		SELECT bool_or(revokes) IS TRUE,
+			count(*) = $3 OR bool_or(revokes AND key = '') IS TRUE OR NOT mapping_is_unchanged(),
+			array_remove(array_agg(target), NULL)
 		FROM (
-			SELECT revokes, target FROM mapping_markers
+			SELECT revokes, key, target FROM mapping_markers
 			WHERE xid >= $1 AND xid < pg_snapshot_xmax(pg_current_snapshot())::text::bigint
 			UNION ALL
-			SELECT revokes, target FROM mapping_markers
+			SELECT revokes, key, target FROM mapping_markers
 			WHERE xid = ANY (ARRAY(SELECT x FROM unnest($2::bigint[]) x WHERE pg_visible_in_snapshot(x::text::xid8, pg_current_snapshot())))
 			LIMIT $3) m`, v.NextXID, bigints(v.Running), schedule.RoundMarkers)
 	for _, id := range targets {
 		c.Targets[id] = true
 	}
-	c.AreUnknown = c.AreUnknown || c.Targets[allRows]
 	c.Exist = c.Exist || c.AreUnknown
 	return c, err
 }

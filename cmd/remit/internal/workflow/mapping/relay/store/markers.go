@@ -70,6 +70,14 @@ func spansOf(markers []*schedule.Marker, continues func(previous, next int64) bo
 	return []any{bigints(xids), bigints(firsts), bigints(lasts)}
 }
 
+// expandedKeys are user_key and target for a row l that has looked up the value of a marker m.
+const expandedKeys = `,
+	m.user_key || CASE m.tenant WHEN '' THEN l.tenant ELSE '' END,
+	CASE
+		WHEN m.target IS NULL THEN NULL
+		WHEN l.source IN (SELECT unnest(restricting) FROM mapping_file) THEN mapping_target(l.source, '', '')
+		ELSE l.origin END`
+
 // settleMarkers gives each marker its fate.
 func (s *statement) settleMarkers(markers []*schedule.Marker) {
 	byFate := map[schedule.Fate][]*schedule.Marker{}
@@ -96,7 +104,7 @@ func (s *statement) settleMarkers(markers []*schedule.Marker) {
 	if all := byFate[schedule.Expanded]; len(all) > 0 {
 		s.add(`INSERT INTO mapping_markers (xid, created_at, revokes, source, key, tenant, author, reason`+s.format.ifTracking(`, user_key, target`)+`)
 			SELECT n.queue, m.created_at, m.revokes, l.source, l.key, coalesce(nullif(m.tenant, ''), l.tenant), m.author, m.reason
-				`+s.format.ifTracking(`, m.user_key || CASE m.tenant WHEN '' THEN l.tenant ELSE '' END, CASE WHEN m.target IS NOT NULL THEN l.origin END`)+`
+				`+s.format.ifTracking(expandedKeys)+`
 			FROM unnest(?, ?, ?, ?) n (xid, id, queue, probe),
 				mapping_markers m,
 				LATERAL (SELECT * FROM mapping_ledger WHERE id = n.probe OFFSET 0) l
