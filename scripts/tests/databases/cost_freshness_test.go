@@ -56,7 +56,8 @@ func measureFreshnessWithBacklog(t *testing.T) {
 	} {
 		both.exec(backlog.statement)
 		both.compareFreshness("100,000 pending " + backlog.name)
-		both.exec(`TRUNCATE remit_sync.mapping_markers`) // delivering them would take minutes
+		both.exec(`DELETE FROM remit_sync.mapping_markers`) // delivering them would take minutes
+		both.exec(`VACUUM remit_sync.mapping_markers`)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 )
 
 // checkpointInterval is how often a relay stores positions that only save work or time: those of the backlog, the sweeps and the watermark.
-const checkpointInterval = 10 * time.Second
+const checkpointInterval = 20 * time.Second
 
 // A Checkpoint is what the database has of the progress. It lets a round that has found nothing write nothing.
 type Checkpoint struct {

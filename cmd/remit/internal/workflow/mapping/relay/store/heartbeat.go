@@ -11,7 +11,8 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 )
 
-// HeartbeatInterval is a compromise, because heartbeats are most of what an idle relay writes.
+// HeartbeatInterval is that of a leader for which another relay stands by. Heartbeats are most of what an idle relay writes, so any other
+// relay skips every second one.
 const HeartbeatInterval = time.Second
 
 // Heartbeat records a relay's latest result, and forgets the relays that have been silent for a minute. Requests fail while a
@@ -24,10 +25,12 @@ func (d *Database) Heartbeat(ctx context.Context, name string, result error) err
 		renewed AS ( -- ON CONFLICT would lock the row first, which writes half as much WAL again
 			UPDATE mapping_relays
 			SET seen_at = clock_timestamp(), error = $2, diverged = $3 OR (diverged AND $2 <> '')
-			WHERE name = $1 AND`+lazily+`
-			RETURNING 1)
+			WHERE name = $1 AND`+lazily+`AND (
+				error <> $2 OR $3
+				OR clock_timestamp() - seen_at NOT BETWEEN '0 s' AND '1.5 s'
+				OR (EXISTS (SELECT FROM mapping_relays WHERE name <> $1) AND name = (SELECT leader FROM mapping_state))))
 		INSERT INTO mapping_relays
-		SELECT $1, clock_timestamp(), $2, $3 WHERE NOT EXISTS (TABLE renewed)
+		SELECT $1, clock_timestamp(), $2, $3 WHERE NOT EXISTS (SELECT FROM mapping_relays WHERE name = $1)
 		ON CONFLICT (name) DO NOTHING`,
 		name, ledger.StorableMessage(status.Convert(result).Message()), fencing.IsDivergence(result))
 }
