@@ -3,6 +3,7 @@ package relay
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
@@ -47,6 +48,9 @@ func (d *deliverer) deliver(ctx context.Context, round *schedule.Round, seen vie
 	records, holds, err := d.picker.pick(ctx, round, seen, outcome)
 	if err != nil {
 		return nil, err
+	}
+	if slices.ContainsFunc(records, isBulk) { // even if they are of an earlier round
+		round.NoteYield(schedule.ChangedRecords)
 	}
 	batch := delivery.NewBatch(d.mapping, records, seen.now)
 	batch.Hold(holds)

@@ -99,6 +99,19 @@ func (e *evaluation) finish() *store.Outcome {
 	return outcome
 }
 
+func (e *evaluation) yield(outcome *store.Outcome) schedule.Yield {
+	hasBulkMarkers := slices.ContainsFunc(e.markers, func(m *schedule.Marker) bool { return m.Cause.Lane == ledger.BulkLane })
+	hasBulkWork := hasBulkMarkers || len(e.nextScans) > 0 && e.round.HasMore()
+	switch {
+	case !hasBulkWork || slices.ContainsFunc(outcome.Dirty, isBulk):
+		return schedule.ChangedRecords
+	case len(e.nextScans) == 0 && len(e.rows) < len(e.markers)/10:
+		return schedule.OnlyMarkers
+	default:
+		return schedule.OnlyRows
+	}
+}
+
 func (e *evaluation) evaluateRows(ctx context.Context) error {
 	bySource := map[string][]*ledger.Row{}
 	for name := range e.nextScans { // a scan ends only if its source is readable, even if that is empty

@@ -3,6 +3,7 @@ package relay
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -11,6 +12,8 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
 )
+
+const searchPause = schedule.Tick / 2
 
 // A picker chooses the dirty records that a round sends. delivery/holds.go explains its rules.
 type picker struct {
@@ -22,6 +25,8 @@ type picker struct {
 	revocations, additions delivery.Queue
 	// heldAfter is where the search for additions in held tenants continues.
 	heldAfter string
+	// searchAt is when it does. It pauses after it has found none.
+	searchAt time.Time
 }
 
 func newPicker(t *term) *picker {
@@ -76,6 +81,11 @@ func union(lists ...[]*ledger.Dirty) []*ledger.Dirty {
 		seen[d.ID] = true
 		return isRepeated
 	})
+}
+
+// besides returns those of more that a list of distinct records lacks.
+func besides(records, more []*ledger.Dirty) []*ledger.Dirty {
+	return union(records, more)[len(records):]
 }
 
 // takeRevocations includes the other records of each user in a bulk change, so that they can be swapped atomically.
@@ -139,19 +149,22 @@ func (p *picker) exemptUsers(
 	ctx context.Context, round *schedule.Round, seen view, outcome *store.Outcome, records []*ledger.Dirty, holds *delivery.Holds,
 ) ([]*ledger.Dirty, error) {
 	isHeld := func(d *ledger.Dirty) bool { return d.Pending.Adds && holds.Covers(d.Tenant) }
-	unpicked := union(records, outcome.Dirty)[len(records):]
+	unpicked := besides(records, outcome.Dirty)
 	own, err := p.db.ReadDirtyOf(ctx, ledger.HoldersOf(unpicked, isHeld))
 	if err != nil {
 		return nil, err
 	}
+	records = union(records, own)
 	var older []*ledger.Dirty
-	if round.Kind != schedule.Brief {
-		older, p.heldAfter, err = p.db.NextAdditions(ctx, p.heldAfter, round.Budget)
+	if round.Kind != schedule.Brief && !round.Began.Before(p.searchAt) {
+		older, p.heldAfter, err = p.db.NextAdditions(ctx, p.heldAfter, round.DeliveryBudget())
 		if err != nil {
 			return nil, err
 		}
+		older = besides(records, older)
+		p.searchAt = round.Began.Add(searchPause)
 	}
-	records = union(records, own, older)
+	records = append(records, older...)
 	free, err := p.db.Unheld(ctx, ledger.HoldersOf(records, isHeld), records, seen.visibility)
 	if err != nil || len(free) == 0 {
 		return records, err
@@ -161,7 +174,9 @@ func (p *picker) exemptUsers(
 		needed = append(needed, d.Record.Needs(d.Value)...)
 	}
 	isDirty, err := p.db.WhichAreDirty(ctx, needed)
-	if exempted := holds.Exempt(records, free, isDirty); exempted > 0 {
+	holds.Exempt(records, free, isDirty)
+	if slices.ContainsFunc(older, func(d *ledger.Dirty) bool { return !holds.Keeps(d) }) {
+		p.searchAt = time.Time{}
 		round.NoteMore()
 	}
 	return records, err

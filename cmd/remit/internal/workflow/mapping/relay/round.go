@@ -2,7 +2,6 @@ package relay
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
@@ -41,6 +40,11 @@ func (t *term) step(ctx context.Context) error {
 		return nil
 	}
 	t.log.loadProgress(round)
+	if t.writer.OwesSummary() && !round.HasMore() {
+		if err := t.writer.Acknowledge(ctx, t.sender.Cursor(), nil, nil, false); err != nil {
+			return err
+		}
+	}
 	if err := t.updateTriggers(ctx, now); err != nil {
 		return err
 	}
@@ -72,9 +76,7 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	}
 	t.auditor.finishIfDone()
 	outcome := e.finish()
-	if len(e.nextScans)+len(e.markers) > 0 && !slices.ContainsFunc(outcome.Dirty, isBulk) {
-		round.NoteFruitless()
-	}
+	round.NoteYield(e.yield(outcome))
 	isIdle, err := t.commit(ctx, outcome, seen)
 	if err != nil || isIdle {
 		return err
@@ -83,7 +85,7 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	if err != nil || len(batch.Items) == 0 {
 		return err
 	}
-	return t.acknowledge(ctx, batch)
+	return t.acknowledge(ctx, round, batch)
 }
 
 // A view is what a round still needs of its snapshot once that is closed.
@@ -154,7 +156,7 @@ func (t *term) updateTriggers(ctx context.Context, now time.Time) error {
 }
 
 // acknowledge deletes the settled dirty records, and stores what is pending of the others.
-func (t *term) acknowledge(ctx context.Context, batch *delivery.Batch) error {
+func (t *term) acknowledge(ctx context.Context, round *schedule.Round, batch *delivery.Batch) error {
 	settled, remaining := batch.Result()
 	for _, d := range remaining {
 		d.Tenant, _ = ledger.TenantsOf(t.mapping, d.Record) // it may have become dirty under a mapping with other tenants
@@ -163,7 +165,8 @@ func (t *term) acknowledge(ctx context.Context, batch *delivery.Batch) error {
 	t.auditor.noteDelivered(remaining) // one half may have been sent
 	t.log.countLoaded(settled)
 	t.config.OnDelivered(len(settled))
-	return t.writer.Acknowledge(ctx, t.sender.Cursor(), settled, remaining)
+	hasMore := round.HasMore() || round.Kind == schedule.Brief && t.pacer.IsBusy()
+	return t.writer.Acknowledge(ctx, t.sender.Cursor(), settled, remaining, hasMore)
 }
 
 // checkCursor lets a relay with nothing to send notice a restore of remit.

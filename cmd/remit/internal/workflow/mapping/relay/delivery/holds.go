@@ -72,9 +72,9 @@ func (h Holds) With(more []string) Holds {
 	return h
 }
 
-// Exempt takes the records of some users out of the hold of their tenant, and returns how many. It leaves those that need a dirty role or
-// group, because that is held, and remit would reject them without it.
-func (h *Holds) Exempt(records []*ledger.Dirty, free []ledger.Holder, isDirty map[uuid.UUID]bool) int {
+// Exempt takes the records of some users out of the hold of their tenant. It leaves those that need a dirty role or group, because that is
+// held, and remit would reject them without it.
+func (h *Holds) Exempt(records []*ledger.Dirty, free []ledger.Holder, isDirty map[uuid.UUID]bool) {
 	isFree := make(map[ledger.Holder]bool, len(free))
 	for _, holder := range free {
 		isFree[holder] = true
@@ -87,7 +87,6 @@ func (h *Holds) Exempt(records []*ledger.Dirty, free []ledger.Holder, isDirty ma
 			h.exempt[d.ID] = true
 		}
 	}
-	return len(h.exempt)
 }
 
 // Keeps reports whether the addition of a record must wait.

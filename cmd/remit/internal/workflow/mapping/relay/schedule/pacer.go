@@ -42,7 +42,8 @@ type Round struct {
 	Budget int
 	Began  time.Time
 
-	hasMore, hasLoad, isFruitless bool
+	hasMore, hasLoad bool
+	yield            Yield
 }
 
 // NoteMore reports that the round leaves work for the next one.
@@ -57,8 +58,28 @@ func (r *Round) NoteLoad() { r.hasLoad = true }
 // HasLoad reports whether a step has called NoteLoad.
 func (r *Round) HasLoad() bool { return r.hasLoad }
 
-// NoteFruitless reports that the round has read rows in bulk, but none has changed any record, as in a reordered tree.
-func (r *Round) NoteFruitless() { r.isFruitless = true }
+// A Yield says how far a round's bulk work has led. The less, the cheaper each marker is.
+type Yield int
+
+const (
+	// ChangedRecords is the usual case.
+	ChangedRecords Yield = iota
+	// OnlyRows have been evaluated, as in a reordered tree.
+	OnlyRows
+	// OnlyMarkers have been read, as for an import of rows that nothing refers to.
+	OnlyMarkers
+)
+
+// minBudget keeps a busy machine from spending all of a round's time on its fixed costs.
+func (y Yield) minBudget() int {
+	return [...]int{ChangedRecords: MinBudget, OnlyRows: usualBudget, OnlyMarkers: RoundMarkers}[y]
+}
+
+// NoteYield reports that of the round.
+func (r *Round) NoteYield(y Yield) { r.yield = y }
+
+// DeliveryBudget is the budget for sending, which cheap markers do not raise.
+func (r *Round) DeliveryBudget() int { return min(r.Budget, usualBudget) }
 
 // Demand is the work that the pacer does not know of by itself.
 type Demand struct {
@@ -160,13 +181,13 @@ func (p *Pacer) Finish(r *Round, now time.Time, isRepairing bool) {
 	target, limit := RoundTime, usualBudget
 	if r.hasLoad {
 		target, limit = loadRoundTime, MaxBudget
-	} else if r.isFruitless && r.hasMore {
+	} else if r.yield != ChangedRecords && r.hasMore {
 		limit = RoundMarkers
 	}
 	usedBudget := r.hasMore || r.Kind == Repair && isRepairing
 	if usedBudget {
 		fitting := int(time.Duration(p.budget) * target / took)
-		p.budget = min(max(fitting, MinBudget), 2*p.budget)
+		p.budget = min(max(fitting, r.yield.minBudget()), 2*p.budget)
 	}
 	p.budget = min(p.budget, limit)
 }

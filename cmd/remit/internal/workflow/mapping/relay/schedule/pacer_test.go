@@ -88,3 +88,18 @@ func TestRetries(t *testing.T) {
 		}
 	}
 }
+
+func TestBudgetOnABusyMachine(t *testing.T) {
+	for yield, want := range map[Yield]int{ChangedRecords: MinBudget, OnlyRows: usualBudget, OnlyMarkers: RoundMarkers} {
+		p := NewPacer()
+		for range 5 {
+			round := p.Next(start, Demand{})
+			round.NoteMore()
+			round.NoteYield(yield)
+			p.Finish(round, start.Add(time.Second), false)
+		}
+		if got := p.Next(start, Demand{}); got.Budget != want || got.DeliveryBudget() > usualBudget {
+			t.Errorf("yield %d: got %+v, want the budget %d", yield, got, want)
+		}
+	}
+}

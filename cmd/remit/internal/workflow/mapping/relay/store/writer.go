@@ -19,6 +19,8 @@ type Writer struct {
 	term   string
 	round  int64
 	cursor string // the latest that it has acknowledged
+
+	owesSummary bool
 }
 
 // BeginTerm makes a relay the leader, unless the state has changed since it was read. It stores the state's progress and baseline.
@@ -117,10 +119,15 @@ func (w *Writer) Commit(ctx context.Context, o *Outcome) error {
 }
 
 // Acknowledge records remit's cursor, the records that it has, and what is left of the others. If that is lost, they are delivered again.
-func (w *Writer) Acknowledge(ctx context.Context, cursor fencing.Cursor, delivered, left []*ledger.Dirty) error {
+// While more is to follow, it leaves the summary alone, which would have to step over all records that are delivered but not yet vacuumed.
+func (w *Writer) Acknowledge(ctx context.Context, cursor fencing.Cursor, delivered, left []*ledger.Dirty, hasMore bool) error {
 	s := &statement{format: w.format}
+	var summary string
+	if !hasMore {
+		summary = s.narrowSummary(delivered)
+	}
 	s.add(`UPDATE mapping_state
-		SET cursor = ?, token = ?`+s.narrowSummary(delivered)+`
+		SET cursor = ?, token = ?`+summary+`
 		WHERE term = ? AND round = ? AND`+lazily, cursor.Value, cursor.Token, w.term, w.round)
 	s.deleteDirty(delivered)
 	s.updateDirty(left)
@@ -128,5 +135,9 @@ func (w *Writer) Acknowledge(ctx context.Context, cursor fencing.Cursor, deliver
 		return err
 	}
 	w.cursor = cursor.Value
+	w.owesSummary = hasMore
 	return nil
 }
+
+// OwesSummary reports whether the latest Acknowledge has left the summary to another one.
+func (w *Writer) OwesSummary() bool { return w.owesSummary }
