@@ -74,6 +74,8 @@ func isAddition(d *ledger.Dirty) bool { return d.Pending.Adds }
 
 func isBulk(d *ledger.Dirty) bool { return d.Cause.Lane == ledger.BulkLane }
 
+func isBulkAddition(d *ledger.Dirty) bool { return isBulk(d) && isAddition(d) }
+
 func union(lists ...[]*ledger.Dirty) []*ledger.Dirty {
 	seen := map[uuid.UUID]bool{}
 	return slices.DeleteFunc(slices.Concat(lists...), func(d *ledger.Dirty) bool {
@@ -102,6 +104,9 @@ func (p *picker) takeRevocations(ctx context.Context, round *schedule.Round) ([]
 // take reads the next records of a queue, except those of held tenants and stuck users.
 func (p *picker) take(ctx context.Context, round *schedule.Round, queue *delivery.Queue, holds delivery.Holds) ([]*ledger.Dirty, error) {
 	limits := delivery.LimitsFor(round, p.progress.Load != nil)
+	if !queue.Revokes {
+		limits[ledger.BulkLane] = min(limits[ledger.BulkLane], round.AdditionBudget())
+	}
 	for {
 		records, err := p.db.ReadDirty(ctx, queue, limits, holds)
 		if err != nil {
@@ -157,7 +162,7 @@ func (p *picker) exemptUsers(
 	records = union(records, own)
 	var older []*ledger.Dirty
 	if round.Kind != schedule.Brief && !round.Began.Before(p.searchAt) {
-		older, p.heldAfter, err = p.db.NextAdditions(ctx, p.heldAfter, round.DeliveryBudget())
+		older, p.heldAfter, err = p.db.NextAdditions(ctx, p.heldAfter, round.AdditionBudget())
 		if err != nil {
 			return nil, err
 		}

@@ -14,7 +14,7 @@ func LimitsFor(round *schedule.Round, isLoading bool) Limits {
 	if round.Kind == schedule.Brief {
 		return limits
 	}
-	limits[ledger.BulkLane] = round.DeliveryBudget()
+	limits[ledger.BulkLane] = round.Budget
 	if !isLoading {
 		limits[ledger.LoadLane] = round.Budget
 	}

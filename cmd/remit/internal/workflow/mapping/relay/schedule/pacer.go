@@ -64,6 +64,8 @@ type Yield int
 const (
 	// ChangedRecords is the usual case.
 	ChangedRecords Yield = iota
+	// OnlyRevocations are as urgent as those that wait for the round to end, so it may take longer.
+	OnlyRevocations
 	// OnlyRows have been evaluated, as in a reordered tree.
 	OnlyRows
 	// OnlyMarkers have been read, as for an import of rows that nothing refers to.
@@ -72,14 +74,14 @@ const (
 
 // minBudget keeps a busy machine from spending all of a round's time on its fixed costs.
 func (y Yield) minBudget() int {
-	return [...]int{ChangedRecords: MinBudget, OnlyRows: usualBudget, OnlyMarkers: RoundMarkers}[y]
+	return [...]int{ChangedRecords: MinBudget, OnlyRevocations: RoundMarkers / 2, OnlyRows: usualBudget, OnlyMarkers: RoundMarkers}[y]
 }
 
 // NoteYield reports that of the round.
 func (r *Round) NoteYield(y Yield) { r.yield = y }
 
-// DeliveryBudget is the budget for sending, which cheap markers do not raise.
-func (r *Round) DeliveryBudget() int { return min(r.Budget, usualBudget) }
+// AdditionBudget is the budget for sending additions, which other work does not raise.
+func (r *Round) AdditionBudget() int { return min(r.Budget, usualBudget) }
 
 // Demand is the work that the pacer does not know of by itself.
 type Demand struct {

@@ -98,7 +98,7 @@ func TestBudgetOnABusyMachine(t *testing.T) {
 			round.NoteYield(yield)
 			p.Finish(round, start.Add(time.Second), false)
 		}
-		if got := p.Next(start, Demand{}); got.Budget != want || got.DeliveryBudget() > usualBudget {
+		if got := p.Next(start, Demand{}); got.Budget != want || got.AdditionBudget() > usualBudget {
 			t.Errorf("yield %d: got %+v, want the budget %d", yield, got, want)
 		}
 	}
