@@ -203,8 +203,8 @@ bench-sync: build bin/remit-cef604d2 $(RELAY:%=bin/remit-%) ## measure the laten
 		REMIT_TEST_RECORDS=$(or $(RECORDS),1000000) REMIT_TEST_BACKLOG=$(or $(ROWS),50000) $(DATABASES) -vet=off -timeout 50m \
 		-run '$(or $(RUN),TestMappingCost|TestMappingSpeed|TestSyncSpeed)' .
 
-test-mapping-broken: build ## plant a bug in each step of the mapping's relay, and require the random test to find it (needs the same)
-	REMIT_TEST_PLANTED=1 $(DATABASES) -vet=off -timeout 40m -parallel 3 -run TestMappingPlantedBugs .
+test-mapping-broken: build ## plant a bug in each step and safety condition of the mapping, and require the random test to find it (needs the same)
+	REMIT_TEST_PLANTED=1 $(DATABASES) -vet=off -timeout 90m -parallel 3 -run 'TestMappingPlantedBugs/$(RUN)' .
 
 test-routine: build ## do routine database work under traffic, and require that bystanders are served (also needs pg_repack; ROWS=600000 OPERATIONS="vacuum-full reindex")
 	REMIT_TEST_ROUTINE_ROWS=$(or $(ROWS),60000) REMIT_TEST_OPERATIONS="$(OPERATIONS)" $(DATABASES) -vet=off -timeout 60m -run TestRoutine .

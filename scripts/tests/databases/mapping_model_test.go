@@ -4,6 +4,8 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
+	"time"
 
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 )
@@ -13,8 +15,11 @@ type mappedQuestion struct{ who, permission, on string }
 
 var mappedUsers = []string{"user:1", "user:2", "user:3", "user:4", "user:100", "user:400"}
 
-// allows is a naive evaluator.
-func (f facts) allows(q mappedQuestion) bool {
+// allows is a naive evaluator. below has the resources whose links have led here, because the links of several states can form a cycle.
+func (f facts) allows(q mappedQuestion, below ...string) bool {
+	if slices.Contains(below, q.on) {
+		return false
+	}
 	has := func(kind, who, on, name string) bool { _, ok := f[fact{kind, who, on, name}]; return ok }
 	for on := q.on; on != "/"; on = path.Dir(on) {
 		if has("stop", q.who, "", "") || has("stop", q.who, on, "") || has("stop", "", on, q.permission) {
@@ -24,7 +29,7 @@ func (f facts) allows(q mappedQuestion) bool {
 	for one := range f {
 		switch {
 		case one.on != q.on:
-		case one.kind == "link" && !has("close", "", q.on, "") && f.allows(mappedQuestion{q.who, q.permission, one.name}):
+		case one.kind == "link" && !has("close", "", q.on, "") && f.allows(mappedQuestion{q.who, q.permission, one.name}, append(below, q.on)...):
 			return true
 		case one.kind == "grant" && (one.who == "" || one.who == q.who || has("member", q.who, "", one.who)) &&
 			(slices.Contains(standardRoles[one.name], q.permission) || has("role", q.permission, "", one.name)):
@@ -37,12 +42,10 @@ func (f facts) allows(q mappedQuestion) bool {
 // allowed returns the questions that pass. The mappings grant nothing above another resource, so only links pass access on.
 func (f facts) allowed() map[mappedQuestion]bool {
 	all, resources := map[mappedQuestion]bool{}, map[string]bool{}
-	f = maps.Clone(f)
+	f = f.withoutOtherUsers()
 	for one := range f {
 		if one.kind == "grant" || one.kind == "link" {
 			resources[one.on] = true
-		} else if one.kind == "member" && !slices.Contains(mappedUsers, one.who) {
-			delete(f, one)
 		}
 	}
 	for on := range resources {
@@ -53,6 +56,53 @@ func (f facts) allowed() map[mappedQuestion]bool {
 				}
 			}
 		}
+	}
+	return all
+}
+
+// withoutOtherUsers drops the users that only fill bulk changes, and would slow the evaluator down.
+func (f facts) withoutOtherUsers() facts {
+	f = maps.Clone(f)
+	maps.DeleteFunc(f, func(one fact, _ int) bool {
+		return strings.HasPrefix(one.who, "user:") && !slices.Contains(mappedUsers, one.who)
+	})
+	return f
+}
+
+// inherits reports whether links lead from one tenant into another, or both are the same.
+func (f facts) inherits(tenant, from string) bool {
+	reached := []string{tenant}
+	for i := 0; i < len(reached); i++ {
+		for one := range f {
+			if one.kind == "link" && mappedTenant(one.on) == reached[i] && !slices.Contains(reached, mappedTenant(one.name)) {
+				reached = append(reached, mappedTenant(one.name))
+			}
+		}
+	}
+	return slices.Contains(reached, from)
+}
+
+func mappedTenant(resource string) string { return strings.Join(strings.Split(resource, "/")[:3], "/") }
+
+// A committedState is what the tables yielded after a transaction, which had committed by some time.
+type committedState struct {
+	facts   facts
+	allowed map[mappedQuestion]bool
+	by      time.Time
+}
+
+// widest returns the most that a request may see during some states: whatever gives access in any of them, and the restrictions that
+// all have. A request does not wait for later transactions, so it can see a part of one.
+func widest(states []committedState) facts {
+	all := facts{}
+	for _, state := range states {
+		maps.Copy(all, state.facts)
+	}
+	for _, state := range states {
+		maps.DeleteFunc(all, func(one fact, _ int) bool {
+			_, exists := state.facts[one]
+			return !exists && (one.kind == "stop" || one.kind == "close")
+		})
 	}
 	return all
 }

@@ -21,7 +21,8 @@ import (
 )
 
 // TestMappingRandom runs concurrent transactions and migrations in short phases, most with a fault. After each, remit must equal the
-// application's own query, and each of its revisions must have allowed only what a committed state of that phase did.
+// application's own query, and each of its revisions must have allowed only what a committed state of that phase did. After each
+// commit, authorizers ask for the access that it has revoked. The application "portal" plays a mappingScenario in each phase instead.
 func TestMappingRandom(t *testing.T) {
 	t.Parallel()
 	pg := newPostgres(t, memoryDir(t), "fsync=off", "deadlock_timeout=50ms")
@@ -31,14 +32,25 @@ func TestMappingRandom(t *testing.T) {
 	for _, name := range []string{"workspace", "cms", "tracker"} {
 		all.Go(func() {
 			t.Run(name, func(t *testing.T) {
-				t.Logf("REMIT_TEST_SEED=%d", seed)
-				r := &mappingRun{mappingRig: newMappingRig(t, pg, startRemit(t).node), app: readApplication(t, name), random: rand.New(rand.NewPCG(uint64(seed), 0))}
-				r.node.Binary = cmp.Or(os.Getenv("REMIT_TEST_RELAY"), r.node.Binary)
-				r.run(phases)
-				t.Logf("%d transactions, %d revisions", r.commits, r.revisions)
+				newMappingRun(t, pg, name, seed).run(phases)
 			})
 		})
 	}
+	t.Run("portal", func(t *testing.T) {
+		count := setting(t, "REMIT_TEST_PHASES", max(18, 500*setting(t, "REMIT_NIGHTLY", 0)))
+		runScenarios(newMappingRun(t, pg, "portal", seed), count)
+	})
+}
+
+func newMappingRun(t *testing.T, pg *postgresServer, application string, seed int) *mappingRun {
+	t.Logf("REMIT_TEST_SEED=%d", seed)
+	r := &mappingRun{
+		mappingRig: newMappingRig(t, pg, startRemit(t).node),
+		app:        readApplication(t, application),
+		random:     rand.New(rand.NewPCG(uint64(seed), 0)),
+	}
+	r.node.Binary = cmp.Or(os.Getenv("REMIT_TEST_RELAY"), r.node.Binary)
+	return r
 }
 
 type mappingRun struct {
@@ -50,18 +62,32 @@ type mappingRun struct {
 	base    facts
 	token   string
 	allowed map[mappedQuestion]bool
+	states  []committedState
 	log     []string
+	// requests is nil until the mapping is installed.
+	requests *mappedRequests
 	// A migration excludes other transactions, or the query for a commit could wait for its lock.
 	migrating          sync.RWMutex
 	committing         sync.Mutex
 	commits, revisions int
 }
 
-func (r *mappingRun) run(phases int) {
+func (r *mappingRun) setUp() {
 	r.exec(r.app.schema)
 	r.rebase()
 	r.write(20, nil)
 	r.install(r.app.mapping)
+	r.plantInFunction()
+	r.requests = newMappedRequests(r)
+}
+
+func (r *mappingRun) report() {
+	r.t.Logf("%d transactions, %d revisions, requests: %v", r.commits, r.revisions, r.requests.outcomes)
+}
+
+func (r *mappingRun) run(phases int) {
+	r.setUp()
+	defer r.report()
 	r.restart("1h")
 	faults := []func(){r.migrate, r.kill, r.bulk, r.pause, r.migrate, r.restoreRemit, r.bulk, r.drift, r.migrate, r.restoreDatabase}
 	for i := range phases {
@@ -119,6 +145,13 @@ func (r *mappingRun) write(each int, meanwhile func()) {
 }
 
 func (r *mappingRun) commit(lock sync.Locker, sql string) {
+	revoked := r.transact(lock, sql)
+	if r.requests != nil {
+		r.requests.askFor(revoked)
+	}
+}
+
+func (r *mappingRun) transact(lock sync.Locker, sql string) (revoked []mappedQuestion) {
 	lock.Lock()
 	defer lock.Unlock()
 	tx, err := r.db.Begin()
@@ -127,7 +160,7 @@ func (r *mappingRun) commit(lock sync.Locker, sql string) {
 		_, err = tx.Exec(sql)
 	}
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.SchemaName != "remit_sync" && slices.Contains([]string{"23", "40"}, e.Code[:2]) {
-		return // a constraint of the application, or a deadlock
+		return nil // a constraint of the application, or a deadlock
 	}
 	time.Sleep(rand.N(20 * time.Millisecond)) // so that transactions commit in another order than they began
 	r.committing.Lock()
@@ -138,8 +171,37 @@ func (r *mappingRun) commit(lock sync.Locker, sql string) {
 	if err != nil {
 		r.t.Errorf("%s: %v", sql, err)
 	}
-	r.commits, r.log = r.commits+1, append(r.log, sql)
-	maps.Copy(r.allowed, r.expected().allowed())
+	return r.noteCommit(sql)
+}
+
+// noteCommit adds the tables' state to the model. No other transaction may commit meanwhile.
+func (r *mappingRun) noteCommit(sql string) (revoked []mappedQuestion) {
+	r.commits++
+	r.log = append(r.log, sql)
+	before := r.states[len(r.states)-1]
+	after := r.noteState()
+	for q := range before.allowed {
+		if !after.allowed[q] {
+			revoked = append(revoked, q)
+		}
+	}
+	return revoked
+}
+
+func (r *mappingRun) noteState() committedState {
+	state := committedState{by: time.Now()}
+	state.facts = r.expected().withoutOtherUsers()
+	state.allowed = state.facts.allowed()
+	r.states = append(r.states, state)
+	maps.Copy(r.allowed, state.allowed)
+	return state
+}
+
+// committed returns the states of this phase, including that of a transaction that is just committing.
+func (r *mappingRun) committed() []committedState {
+	r.committing.Lock()
+	defer r.committing.Unlock()
+	return r.states
 }
 
 func (r *mappingRun) expected() facts {
@@ -160,7 +222,11 @@ func (r *mappingRun) expected() facts {
 func (r *mappingRun) rebase() {
 	r.base, r.token = r.stored()
 	r.allowed, r.log = r.base.allowed(), nil
-	maps.Copy(r.allowed, r.expected().allowed())
+	r.states = nil
+	r.noteState()
+	if r.requests != nil {
+		r.requests.endAll()
+	}
 }
 
 func (r *mappingRun) verify() {
@@ -193,7 +259,9 @@ func (r *mappingRun) verify() {
 	if !maps.Equal(r.base.allowed(), r.expected().allowed()) {
 		r.t.Fatalf("the history does not lead to the stored state: %v", r.base.lines())
 	}
-	r.rebase()
+	if !r.t.Failed() { // the report needs the log
+		r.rebase()
+	}
 }
 
 func (r *mappingRun) migrate() {
