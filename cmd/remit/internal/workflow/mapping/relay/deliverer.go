@@ -49,7 +49,7 @@ func (d *deliverer) deliver(ctx context.Context, round *schedule.Round, seen vie
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(records, isBulkAddition) { // even if they are of an earlier round
+	if slices.ContainsFunc(records, isSlowBulk) { // even if they are of an earlier round
 		round.NoteYield(schedule.ChangedRecords)
 	}
 	batch := delivery.NewBatch(d.mapping, records, seen.now)

@@ -103,9 +103,9 @@ func (e *evaluation) yield(outcome *store.Outcome) schedule.Yield {
 	hasBulkMarkers := slices.ContainsFunc(e.markers, func(m *schedule.Marker) bool { return m.Cause.Lane == ledger.BulkLane })
 	hasBulkWork := hasBulkMarkers || len(e.nextScans) > 0 && e.round.HasMore()
 	switch {
-	case !hasBulkWork || slices.ContainsFunc(outcome.Dirty, isBulkAddition):
+	case !hasBulkWork || slices.ContainsFunc(outcome.Dirty, isSlowBulk):
 		return schedule.ChangedRecords
-	case slices.ContainsFunc(outcome.Dirty, isBulk):
+	case slices.ContainsFunc(outcome.Dirty, isBulk) || len(e.nextScans) > 0 && e.progress.HasUntrackedRevocations():
 		return schedule.OnlyRevocations
 	case len(e.nextScans) == 0 && len(e.rows) < len(e.markers)/10:
 		return schedule.OnlyMarkers

@@ -27,6 +27,7 @@ type picker struct {
 	heldAfter string
 	// searchAt is when it does. It pauses after it has found none.
 	searchAt time.Time
+	recent   delivery.RecentAdditions
 }
 
 func newPicker(t *term) *picker {
@@ -67,6 +68,7 @@ func (p *picker) pick(ctx context.Context, round *schedule.Round, seen view, out
 			round.NoteMore()
 		}
 	}
+	p.recent.Update(outcome.Dirty, holds, round.Began)
 	return slices.DeleteFunc(records, func(d *ledger.Dirty) bool { return !d.Pending.Revokes && holds.Keeps(d) }), holds, nil
 }
 
@@ -74,7 +76,10 @@ func isAddition(d *ledger.Dirty) bool { return d.Pending.Adds }
 
 func isBulk(d *ledger.Dirty) bool { return d.Cause.Lane == ledger.BulkLane }
 
-func isBulkAddition(d *ledger.Dirty) bool { return isBulk(d) && isAddition(d) }
+// isSlowBulk includes restrictions, because each takes a call for its claim.
+func isSlowBulk(d *ledger.Dirty) bool {
+	return isBulk(d) && (isAddition(d) || d.Record.Kind.IsRestriction())
+}
 
 func union(lists ...[]*ledger.Dirty) []*ledger.Dirty {
 	seen := map[uuid.UUID]bool{}
@@ -149,12 +154,12 @@ func (p *picker) withLinked(ctx context.Context, holds delivery.Holds) (delivery
 }
 
 // exemptUsers adds the additions of users in held tenants to the records, and exempts those whom no missing revocation concerns. It asks
-// about the round's own additions, and about a page of older ones.
+// about the round's own additions, the recent ones, and a page of older ones.
 func (p *picker) exemptUsers(
 	ctx context.Context, round *schedule.Round, seen view, outcome *store.Outcome, records []*ledger.Dirty, holds *delivery.Holds,
 ) ([]*ledger.Dirty, error) {
 	isHeld := func(d *ledger.Dirty) bool { return d.Pending.Adds && holds.Covers(d.Tenant) }
-	unpicked := besides(records, outcome.Dirty)
+	unpicked := besides(records, slices.Concat(outcome.Dirty, p.recent.Records()))
 	own, err := p.db.ReadDirtyOf(ctx, ledger.HoldersOf(unpicked, isHeld))
 	if err != nil {
 		return nil, err

@@ -92,7 +92,7 @@ func (s *Status) describe(state *store.State, triggerProblems []string, now time
 	if s.Bad > 0 {
 		problem := "bad rows give no access: correct them or the policy"
 		if s.Holding > 0 {
-			problem += ", starting with those that hold back their tenant's new access"
+			problem += ", starting with those that hold back new access"
 		}
 		s.Problems = append(s.Problems, problem)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -112,6 +113,23 @@ func TestOvertaken(t *testing.T) {
 		got := slices.DeleteFunc([]string{"old", "new", "link"}, func(name string) bool { return !overtaken[id(name)] })
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: withholds %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+func TestRecentAdditions(t *testing.T) {
+	var recent RecentAdditions
+	var start time.Time
+	_, records := grants("+a /ws/1", "+b /ws/2", "+c /ws/3", "+group:g /ws/1").Result()
+	for _, step := range []struct {
+		after time.Duration
+		held  []string
+		want  int
+	}{{0, []string{"/ws/1", "/ws/2"}, 2}, {time.Second, []string{"/ws/1"}, 1}, {time.Minute, []string{"/ws/1"}, 0}} {
+		recent.Update(records, Holds{}.With(step.held), start.Add(step.after))
+		records = nil
+		if got := len(recent.Records()); got != step.want {
+			t.Errorf("after %s: %d records, want %d", step.after, got, step.want)
 		}
 	}
 }

@@ -64,7 +64,7 @@ type Yield int
 const (
 	// ChangedRecords is the usual case.
 	ChangedRecords Yield = iota
-	// OnlyRevocations are as urgent as those that wait for the round to end, so it may take longer.
+	// OnlyRevocations, or a scan for them, are as urgent as those that wait for the round to end, so it may take longer.
 	OnlyRevocations
 	// OnlyRows have been evaluated, as in a reordered tree.
 	OnlyRows
@@ -189,7 +189,8 @@ func (p *Pacer) Finish(r *Round, now time.Time, isRepairing bool) {
 	usedBudget := r.hasMore || r.Kind == Repair && isRepairing
 	if usedBudget {
 		fitting := int(time.Duration(p.budget) * target / took)
-		p.budget = min(max(fitting, r.yield.minBudget()), 2*p.budget)
+		bearable := int(time.Duration(p.budget) * loadRoundTime / took)
+		p.budget = min(max(fitting, min(r.yield.minBudget(), bearable), MinBudget), 2*p.budget)
 	}
 	p.budget = min(p.budget, limit)
 }

@@ -96,7 +96,7 @@ func TestBudgetOnABusyMachine(t *testing.T) {
 			round := p.Next(start, Demand{})
 			round.NoteMore()
 			round.NoteYield(yield)
-			p.Finish(round, start.Add(time.Second), false)
+			p.Finish(round, start.Add(3*RoundTime), false)
 		}
 		if got := p.Next(start, Demand{}); got.Budget != want || got.AdditionBudget() > usualBudget {
 			t.Errorf("yield %d: got %+v, want the budget %d", yield, got, want)

@@ -43,7 +43,8 @@ func (d *Database) ReadState(ctx context.Context) (*State, error) {
 			format, content, mapping_fingerprint(), (pg_control_system()).system_identifier::text,
 			EXISTS (
 				SELECT FROM mapping_relays
-				WHERE name = leader AND error = '' AND clock_timestamp() - seen_at BETWEEN '-1 s' AND '2.5 s')
+				WHERE name = leader AND error = '' AND clock_timestamp() - seen_at BETWEEN '-1 s'
+					AND CASE (SELECT count(*) FROM mapping_relays) WHEN 1 THEN interval '4 s' ELSE '2.5 s' END) -- see HeartbeatInterval
 		FROM mapping_state, mapping_file`)
 	switch {
 	case err != nil:
