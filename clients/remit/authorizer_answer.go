@@ -17,6 +17,7 @@ type freshnessAnswer struct {
 	horizon                   map[string]any
 	pending, revoking, recent bool
 	staleSeconds              float64 // the highest possible age of a missing revocation
+	coversAllUsers            bool
 }
 
 // unbounded is the staleSeconds of a result that states none.
@@ -55,6 +56,9 @@ func parseFreshness(result string) (freshnessAnswer, error) {
 	if err := json.Unmarshal([]byte(horizon), &f.horizon); err != nil {
 		f.horizon = nil // so the next query takes a later snapshot, which covers more
 	}
+	_, isPartial := f.horizon["partial"]
+	f.coversAllUsers = f.horizon != nil && !isPartial
+	delete(f.horizon, "partial")
 	seconds, isNumber := f.horizon["stale_seconds"].(float64)
 	hasAge := isNumber && seconds >= 0
 	if hasAge && revoking && token != "" {

@@ -108,10 +108,24 @@ func (a *Authorizer) cover(ctx context.Context, paths []string, needed coverage)
 		if _, err := index.ParsePattern(path); err != nil { // which would abort the application's transaction
 			return invalidArgument("INVALID_RESOURCE_URI", "%v", err)
 		}
-		if err := a.await(ctx, path, needed); err != nil {
+		if err := a.extend(ctx, path, needed); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// extend covers a path. A query that is only for new access may fail, because the application's transaction may have ended.
+func (a *Authorizer) extend(ctx context.Context, path string, needed coverage) error {
+	err := a.await(ctx, path, needed)
+	if needed != ownChanges || Reason(err) != FreshnessUnknown || ctx.Err() != nil {
+		return err
+	}
+	earlier := slices.IndexFunc(a.scopes, func(scope coveredScope) bool { return scope.covers(path, ownRevocations) })
+	if earlier < 0 {
+		return err
+	}
+	a.scopes[earlier].coverage = ownChanges
 	return nil
 }
 
@@ -162,6 +176,9 @@ func (a *Authorizer) conclude(ctx context.Context, f freshnessAnswer, reached co
 	}
 	if a.waited >= a.config.waitLimit(f, ownChanges) { // a denial has nothing more to wait for
 		reached = max(reached, ownChanges)
+		if f.coversAllUsers {
+			reached = allChanges
+		}
 	}
 	// A pool can spread queries over standbys that lag by different amounts.
 	found := token.Parse(f.token)

@@ -3,7 +3,9 @@ package remit
 import (
 	"cmp"
 	"context"
+	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log"
 	"os"
@@ -93,8 +95,8 @@ func (s waitingScenario) run(t *testing.T, w *world, results map[string]json.Raw
 	began := time.Now()
 	for _, step := range s.Steps {
 		isOwn := step.Call != "token" && step.Call != "refresh"
-		type options struct{ Own, Standby, Staleness bool }
-		want := options{isOwn, s.AllowStandby, s.MaxStaleness > 0}
+		type options struct{ Own, Standby, Staleness, Partial bool }
+		want := options{Own: isOwn, Standby: s.AllowStandby, Staleness: s.MaxStaleness > 0}
 		queries := 0
 		a.db.queryRow = func(_ context.Context, _ string, args ...any) scanner {
 			queries++
@@ -175,6 +177,34 @@ func TestAuthorizerRetriesConcurrentDenials(t *testing.T) {
 		}
 		checks.Wait()
 	})
+}
+
+type failedRow struct{ err error }
+
+func (r failedRow) Scan(...any) error { return r.err }
+
+func TestAuthorizerIgnoresAnEndedTransactionButNotCancellation(t *testing.T) {
+	adding := string(readWaitingVectors(t).Results["adding"])
+	for queryErr, want := range map[error]error{sql.ErrTxDone: nil, context.Canceled: context.Canceled} {
+		inWorld(t, func(t *testing.T, w *world) {
+			w.answers(allowByName)
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			a := NewAuthorizer(w.client(Config{}), answering(adding), Principal("user:1"), AuthorizerConfig{})
+			if _, err := a.Check(ctx, "read", "/ws/1/doc/old"); err != nil {
+				t.Fatal(err)
+			}
+			a.db.queryRow = func(context.Context, string, ...any) scanner {
+				if errors.Is(queryErr, context.Canceled) {
+					cancel()
+				}
+				return failedRow{queryErr}
+			}
+			if allowed, err := a.Check(ctx, "read", "/ws/1/doc/new"); allowed || !errors.Is(err, want) {
+				t.Errorf("after %v: got %v, %v", queryErr, allowed, err)
+			}
+		})
+	}
 }
 
 func TestAuthorizerWarnsOfStalenessOnceAMinute(t *testing.T) {

@@ -12,6 +12,7 @@ export interface FreshnessAnswer {
   readonly recent: boolean;
   /** The highest possible age of a missing revocation. It is infinite if the result states none. */
   readonly staleMs: number;
+  readonly coversAllUsers: boolean;
 }
 
 /** Accepts only an explicit answer. Earlier releases of the function return NULLs if their tables are empty. */
@@ -28,9 +29,20 @@ export function parseFreshness(result: string): FreshnessAnswer {
   const awaitsFirstLoad = revoking && token === null;
   if (!hasToken && !awaitsFirstLoad) throw invalidFreshness('token', result);
   // After a malformed horizon, the next query takes a later snapshot, which covers more.
-  const members = parseAnswer(horizon) ?? {};
+  const parsed = parseAnswer(horizon);
+  const { partial, ...members } = parsed ?? {};
+  const coversAllUsers = parsed !== undefined && partial === undefined;
   const staleMs = revoking && hasToken ? staleMsOf(members) : Infinity;
-  return { token: hasToken ? token : undefined, scope, horizon: members, pending, revoking, recent, staleMs };
+  return {
+    token: hasToken ? token : undefined,
+    scope,
+    horizon: members,
+    pending,
+    revoking,
+    recent,
+    staleMs,
+    coversAllUsers,
+  };
 }
 
 function staleMsOf(horizon: Answer): number {

@@ -38,6 +38,11 @@ export const Coverage = {
 } as const;
 export type Coverage = (typeof Coverage)[keyof typeof Coverage];
 
+interface CoveredScope {
+  readonly scope: string;
+  reached: Coverage;
+}
+
 const ignore = () => {};
 
 export interface RelaySettings {
@@ -56,7 +61,7 @@ export class RelayState {
   stalenessMs = 0;
   readonly #settings: RelaySettings;
   /** The paths for which the request has finished waiting. */
-  readonly #scopes: { scope: string; reached: Coverage }[] = [];
+  readonly #scopes: CoveredScope[] = [];
   #token: string | undefined;
   #horizon: Answer = {};
   #waitedMs = 0;
@@ -82,8 +87,8 @@ export class RelayState {
     const covered = this.#previous.then(async () => {
       if (session.follow) return (this.#token ??= await session.follow(db));
       for (const path of paths) {
-        if (this.#covers(path, needed)) continue;
-        await this.#wait(valid(path, 'pattern'), needed); // the function's error would abort the application's transaction
+        if (this.#covering(path, needed)) continue;
+        await this.#extend(valid(path, 'pattern'), needed); // the function's error would abort the application's transaction
       }
       return this.#token;
     });
@@ -91,10 +96,22 @@ export class RelayState {
     return covered;
   }
 
-  #covers(path: string, needed: Coverage): boolean {
-    return this.#scopes.some(
+  #covering(path: string, needed: Coverage): CoveredScope | undefined {
+    return this.#scopes.find(
       ({ scope, reached }) => reached >= needed && (scope === '/' || `${path}/`.startsWith(`${scope}/`)),
     );
+  }
+
+  /** A query that is only for new access may fail, because the application's transaction may have ended. */
+  async #extend(path: string, needed: Coverage): Promise<void> {
+    try {
+      await this.#wait(path, needed);
+    } catch (error) {
+      const earlier = this.#covering(path, Coverage.ownRevocations);
+      const isUnknown = error instanceof RemitError && error.reason === 'FRESHNESS_UNKNOWN';
+      if (!earlier || needed !== Coverage.ownChanges || !isUnknown) throw error;
+      earlier.reached = needed;
+    }
   }
 
   async #wait(path: string, needed: Coverage): Promise<void> {
@@ -143,7 +160,8 @@ export class RelayState {
     const offered = parseToken(found.token ?? '');
     if (!(known && offered && isAtLeast(known, offered))) this.#token = found.token;
     const isDenialFinal = this.#waitedMs >= this.#waitLimitMs(found, Coverage.ownChanges);
-    const reached = isDenialFinal && needed === Coverage.ownRevocations ? Coverage.ownChanges : needed;
+    const widest = found.coversAllUsers ? Coverage.allChanges : Coverage.ownChanges;
+    const reached = isDenialFinal && needed !== Coverage.allChanges ? widest : needed;
     this.#scopes.push({ scope: found.scope, reached });
     this.isPending ||= found.pending;
   }

@@ -13,6 +13,7 @@ from ._async_client import AsyncRemit
 from ._attempts import encode
 from ._connections import async_read_committed, async_read_own_rows
 from ._core import batch_fields
+from ._errors import UnavailableError
 from ._freshness import Coverage, RelayState, freshness_unknown, paths_of, scope_of, with_plain_addresses
 from ._links import Parents
 from ._list_filter import Fixed, ListFilter, TableDescription
@@ -240,8 +241,12 @@ class AsyncAuthorizer:
                 state.token = follower.send(await async_read_own_rows(self._db, follower.sql))
                 state.scopes = [("/", Coverage.ALL_CHANGES)]
             for path in paths:
-                if not state.covers(path, needed):
+                if state.covers(path, needed):
+                    continue
+                try:
                     await self._wait(state, path, needed)
+                except UnavailableError as error:
+                    state.recover(error, path, needed)
             return state.token
 
     async def _wait(self, state: RelayState, path: str, needed: Coverage) -> None:

@@ -12,6 +12,7 @@ from ._attempts import encode
 from ._client import Remit
 from ._connections import read_committed, read_own_rows
 from ._core import batch_fields
+from ._errors import UnavailableError
 from ._freshness import Coverage, RelayState, freshness_unknown, paths_of, scope_of, with_plain_addresses
 from ._links import Parents
 from ._list_filter import Fixed, ListFilter, TableDescription
@@ -251,8 +252,12 @@ class Authorizer:
                 state.token = follower.send(read_own_rows(self._db, follower.sql))
                 state.scopes = [("/", Coverage.ALL_CHANGES)]
             for path in paths:
-                if not state.covers(path, needed):
+                if state.covers(path, needed):
+                    continue
+                try:
                     self._wait(state, path, needed)
+                except UnavailableError as error:
+                    state.recover(error, path, needed)
             return state.token
 
     def _wait(self, state: RelayState, path: str, needed: Coverage) -> None:

@@ -79,7 +79,7 @@ class RelayState:
     def __post_init__(self) -> None:
         if not re.fullmatch(r"[\w$-]+", self.schema):
             raise ValueError(f"invalid schema {self.schema!r}: expected the relay's --mapping-schema")
-        if not 0 <= self.wait < math.inf:
+        if not isinstance(self.wait, int | float) or not 0 <= self.wait < math.inf:
             raise ValueError(f"invalid wait {self.wait!r}: expected a number of seconds")
         if not isinstance(self.allow_stale, bool):
             raise TypeError(f"invalid allow_stale {self.allow_stale!r}: expected True or False")
@@ -92,6 +92,13 @@ class RelayState:
 
     def covers(self, path: str, needed: Coverage) -> bool:
         return any(reached >= needed and covers(scope, path) for scope, reached in self.scopes)
+
+    def recover(self, error: UnavailableError, path: str, needed: Coverage) -> None:
+        """Raise the error, unless a query only for new access has failed, as it does once its transaction has ended."""
+        earlier = [scope for scope, _ in self.scopes if covers(scope, path)]
+        if not earlier or needed != Coverage.OWN_CHANGES or error.reason != "FRESHNESS_UNKNOWN":
+            raise error
+        self.scopes.append((earlier[0], needed))
 
     def query(self, path: str, needed: Coverage) -> Query:
         who = self.subject if isinstance(self.subject, Subject) else Subject(self.subject)
@@ -145,7 +152,7 @@ class RelayState:
             problem = f"has not delivered a change that may revoke access in {found.scope}"
             raise _behind(problem + self._exceeded_bound(found))
         if self.waited >= self._wait_limit(found, Coverage.OWN_CHANGES):  # a denial has nothing more to wait for
-            reached = max(reached, Coverage.OWN_CHANGES)
+            reached = Coverage.ALL_CHANGES if found.covers_all_users else max(reached, Coverage.OWN_CHANGES)
         # A pool can spread queries over standbys that lag by different amounts.
         known = parse_token(self.token or "")
         offered = parse_token(found.token or "")

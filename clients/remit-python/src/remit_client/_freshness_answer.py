@@ -20,6 +20,7 @@ class FreshnessAnswer:
     recent: bool
     stale_seconds: float
     """The highest possible age of a missing revocation. It is infinite if the result states none."""
+    covers_all_users: bool
 
 
 def parse_freshness(result: str) -> FreshnessAnswer:
@@ -44,19 +45,28 @@ def parse_freshness(result: str) -> FreshnessAnswer:
     awaits_first_load = row["revoking"] and "token" in row and token is None
     if not has_token and not awaits_first_load:
         raise _invalid("token", result)
-    members = _members_of(horizon)
+    members, covers_all_users = _parse_horizon(horizon)
     is_bounded = row["revoking"] and has_token and is_seconds(members.get("stale_seconds"))
     stale_seconds = float(members["stale_seconds"]) if is_bounded else math.inf
-    return FreshnessAnswer(token, scope, members, row["pending"], row["revoking"], row["recent"], stale_seconds)
+    return FreshnessAnswer(
+        token, scope, members, row["pending"], row["revoking"], row["recent"], stale_seconds, covers_all_users
+    )
 
 
-def _members_of(horizon: str) -> dict[str, Any]:
-    """A malformed horizon is empty, so the next query takes a later snapshot, which covers more."""
+def _parse_horizon(horizon: str) -> tuple[dict[str, Any], bool]:
+    """Return the members to send back, and whether the result covers all users.
+
+    A malformed horizon is empty, so the next query takes a later snapshot, which covers more.
+    """
     try:
         members = json.loads(horizon)
     except ValueError:
-        return {}
-    return members if isinstance(members, dict) else {}
+        return {}, False
+    if not isinstance(members, dict):
+        return {}, False
+    covers_all_users = "partial" not in members
+    members.pop("partial", None)
+    return members, covers_all_users
 
 
 def is_seconds(value: object) -> bool:

@@ -90,6 +90,7 @@ async def assert_step(authz: Any, scenario: dict[str, Any], step: dict[str, Any]
 
     def read(_: object, query: Any) -> str:
         horizon = json.loads("{" + query.parameters["tail"])
+        assert "partial" not in horizon
         queries.append({option: horizon[option] for option in ("own", "standby", "staleness")})
         name = step["results"][min(len(queries), len(step["results"])) - 1]
         result = WAITING["results"][name]
@@ -105,8 +106,8 @@ async def assert_step(authz: Any, scenario: dict[str, Any], step: dict[str, Any]
         patch("remit_client._async_authorizer.async_read_committed", side_effect=read),
         patch.object(authz._client, "check_many", side_effect=check_many),
     ):
-        if step["want"] == "RELAY_BEHIND":
-            with pytest.raises(RemitError, match=step.get("message", "") + ".*RELAY_BEHIND"):
+        if step["want"] in ("RELAY_BEHIND", "FRESHNESS_UNKNOWN"):
+            with pytest.raises(RemitError, match=step.get("message", "") + ".*" + step["want"]):
                 await result_of(lambda: call_step(authz, step))
         else:
             got = await result_of(lambda: call_step(authz, step))
@@ -153,6 +154,8 @@ def test_waiting(
         *({"max_staleness": value} for value in (-1, math.inf, math.nan, True, "60")),
         {"max_staleness": 60, "allow_stale": True},
         {"allow_standby": "false"},
+        {"wait": None},
+        {"wait": "2"},
     ],
 )
 def test_invalid_options(project: Any, options: dict[str, Any]) -> None:

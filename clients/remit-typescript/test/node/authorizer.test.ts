@@ -201,7 +201,8 @@ async function assertScenario(
   let names: string[] = [];
   let queries: unknown[] = [];
   const query = (_: string, values: string[]) => {
-    const { own, standby, staleness } = JSON.parse(`{${values[3]}`);
+    const { own, standby, staleness, partial } = JSON.parse(`{${values[3]}`);
+    assert.equal(partial, undefined);
     queries.push({ own, standby, staleness });
     const name = names[Math.min(queries.length, names.length) - 1] ?? assert.fail('an unexpected query');
     return Promise.resolve({ rows: [{ result: JSON.stringify(results[name]) }] });
@@ -219,7 +220,7 @@ async function assertScenario(
     names = step.results;
     queries = [];
     sent = [];
-    if (step.want === 'RELAY_BEHIND') {
+    if (step.want === 'RELAY_BEHIND' || step.want === 'FRESHNESS_UNKNOWN') {
       await assert.rejects(callStep(authz, step), { reason: step.want, message: new RegExp(step.message ?? '') });
     } else {
       assert.equal(String(await callStep(authz, step)), step.want);

@@ -116,13 +116,26 @@ final class Freshness {
       for (String path : paths) {
         if (scopes.stream().noneMatch(scope -> scope.covers(path, needed))) {
           String valid = Names.requirePath(path, true); // the function's error would abort the application's transaction
-          FreshnessAnswer found = remit.transport.observe("Freshness", () -> await(database, valid, needed));
-          accept(found, needed);
+          extend(database, valid, needed);
         }
       }
       return token;
     } finally {
       lock.unlock();
+    }
+  }
+
+  /** A query that is only for new access may fail, because the application's transaction may have ended. */
+  private void extend(Database database, String path, Coverage needed) {
+    try {
+      FreshnessAnswer found = remit.transport.observe("Freshness", () -> await(database, path, needed));
+      accept(found, needed);
+    } catch (RemitException e) {
+      var earlier = scopes.stream().filter(scope -> scope.covers(path, Coverage.OWN_REVOCATIONS)).findFirst();
+      if (earlier.isEmpty() || needed != Coverage.OWN_CHANGES || !e.reason().equals("FRESHNESS_UNKNOWN") || Call.isCancelled()) {
+        throw e;
+      }
+      scopes.add(new CoveredScope(earlier.get().scope(), needed));
     }
   }
 
@@ -186,7 +199,8 @@ final class Freshness {
       token = found.token();
     }
     boolean isDenialFinal = waited.compareTo(waitLimit(found, Coverage.OWN_CHANGES)) >= 0;
-    Coverage reached = isDenialFinal && needed == Coverage.OWN_REVOCATIONS ? Coverage.OWN_CHANGES : needed;
+    Coverage widest = found.coversAllUsers() ? Coverage.ALL_CHANGES : Coverage.OWN_CHANGES;
+    Coverage reached = isDenialFinal && needed != Coverage.ALL_CHANGES ? widest : needed;
     scopes.add(new CoveredScope(found.scope(), reached));
     if (found.pending()) {
       isPending = true;

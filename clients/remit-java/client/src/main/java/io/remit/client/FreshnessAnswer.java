@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
  * A validated row of the SQL function {@code freshness}. The token is empty only while revoking, as before the first load. The staleness is
  * the highest possible age of a missing revocation, or null if the result states none.
  */
-record FreshnessAnswer(
-    String token, String scope, JsonObject horizon, boolean pending, boolean revoking, boolean recent, @Nullable Duration staleness) {
+record FreshnessAnswer(String token, String scope, JsonObject horizon, boolean pending, boolean revoking, boolean recent,
+    @Nullable Duration staleness, boolean coversAllUsers) {
   /** Accepts only an explicit answer. Earlier releases of the function return NULLs if their tables are empty. */
   static FreshnessAnswer parse(String result) {
     JsonObject row = rowOf(result);
@@ -25,22 +25,25 @@ record FreshnessAnswer(
     if (!scope.startsWith("/")) {
       throw invalid("scope", result);
     }
-    JsonObject horizon = membersOf(text(row, "horizon", result));
+    JsonObject members = membersOf(text(row, "horizon", result));
+    boolean coversAllUsers = members != null && !members.has("partial");
+    JsonObject horizon = members == null ? new JsonObject() : members;
+    horizon.remove("partial");
     boolean awaitsFirstLoad = revoking && row.get("token") instanceof JsonNull;
     String token = awaitsFirstLoad ? "" : text(row, "token", result);
     if (token.isEmpty() && !awaitsFirstLoad) {
       throw invalid("token", result);
     }
     Duration staleness = revoking && !token.isEmpty() ? stalenessOf(horizon) : null;
-    return new FreshnessAnswer(token, scope, horizon, pending, revoking, recent, staleness);
+    return new FreshnessAnswer(token, scope, horizon, pending, revoking, recent, staleness, coversAllUsers);
   }
 
-  /** A malformed horizon is empty, so the next query takes a later snapshot, which covers more. */
-  private static JsonObject membersOf(String horizon) {
+  /** Returns null for a malformed horizon. The next query then takes a later snapshot, which covers more. */
+  private static @Nullable JsonObject membersOf(String horizon) {
     try {
       return JsonParser.parseString(horizon).getAsJsonObject();
     } catch (JsonParseException | IllegalStateException malformed) {
-      return new JsonObject();
+      return null;
     }
   }
 

@@ -129,7 +129,7 @@ class WaitingTest {
     queries = 0;
     sent.clear();
     observed.clear();
-    if (step.want().equals("RELAY_BEHIND")) {
+    if (step.want().matches("RELAY_BEHIND|FRESHNESS_UNKNOWN")) {
       assertThatThrownBy(() -> call(authorizer, step))
           .hasMessageContaining(requireNonNullElse(step.message(), ""))
           .isInstanceOfSatisfying(RemitException.class, e -> assertThat(e.reason()).isEqualTo(step.want()));
