@@ -27,6 +27,7 @@ type evaluation struct {
 
 	// markers are those that it has taken.
 	markers []*schedule.Marker
+	share   schedule.Share
 	// rows are the selected ones, by ID. markersOf has the markers that stand for each, and results has what those that exist yield.
 	rows      map[uuid.UUID]*ledger.Row
 	markersOf map[*ledger.Row][]*schedule.Marker
@@ -91,6 +92,10 @@ func (e *evaluation) finish() *store.Outcome {
 		Dirty:          e.tallies.Dirty(e.mapping),
 		NewDefinitions: e.tallies.NewDefinitions(),
 		UrgentRows:     e.urgentRows(),
+	}
+	affectsAccess := func(d *ledger.Dirty) bool { return isBulk(d) && d.Tenant != ledger.NoAccessEffect }
+	if !slices.ContainsFunc(outcome.Dirty, affectsAccess) {
+		e.backlog.SkipAhead(e.share)
 	}
 	if len(outcome.NewDefinitions) > 0 {
 		e.backlog.Queue(schedule.ResendQueue)

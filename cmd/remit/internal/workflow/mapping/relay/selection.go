@@ -47,17 +47,18 @@ func (e *evaluation) takeMarkers(ctx context.Context) error {
 	if len(share.XIDs) == 0 {
 		return nil
 	}
-	markers, err = e.snapshot.MarkersOf(ctx, share)
+	markers, err = e.snapshot.MarkersOf(ctx, e.backlog, share, e.format)
 	if err != nil {
 		return err
 	}
+	e.share = share
 	e.backlog.TakeShare(share, markers)
 	e.markers = append(e.markers, markers...)
 	e.round.NoteMore()
 	if !e.format.TracksUsers() || !slices.ContainsFunc(markers, e.mayRevokeFromUser) {
 		return nil
 	}
-	markers, err = e.snapshot.LaterMarkersOfSameUsers(ctx, markers)
+	markers, err = e.snapshot.MarkersOfSameUsers(ctx, markers)
 	e.markers = append(e.markers, markers...)
 	return err
 }

@@ -31,11 +31,13 @@ type Backlog struct {
 	unread []int64
 	// large are earlier ones that take several rounds, and the relay's own queues, in round-robin order.
 	large []int64
+	// bookmarks say where each large one continues.
+	bookmarks map[int64]Bookmark
 }
 
 // NewBacklog continues from Floor and Open. A round finds out again which transactions are large.
 func NewBacklog(floor int64, open []int64) *Backlog {
-	b := &Backlog{floor: floor}
+	b := &Backlog{floor: floor, bookmarks: map[int64]Bookmark{}}
 	for _, xid := range open {
 		if xid > 0 {
 			b.unread = append(b.unread, xid)
@@ -127,11 +129,20 @@ func (b *Backlog) TakeShare(share Share, markers []*Marker) {
 	for _, m := range markers {
 		m.Cause.Lane = ledger.BulkLane
 	}
+	lastIDs := map[int64]int64{}
+	for _, m := range markers {
+		lastIDs[m.XID] = m.ID
+	}
 	counts := countByXID(markers)
 	b.large = without(b.large, share.XIDs)
 	for _, xid := range share.XIDs {
-		if counts[xid] == share.Each {
+		next, hasMore := b.bookmarks[xid].advance(lastIDs[xid], counts[xid] == share.Each)
+		delete(b.bookmarks, xid)
+		if hasMore {
 			b.Queue(xid)
+		}
+		if hasMore && xid > 0 { // a marker that is moved to a queue keeps its earlier ID
+			b.bookmarks[xid] = next
 		}
 	}
 }

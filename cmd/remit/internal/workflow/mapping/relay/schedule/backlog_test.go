@@ -113,3 +113,25 @@ func TestBacklogLosesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestSkipAhead(t *testing.T) {
+	b := NewBacklog(8, nil)
+	b.Queue(7)
+	left := []int64{1, 2, 3, 4, 5, 6, 7, 8, 9} // from 7 on, they name a user
+	var order []int64
+	for len(b.Open()) > 0 {
+		share := b.NextShare(&Round{Kind: Bulk, Budget: 2}, nil)
+		var markers []*Marker
+		for _, id := range without(left, order) {
+			if at := b.Bookmark(7); id > at.After() && (id >= 7 || !at.Skips()) && len(markers) < share.Each {
+				markers = append(markers, &Marker{XID: 7, ID: id})
+				order = append(order, id)
+			}
+		}
+		b.TakeShare(share, markers)
+		b.SkipAhead(share)
+	}
+	if want := []int64{1, 2, 7, 8, 9, 3, 4, 5, 6}; !slices.Equal(order, want) {
+		t.Errorf("got %v, want %v", order, want)
+	}
+}

@@ -26,8 +26,8 @@ func tenantsOf(all []ledger.Holder) column {
 	return texts(all, func(h ledger.Holder) string { return h.Tenant })
 }
 
-// LaterMarkersOfSameUsers completes a share of large transactions with their other markers for the users who may lose access in it.
-func (s *Snapshot) LaterMarkersOfSameUsers(ctx context.Context, share []*schedule.Marker) (all []*schedule.Marker, err error) {
+// MarkersOfSameUsers completes a share of large transactions with their other markers for the users who may lose access in it.
+func (s *Snapshot) MarkersOfSameUsers(ctx context.Context, share []*schedule.Marker) (all []*schedule.Marker, err error) {
 	spans := spansOf(share, func(previous, next int64) bool { return next > previous })
 	err = s.query(ctx, collectMarkers(&all), `
 		SELECT `+markerColumns+`
@@ -38,9 +38,14 @@ func (s *Snapshot) LaterMarkersOfSameUsers(ctx context.Context, share []*schedul
 		) holder (rest), LATERAL (
 			SELECT * FROM mapping_markers
 			WHERE user_key = ANY (ARRAY['a' || rest, 'b' || rest, 'r' || rest])
-				AND xid - 0 = span.xid AND id + 0 > last
+				AND xid - 0 = span.xid AND (id + 0 > last OR NOT revokes)
 			LIMIT $4) m
 		LIMIT $5`, append(spans, maxPerHolder, maxPerHolder*schedule.MinBudget)...)
+	isTaken := map[[2]int64]bool{}
+	for _, m := range share {
+		isTaken[[2]int64{m.XID, m.ID}] = true
+	}
+	all = slices.DeleteFunc(all, func(m *schedule.Marker) bool { return isTaken[[2]int64{m.XID, m.ID}] })
 	for _, m := range all {
 		m.Cause.Lane = ledger.BulkLane
 	}

@@ -49,9 +49,18 @@ func (s *Snapshot) NewMarkers(ctx context.Context, b *schedule.Backlog) (all []*
 }
 
 // MarkersOf returns what Backlog.TakeShare needs.
-func (s *Snapshot) MarkersOf(ctx context.Context, share schedule.Share) (all []*schedule.Marker, err error) {
-	err = s.query(ctx, collectMarkers(&all), `WITH wanted (xid) AS (SELECT unnest($3::bigint[]))`+selectMarkers,
-		share.Each, schedule.RoundMarkers, bigints(share.XIDs))
+func (s *Snapshot) MarkersOf(ctx context.Context, b *schedule.Backlog, share schedule.Share, f Format) (all []*schedule.Marker, err error) {
+	err = s.query(ctx, collectMarkers(&all), `
+		SELECT `+markerColumns+`
+		FROM unnest($1, $2, $3) wanted (xid, after, skips), LATERAL (
+			SELECT * FROM mapping_markers
+			WHERE xid = wanted.xid AND id > after AND CASE WHEN skips THEN revokes`+f.ifTracking(` AND target IS NULL`)+` ELSE true END
+			ORDER BY xid, id
+			LIMIT $4) m`,
+		bigints(share.XIDs),
+		numbers(share.XIDs, func(xid int64) int64 { return b.Bookmark(xid).After() }),
+		flags(share.XIDs, func(xid int64) bool { return b.Bookmark(xid).Skips() }),
+		share.Each)
 	return all, err
 }
 

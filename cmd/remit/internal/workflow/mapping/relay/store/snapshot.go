@@ -11,7 +11,8 @@ import (
 )
 
 // sourceSettings keep a locked or slow table from delaying the others.
-const sourceSettings = mapping.Settings + "; SET LOCAL lock_timeout = '10ms'; SET LOCAL statement_timeout = '20s'"
+// With the default random_page_cost, each page of a scan would hash a whole table that it looks up.
+const sourceSettings = mapping.Settings + "; SET LOCAL random_page_cost = 1; SET LOCAL lock_timeout = '10ms'; SET LOCAL statement_timeout = '20s'"
 
 // limitIdleTime releases the locks of a process that hangs, for which a migration would wait.
 const limitIdleTime = `SET LOCAL idle_in_transaction_session_timeout = '5s'`
