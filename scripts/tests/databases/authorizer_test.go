@@ -154,7 +154,7 @@ func (s *mappingRig) testConnections() {
 		s.decides(sdk.RelayBehind, on(db), issue{2, 1, "a"})
 	}
 	must(s.t, own.Rollback())
-	for _, statement := range []string{`SET TRANSACTION ISOLATION LEVEL REPEATABLE READ`, `ALTER TABLE bans ALTER ws TYPE numeric`} {
+	for _, statement := range []string{`SET TRANSACTION ISOLATION LEVEL REPEATABLE READ`, `TRUNCATE bans`, `ALTER TABLE bans ALTER ws TYPE numeric`} {
 		tx := s.begin(statement)
 		s.decides(sdk.FreshnessUnknown, on(sdk.SQL(tx)), issue{1, 1, "a"})
 		s.decides("true", on(sdk.Pgx(pool)), issue{1, 1, "a"})
