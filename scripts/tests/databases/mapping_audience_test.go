@@ -79,7 +79,7 @@ func (s *mappingRig) testBulkSwap() {
 }
 
 func (s *mappingRig) testLaterPartitions() {
-	const triggers = `SELECT count(*) FROM pg_trigger WHERE tgrelid = 'shares_4'::regclass AND NOT tgisinternal`
+	const triggers = `SELECT count(*) FROM pg_trigger WHERE tgrelid = 'shares_4'::regclass AND starts_with(tgname, 'remit_sync')`
 	r := s.twoTenants()
 	s.exec(`CREATE TABLE shares_4 PARTITION OF shares FOR VALUES IN (4)`)
 	s.awaitValue("2", triggers)
