@@ -3,6 +3,7 @@ import signal
 import subprocess
 import tempfile
 import time
+from contextlib import contextmanager
 from pathlib import Path
 
 import django
@@ -43,17 +44,32 @@ def world():
     return World()
 
 
+@contextmanager
+def serve_postgres(folder, *flags):
+    server = subprocess.Popen([POSTGRES, "serve", folder, "-F", "-c", "jit=off", *flags])
+    try:
+        deadline = time.monotonic() + 60
+        while psycopg.pq.PGconn.ping(f"host={folder} user=postgres".encode()) != psycopg.pq.Ping.OK:
+            assert server.poll() is None, "PostgreSQL exited"
+            assert time.monotonic() < deadline, "PostgreSQL does not respond"
+            time.sleep(0.02)
+        yield
+    finally:
+        server.send_signal(signal.SIGINT)
+        server.wait()
+
+
 @pytest.fixture(scope="module")
 def postgres_folder():
-    with tempfile.TemporaryDirectory() as folder:  # tmp_path is closed to other users
-        server = subprocess.Popen([POSTGRES, "serve", folder, "-F", "-c", "jit=off"])
-        try:
-            deadline = time.monotonic() + 60
-            while psycopg.pq.PGconn.ping(f"host={folder} user=postgres".encode()) != psycopg.pq.Ping.OK:
-                assert server.poll() is None, "PostgreSQL exited"
-                assert time.monotonic() < deadline, "PostgreSQL does not respond"
-                time.sleep(0.02)
-            yield folder
-        finally:
-            server.send_signal(signal.SIGINT)
-            server.wait()
+    with tempfile.TemporaryDirectory() as folder, serve_postgres(folder):  # tmp_path is closed to other users
+        yield folder
+
+
+@pytest.fixture
+def standby_folder(postgres_folder):
+    """A streaming standby. Its feedback keeps a test's open snapshot from blocking replay."""
+    folder = f"{postgres_folder}/standby"
+    backup = ["pg_basebackup", "-h", postgres_folder, "-p", "5432", "-U", "postgres", "-D", f"{folder}/data"]
+    subprocess.run([POSTGRES, "exec", *backup, "-R", "--checkpoint=fast", "--no-sync"], check=True)
+    with serve_postgres(folder, "-c", "hot_standby_feedback=on"):
+        yield folder

@@ -5,7 +5,7 @@ import socket
 import statistics
 import subprocess
 import time
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import patch
@@ -192,6 +192,46 @@ def test_asyncio(s, driver):
 
     with undelivered(s, "DELETE FROM members WHERE ws = 2"):
         asyncio.run(main())
+
+
+def test_a_standby_needs_the_option_and_is_as_fresh_as_its_replay(s, standby_folder):
+    url = f"postgresql://postgres@/tracker?host={standby_folder}"
+
+    async def reads_in_an_old_snapshot(driver):
+        pool = engine(url, create_async_engine, driver).execution_options(isolation_level="REPEATABLE READ")
+        async with s.node.async_client() as remit, AsyncSession(pool) as db:
+            await db.execute(sa.text("SELECT 1"))
+            authz = AsyncAuthorizer(remit, db, "user:1", wait=60, allow_standby=True)
+            return await authz.check(ISSUE, "issue.read", issue())
+
+    with ExitStack() as stack:
+        standby = stack.enter_context(psycopg.connect(url, autocommit=True))
+        dbs = {"autocommit": standby, "engine": engine(url)}
+        for name in DRIVERS:
+            db = stack.enter_context(connect(name, url))
+            assert reads(s.remit, db, allow_standby=True) is True, name
+            if not name.startswith("psycopg"):  # the others can open a second connection
+                db.rollback()
+                execute(db, "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")
+                execute(db, "SELECT 1")
+            dbs[name] = db
+
+        def outcomes(**options):
+            return {name: reads(s.remit, db, allow_standby=True, **options) for name, db in dbs.items()}
+
+        for db in dbs.values():
+            with pytest.raises(RemitError, match=r"allow_standby accepts .*FRESHNESS_UNKNOWN"):
+                Authorizer(s.remit, db, "user:1").check(ISSUE, "issue.read", issue())
+        assert outcomes() == dict.fromkeys(dbs, True)
+        assert all(asyncio.run(reads_in_an_old_snapshot(driver)) for driver in ("psycopg", "asyncpg"))
+
+        with undelivered(s, "DELETE FROM members"):
+            deadline = time.monotonic() + 60
+            while standby.execute("SELECT 1 FROM members").fetchone():
+                assert time.monotonic() < deadline, "the standby does not replay the deletion"
+                time.sleep(0.01)
+            assert outcomes(wait=0) == dict.fromkeys(dbs, "RELAY_BEHIND")
+        assert outcomes() == dict.fromkeys(dbs, False)
 
 
 def test_empty_tables_are_not_fresh(s: SimpleNamespace, postgres_folder: str) -> None:

@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { after, test, type TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import { Authorizer, type AuthorizerOptions, type Question, Remit, RemitError } from '@remit-io/client';
 import { startMappingFixture, startNode } from '@remit-io/client/fixture';
@@ -10,7 +11,7 @@ import { drizzle } from 'drizzle-orm/node-postgres';
 import { Pool } from 'pg';
 
 import { untyped } from '../support/nodes.js';
-import { startPostgres } from '../support/postgres.js';
+import { startPostgres, startStandby } from '../support/postgres.js';
 import { issueType, type RoleName } from '../support/resource-types.js';
 
 const [policy, mapping] = ['../testdata/generated/policy.yaml', '../testdata/generated/mapping.yaml'];
@@ -110,6 +111,38 @@ test('only a committed revocation that applies fails, at any isolation level', a
     authz.listFilter({ resource: '/ws/{ws}/issue/{id}', parents: ['/ws/{other}/team/a'] }, 'issue.read'),
     /the relay/,
   );
+});
+
+test('a standby needs the option, and is as fresh as its replay', { timeout: 120_000 }, async (t) => {
+  await deliver();
+  const standby = await startStandby(postgres.connection.host);
+  const replica = new Pool(standby.connection);
+  // It needs a second connection. A standby rejects SERIALIZABLE.
+  const repeatable = new Pool({ ...standby.connection, options: '-c default_transaction_isolation=repeatable\\ read' });
+  const client = await replica.connect();
+  t.after(async () => {
+    client.release();
+    await Promise.all([replica, repeatable].map((each) => each.on('error', () => {}).end()));
+    await standby.stop();
+  });
+  const dbs = [replica, client, repeatable, drizzle(repeatable)];
+  const assertAll = async (want: boolean | string, waitMs: number) => {
+    for (const db of dbs) assert.equal(await reads(node.client, db, issue(), { allowStandby: true, waitMs }), want);
+  };
+
+  for (const db of dbs) {
+    await assert.rejects(new Authorizer(node.client, db, 'user:1').check(issueType, 'issue.read', issue()), {
+      reason: 'FRESHNESS_UNKNOWN',
+      message: /allowStandby accepts/,
+    });
+  }
+  await assertAll(true, 60_000);
+
+  await pool.query('DELETE FROM members');
+  while ((await replica.query('SELECT 1 FROM members')).rowCount) await sleep(10);
+  await assertAll('RELAY_BEHIND', 0);
+  await deliver('SELECT');
+  await assertAll(false, 60_000);
 });
 
 interface FreshnessVector {

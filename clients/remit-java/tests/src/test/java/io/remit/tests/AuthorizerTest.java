@@ -18,9 +18,11 @@ import io.remit.client.Database;
 import io.remit.client.DeniedException;
 import io.remit.client.Remit;
 import io.remit.client.RemitBuilder;
+import io.remit.client.RemitException;
 import io.remit.client.ResourceType;
 import io.remit.client.Subject;
 import io.remit.junit.RemitNode;
+import io.remit.spring.SpringDatabase;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,6 +41,10 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.support.TransactionTemplate;
 
 /** Authorizers with a real relay. */
 class AuthorizerTest {
@@ -165,6 +171,39 @@ class AuthorizerTest {
       assertThat(authorizer.check(READ)).isTrue();
       statement.execute("ALTER TABLE bans DISABLE TRIGGER ALL");
       assertThatThrownBy(() -> authorizer.refresh("/")).hasMessageContaining("needs a second connection");
+    }
+  }
+
+  @Test
+  void aStandbyNeedsTheOptionAndIsAsFreshAsItsReplay() throws Exception {
+    try (Postgres.Standby standby = postgres.startStandby()) {
+      var replica = new JdbcTemplate(standby.source());
+      await().atMost(Duration.ofMinutes(2)).ignoreExceptions().untilAsserted(() -> replica.execute("SELECT 1"));
+      try (Connection connection = standby.source().getConnection()) {
+        List<Database> databases = List.of(Database.of(standby.source()), Database.of(connection), new SpringDatabase(standby.source()));
+        Runnable assertNeedsTheOption = () -> assertThat(databases).allSatisfy(database ->
+            assertThatThrownBy(() -> builder(database).build().check(READ))
+                .hasMessageContaining("allowStandby accepts")
+                .isInstanceOfSatisfying(RemitException.class, e -> assertThat(e.reason()).isEqualTo("FRESHNESS_UNKNOWN")));
+        Supplier<Stream<Object>> outcomes =
+            () -> databases.stream().map(database -> reasonOf(() -> builder(database).allowStandby(true).build().check(READ)));
+        assertNeedsTheOption.run();
+        assertThat(outcomes.get()).containsOnly(true);
+
+        var transaction = new TransactionTemplate(new DataSourceTransactionManager(standby.source()));
+        transaction.setIsolationLevel(TransactionDefinition.ISOLATION_REPEATABLE_READ); // so SpringDatabase needs a second connection
+        transaction.executeWithoutResult(status -> {
+          assertNeedsTheOption.run();
+          assertThat(outcomes.get()).containsOnly(true);
+          killRelay();
+          postgres.execute("DELETE FROM members");
+          // It polls on another thread, and so outside the transaction.
+          await().atMost(Duration.ofMinutes(2)).until(() -> replica.queryForList("SELECT 1 FROM members").isEmpty());
+          assertThat(outcomes.get()).containsOnly("RELAY_BEHIND");
+        });
+        relay = postgres.startRelay(node);
+        assertThat(outcomes.get()).containsOnly(false);
+      }
     }
   }
 

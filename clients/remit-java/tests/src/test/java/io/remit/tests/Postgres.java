@@ -1,6 +1,7 @@
 package io.remit.tests;
 
 import static io.remit.tests.Support.MAPPING;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.remit.client.Authorizer;
@@ -19,12 +20,13 @@ import org.springframework.util.FileSystemUtils;
 
 /** A database with the shared tables, on a server that runs until the JVM exits. */
 record Postgres(String name) {
+  private static final String SCRIPT = "../../../scripts/framework/postgres";
   private static Path directory;
 
   static Postgres create(String name) throws IOException {
     if (directory == null) {
       directory = Files.createTempDirectory("remit-postgres");
-      Process server = new ProcessBuilder("../../../scripts/framework/postgres", "serve", directory.toString(), "-F", "-c", "jit=off")
+      Process server = new ProcessBuilder(SCRIPT, "serve", directory.toString(), "-F", "-c", "jit=off")
           .redirectErrorStream(true).redirectOutput(Path.of("target/postgres.log").toFile()).start();
       Runtime.getRuntime().addShutdownHook(new Thread(() -> {
         server.destroy();
@@ -67,6 +69,26 @@ record Postgres(String name) {
     Runtime.getRuntime().addShutdownHook(new Thread(relay::destroyForcibly));
     awaitRelay(node);
     return relay;
+  }
+
+  record Standby(Process server, DataSource source) implements AutoCloseable {
+    @Override
+    public void close() {
+      server.destroy();
+      server.onExit().completeOnTimeout(server, 10, TimeUnit.SECONDS).join();
+    }
+  }
+
+  /** Starts a streaming standby, which may not accept connections yet. Its feedback keeps an open snapshot from blocking replay. */
+  Standby startStandby() throws IOException, InterruptedException {
+    Path standby = directory.resolve("standby");
+    Path log = Path.of("target/standby.log");
+    Process backup = new ProcessBuilder(SCRIPT, "exec", "pg_basebackup", "-h", directory.toString(), "-p", "5432", "-U", "postgres",
+        "-D", standby + "/data", "-R", "--checkpoint=fast", "--no-sync").redirectErrorStream(true).redirectOutput(log.toFile()).start();
+    assertThat(backup.waitFor()).as("the exit status of pg_basebackup, which logs to %s", log).isZero();
+    Process server = new ProcessBuilder(SCRIPT, "serve", standby.toString(), "-F", "-c", "jit=off", "-c", "hot_standby_feedback=on")
+        .redirectErrorStream(true).redirectOutput(log.toFile()).start();
+    return new Standby(server, new DriverManagerDataSource(jdbcUrl(standby, name)));
   }
 
   void awaitRelay(RemitNode node) {

@@ -35,6 +35,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.logging.Level;
+import java.util.logging.LogRecord;
+import java.util.logging.Logger;
+import java.util.logging.SimpleFormatter;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -154,6 +158,27 @@ class WaitingTest {
       case "refresh" -> authorizer.refresh("/ws/1");
       default -> authorizer.check(step.expected() == null ? checks.get(0) : checks.get(0).expecting(step.expected()));
     };
+  }
+
+  @Test
+  void reportsEveryStaleDecisionButWarnsOnce() {
+    String result = """
+        {"token": "%s", "pending": true, "revoking": true, "recent": true, "scope": "/ws/1", "horizon": "{\\"stale_seconds\\": 0.5}"}"""
+        .formatted(OLD);
+    var builder = remit.authorizer(Subject.of("user:1"), query -> result).maxWait(Duration.ZERO).maxStaleness(Duration.ofMinutes(1));
+    List<LogRecord> logged = new CopyOnWriteArrayList<>();
+    Logger logger = Logger.getLogger(Remit.class.getName()); // the default backend of System.Logger
+    logger.setFilter(logged::add);
+    try {
+      for (int i = 0; i < 3; i++) {
+        builder.build().require(Check.of("read", "/ws/1/old"));
+      }
+    } finally {
+      logger.setFilter(null);
+    }
+    assertThat(observed).hasSize(3);
+    assertThat(logged).extracting(LogRecord::getLevel).containsExactly(Level.WARNING);
+    assertThat(new SimpleFormatter().formatMessage(logged.get(0))).contains("up to 500 ms behind in /ws/1", "maxStaleness");
   }
 
   @Test
