@@ -115,15 +115,24 @@ func untestedAssignment(s *ast.AssignStmt, c conditions) string {
 		if len(s.Rhs) == 1 { // the results of one operation are one effect, as in n, err = f()
 			targets = s.Lhs
 		}
-		// A new variable ends with the statement, so declaring it is no side effect.
-		declares := s.Tok == token.DEFINE && slices.ContainsFunc(targets, isNamed)
-		if !declares && !slices.ContainsFunc(targets, c.test) {
+		// A new variable ends with the statement, so declaring it is no side effect. Computing its value can be one.
+		onlyDeclares := s.Tok == token.DEFINE && !mayHaveEffect(s.Rhs[i])
+		if !onlyDeclares && !slices.ContainsFunc(targets, c.test) {
 			return "the assignment to " + types.ExprString(targets[0])
 		}
 	}
 	return ""
 }
 
-func isNamed(target ast.Expr) bool {
-	return types.ExprString(target) != "_"
+// mayHaveEffect reports whether an expression receives from a channel, or calls anything but len.
+func mayHaveEffect(value ast.Expr) bool {
+	for node := range ast.Preorder(value) {
+		if call, ok := node.(*ast.CallExpr); ok && types.ExprString(call.Fun) != "len" {
+			return true
+		}
+		if operation, ok := node.(*ast.UnaryExpr); ok && operation.Op == token.ARROW {
+			return true
+		}
+	}
+	return false
 }
