@@ -2,6 +2,7 @@ package databases
 
 import (
 	"fmt"
+	"testing"
 
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 )
@@ -113,6 +114,29 @@ func (s *mappingRig) testRewrites() {
 		s.exec(`ALTER TABLE ` + table + ` ALTER ws TYPE int USING 3`)
 		s.mustWait(true, "/ws/"+n, "user:"+n)
 	}
+}
+
+// TestMappingUnloggedCrash empties a table without any trigger, and leaves a catalog that looks as it does after a harmless rewrite.
+func TestMappingUnloggedCrash(t *testing.T) {
+	t.Parallel()
+	s := newMappingRig(t, newPostgres(t, memoryDir(t), "fsync=off"), startRemit(t).node)
+	s.db.SetMaxIdleConns(0)
+	s.exec(membersTable + `INSERT INTO members VALUES (1, 1)`)
+	s.install(`{tenant: "/ws/{ws}", tables: {members: [grant: {to: "user:{id}", role: viewer, on: ./root}]}}`)
+	r := s.relay(noRepairs)
+	s.has(annaViews)
+	must(t, r.Stop())
+	s.exec(`ALTER TABLE members SET UNLOGGED`)
+	s.exec(`ALTER TABLE members SET LOGGED`)
+	s.mustWait(false, "/ws/1", "user:1")
+
+	s.exec(`ALTER TABLE members SET UNLOGGED`)
+	s.pg.crash(t)
+	s.pg.start(t)
+	s.exec(`ALTER TABLE members SET LOGGED`)
+	s.mustWait(true, "/ws/1", "user:1")
+	s.relay(noRepairs)
+	s.has()
 }
 
 func (s *mappingRig) testRenamedLabel() {
