@@ -80,11 +80,23 @@ func (r *scenarioRun) apply(sql string) {
 		r.commit(&r.migrating, r.draw(r.app.writes)+"; "+r.draw(r.app.bulk)+"; "+r.draw(r.app.writes))
 	case anyMigration:
 		r.commit(&r.migrating, r.draw(r.app.migrations))
+	case anyUserWrites:
+		r.apply(r.someOf(userWrites))
+	case anyTenantWrites:
+		r.apply(r.someOf(tenantWrites))
 	default:
 		sql = r.values.Replace(sql)
 		r.exec(sql)
 		r.noteCommit(sql)
 	}
+}
+
+// someOf draws a transaction of one to four statements.
+func (r *scenarioRun) someOf(statements []string) (sql string) {
+	for range 1 + r.random.IntN(4) {
+		sql += statements[r.random.IntN(len(statements))] + "; "
+	}
+	return sql
 }
 
 // whileStopped commits all changes while no relay runs. The first requests use a transaction that was open before them.
@@ -201,7 +213,8 @@ func (r *scenarioRun) beginRequests(db sdk.Database) {
 	all := []mappedRequest{r.request(byCheck, r.user, r.tenant), variants[r.random.IntN(len(variants))]}
 	for tenant := range 3 {
 		user := mappedUsers[r.random.IntN(5)]
-		all = append(all, r.request(byCheck, user, fmt.Sprint("/ws/", 1+tenant)))
+		kind := []requestKind{byCheck, byCheck, byList}[r.random.IntN(3)]
+		all = append(all, r.request(kind, user, fmt.Sprint("/ws/", 1+tenant)))
 	}
 	for _, q := range all {
 		r.ask(r.requests.begin(q, db))

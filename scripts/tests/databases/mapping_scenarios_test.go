@@ -32,7 +32,50 @@ const (
 )
 
 // These changes stand for random statements of the application.
-const anyWrites, anyBulkChange, anyMigration = "writes", "bulk", "migration"
+const (
+	anyWrites       = "writes"
+	anyBulkChange   = "bulk"
+	anyMigration    = "migration"
+	anyUserWrites   = "writes of a user"
+	anyTenantWrites = "writes in a tenant"
+)
+
+// userWrites concern only user :a, once isolateUser has run.
+var userWrites = []string{
+	`INSERT INTO users VALUES (:a, ':a', true) ON CONFLICT (id) DO UPDATE SET disabled = NOT users.disabled`,
+	`INSERT INTO members VALUES (:t, :a, false), (:u, :a, true) ON CONFLICT (ws, user_id) DO UPDATE SET suspended = NOT members.suspended`,
+	`DELETE FROM members WHERE user_id = :a`,
+	`INSERT INTO shares VALUES (:t, :c, :a, 'viewer'), (:u, :c, :a, 'editor')`,
+	`UPDATE shares SET ws = :v, role = 'viewer' WHERE user_id = :a`,
+	`DELETE FROM shares WHERE user_id = :a`,
+	`INSERT INTO bans VALUES (:a) ON CONFLICT DO NOTHING`,
+	`DELETE FROM bans WHERE user_id = :a`,
+	`INSERT INTO reviews VALUES (:t, :c, :a, :a)`,
+	`DELETE FROM reviews WHERE author_id = :a`,
+	`INSERT INTO watchers SELECT id, :a FROM topics ON CONFLICT DO NOTHING`,
+	`DELETE FROM watchers WHERE user_id = :a`,
+	`INSERT INTO assignees VALUES (:a, :c) ON CONFLICT (seat_id, doc) DO UPDATE SET hours = 1 - assignees.hours`,
+	`DELETE FROM assignees WHERE seat_id = :a`,
+	`INSERT INTO crew VALUES (:a) ON CONFLICT DO NOTHING`,
+	`DELETE FROM crew WHERE seat_id = :a`,
+}
+
+// tenantWrites concern only tenant :t.
+var tenantWrites = []string{
+	`INSERT INTO members VALUES (:t, :b, false) ON CONFLICT (ws, user_id) DO UPDATE SET suspended = NOT members.suspended`,
+	`DELETE FROM members WHERE ws = :t`,
+	`UPDATE shares SET user_id = :b WHERE ws = :t`,
+	`DELETE FROM reviews WHERE ws = :t`,
+	`DELETE FROM topics WHERE ws = :t`,
+	`DELETE FROM assignees WHERE seat_id IN (SELECT id FROM seats WHERE ws = :t)`,
+	`INSERT INTO crew_docs VALUES (:t, :c) ON CONFLICT DO NOTHING`,
+	`DELETE FROM crew_docs WHERE ws = :t`,
+	`INSERT INTO docs VALUES (:t, 1, 'a'), (:t, 2, 'aa'), (:t, 3, 'aaa'), (:t, 4, 'ab') ON CONFLICT DO NOTHING`,
+	`DELETE FROM docs WHERE ws = :t AND id = :c`,
+	`INSERT INTO secrets VALUES (:t, :c + 1) ON CONFLICT DO NOTHING`,
+	`DELETE FROM secrets WHERE ws = :t`,
+	`DELETE FROM mirrors WHERE ws = :t`,
+}
 
 // isolateUser leaves user :a with only seat :a in tenant :t, so that no other grant or restriction hides a wrong decision.
 const isolateUser = `
@@ -348,10 +391,11 @@ var harmfulDDLScenarios = []mappingScenario{
 		play: (*scenarioRun).whileStopped,
 	},
 	{
-		name:    "DDL: USING with the same type",
-		given:   addAssignee,
-		changes: []string{`ALTER TABLE assignees ALTER hours TYPE int USING 0`},
-		play:    (*scenarioRun).whileStopped,
+		name:     "DDL: USING with the same type",
+		given:    `DELETE FROM assignees;` + addAssignee,
+		changes:  []string{`ALTER TABLE assignees ALTER hours TYPE int USING 0`},
+		play:     (*scenarioRun).whileStopped,
+		concerns: concernsUser,
 	},
 	{
 		name:    "DDL: USING with a wider type",
@@ -595,6 +639,26 @@ var randomScenarios = []mappingScenario{
 		name:    "random: writes between rounds",
 		changes: []string{anyWrites, anyWrites, anyWrites},
 		play:    (*scenarioRun).betweenRounds,
+	},
+	{
+		name:     "random: a user's writes without a relay",
+		given:    addShare + addAssignee + joinCrew,
+		changes:  []string{anyUserWrites, anyUserWrites},
+		play:     (*scenarioRun).whileStopped,
+		concerns: concernsUser,
+	},
+	{
+		name:     "random: a user's writes between rounds",
+		given:    addShare + addAssignee + joinCrew,
+		changes:  []string{anyUserWrites, anyUserWrites, anyUserWrites},
+		play:     (*scenarioRun).betweenRounds,
+		concerns: concernsUser,
+	},
+	{
+		name:     "random: a tenant's writes between rounds",
+		changes:  []string{anyTenantWrites, anyTenantWrites, anyTenantWrites},
+		play:     (*scenarioRun).betweenRounds,
+		concerns: concernsTenant,
 	},
 	{
 		name:    "random: a bulk change between rounds",

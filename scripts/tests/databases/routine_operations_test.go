@@ -35,7 +35,7 @@ func routineOperations() []routineOperation {
 		{name: "narrow-rule", run: (*routineRig).narrowRule, promise: onlyFailsClosed},
 		{name: "rename-expand-contract", run: (*routineRig).replaceColumn, promise: onlyFailsClosed},
 
-		{name: "switchover", run: (*routineRig).switchOver, promise: onlyFailsClosed, disconnects: true},
+		{name: "switchover", run: (*routineRig).switchOver, disconnects: true},
 		{name: "failover-async", run: (*routineRig).failOverWithLoss, promise: onlyFailsClosed, disconnects: true},
 		{name: "upgrade-dump", run: (*routineRig).moveByDump, promise: onlyFailsClosed, disconnects: true},
 		{name: "upgrade-logical", run: (*routineRig).moveAllTables, promise: onlyFailsClosed, disconnects: true},
@@ -46,7 +46,7 @@ func routineOperations() []routineOperation {
 		{name: "bulk-insert-tenant-lookup", run: migration(`INSERT INTO pages (workspace_id) SELECT 1 FROM generate_series(1, 10 * :unit)`)},
 		{name: "bulk-insert-join", run: (*routineRig).shareWidely},
 		{name: "bulk-delete-join", run: (*routineRig).unshareWidely},
-		{name: "bulk-role-change", run: (*routineRig).demoteEditors},
+		{name: "bulk-role-change", run: (*routineRig).demoteEditors, promise: servesAllButEditors},
 		{name: "delete-tenant", run: (*routineRig).deleteMostOfTenant, promise: servesWithMaxStaleness},
 	})
 }

@@ -76,7 +76,7 @@ func (r *routineRig) switchOver() {
 	standby := r.newStandby()
 	r.pg.End(fastShutdown, r.limit)
 	r.makePrimary(standby)
-	r.settleAsOperator()
+	r.serve()
 }
 
 // failOverWithLoss promotes a standby that lacks changes which the relay has delivered.

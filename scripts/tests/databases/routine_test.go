@@ -56,7 +56,8 @@ type routineOperation struct {
 type routinePromise int
 
 const (
-	servesBystanders routinePromise = iota
+	servesBystanders    routinePromise = iota
+	servesAllButEditors                // whose own rows change
 	servesWithMaxStaleness
 	onlyFailsClosed
 )
@@ -121,6 +122,9 @@ func (o routineOperation) forbiddenEvents() (all []event) {
 	forbid(wronglyAllowed, otherTenant, sameTenant, editors, boundedUsers, revokedUsers)
 	switch o.promise {
 	case servesBystanders:
+		forbid(failed, otherTenant, sameTenant, editors)
+		forbid(wronglyDenied, otherTenant, sameTenant, editors)
+	case servesAllButEditors:
 		forbid(failed, otherTenant, sameTenant)
 		forbid(wronglyDenied, otherTenant, sameTenant, editors)
 	case servesWithMaxStaleness:
