@@ -150,13 +150,15 @@ func (both contenders) compareQuery(label string, query measuredQuery) {
 	ratios.printMedian(fmt.Sprintf("%s (%.0f and %.0f µs)", label, micros.quantile(0, 0.5), micros.quantile(1, 0.5)))
 }
 
-// batch repeats a query, and returns its mean CPU time in microseconds.
+// batch repeats a query, and returns its mean CPU time in microseconds. A slow query needs fewer repetitions.
 func (m meteredConn) batch(query measuredQuery) float64 {
-	const size = 30
+	const maxSize = 60
+	deadline := time.Now().Add(150 * time.Millisecond)
 	args := append([]any{query.mode}, query.args...)
 	before := m.micros()
-	for range size {
+	size := 0
+	for ; size < maxSize && time.Now().Before(deadline); size++ {
 		m.exec(query.text, args...)
 	}
-	return (m.micros() - before) / size
+	return (m.micros() - before) / float64(size)
 }

@@ -101,32 +101,85 @@ func measureReorder(t *testing.T) {
 func compareRereading(t *testing.T, title, mapping, statement string, values ...string) {
 	both := newContenders(t, memoryDir, withoutNoise...)
 	both.load(application{schema: fmt.Sprintf(treeTables, treeRows), mapping: mapping}, noRepairs)
+	both.compareCatchUp(title, treeRows, statement, values)
+}
+
+// tenthOfRecords sizes the application of TestMappingSpeed for a paired run.
+const tenthOfRecords = 4000
+
+func benchmarkApplication() application {
+	return application{schema: fmt.Sprintf(benchmarkTables, tenthOfRecords), mapping: benchmarkMapping}
+}
+
+// measureBacklog commits single-row transactions while no relay runs. Every fourth deletes a member.
+func measureBacklog(t *testing.T) {
+	const (
+		transactions = 12_000
+		statement    = `DO $$ BEGIN FOR n IN 1..%d LOOP
+			IF mod(n, 4) = 0 THEN
+				DELETE FROM members WHERE id = id(%%s + n / 4);
+			ELSE
+				INSERT INTO members VALUES (gen_random_uuid(), id(mod(n / 4, 100)), gen_random_uuid(), 'viewer', false);
+			END IF;
+			COMMIT;
+		END LOOP; END $$`
+	)
+	both := newContenders(t, memoryDir, withoutNoise...)
+	both.load(benchmarkApplication(), noRepairs)
+	both.compareCatchUp("A backlog of small transactions", transactions, fmt.Sprintf(statement, transactions), []string{"0", "4000", "8000"})
+}
+
+// compareCatchUp runs a statement with each value, and measures how a relay catches up with the rows that it has changed.
+func (both contenders) compareCatchUp(title string, rows int, statement string, values []string) {
 	both.stopRelays()
-	perRow := func(d time.Duration) float64 { return float64(d.Microseconds()) / treeRows }
+	perRow := func(d time.Duration) float64 { return float64(d.Microseconds()) / float64(rows) }
 	var total, inPostgres, elapsed pairedSamples
 	for _, value := range values {
 		for side, c := range both {
 			c.exec(`VACUUM ANALYZE`)
 			c.exec(fmt.Sprintf(statement, value))
 			if !c.isPending() {
-				t.Fatal("the statement has left the relay nothing to do")
+				c.t.Fatal("the statement has left the relay nothing to do")
 			}
-			before := c.pg.cpu(t)
+			before := c.pg.cpu(c.t)
 			began := time.Now()
 			relay := c.relay(noRepairs)
 			c.catchUp()
 			c.awaitMarkersTaken(250 * time.Millisecond)
 			elapsed.add(side, perRow(time.Since(began)))
-			used := c.pg.cpu(t) - before
+			used := c.pg.cpu(c.t) - before
 			inPostgres.add(side, perRow(used))
 			total.add(side, perRow(used+relay.CPU()))
-			must(t, relay.Stop())
+			must(c.t, relay.Stop())
 		}
 	}
-	printCostHeading(fmt.Sprintf("%s, in µs for each of %d rows", title, treeRows))
+	printCostHeading(fmt.Sprintf("%s, in µs for each of %d rows", title, rows))
 	total.printMedian("CPU of PostgreSQL and the relay")
 	inPostgres.printMedian("CPU of PostgreSQL")
 	elapsed.printMedian("elapsed time")
+}
+
+// measureBulkUpdate changes the role of many shares in one tenant, and removes members of the others until that is delivered.
+func measureBulkUpdate(t *testing.T) {
+	const remove = `DELETE FROM members WHERE id = id($1) RETURNING user_id, '/ws/' || ws || '/root'`
+	both := newContenders(t, diskDir)
+	both.load(benchmarkApplication(), noRepairs)
+	var denials, elapsed pairedSamples
+	for _, role := range []string{"editor", "viewer", "editor"} {
+		for side, c := range both {
+			c.exec(`UPDATE shares SET role = $1 WHERE ws = id(100)`, role)
+			began := time.Now()
+			for n := 1; n%5 > 0 || c.isPending(); n++ {
+				c.removed++
+				denials.add(side, 1000*c.untilDenied(remove, 1000+c.removed).Seconds())
+			}
+			elapsed.add(side, 1000*time.Since(began).Seconds())
+		}
+	}
+	printCostHeading(fmt.Sprintf("An update of %d rows in one tenant, in ms", tenthOfRecords))
+	elapsed.printMedian("elapsed time")
+	denials.printMedian("commit to denial in other tenants meanwhile, median")
+	denials.printQuantile("the same, p90", 0.9)
 }
 
 func (c *contender) awaitMarkersTaken(poll time.Duration) {

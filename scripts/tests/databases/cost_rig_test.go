@@ -23,6 +23,8 @@ func TestMappingCost(t *testing.T) {
 	t.Run("freshness", measureFreshness)
 	t.Run("idle", measureIdleRelay)
 	t.Run("denial", measureCommitToDenial)
+	t.Run("backlog", measureBacklog)
+	t.Run("bulk", measureBulkUpdate)
 	t.Run("writes", measureWrites)
 	t.Run("rescan", measureRescan)
 	t.Run("reorder", measureReorder)

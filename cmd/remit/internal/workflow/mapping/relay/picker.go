@@ -42,6 +42,9 @@ func (p *picker) pick(ctx context.Context, round *schedule.Round, seen view, out
 	if err != nil {
 		return nil, holds, err
 	}
+	if round.Kind == schedule.Brief && !slices.ContainsFunc(outcome.Dirty, isAddition) && !slices.ContainsFunc(records, isAddition) {
+		return records, delivery.HoldAll(), nil // earlier additions can wait for the next round, which follows at once
+	}
 	holds, err = p.findHolds(ctx, seen, records)
 	if err != nil {
 		return nil, holds, err
@@ -52,7 +55,7 @@ func (p *picker) pick(ctx context.Context, round *schedule.Round, seen view, out
 	}
 	records = union(records, additions)
 
-	if p.format.TracksUsers() && holds.HasTenants() && !p.progress.HoldsEverybody() {
+	if p.format.TracksUsers() && holds.HasTenants() && !p.progress.MayHaveUnknownAccess() {
 		records, err = p.exemptUsers(ctx, round, seen, outcome, records, &holds)
 		if err != nil {
 			return nil, holds, err
@@ -69,7 +72,7 @@ func (p *picker) pick(ctx context.Context, round *schedule.Round, seen view, out
 		}
 	}
 	p.recent.Update(outcome.Dirty, holds, round.Began)
-	return slices.DeleteFunc(records, func(d *ledger.Dirty) bool { return !d.Pending.Revokes && holds.Keeps(d) }), holds, nil
+	return slices.DeleteFunc(records, func(d *ledger.Dirty) bool { return !d.Pending.Revokes && holds.MustWait(d) }), holds, nil
 }
 
 func isAddition(d *ledger.Dirty) bool { return d.Pending.Adds }
@@ -101,7 +104,7 @@ func (p *picker) takeRevocations(ctx context.Context, round *schedule.Round) ([]
 	if err != nil || !p.format.TracksUsers() {
 		return revocations, err
 	}
-	inBulk := ledger.HoldersOf(revocations, isBulk)
+	inBulk := ledger.UsersOf(revocations, isBulk)
 	others, err := p.db.ReadDirtyOf(ctx, inBulk)
 	return union(revocations, others), err
 }
@@ -158,26 +161,47 @@ func (p *picker) withLinked(ctx context.Context, holds delivery.Holds) (delivery
 func (p *picker) exemptUsers(
 	ctx context.Context, round *schedule.Round, seen view, outcome *store.Outcome, records []*ledger.Dirty, holds *delivery.Holds,
 ) ([]*ledger.Dirty, error) {
-	isHeld := func(d *ledger.Dirty) bool { return d.Pending.Adds && holds.Covers(d.Tenant) }
 	unpicked := besides(records, slices.Concat(outcome.Dirty, p.recent.Records()))
-	own, err := p.db.ReadDirtyOf(ctx, ledger.HoldersOf(unpicked, isHeld))
+	own, err := p.db.ReadDirtyOf(ctx, heldUsers(unpicked, *holds))
 	if err != nil {
 		return nil, err
 	}
 	records = union(records, own)
-	var older []*ledger.Dirty
-	if round.Kind != schedule.Brief && !round.Began.Before(p.searchAt) {
-		older, p.heldAfter, err = p.db.NextAdditions(ctx, p.heldAfter, round.AdditionBudget())
-		if err != nil {
-			return nil, err
-		}
-		older = besides(records, older)
-		p.searchAt = round.Began.Add(searchPause)
+	older, err := p.searchOlderAdditions(ctx, round)
+	if err != nil {
+		return nil, err
 	}
+	older = besides(records, older)
 	records = append(records, older...)
-	free, err := p.db.Unheld(ctx, ledger.HoldersOf(records, isHeld), records, seen.visibility)
+	if err := p.exempt(ctx, seen, records, holds); err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(older, func(d *ledger.Dirty) bool { return !holds.MustWait(d) }) {
+		p.searchAt = time.Time{}
+		round.NoteMore()
+	}
+	return records, nil
+}
+
+func heldUsers(records []*ledger.Dirty, holds delivery.Holds) []ledger.UserInTenant {
+	return ledger.UsersOf(records, func(d *ledger.Dirty) bool { return d.Pending.Adds && holds.Covers(d.Tenant) })
+}
+
+// searchOlderAdditions returns the next page of personal additions, if the search is due.
+func (p *picker) searchOlderAdditions(ctx context.Context, round *schedule.Round) (older []*ledger.Dirty, err error) {
+	if round.Kind == schedule.Brief || round.Began.Before(p.searchAt) {
+		return nil, nil
+	}
+	p.searchAt = round.Began.Add(searchPause)
+	older, p.heldAfter, err = p.db.NextAdditions(ctx, p.heldAfter, round.AdditionBudget())
+	return older, err
+}
+
+// exempt counts the revocations among the records as delivered, so the round must send all of those.
+func (p *picker) exempt(ctx context.Context, seen view, records []*ledger.Dirty, holds *delivery.Holds) error {
+	free, err := p.db.Unheld(ctx, heldUsers(records, *holds), records, seen.visibility)
 	if err != nil || len(free) == 0 {
-		return records, err
+		return err
 	}
 	var needed []uuid.UUID
 	for _, d := range records {
@@ -185,9 +209,5 @@ func (p *picker) exemptUsers(
 	}
 	isDirty, err := p.db.WhichAreDirty(ctx, needed)
 	holds.Exempt(records, free, isDirty)
-	if slices.ContainsFunc(older, func(d *ledger.Dirty) bool { return !holds.Keeps(d) }) {
-		p.searchAt = time.Time{}
-		round.NoteMore()
-	}
-	return records, err
+	return err
 }

@@ -32,9 +32,11 @@ func (d *deliverer) handleRejection(ctx context.Context, round *schedule.Round, 
 	return nil
 }
 
+const maxRenameChecks = 100
+
 // finishUnlessRenamed takes a call for each grant, so it leaves all but the first ones to the next rejection.
 func (d *deliverer) finishUnlessRenamed(ctx context.Context, round *schedule.Round, batch *delivery.Batch, r delivery.Rejection) error {
-	for _, it := range r.Alike[:min(len(r.Alike), schedule.MinBudget)] {
+	for _, it := range r.Alike[:min(len(r.Alike), maxRenameChecks)] {
 		name, err := d.renamedTo(ctx, it.Record.Record)
 		if err != nil {
 			return err

@@ -41,7 +41,7 @@ func NewBatch(m *mapping.Mapping, records []*ledger.Dirty, now planner.Expiry) *
 // Hold keeps the held additions out of all further calls, and reports whether there were any.
 func (b *Batch) Hold(holds Holds) (hasPostponed bool) {
 	for _, it := range b.Items {
-		if holds.Keeps(it.Dirty) {
+		if holds.MustWait(it.Dirty) {
 			hasPostponed = hasPostponed || it.Pending.Adds && !it.wasRejectedInRound()
 			it.PostponeAddition()
 		}

@@ -9,7 +9,12 @@
 // Any missing revocation holds its tenant, which is quick to find out. A user's own additions are then exempt if no missing revocation
 // concerns that user. Shared ones, such as links, can reach anybody, and stay held.
 //
-// The rule does not cover drift, such as a grant that somebody has made by hand. That holds nothing until a repair has found it.
+// The rule has two exceptions:
+//   - A user whose revocation is stuck holds no shared additions. If Anna's removal from a group is rejected, a new grant to that group
+//     still goes out and reaches her. Her authorizers fail meanwhile.
+//   - Drift, such as a grant that somebody has made by hand, holds nothing until a repair has found it.
+//
+// An addition can also wait one round for another reason, which overtaken.go explains.
 //
 // ledger.Effect defines the two terms. In particular, placing a stop is a revocation, and lifting one is an addition.
 package delivery
@@ -26,13 +31,14 @@ import (
 // MaxHeld is how many tenants are held one by one. With more, all are, which bounds the queries of a round.
 const MaxHeld = 1000
 
-// MissingRevocations says where remit may still lack a revocation once it has those that the round is sending. These are all the reasons
-// for a hold. Each list has tenants, which can include ledger.AnyTenant.
+// MissingRevocations says where remit may still lack a revocation once it has those that the round is sending. Each list has tenants,
+// which can include ledger.AnyTenant.
 type MissingRevocations struct {
 	// Untracked means that one can be missing anywhere: during a load, after a restore of remit, and during a rescan as after TRUNCATE.
 	Untracked bool
 	// Unevaluated have a marker that may revoke, which the round's snapshot has but the ledger does not reflect. It is part of a large
-	// transaction, or its table cannot be read. Later transactions do not count, because the ledger has none of their additions either.
+	// transaction, did not fit into the round, or its table cannot be read. Later transactions do not count, because the ledger has none of
+	// their additions either.
 	Unevaluated []string
 	// BadRows have a row that may have to place a restriction, but is invalid. One whose tenant column is NULL is in no tenant, and holds none.
 	BadRows []string
@@ -40,27 +46,33 @@ type MissingRevocations struct {
 	Undelivered []string
 	// Stuck are single users with a bad row or a rejected revocation, which the lists above then omit. That can last for days, in which
 	// their own requests fail. So it holds only their own additions, and not those that they share with others.
-	Stuck []ledger.Holder
+	Stuck []ledger.UserInTenant
+	// StuckWithLinks have such a user and are linked with another tenant. They stay held, because a new link would take the access to where
+	// that user's requests do not wait.
+	StuckWithLinks []string
 }
 
 // Holds returns the tenants that are held for their own sake. The caller adds those that are linked with them.
 func (m MissingRevocations) Holds() Holds {
 	if m.Untracked {
-		return Holds{all: true}
+		return HoldAll()
 	}
-	return Holds{Stuck: m.Stuck}.With(slices.Concat(m.Unevaluated, m.BadRows, m.Undelivered))
+	return Holds{Stuck: m.Stuck}.With(slices.Concat(m.Unevaluated, m.BadRows, m.Undelivered, m.StuckWithLinks))
 }
 
 // Holds say which additions must wait. The zero value holds none.
 type Holds struct {
 	// Stuck are those of MissingRevocations, and Overtaken are those of LaterChanges.
-	Stuck     []ledger.Holder
+	Stuck     []ledger.UserInTenant
 	Overtaken map[uuid.UUID]bool
 
 	all     bool
 	tenants planner.Set // empty if all are held
 	exempt  map[uuid.UUID]bool
 }
+
+// HoldAll holds all tenants.
+func HoldAll() Holds { return Holds{all: true} }
 
 // With also holds some more tenants.
 func (h Holds) With(more []string) Holds {
@@ -74,28 +86,28 @@ func (h Holds) With(more []string) Holds {
 
 // Exempt takes the records of some users out of the hold of their tenant. It leaves those that need a dirty role or group, because that is
 // held, and remit would reject them without it.
-func (h *Holds) Exempt(records []*ledger.Dirty, free []ledger.Holder, isDirty map[uuid.UUID]bool) {
-	isFree := make(map[ledger.Holder]bool, len(free))
-	for _, holder := range free {
-		isFree[holder] = true
+func (h *Holds) Exempt(records []*ledger.Dirty, free []ledger.UserInTenant, isDirty map[uuid.UUID]bool) {
+	isFree := make(map[ledger.UserInTenant]bool, len(free))
+	for _, user := range free {
+		isFree[user] = true
 	}
 	h.exempt = map[uuid.UUID]bool{}
 	for _, d := range records {
-		holder, _ := d.Holder()
+		user, _ := d.OnlyUser()
 		lacksDefinition := slices.ContainsFunc(d.Record.Needs(d.Value), func(id uuid.UUID) bool { return isDirty[id] })
-		if isFree[holder] && !lacksDefinition {
+		if isFree[user] && !lacksDefinition {
 			h.exempt[d.ID] = true
 		}
 	}
 }
 
-// Keeps reports whether the addition of a record must wait.
-func (h Holds) Keeps(d *ledger.Dirty) bool {
-	holder, isPersonal := d.Holder()
+// MustWait reports whether the addition of a record must wait.
+func (h Holds) MustWait(d *ledger.Dirty) bool {
+	user, isPersonal := d.OnlyUser()
 	switch {
 	case h.Overtaken[d.ID]:
 		return true
-	case isPersonal && slices.ContainsFunc(h.Stuck, holder.Overlaps):
+	case isPersonal && slices.ContainsFunc(h.Stuck, user.Overlaps):
 		return true
 	case isPersonal && h.exempt[d.ID]:
 		return false

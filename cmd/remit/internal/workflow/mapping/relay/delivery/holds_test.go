@@ -46,17 +46,17 @@ func TestHolds(t *testing.T) {
 }
 
 func TestHoldsOfUsers(t *testing.T) {
-	inTenant := ledger.Holder{User: "a", Tenant: "/ws/1"}
+	inTenant := ledger.UserInTenant{Name: "a", Tenant: "/ws/1"}
 	for _, c := range []struct {
 		name    string
 		missing MissingRevocations
-		free    []ledger.Holder
+		free    []ledger.UserInTenant
 		want    string
 	}{
 		{"a held tenant", MissingRevocations{Unevaluated: []string{"/ws/1"}}, nil, "+a"},
-		{"an exempt user", MissingRevocations{Unevaluated: []string{"/ws/1"}}, []ledger.Holder{inTenant}, "+a+a"},
-		{"a stuck user", MissingRevocations{Stuck: []ledger.Holder{inTenant}}, nil, "+a+b+group:g"},
-		{"a user who is stuck everywhere", MissingRevocations{Stuck: []ledger.Holder{{User: "a"}}}, nil, "+b+group:g"},
+		{"an exempt user", MissingRevocations{Unevaluated: []string{"/ws/1"}}, []ledger.UserInTenant{inTenant}, "+a+a"},
+		{"a stuck user", MissingRevocations{Stuck: []ledger.UserInTenant{inTenant}}, nil, "+a+b+group:g"},
+		{"a user who is stuck everywhere", MissingRevocations{Stuck: []ledger.UserInTenant{{Name: "a"}}}, nil, "+b+group:g"},
 	} {
 		b := grants("+a /ws/1", "+a /ws/2", "+a /", "+b /ws/1", "+group:g /ws/1")
 		_, records := b.Result()
@@ -64,7 +64,7 @@ func TestHoldsOfUsers(t *testing.T) {
 		holds.Exempt(records, c.free, nil)
 		var got string
 		for _, d := range records {
-			if !holds.Keeps(d) {
+			if !holds.MustWait(d) {
 				got += "+" + d.Record.Principal
 			}
 		}
@@ -80,8 +80,8 @@ func TestGrantWaitsForItsHeldRole(t *testing.T) {
 	grant.Record.Name = "buyer@/ws/1"
 	for _, isDirty := range []bool{false, true} {
 		holds := Holds{}.With([]string{"/ws/1"})
-		holds.Exempt(records, []ledger.Holder{{User: "a", Tenant: "/ws/1"}}, map[uuid.UUID]bool{grant.Record.Needs(grant.Value)[0]: isDirty})
-		if holds.Keeps(grant) != isDirty {
+		holds.Exempt(records, []ledger.UserInTenant{{Name: "a", Tenant: "/ws/1"}}, map[uuid.UUID]bool{grant.Record.Needs(grant.Value)[0]: isDirty})
+		if holds.MustWait(grant) != isDirty {
 			t.Errorf("the role is dirty: %t, but the grant is held: %t", isDirty, !isDirty)
 		}
 	}

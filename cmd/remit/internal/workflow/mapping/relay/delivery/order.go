@@ -31,7 +31,7 @@ func (u *unit) hasBoth() bool { return len(u.revocations) > 0 && len(u.additions
 
 func (u *unit) addsShared() bool {
 	return slices.ContainsFunc(u.additions, func(h Half) bool {
-		_, isPersonal := h.Item.Holder()
+		_, isPersonal := h.Item.OnlyUser()
 		return !isPersonal && h.Item.Tenant != ledger.NoAccessEffect
 	})
 }

@@ -21,7 +21,8 @@ type LaterChanges struct {
 	AreUnknown bool
 }
 
-// Overtaken returns the records whose additions the round must not send, given the rows that it has changed in the ledger.
+// Overtaken returns the records whose additions the round must not send, given the rows that it has changed in the ledger. A lifted
+// restriction is not among them: every request in its scope waits for the markers of a source that can restrict.
 func (c LaterChanges) Overtaken(changed []*ledger.Row) map[uuid.UUID]bool {
 	if !c.Exist {
 		return nil
@@ -30,8 +31,10 @@ func (c LaterChanges) Overtaken(changed []*ledger.Row) map[uuid.UUID]bool {
 	for _, row := range changed {
 		hasChangedAgain := c.AreUnknown || c.marks(row)
 		for id, e := range row.After {
-			if hasChangedAgain || e.Parent != "" {
-				overtaken[id] = overtaken[id] || e != row.Before[id]
+			isNew := e != row.Before[id]
+			linksTenants := e.Parent != ""
+			if isNew && (hasChangedAgain || linksTenants) {
+				overtaken[id] = true
 			}
 		}
 	}

@@ -23,16 +23,16 @@ type recentAddition struct {
 // Update takes a round's new dirty records, and its holds.
 func (r *RecentAdditions) Update(dirty []*ledger.Dirty, holds Holds, now time.Time) {
 	for _, d := range dirty {
-		_, isPersonal := d.Holder()
+		_, isPersonal := d.OnlyUser()
 		if isPersonal && d.Pending.Adds && d.Cause.Lane == ledger.SmallLane {
 			r.all = append(r.all, recentAddition{d, now})
 		}
 	}
-	r.all = slices.DeleteFunc(r.all, func(a recentAddition) bool { return !holds.Keeps(a.record) || now.Sub(a.since) > recentFor })
+	r.all = slices.DeleteFunc(r.all, func(a recentAddition) bool { return !holds.MustWait(a.record) || now.Sub(a.since) > recentFor })
 	r.all = r.all[max(0, len(r.all)-schedule.SmallMarkers):]
 }
 
-// Records tell their holders. Their values can be outdated.
+// Records tell their users. Their values can be outdated.
 func (r *RecentAdditions) Records() (all []*ledger.Dirty) {
 	for _, a := range r.all {
 		all = append(all, a.record)

@@ -25,28 +25,28 @@ func swaps(halves []Half) (all []*unit, rest []Half) {
 		}
 	}
 	for _, h := range halves {
-		holder, isPersonal := h.Item.Holder()
+		user, isPersonal := h.Item.OnlyUser()
 		if !isPersonal {
 			continue
 		}
-		u := byUser[holder.User]
+		u := byUser[user.Name]
 		if u == nil {
-			u = &unit{unitKey: unitKey{holder.Tenant, h.Item.Cause}}
-			byUser[holder.User] = u
+			u = &unit{unitKey: unitKey{user.Tenant, h.Item.Cause}}
+			byUser[user.Name] = u
 		}
-		if u.tenant != holder.Tenant {
+		if u.tenant != user.Tenant {
 			u.tenant = ledger.AnyTenant
 		}
 		lacksDefinition := slices.ContainsFunc(h.Item.Record.Needs(h.Item.Value), func(id uuid.UUID) bool { return isDefinedLater[id] })
 		if u.cause != h.Item.Cause || lacksDefinition {
-			isExcluded[holder.User] = true
+			isExcluded[user.Name] = true
 		}
 		u.add(h)
 	}
 	for _, h := range halves {
-		holder, _ := h.Item.Holder()
-		u := byUser[holder.User]
-		isSwap := u != nil && u.hasBoth() && u.cause.Lane == ledger.BulkLane && !isExcluded[holder.User]
+		user, _ := h.Item.OnlyUser()
+		u := byUser[user.Name]
+		isSwap := u != nil && u.hasBoth() && u.cause.Lane == ledger.BulkLane && !isExcluded[user.Name]
 		if !isSwap {
 			rest = append(rest, h)
 		} else if h == u.revocations[0] {

@@ -43,13 +43,14 @@ type Progress struct {
 // AuditProblem is a key of Problems that no source can have.
 const AuditProblem = ""
 
-// HoldsEverybody reports whether remit may have access of which even the ledger knows nothing.
-func (p *Progress) HoldsEverybody() bool { return p.Load != nil || p.IsRestored }
+// MayHaveUnknownAccess reports whether remit may have access of which even the ledger knows nothing. No user is exempt from the
+// hold then.
+func (p *Progress) MayHaveUnknownAccess() bool { return p.Load != nil || p.IsRestored }
 
 // HasUntrackedRevocations reports whether remit may lack a revocation that neither a marker nor a dirty record stands for. Nothing tells
 // which tenant that is in, so all tenants are held.
 func (p *Progress) HasUntrackedRevocations() bool {
-	if p.HoldsEverybody() {
+	if p.MayHaveUnknownAccess() {
 		return true
 	}
 	for _, scan := range p.Scans {

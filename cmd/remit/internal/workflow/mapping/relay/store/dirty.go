@@ -58,7 +58,7 @@ func (d *Database) ReadDirty(ctx context.Context, q *delivery.Queue, limits deli
 		q.Revokes, limits[:], starts[:],
 		texts(tenants, func(r delivery.Range) string { return r.From }),
 		texts(tenants, func(r delivery.Range) string { return r.Before }),
-		usersOf(holds.Stuck), tenantsOf(holds.Stuck))
+		namesOf(holds.Stuck), tenantsOf(holds.Stuck))
 	return all, err
 }
 

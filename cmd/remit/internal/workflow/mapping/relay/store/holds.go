@@ -48,39 +48,40 @@ func (d *Database) MissingRevocations(ctx context.Context, sending []*ledger.Dir
 	return m, err
 }
 
-// NarrowToStuckUsers moves what is stuck for single users out of the lists of tenants. It leaves a tenant with links there, because a new link
-// would take the access to where the user's requests do not wait. It does nothing if there are too many.
+// NarrowToStuckUsers moves what is stuck for single users out of the lists of tenants. It does nothing if there are too many.
+//
+// A revocation that is being retried has left the rejected lane, so it holds its tenant again until a round has picked it.
 func (d *Database) NarrowToStuckUsers(ctx context.Context, sending []*ledger.Dirty, m *delivery.MissingRevocations) error {
 	if len(m.Undelivered)+len(m.BadRows) == 0 {
 		return nil
 	}
 	const namesUser = ` content <> '' AND NOT starts_with(content, 'group:') `
-	isStuck := inLane(ledger.RejectedLane) + `AND attempts > 1 AND mapping_user(record) <> '' `
-	var stuck []ledger.Holder
+	awaitsRetry := inLane(ledger.RejectedLane) + `AND attempts > 1 AND mapping_user(record) <> '' `
+	var stuck []ledger.UserInTenant
 	var linked []string
-	var holder ledger.Holder
+	var user ledger.UserInTenant
 	var hasLinks bool
 	read := each(func() {
-		stuck = append(stuck, holder)
+		stuck = append(stuck, user)
 		if hasLinks {
-			linked = append(linked, holder.Tenant)
+			linked = append(linked, user.Tenant)
 		}
-	}, &holder.User, &holder.Tenant, &hasLinks)
+	}, &user.Name, &user.Tenant, &hasLinks)
 	err := d.query(ctx, read, `
 		SELECT principal, tenant, tenant <> '' AND (
 			EXISTS (SELECT FROM mapping_links WHERE tenant = s.tenant OFFSET 0) OR EXISTS (SELECT FROM mapping_links WHERE parent = s.tenant OFFSET 0))
 		FROM (
-			SELECT mapping_user(record), tenant FROM mapping_dirty WHERE narrow AND`+isStuck+`
+			SELECT mapping_user(record), tenant FROM mapping_dirty WHERE narrow AND`+awaitsRetry+`
 			UNION ALL
 			SELECT content, tenant FROM mapping_ledger WHERE`+lacksRestriction+`AND`+namesUser+`
 			LIMIT $1) s (principal, tenant)`, maxTenants)
 	if err != nil || len(stuck) == 0 || len(stuck) == maxTenants {
 		return err
 	}
-	undelivered := tenantsIn("mapping_dirty", isUndelivered+`AND NOT (`+isStuck+`)`)
+	undelivered := tenantsIn("mapping_dirty", isUndelivered+`AND NOT (`+awaitsRetry+`)`)
 	badRows := tenantsIn("mapping_ledger", lacksRestriction+`AND NOT (`+namesUser+`)`)
 	err = d.query(ctx, into(&m.Undelivered, &m.BadRows), `SELECT `+undelivered+`, `+badRows, idsOf(sending))
-	m.BadRows = append(m.BadRows, linked...)
+	m.StuckWithLinks = linked
 	m.Stuck = stuck
 	return err
 }

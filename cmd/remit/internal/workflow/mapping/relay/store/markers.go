@@ -16,12 +16,6 @@ var allRows = uuid.Nil
 
 const markerColumns = `m.xid, id, source, lookup, key, resend, revokes, coalesce(author, ''), coalesce(reason, '')`
 
-// selectMarkers reads the first $1 markers of each transaction in wanted, and $2 in all.
-const selectMarkers = `
-	SELECT ` + markerColumns + `
-	FROM wanted, LATERAL (SELECT * FROM mapping_markers WHERE xid = wanted.xid ORDER BY xid, id LIMIT $1) m
-	LIMIT $2`
-
 func collectMarkers(all *[]*schedule.Marker) func(pgx.Rows) error {
 	var m schedule.Marker
 	var author, why string
@@ -32,18 +26,25 @@ func collectMarkers(all *[]*schedule.Marker) func(pgx.Rows) error {
 }
 
 // NewMarkers returns what Backlog.TakeSmall needs.
+//
+// From the floor on, it reads in chunks, and each continues after the transaction in which the previous one has ended. That skips the rest of
+// a large transaction, without an index lookup for each small one. A chunk's last transaction may be cut off, so it is read by itself.
 func (s *Snapshot) NewMarkers(ctx context.Context, b *schedule.Backlog) (all []*schedule.Marker, err error) {
 	err = s.query(ctx, collectMarkers(&all), `
-		WITH RECURSIVE later (xid) AS (
-			SELECT $4::bigint - 1
+		WITH RECURSIVE chunks (after, last) AS (
+			SELECT NULL::bigint, $4::bigint - 1
 			UNION ALL
-			SELECT m.xid
-			FROM later, LATERAL (SELECT xid FROM mapping_markers WHERE xid > later.xid AND xid < $5 ORDER BY xid, id LIMIT 1) m
-		), wanted (xid) AS (
-			SELECT unnest($3::bigint[])
+			SELECT last, (SELECT max(xid) FROM (SELECT xid FROM mapping_markers WHERE xid > last AND xid < $5 ORDER BY xid, id LIMIT $1) chunk)
+			FROM chunks
+			WHERE last IS NOT NULL
+		), ranges (first, last) AS (
+			SELECT xid, xid FROM unnest($3::bigint[]) xid
 			UNION ALL
-			SELECT xid FROM later WHERE xid >= $4
-		)`+selectMarkers,
+			SELECT part.* FROM chunks, LATERAL (VALUES (after + 1, last - 1), (last, last)) part WHERE after < last
+		)
+		SELECT `+markerColumns+`
+		FROM ranges, LATERAL (SELECT * FROM mapping_markers WHERE xid BETWEEN first AND last ORDER BY xid, id LIMIT $1) m
+		LIMIT $2`,
 		schedule.SmallMarkers+1, schedule.RoundMarkers, bigints(b.Finished(s.Visibility)), b.Floor(), s.Visibility.NextXID)
 	return all, err
 }

@@ -13,17 +13,20 @@ import (
 
 // The queries in this file need a format that tracks users.
 
-// maxPerHolder bounds the markers and records of one user that a round takes out of turn. A larger swap is not atomic.
-const maxPerHolder = 200
+// maxPerUser bounds the markers and records of one user that a round takes out of turn. A larger swap is not atomic.
+const maxPerUser = 200
+
+// maxOutOfTurn bounds them for all users together.
+const maxOutOfTurn = 100 * maxPerUser
 
 const dirtyKey = ` mapping_dirty_key(narrow, attempts, record, tenant) `
 
-func usersOf(all []ledger.Holder) column {
-	return texts(all, func(h ledger.Holder) string { return h.User })
+func namesOf(all []ledger.UserInTenant) column {
+	return texts(all, func(h ledger.UserInTenant) string { return h.Name })
 }
 
-func tenantsOf(all []ledger.Holder) column {
-	return texts(all, func(h ledger.Holder) string { return h.Tenant })
+func tenantsOf(all []ledger.UserInTenant) column {
+	return texts(all, func(h ledger.UserInTenant) string { return h.Tenant })
 }
 
 // MarkersOfSameUsers completes a share of large transactions with their other markers for the users who may lose access in it.
@@ -35,12 +38,12 @@ func (s *Snapshot) MarkersOfSameUsers(ctx context.Context, share []*schedule.Mar
 			SELECT DISTINCT substr(user_key, 2)
 			FROM (SELECT * FROM mapping_markers WHERE xid = span.xid AND id BETWEEN first AND last OFFSET 0) taken
 			WHERE revokes AND target IS NULL
-		) holder (rest), LATERAL (
+		) named (rest), LATERAL (
 			SELECT * FROM mapping_markers
 			WHERE user_key = ANY (ARRAY['a' || rest, 'b' || rest, 'r' || rest])
 				AND xid - 0 = span.xid AND (id + 0 > last OR NOT revokes)
 			LIMIT $4) m
-		LIMIT $5`, append(spans, maxPerHolder, maxPerHolder*schedule.MinBudget)...)
+		LIMIT $5`, append(spans, maxPerUser, maxOutOfTurn)...)
 	isTaken := map[[2]int64]bool{}
 	for _, m := range share {
 		isTaken[[2]int64{m.XID, m.ID}] = true
@@ -52,17 +55,17 @@ func (s *Snapshot) MarkersOfSameUsers(ctx context.Context, share []*schedule.Mar
 	return all, err
 }
 
-// ReadDirtyOf returns the records of some holders in the small and the bulk lane.
-func (d *Database) ReadDirtyOf(ctx context.Context, holders []ledger.Holder) (all []*ledger.Dirty, err error) {
-	if len(holders) == 0 {
+// ReadDirtyOf returns the records of some users in the small and the bulk lane.
+func (d *Database) ReadDirtyOf(ctx context.Context, users []ledger.UserInTenant) (all []*ledger.Dirty, err error) {
+	if len(users) == 0 {
 		return nil, nil
 	}
 	err = d.query(ctx, collectDirty(&all), `
 		SELECT `+dirtyColumns+`
-		FROM (SELECT mapping_key('', unnest($1::text[]), unnest($2::text[]))) holder (rest), LATERAL (
+		FROM (SELECT mapping_key('', unnest($1::text[]), unnest($2::text[]))) named (rest), LATERAL (
 			SELECT * FROM mapping_dirty WHERE`+dirtyKey+`= ANY (ARRAY['a' || rest, 'r' || rest]) LIMIT $3) d
 		WHERE lane < $4
-		LIMIT $5`, usersOf(holders), tenantsOf(holders), maxPerHolder, ledger.LoadLane, maxPerHolder*schedule.MinBudget)
+		LIMIT $5`, namesOf(users), tenantsOf(users), maxPerUser, ledger.LoadLane, maxOutOfTurn)
 	return all, err
 }
 
@@ -83,17 +86,19 @@ func (d *Database) NextAdditions(ctx context.Context, after string, limit int) (
 	return slices.DeleteFunc(all, func(d *ledger.Dirty) bool { return d.Cause.Lane == ledger.RejectedLane }), next, err
 }
 
-// Unheld returns those of some holders who lack none of a snapshot's revocations, except the ones that are being sent.
-func (d *Database) Unheld(ctx context.Context, holders []ledger.Holder, sending []*ledger.Dirty, v schedule.Visibility) (free []ledger.Holder, err error) {
-	if len(holders) == 0 {
+// Unheld returns those of some users for whom each of a snapshot's revocations is delivered, or among the records that are being sent.
+func (d *Database) Unheld(
+	ctx context.Context, users []ledger.UserInTenant, sending []*ledger.Dirty, v schedule.Visibility,
+) (free []ledger.UserInTenant, err error) {
+	if len(users) == 0 {
 		return nil, nil
 	}
 	var position int
-	read := each(func() { free = append(free, holders[position-1]) }, &position)
+	read := each(func() { free = append(free, users[position-1]) }, &position)
 	err = d.query(ctx, read, `
 		WITH locked AS (SELECT FROM mapping_state, mapping_markers, mapping_dirty, mapping_ledger) -- before the snapshot: see mapping_own_files
 		SELECT mapping_unheld($1, $2, $3, $4, $5)`,
-		usersOf(holders), tenantsOf(holders), idsOf(sending), v.NextXID, bigints(v.Running))
+		namesOf(users), tenantsOf(users), idsOf(sending), v.NextXID, bigints(v.Running))
 	return free, err
 }
 
