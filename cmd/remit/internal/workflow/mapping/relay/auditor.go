@@ -18,6 +18,9 @@ import (
 // auditPage is how many records a round audits at most.
 const auditPage = 1000
 
+// deferredPage is how many of the records that an audit has deferred a round compares.
+const deferredPage = 100
+
 // An auditor feeds the pages of a ledger.Audit. That is only in memory, so it starts over in each term.
 type auditor struct {
 	db       *store.Database
@@ -55,7 +58,7 @@ func (a *auditor) nextPage(ctx context.Context, round *schedule.Round, priority 
 	case ledger.ReadExport:
 		observed, err = a.readExport(ctx, limit)
 	case ledger.CompareDeferred:
-		observed = a.audit.ObserveDeferred(schedule.MinBudget)
+		observed = a.audit.ObserveDeferred(deferredPage)
 	case ledger.FindMissing:
 		observed, err = a.readLedger(ctx, limit)
 	}

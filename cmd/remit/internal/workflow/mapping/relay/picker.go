@@ -13,7 +13,11 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
 )
 
-const searchPause = schedule.Tick / 2
+// These pace the search for older additions in held tenants.
+const (
+	searchPause   = schedule.Tick / 2
+	minSearchPage = 100
+)
 
 // A picker chooses the dirty records that a round sends. delivery/holds.go explains its rules.
 type picker struct {
@@ -193,7 +197,7 @@ func (p *picker) searchOlderAdditions(ctx context.Context, round *schedule.Round
 		return nil, nil
 	}
 	p.searchAt = round.Began.Add(searchPause)
-	older, p.heldAfter, err = p.db.NextAdditions(ctx, p.heldAfter, round.AdditionBudget())
+	older, p.heldAfter, err = p.db.NextAdditions(ctx, p.heldAfter, max(round.AdditionBudget(), minSearchPage))
 	return older, err
 }
 
