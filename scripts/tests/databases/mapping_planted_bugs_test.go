@@ -111,8 +111,8 @@ var plantedBugs = []plantedBug{
 	{
 		name:      "a TRUNCATE trigger may have been disabled",
 		file:      catalogSQL,
-		right:     `concat(t.xmin, `,
-		wrong:     `concat(t.oid, `,
+		right:     `SELECT t.xmin FROM pg_trigger t`,
+		wrong:     `SELECT t.oid FROM pg_trigger t`,
 		scenarios: "trigger disabled",
 		finding:   findsRevoked,
 	},
