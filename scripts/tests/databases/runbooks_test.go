@@ -223,8 +223,6 @@ func (d *drill) follow(steps [][]string) (output string) {
 				must(d.t, n.Start(d.t.Context()))
 				d.prints("", strings.Replace(line, "node2:7601", n.GRPC, 1))
 			}
-		case line == "sync status":
-			d.awaitOutput(line, `(?i)pending:? +(0|none)\b|\b0 pending`)
 		default:
 			if strings.Contains(d.prints("", line+" --help"), "--yes  ") {
 				line += " --yes"

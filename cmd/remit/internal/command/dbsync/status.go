@@ -10,13 +10,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 )
 
 func (e *endpoints) newStatusCommand() *cobra.Command {
 	var check bool
+	var wait time.Duration
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show undelivered rows, and whether a relay is delivering",
@@ -26,53 +29,130 @@ latest warnings, and shows whether a relay is delivering. It needs only the data
 With --check, the exit code is 1 if no relay is delivering, a row is rejected or has been pending for 30
 seconds, row-level security may hide rows, or default privileges let a role insert them. It is 2 on error.
 
-For a mapping, it lists the first 100 bad rows. These, a suspended table, a trigger without ALWAYS, and a
-load that awaits its confirmation also fail --check.`,
+For a mapping, it lists the first 100 bad rows. These, a suspended table, a trigger without ALWAYS, a load
+that awaits its confirmation, and a restore of remit that is not yet repaired also fail --check. If an API
+key is set, it asks the node too, and so notices a restore before any relay has.
+
+With --wait, it first waits until remit has the changes that are pending now, and until any load or repair
+after a restore has ended. It then applies --check. For a mapping, that needs an API key.`,
 		Example: `  remit sync status
-  remit sync status --check -o json`,
+  remit sync status --check -o json
+  remit sync status --wait 10m`,
 		Args: cli.ExactArgs(),
 		RunE: e.withDatabase(func(cmd *cobra.Command, db *outbox.Database, _ []string) error {
-			u, err := e.usageOf(cmd.Context(), db)
-			err = cmp.Or(err, u.require())
-			var s struct {
-				*outbox.Health
-				Mapping *relay.Status `json:"mapping,omitempty"`
+			waits := cmd.Flag("wait").Changed
+			if waits && wait <= 0 {
+				return cli.Usagef("invalid --wait %s: expected a positive duration, such as 10m", wait)
 			}
-			var lines, problems []string
-			if err == nil && u.outbox {
-				if s.Health, err = db.Health(cmd.Context()); err == nil {
-					lines, problems = describeHealth(s.Health), s.Problems
-				}
-			}
-			if err == nil && u.mapping {
-				if s.Mapping, err = e.mappingStatus(cmd.Context(), db); err == nil {
-					lines, problems = append(lines, describeMapping(s.Mapping)...), append(problems, s.Mapping.Problems...)
-				}
-			}
+			r, err := e.statusAfter(cmd.Context(), db, wait)
 			if err != nil {
 				return err
 			}
-			if err := e.say(cmd, s, lines...); err != nil || !check || len(problems) == 0 {
+			if err := e.say(cmd, r, r.lines()...); err != nil {
 				return err
 			}
-			return cli.ErrUnhealthy
+			if (check || waits) && r.hasProblems() {
+				return cli.ErrUnhealthy
+			}
+			return nil
 		}),
 	}
 	cmd.Flags().BoolVar(&check, "check", false, "exit with 1 if there is a problem")
+	cmd.Flags().DurationVar(&wait, "wait", 0, "wait this long at most for remit to catch up, and exit with 1 if it has not")
 	return cmd
 }
 
-func (e *endpoints) mappingStatus(ctx context.Context, db *outbox.Database) (*relay.Status, error) {
-	status, err := relay.ReadStatus(ctx, e.tables(db))
-	if err != nil {
+// A statusReport has the parts that a database uses.
+type statusReport struct {
+	*outbox.Health
+	Mapping *relay.Status `json:"mapping,omitempty"`
+	// TimedOut means that remit has not caught up within --wait.
+	TimedOut bool `json:"timed_out,omitempty"`
+
+	// nodeError says why the mapping could not be compared with the node.
+	nodeError error
+}
+
+func (r *statusReport) lines() (lines []string) {
+	if r.Health != nil {
+		lines = describeHealth(r.Health)
+	}
+	if r.Mapping != nil {
+		lines = append(lines, describeMapping(r.Mapping)...)
+	}
+	if r.TimedOut {
+		lines = append(lines, "problem: remit has not caught up in time: fix any problem above, or use a longer --wait")
+	}
+	return lines
+}
+
+func (r *statusReport) hasProblems() bool {
+	hasOutboxProblems := r.Health != nil && len(r.Problems) > 0
+	hasMappingProblems := r.Mapping != nil && len(r.Mapping.Problems) > 0
+	return hasOutboxProblems || hasMappingProblems || r.TimedOut
+}
+
+// statusAfter waits first, unless the limit is zero.
+func (e *endpoints) statusAfter(ctx context.Context, db *outbox.Database, limit time.Duration) (*statusReport, error) {
+	u, err := e.usageOf(ctx, db)
+	if err := cmp.Or(err, u.require()); err != nil {
 		return nil, err
 	}
-	if m, err := e.tables(db).Installed(ctx); err != nil {
-		status.Warnings = append(status.Warnings, "could not read the installed mapping: "+err.Error())
-	} else {
-		status.Warnings = append(status.Warnings, e.identityWarnings(ctx, db, m, nil, quickSearch)...)
+	read := func() (*statusReport, error) { return e.readStatus(ctx, db, u) }
+	var r *statusReport
+	switch {
+	case limit == 0:
+		r, err = read()
+	case u.mapping && e.Key == "":
+		err = cli.Usagef("--wait needs an API key, because only a node can tell whether remit has been restored: set REMIT_KEY")
+	default:
+		r, err = awaitCatchUp(ctx, limit, read)
 	}
-	return status, nil
+	if err == nil && u.mapping {
+		r.Mapping.Warnings = append(r.Mapping.Warnings, e.mappingWarnings(ctx, db, r.nodeError)...)
+	}
+	return r, err
+}
+
+func (e *endpoints) readStatus(ctx context.Context, db *outbox.Database, u usage) (_ *statusReport, err error) {
+	r := new(statusReport)
+	if u.outbox {
+		if r.Health, err = db.Health(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if !u.mapping {
+		return r, nil
+	}
+	if r.Mapping, err = relay.ReadStatus(ctx, e.tables(db)); err != nil {
+		return nil, err
+	}
+	if e.Key != "" && r.Mapping.Project() != "" {
+		r.nodeError = e.compareWithNode(ctx, db, r.Mapping)
+	}
+	return r, nil
+}
+
+func (e *endpoints) compareWithNode(ctx context.Context, db *outbox.Database, s *relay.Status) error {
+	ctx, cancel := api.Aside(ctx)
+	defer cancel()
+	conn, err := e.Dial(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return plain(s.CompareWith(ctx, e.tables(db), &remote.Project{Conn: conn, Name: s.Project()}))
+}
+
+func (e *endpoints) mappingWarnings(ctx context.Context, db *outbox.Database, nodeError error) (warnings []string) {
+	if nodeError != nil {
+		warnings = append(warnings, "could not ask the node whether remit has been restored: "+nodeError.Error())
+	}
+	m, err := e.tables(db).Installed(ctx)
+	if err != nil {
+		return append(warnings, "could not read the installed mapping: "+err.Error())
+	}
+	return append(warnings, e.identityWarnings(ctx, db, m, nil, quickSearch)...)
 }
 
 func describeHealth(h *outbox.Health) []string {

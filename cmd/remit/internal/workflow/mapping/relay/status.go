@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
@@ -36,6 +39,41 @@ type Status struct {
 	Problems   []string            `json:"problems"`
 	// Warnings are about the set-up, and do not make the mapping unhealthy.
 	Warnings []string `json:"warnings,omitempty"`
+
+	state *store.State
+	// isBehind means that remit can differ from the tables by more than the pending changes.
+	isBehind bool
+}
+
+const restoredProblem = "remit has been restored, and can allow revoked access until the relay has repaired it: " +
+	"wait with remit sync status --wait 10m"
+
+// Project returns the one that the database feeds, or nothing before the first load.
+func (s *Status) Project() string { return s.state.Progress.Project }
+
+// IsFollowing reports whether the pending changes are all that remit lacks, and a relay is delivering them.
+func (s *Status) IsFollowing() bool { return s.Delivering && s.Activity == "" && !s.isBehind }
+
+// CompareWith adds what no relay may have noticed yet: that the project was restored, or follows another database.
+func (s *Status) CompareWith(ctx context.Context, db *store.Database, project *remote.Project) error {
+	cursor, err := verifyPairing(ctx, db, project, s.state)
+	switch {
+	case fencing.IsDivergence(err):
+		s.addBehind(err.Error())
+	case err != nil:
+		return err
+	case fencing.IsRestored(s.state.Acknowledged, cursor):
+		s.addBehind(restoredProblem)
+	}
+	return nil
+}
+
+// addBehind omits a problem that a relay has already reported.
+func (s *Status) addBehind(problem string) {
+	s.isBehind = true
+	if !slices.ContainsFunc(s.Problems, func(known string) bool { return strings.Contains(known, problem) }) {
+		s.Problems = append(s.Problems, problem)
+	}
 }
 
 // ReadStatus needs only the database.
@@ -44,7 +82,7 @@ func ReadStatus(ctx context.Context, db *store.Database) (*Status, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Status{BadRows: []store.BadRow{}}
+	s := &Status{BadRows: []store.BadRow{}, state: state}
 	if s.Counts, err = db.Count(ctx); err != nil {
 		return nil, err
 	}
@@ -81,6 +119,12 @@ func (s *Status) describe(state *store.State, triggerProblems []string, now time
 	s.Problems = append(s.Problems, triggerProblems...)
 	s.describeProgress(&state.Progress, state.Fingerprint, now)
 	s.Blocked = len(s.Problems)
+	s.isBehind = state.Progress.AwaitsConfirmation()
+	if state.Progress.IsRestored {
+		s.addBehind(restoredProblem)
+	} else if s.Repairing > 0 {
+		s.addBehind("remit differs from the tables in " + cli.Count(int(s.Repairing), "record") + ", which the relay is repairing")
+	}
 	s.Delivering = slices.ContainsFunc(s.Relays, syncing.Heartbeat.IsUp)
 	if !s.Delivering {
 		why := "run remit sync"

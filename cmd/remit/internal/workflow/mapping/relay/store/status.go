@@ -15,20 +15,23 @@ type Counts struct {
 	// Bad counts bad rows and rejected records. Holding are those of them that hold back new access.
 	Bad     int64 `json:"bad"`
 	Holding int64 `json:"holding"`
+	// Repairing are the pending records in which a comparison has found remit to differ from the tables.
+	Repairing int64 `json:"repairing,omitempty"`
 }
 
 // Count takes a record for rejected only from its second attempt on, because the first can precede a role or group that it needs.
 func (d *Database) Count(ctx context.Context) (c Counts, err error) {
-	err = d.query(ctx, into(&c.Pending, &c.Bad, &c.Holding, &c.LagSeconds), `
+	err = d.query(ctx, into(&c.Pending, &c.Bad, &c.Holding, &c.Repairing, &c.LagSeconds), `
 		SELECT count(*) FILTER (WHERE NOT bad),
 			count(*) FILTER (WHERE bad),
 			count(*) FILTER (WHERE bad AND holds),
+			count(*) FILTER (WHERE NOT bad AND repairs),
 			coalesce(extract(epoch FROM clock_timestamp() - min(created_at) FILTER (WHERE NOT bad)), 0)::float8
 		FROM (
-			SELECT created_at, false, false FROM mapping_markers
-			UNION ALL SELECT created_at, attempts > 1, narrow FROM mapping_dirty
-			UNION ALL SELECT NULL, true, holds FROM mapping_ledger WHERE error IS NOT NULL
-		) u (created_at, bad, holds)`)
+			SELECT created_at, false, false, false FROM mapping_markers
+			UNION ALL SELECT created_at, attempts > 1, narrow, reason = $1 FROM mapping_dirty
+			UNION ALL SELECT NULL, true, holds, false FROM mapping_ledger WHERE error IS NOT NULL
+		) u (created_at, bad, holds, repairs)`, ledger.DriftReason)
 	return c, err
 }
 
