@@ -1,5 +1,11 @@
 package databases
 
+import (
+	"strings"
+
+	"github.com/remit-io/remit/scripts/framework/harness"
+)
+
 // testStatusAfterRestore pauses the relay, whose heartbeat then stays healthy for a moment, like that of one that has not looked yet.
 func (s *mappingRig) testStatusAfterRestore() {
 	r := s.twoTenants(noRepairs)
@@ -23,5 +29,8 @@ func (s *mappingRig) testStatusAfterRestore() {
 
 	const wrongKey = "REMIT_KEY=remit-unknown-key-0123456789abcdefghij"
 	s.prints("warning: could not ask the node", "sync status --check", wrongKey)
-	s.fails("has not caught up in time", "sync status --wait 200ms", wrongKey)
+	s.fails("the API key is not valid", "sync status --wait 1h", wrongKey)
+	checkingKey, err := harness.Run(s.command(s.t.Context(), "key create app"))
+	must(s.t, err)
+	s.fails("Permission denied", "sync status --wait 1h", "REMIT_KEY="+strings.TrimSpace(checkingKey))
 }

@@ -31,10 +31,11 @@ seconds, row-level security may hide rows, or default privileges let a role inse
 
 For a mapping, it lists the first 100 bad rows. These, a suspended table, a trigger without ALWAYS, a load
 that awaits its confirmation, and a restore of remit that is not yet repaired also fail --check. If an API
-key is set, it asks the node too, and so notices a restore before any relay has.
+key like the relay's is set, it asks the node too, and so notices a restore before any relay has. If it
+cannot ask, it only warns.
 
 With --wait, it first waits until remit has the changes that are pending now, and until any load or repair
-after a restore has ended. It then applies --check. For a mapping, that needs an API key.`,
+after a restore has ended. It then applies --check. For a mapping, it must be able to ask the node.`,
 		Example: `  remit sync status
   remit sync status --check -o json
   remit sync status --wait 10m`,
@@ -141,12 +142,12 @@ func (e *endpoints) compareWithNode(ctx context.Context, db *outbox.Database, s 
 		return err
 	}
 	defer conn.Close()
-	return plain(s.CompareWith(ctx, e.tables(db), &remote.Project{Conn: conn, Name: s.Project()}))
+	return s.CompareWith(ctx, e.tables(db), &remote.Project{Conn: conn, Name: s.Project()})
 }
 
 func (e *endpoints) mappingWarnings(ctx context.Context, db *outbox.Database, nodeError error) (warnings []string) {
 	if nodeError != nil {
-		warnings = append(warnings, "could not ask the node whether remit has been restored: "+nodeError.Error())
+		warnings = append(warnings, "could not ask the node whether remit has been restored: "+plain(nodeError).Error())
 	}
 	m, err := e.tables(db).Installed(ctx)
 	if err != nil {

@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 )
 
 // statusInterval is the shortest pause between two reads of the status. A read counts all pending rows, so a slow one gets a longer pause.
 const statusInterval = 100 * time.Millisecond
 
-// awaitCatchUp returns the latest status, also if the time is up.
+// awaitCatchUp returns the latest status, also if the time is up. It waits for a node that is down, but not for one that rejects the key.
 func awaitCatchUp(ctx context.Context, limit time.Duration, read func() (*statusReport, error)) (*statusReport, error) {
 	deadline := time.Now().Add(limit)
 	progress := catchUp{since: time.Now()}
@@ -24,7 +25,11 @@ func awaitCatchUp(ctx context.Context, limit time.Duration, read func() (*status
 		if progress.observe(r.backlog(), began, ended) {
 			return r, nil
 		}
-		if ended.After(deadline) {
+		isOver := ended.After(deadline)
+		if r.nodeError != nil && (isOver || syncing.IsMisconfigured(r.nodeError)) {
+			return nil, plain(r.nodeError)
+		}
+		if isOver {
 			r.TimedOut = true
 			return r, nil
 		}

@@ -45,8 +45,7 @@ type Status struct {
 	isBehind bool
 }
 
-const restoredProblem = "remit has been restored, and can allow revoked access until the relay has repaired it: " +
-	"wait with remit sync status --wait 10m"
+const restoredProblem = "remit has been restored, and can allow revoked access until a running relay has repaired it"
 
 // Project returns the one that the database feeds, or nothing before the first load.
 func (s *Status) Project() string { return s.state.Progress.Project }
