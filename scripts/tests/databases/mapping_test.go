@@ -592,6 +592,7 @@ func TestMappingFailover(t *testing.T) {
 
 	switchOver(standby, old)
 	s.awaitStatus(false, "a later state of this one")
+	s.awaitValue("true", `SELECT bool_or(diverged) IS TRUE FROM remit_sync.mapping_relays`) // the status can tell before the relay does
 	s.isFresh("/ws/2", "revoking")
 	must(t, s.compare([]string{annaViews}))
 	s.prints("add 1 grant", "sync confirm --yes")
