@@ -52,6 +52,7 @@ func (s *mappingRig) testLastingDivergence() {
 	s.twoTenants()
 	s.exec(`UPDATE remit_sync.mapping_state SET term = '', progress = progress || '{"server": "1"}'`)
 	s.awaitStatus(false, "is a copy")
+	s.awaitValue("true", `SELECT bool_or(diverged) IS TRUE FROM remit_sync.mapping_relays`) // the status can tell before the relay does
 	s.exec(`ALTER TABLE remit_sync.mapping_terms RENAME TO hidden`)
 	s.awaitStatus(false, `"mapping_terms" does not exist`)
 	s.isFresh("/ws/1", "revoking")
