@@ -177,8 +177,8 @@ var plantedBugs = []plantedBug{
 	{
 		name:  "a trigger looks the user up",
 		file:  triggerSQL,
-		right: `WHILE marks IS NOT NULL LOOP`,
-		wrong: `WHILE marks IS NOT NULL LOOP
+		right: `IF marks IS NOT NULL THEN`,
+		wrong: `IF marks IS NOT NULL THEN
 			{{if and (eq .Source "assignees") (not .Lookup)}}
 				marks[3] := coalesce((SELECT 'user:' || user_id FROM public.seats WHERE id = OLD.seat_id), '');
 			{{end}}`,

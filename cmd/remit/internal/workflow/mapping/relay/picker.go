@@ -161,11 +161,15 @@ func (p *picker) withLinked(ctx context.Context, holds delivery.Holds) (delivery
 }
 
 // exemptUsers adds the additions of users in held tenants to the records, and exempts those whom no missing revocation concerns. It asks
-// about the round's own additions, the recent ones, and a page of older ones.
+// about the round's own additions, the recent ones, and a page of older ones. During a backlog, it asks only about that page: all users
+// are waiting then, and the backlog's end releases their additions more cheaply.
 func (p *picker) exemptUsers(
 	ctx context.Context, round *schedule.Round, seen view, outcome *store.Outcome, records []*ledger.Dirty, holds *delivery.Holds,
 ) ([]*ledger.Dirty, error) {
-	unpicked := besides(records, slices.Concat(outcome.Dirty, p.recent.Records()))
+	var unpicked []*ledger.Dirty
+	if !round.HasBacklog() {
+		unpicked = besides(records, slices.Concat(outcome.Dirty, p.recent.Records()))
+	}
 	own, err := p.db.ReadDirtyOf(ctx, heldUsers(unpicked, *holds))
 	if err != nil {
 		return nil, err

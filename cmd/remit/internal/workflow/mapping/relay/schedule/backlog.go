@@ -88,7 +88,7 @@ func (b *Backlog) TakeSmall(round *Round, v Visibility, markers []*Marker) (take
 	firstUnread := v.NextXID
 	if len(markers) == RoundMarkers { // the last transaction may be incomplete
 		firstUnread = markers[len(markers)-1].XID
-		round.NoteMore()
+		round.NoteBacklog()
 	}
 	counts := countByXID(markers)
 	for _, m := range markers {

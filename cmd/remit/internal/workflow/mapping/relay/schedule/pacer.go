@@ -16,7 +16,7 @@ const (
 
 // A budget is how many rows and records of bulk work a round takes.
 const (
-	MinBudget = 50
+	MinBudget = 75
 	// usualBudget is the limit outside a load, because a short round without much work says little about the next one.
 	usualBudget = 500
 	MaxBudget   = 5000
@@ -42,8 +42,8 @@ type Round struct {
 	Budget int
 	Began  time.Time
 
-	hasMore, hasLoad bool
-	yield            Yield
+	hasMore, hasLoad, hasBacklog bool
+	yield                        Yield
 }
 
 // NoteMore reports that the round leaves work for the next one.
@@ -51,6 +51,15 @@ func (r *Round) NoteMore() { r.hasMore = true }
 
 // HasMore reports whether a step has called NoteMore.
 func (r *Round) HasMore() bool { return r.hasMore }
+
+// NoteBacklog reports that the round leaves small transactions for the next one.
+func (r *Round) NoteBacklog() {
+	r.hasBacklog = true
+	r.NoteMore()
+}
+
+// HasBacklog reports whether a step has called NoteBacklog.
+func (r *Round) HasBacklog() bool { return r.hasBacklog }
 
 // NoteLoad reports that the round reads or delivers a part of a load.
 func (r *Round) NoteLoad() { r.hasLoad = true }

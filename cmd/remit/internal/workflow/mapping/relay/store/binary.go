@@ -1,45 +1,11 @@
 package store
 
 import (
-	"cmp"
-	"context"
 	"encoding/binary"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 )
-
-// execute runs a statement between others, with binary columns and results. As text, rows take as long to convert as to insert. pgx would
-// need a prepared statement for that, or another round trip.
-func execute(ctx context.Context, conn *pgx.Conn, before, after []string, read func(pgx.Rows) error, sql string, args []any) (err error) {
-	values, oids, formats := make([][]byte, len(args)), make([]uint32, len(args)), make([]int16, len(args))
-	for i, arg := range args {
-		if c, isColumn := arg.(column); isColumn {
-			values[i], oids[i], formats[i] = c.data, c.oid, pgtype.BinaryFormatCode
-		} else if values[i], err = conn.TypeMap().Encode(0, pgtype.TextFormatCode, arg, []byte{}); err != nil {
-			return err
-		}
-	}
-	var b pgconn.Batch
-	for _, other := range before {
-		b.ExecParams(other, nil, nil, nil, nil)
-	}
-	b.ExecParams(sql, values, oids, formats, []int16{pgtype.BinaryFormatCode})
-	for _, other := range after {
-		b.ExecParams(other, nil, nil, nil, nil)
-	}
-	results := conn.PgConn().ExecBatch(ctx, &b)
-	for i := 0; err == nil && results.NextResult(); i++ {
-		if i == len(before) {
-			err = read(pgx.RowsFromResultReader(conn.TypeMap(), results.ResultReader()))
-		} else {
-			_, err = results.ResultReader().Close()
-		}
-	}
-	return cmp.Or(err, results.Close())
-}
 
 // A column is an array in the format of PostgreSQL's array_recv. pgx's encoder allocates for each element.
 type column struct {

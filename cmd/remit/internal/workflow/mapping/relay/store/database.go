@@ -33,7 +33,7 @@ const (
 	lockTimeout           = "55P03"
 )
 
-// A Database has the tables of one mapping. It keeps no state in a connection, so that it works through a connection pooler.
+// A Database has the tables of one mapping. Behind a connection pooler, it keeps no state in a connection.
 type Database struct {
 	pool   *pgxpool.Pool
 	schema string
@@ -48,6 +48,7 @@ type Database struct {
 func New(pool *pgxpool.Pool, schema string) *Database {
 	path := strings.ReplaceAll(pgx.Identifier{schema}.Sanitize(), "'", "''")
 	settings := `SELECT set_config('search_path', '` + path + `, pg_temp', true), set_config('max_parallel_workers_per_gather', '0', true)`
+	settings += `, set_config('plan_cache_mode', 'force_generic_plan', true)`
 	for _, name := range []string{"enable_seqscan", "enable_bitmapscan", "enable_sort", "enable_hashjoin", "enable_mergejoin", "jit", "row_security"} {
 		settings += `, set_config('` + name + `', 'off', true)`
 	}
@@ -72,7 +73,7 @@ func (d *Database) query(ctx context.Context, read func(pgx.Rows) error, sql str
 	ctx, cancel := context.WithTimeout(ctx, QueryTimeout)
 	defer cancel()
 	err := d.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
-		return execute(ctx, conn.Conn(), []string{begin, d.settings}, []string{`COMMIT`}, read, sql, args)
+		return d.execute(ctx, conn.Conn(), exchange{before: []string{begin, d.settings}, sql: sql, args: args, read: read, after: []string{`COMMIT`}})
 	})
 	return d.explain(err)
 }

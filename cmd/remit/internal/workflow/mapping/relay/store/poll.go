@@ -33,7 +33,8 @@ func (d *Database) AwaitMarkers(ctx context.Context, b *schedule.Backlog, interv
 			}
 			var backend int64
 			next := time.Now().Add(interval)
-			if err := execute(ctx, conn.Conn(), before, after, into(&found, &backend), hasMarkers, args); err != nil {
+			poll := exchange{before: before, sql: hasMarkers, args: args, read: into(&found, &backend), after: after}
+			if err := d.execute(ctx, conn.Conn(), poll); err != nil {
 				return err
 			}
 			d.isDirect.Store(backend == int64(conn.Conn().PgConn().PID()))

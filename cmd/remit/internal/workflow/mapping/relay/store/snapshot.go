@@ -71,7 +71,7 @@ func (s *Snapshot) query(ctx context.Context, read func(pgx.Rows) error, sql str
 	if err := s.use(ctx, s.ownSettings); err != nil {
 		return err
 	}
-	err := execute(ctx, s.tx.Conn(), nil, nil, read, sql, args)
+	err := s.db.execute(ctx, s.tx.Conn(), exchange{sql: sql, args: args, read: read})
 	return s.db.explain(err)
 }
 
