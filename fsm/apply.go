@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/journal"
+	"github.com/remit-io/remit/fsm/internal/mapped"
 	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
@@ -28,6 +29,10 @@ type Result struct {
 	More         bool         // whether there are more: one command removes a limited number
 	isRemoval    bool         // these two count
 	IsClosed     bool         // whether a linked resource is closed, so that the link has no effect
+	// Mapping is the cursor of the mapping whose relay has sent the command.
+	Mapping string
+	// KeptBy is a mapping whose restriction the command has not lifted, and Redirected one whose records it has renamed, split or moved.
+	KeptBy, Redirected *Mapping
 	// Repeated says that this request was applied before. The command changed nothing this time,
 	// and Outcome is that of the first time.
 	Repeated bool
@@ -69,6 +74,10 @@ type batch struct {
 	inspected           int             // by the current command, towards MaxInspectedInTotal
 	reserved            int             // permissions, by the current command
 	prepared            *preparedGrants // for the current command; may be nil
+	mapping             string          // as in the Result of the current command, like the next two
+	keptBy, redirected  *Mapping
+	matching            mapped.Work // of the current command, like the next
+	matched             int         // records
 	// failsInLog says that the current command fails and changes something all the same. So it has
 	// to go into the log.
 	failsInLog bool
@@ -102,6 +111,8 @@ func (b *batch) apply(c *Command, revision uint64) Result {
 func (b *batch) execute(c *Command) Result {
 	b.changes, b.causes, b.hidden, b.unchanged, b.kept, b.failsInLog = nil, nil, journal.Hidden{}, nil, 0, false
 	b.escalations, b.visitedRequirements, b.inspected, b.reserved = escalations{}, 0, 0, 0
+	b.mapping, b.keptBy, b.redirected = "", nil, nil
+	b.matching, b.matched = mapped.Work{}, 0
 	if err := b.authorize(c); err != nil {
 		return failed(err)
 	}
@@ -113,6 +124,7 @@ func (b *batch) execute(c *Command) Result {
 	}
 	if r.Err == nil {
 		r.Changes = b.changes
+		r.Mapping, r.KeptBy, r.Redirected = b.mapping, b.keptBy, b.redirected
 	} else {
 		b.causes, b.hidden = nil, journal.Hidden{}
 	}

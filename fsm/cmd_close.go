@@ -24,17 +24,37 @@ func (c *CloseResource) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
-	if p.IsClosed(uri) != c.Opened {
-		b.noOp(p.ID, Record{Type: TypeResource, On: uri})
-	}
-	if c.Opened {
-		if err := b.mayOpen(o, p, uri); err != nil {
-			return failed(err)
-		}
-		b.open(o, p, uri)
+	record := closed(uri)
+	switch {
+	case c.Opened:
+		return Result{Err: c.open(b, o, p, uri)}
+	case p.IsClosed(uri) && p.HasMappings():
+		b.placeAgain(o, p, record)
 		return Result{}
+	case p.IsClosed(uri):
+		b.noOp(p.ID, historyRecordOf(p, record))
 	}
-	return Result{Err: b.close(o, p, MaxClosed, uri)}
+	if err := b.close(o, p, MaxClosed, uri); err != nil {
+		return failed(err)
+	}
+	b.placeFirst(p, record)
+	return Result{}
+}
+
+func (c *CloseResource) open(b *batch, o *project.OrganisationDraft, p *project.Draft, uri string) *Error {
+	record := closed(uri)
+	if !p.IsClosed(uri) {
+		b.noOp(p.ID, historyRecordOf(p, record))
+	}
+	if err := b.mayOpen(o, p, uri); err != nil {
+		return err
+	}
+	if b.isKept(p, record) {
+		b.withdraw(o, p, record)
+	} else {
+		b.open(o, p, uri)
+	}
+	return nil
 }
 
 // close closes canonical URIs, all or none. Below level 18, a project can have up to most closed resources.
@@ -101,8 +121,15 @@ func (b *batch) moveClosed(o *project.OrganisationDraft, p *project.Draft, from,
 	if err := base.FirstOf(b.requireOn("principal.assignment.delete", o, p, to), b.requireOn("principal.assignment.create", o, p, from)); err != nil {
 		return err
 	}
-	if err := b.close(o, p, MaxClosed+maxMovedClosed, moved...); err != nil { // for a moment, both are closed
+	var placers []project.Placers
+	for i := 0; i < len(moved) && p.HasMappings(); i++ {
+		placers = append(placers, placersOfCopy(p, closed(left[i]), closed(moved[i])))
+	}
+	if err := b.close(o, p, MaxClosed+maxMovedClosed, slices.Clone(moved)...); err != nil { // for a moment, both are closed
 		return err
+	}
+	for i := range placers {
+		p.SetPlacers(closed(moved[i]), placers[i])
 	}
 	if !more {
 		b.open(o, p, left...)

@@ -18,9 +18,16 @@ type SetCursor struct {
 // restriction is lifted, or placed while it exists. So a consumer that sets it before placing the restriction, and deletes it before
 // lifting that, each in one transaction, never lifts what somebody else has placed too.
 //
+// If the consumer is a Mapping of the project, placing the restriction again keeps the claim, and only the last placer lifts it.
+//
 // The permission is a name. What the restriction lacks is empty, such as the principal of a closed resource.
 func ClaimName(principal, uri, permission string) string {
 	return project.ClaimName(principal, uri, permission)
+}
+
+// OtherPlacerName returns the name of the cursor that says who has placed a claimed restriction too, if anybody. Only the cluster sets it.
+func OtherPlacerName(principal, uri, permission string) string {
+	return project.ClaimName(principal, uri, permission) + project.OtherPlacerSuffix
 }
 
 // IsClaim reports whether a cursor has such a name.
@@ -39,8 +46,7 @@ func (c *SetCursor) apply(b *batch) Result {
 		return failed(err)
 	}
 	if IsClaim(c.Name) { // it can make a consumer lift any restriction, since its name does not tell which
-		editor := project.Management.Granted[project.NumberOf(base.Must(project.Management.Roles.ByName(RoleEditor)))]
-		if err := b.requireAll(ManagementURI(o.ID), editor); err != nil {
+		if err := b.requireEditor(o); err != nil {
 			return failed(err)
 		}
 	}

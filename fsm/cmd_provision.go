@@ -131,6 +131,15 @@ func (c *Push) change(b *batch, o *project.OrganisationDraft, provider *Provider
 		if err := b.mayCopyResourceStops(o, former); err != nil && old.Becoming == nil && !isFree {
 			return failed(err)
 		}
+	}
+	if former != "" {
+		redirected, err := b.planPrincipalRedirects(o, former, principal)
+		if err != nil && old.Becoming == nil && !isFree {
+			return failed(err)
+		}
+		b.storeRedirects(redirected)
+	}
+	if former != "" && !e.IsGroup {
 		b.copyStops(o, former, principal)
 		rename.More = b.copyResourceStops(o, former, principal)
 	}
@@ -152,6 +161,9 @@ func (c *Push) change(b *batch, o *project.OrganisationDraft, provider *Provider
 	b.provisionedChanged(o, provider, old, e)
 	if former != "" {
 		b.caused(first, rename)
+	}
+	if old == nil && !e.IsGroup {
+		b.startReturner(o, principal)
 	}
 	b.membersChanged(o, principal, joined, left)
 	o.ReplaceProvider(provider, &next)
@@ -183,6 +195,9 @@ func (c *DeletePushed) apply(b *batch) Result {
 	if b.cascade(o, only(principal), "") {
 		b.savePending(o, provider, old, !old.IsGroup, nil)
 		return Result{More: true}
+	}
+	if !old.IsGroup {
+		b.stopLeaver(o, principal)
 	}
 	project.MovePushedMemberships(&next, principal, "")
 	project.ReplacePushed(&next, old, nil)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/mapped"
 	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
 )
@@ -74,6 +75,10 @@ func (b *batch) cascadeMemberships(scope Scope, p *project.Draft, these project.
 // copyStops stops a principal wherever another one is stopped. A new name is no way out, and keys may be bound to the old one.
 func (b *batch) copyStops(o *project.OrganisationDraft, from, to string) {
 	for _, found := range slices.Collect(o.Current()) {
+		if found.HasStop(from) && found.HasMappings() {
+			p := o.Edit(found)
+			p.SetPlacers(stopOf(to), placersOfCopy(p, stopOf(from), stopOf(to)))
+		}
 		if found.HasStop(from) && !found.HasStop(to) {
 			p := o.Edit(found)
 			p.SetStopped(to, true)
@@ -107,6 +112,7 @@ func (b *batch) copyResourceStops(o *project.OrganisationDraft, from, to string)
 	room := project.NewStopRoom(true)
 	for _, p := range stoppedOnResources(o, from) {
 		step := p.NextCopyStep(project.StopCopy{From: from, To: to, OfPrincipal: true}, room)
+		copyPlacers(p, step.Missing, mapped.Redirect{Kind: mapped.PrincipalRenamed, From: from, To: to})
 		for _, s := range step.Missing {
 			there := p.StopOn(to, s.URI)
 			next := project.MergeStops(there, s.Stop)

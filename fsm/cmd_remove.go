@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/mapped"
 	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/fsm/internal/preview"
 	"github.com/remit-io/remit/fsm/internal/project"
@@ -199,10 +200,17 @@ func (c *MoveResource) apply(b *batch) Result {
 	if !stops.step.IsLast {
 		found, named, more = nil, nil, true
 	}
+	redirect := mapped.Redirect{Kind: mapped.ResourceMoved, From: from, To: to}
+	redirected, err := b.planMoveRedirect(o, p, redirect, found, named, stops)
+	if err != nil {
+		return failed(err)
+	}
 	first := len(b.changes)
 	if err := b.moveClosed(o, p, from, to, more || stops.more); err != nil {
 		return failed(err)
 	}
+	b.storeRedirects(redirected)
+	copyPlacers(p, stops.sources, redirect)
 	b.placeStops(o, p, stops.placed)
 	if p.RecordCopyStep(stops.step); !more {
 		p.EndCopy(stopCopy)

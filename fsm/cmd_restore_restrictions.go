@@ -95,7 +95,11 @@ func (b *batch) keepStops(was, restored *Organisation) {
 		}
 		if b.state.Level >= base.LevelOfClaims && project.ViewOf(p).StopCount()+p.ResourceStopCount() > 0 {
 			_, draft, _ := b.project(Scope{Organisation: restored.ID, Project: same.ID})
-			draft.KeepClaims(p)
+			if b.state.Level >= base.LevelOfMappings {
+				draft.KeepPlacers(p, same)
+			} else {
+				draft.KeepClaims(p)
+			}
 		}
 	}
 }

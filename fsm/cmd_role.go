@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/mapped"
 	"github.com/remit-io/remit/fsm/internal/project"
 )
 
@@ -62,7 +63,16 @@ func (c *UpdatePermission) apply(b *batch) Result {
 	if other, ok := p.PermissionTable().Named(permission.Name); ok && other.ID != c.ID {
 		return failed(base.PermissionExists.With(permission.Name))
 	}
-	return b.putPermission(o, p, old, &permission, c.Sensitive)
+	redirected, err := b.planPermissionRedirect(o, p, old, mapped.Redirect{Kind: mapped.PermissionRenamed, To: permission.Name, Target: old.ID})
+	if err != nil {
+		return failed(err)
+	}
+	result := b.putPermission(o, p, old, &permission, c.Sensitive)
+	if result.Err == nil {
+		b.storeRedirects(redirected)
+		renamePlacers(p, old, permission.Name, false)
+	}
+	return result
 }
 
 func (c *DeletePermission) apply(b *batch) Result { return b.deletePermission(c.Scope, c.ID, false) }
@@ -187,6 +197,11 @@ func (c *UpdateRole) apply(b *batch) Result {
 	if err := b.compose(o, p, role, old, c.Permissions, c.Includes); err != nil {
 		return failed(err)
 	}
+	redirected, err := b.planRoleRedirect(o, p, old, role.Name)
+	if err != nil {
+		return failed(err)
+	}
+	b.storeRedirects(redirected)
 	return b.putRole(c.Scope, p, old, role)
 }
 

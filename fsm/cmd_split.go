@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/mapped"
 	"github.com/remit-io/remit/fsm/internal/project"
 )
 
@@ -70,6 +71,11 @@ func (c *SplitPermission) step(b *batch, o *project.OrganisationDraft, p *projec
 	if err := b.markSensitive(p, permission, &like.Sensitive); err != nil { // in every step, so that it fails early
 		return SplitProgress{}, nil, err
 	}
+	redirect := mapped.Redirect{Kind: mapped.PermissionSplit, To: c.Name, Target: p.UnfinishedSplit().ID}
+	redirected, err := b.planPermissionRedirect(o, p, like, redirect) // likewise
+	if err != nil {
+		return SplitProgress{}, nil, err
+	}
 	progress, isDone, err := p.AdvanceSplit(limit)
 	if err != nil || !isDone {
 		return progress, nil, err
@@ -83,6 +89,8 @@ func (c *SplitPermission) step(b *batch, o *project.OrganisationDraft, p *projec
 	}
 	p.PutPermission(permission)
 	p.SetRequirements(change)
+	b.storeRedirects(redirected)
+	renamePlacers(p, like, permission.Name, true)
 	b.permissionChanged(c.Scope, p, nil, permission)
 	b.givesAgain(permission.Sensitive) // like an undeletion, it is in roles and grants that no change names
 	b.changes[len(b.changes)-1].Like = like.ID.String() + " " + like.Name

@@ -25,7 +25,12 @@ func (c *Stop) apply(b *batch) Result {
 	if IsGroup(c.Principal) {
 		return failed(base.GroupNotStopped.With(c.Principal))
 	}
-	if p.IsStopped(c.Principal) == !c.Started {
+	record := stopOf(c.Principal)
+	if p.IsStopped(c.Principal) && !c.Started {
+		b.placeAgain(o, p, record)
+		return Result{}
+	}
+	if !p.IsStopped(c.Principal) && c.Started {
 		b.noOp(p.ID, Record{Type: TypePrincipal, Who: c.Principal})
 		p.ReleaseClaim(c.Principal, "", "")
 		return Result{}
@@ -48,10 +53,16 @@ func (c *Stop) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
+	if c.Started && b.isKept(p, record) {
+		b.withdraw(o, p, record)
+		return Result{}
+	}
 	action := Stopped
 	if c.Started {
 		action = Started
 		p.ReleaseClaim(c.Principal, "", "")
+	} else {
+		b.placeFirst(p, record)
 	}
 	b.countingOwner(o, p, c.Principal, ManagementURI(o.ID), func() { p.SetStopped(c.Principal, !c.Started) })
 	b.changed(Change{

@@ -5,6 +5,7 @@ import (
 
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/mapped"
 	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
@@ -61,21 +62,54 @@ func (c *StopOnResource) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
-	b.setResourceStop(o, p, c.Principal, uri, next)
-	record := Record{Type: TypeResourceStop, Who: c.Principal, On: uri}
+	stored := b.changePlacers(o, p, project.StoredStop{Principal: c.Principal, URI: uri, Stop: old}, next)
+	b.setResourceStop(o, p, c.Principal, uri, stored)
+	var unchanged []string // the names of permissions, or the empty one for all
 	if len(numbers) == 0 && old.All == next.All {
-		b.noOp(p.ID, record)
-		p.ReleaseClaim(c.Principal, uri, "")
+		unchanged = append(unchanged, "")
 	}
 	for _, n := range slices.Compact(numbers) {
 		if _, was := slices.BinarySearch(had, n); was != c.Started {
-			permission := base.Must(p.PermissionTable().ByNumber(n))
-			record.ID = permission.ID
-			b.noOp(p.ID, record)
-			p.ReleaseClaim(c.Principal, uri, permission.Name)
+			unchanged = append(unchanged, base.Must(p.PermissionTable().ByNumber(n)).Name)
+		}
+	}
+	for _, name := range unchanged {
+		record := mapped.Record{Kind: mapped.ResourceStop, Principal: c.Principal, Resource: uri, Name: name}
+		if c.Started {
+			b.noOp(p.ID, historyRecordOf(p, record))
+			p.ReleaseClaim(c.Principal, uri, name)
+		} else {
+			b.placeAgain(o, p, record)
 		}
 	}
 	return Result{}
+}
+
+// changePlacers adds the caller to the new stops, and withdraws it from the lifted ones. It returns the next version with those that stay.
+func (b *batch) changePlacers(o *project.OrganisationDraft, p *project.Draft, old project.StoredStop, next eval.Stop) eval.Stop {
+	if !p.HasMappings() {
+		return next
+	}
+	placed, lifted := old, old
+	placed.Stop = liftedBy(next, old.Stop)
+	lifted.Stop = liftedBy(old.Stop, next)
+	for _, r := range p.RestrictionsIn(placed) {
+		b.placeFirst(p, r)
+	}
+	numbers := next.Permissions.Numbers()
+	for _, r := range p.RestrictionsIn(lifted) {
+		if !b.isKept(p, r) {
+			continue
+		}
+		b.withdraw(o, p, r)
+		if r.Name == "" {
+			next.All = true
+		} else {
+			numbers = append(numbers, project.NumberOf(base.Must(p.PermissionTable().Named(r.Name))))
+		}
+	}
+	next.Permissions = packed.Make(numbers)
+	return next
 }
 
 // liftedBy returns what the old version of a stop denies, and the next one does not name.
@@ -144,6 +178,8 @@ func (b *batch) liftStops(o *project.OrganisationDraft, p *project.Draft, all []
 type stopMove struct {
 	step           project.CopyStep
 	placed, lifted []project.StoredStop
+	// sources are those of which it places or lifts a part.
+	sources []project.StoredStop
 	// more says that stops remain to be lifted.
 	more bool
 }
@@ -169,6 +205,7 @@ func (b *batch) planStopMove(o *project.OrganisationDraft, p *project.Draft, c p
 			copied = m.lifted
 		}
 	}
+	m.sources = slices.Concat(copied, m.lifted)
 	for _, s := range copied {
 		s = c.Of(s)
 		if _, err := index.ParseURI(s.URI); err != nil {

@@ -64,6 +64,7 @@ func (b *batch) atomically(level uint32, run func(*batch) (Result, *Error)) Resu
 func (c *Transaction) apply(b *batch) Result { return b.atomically(base.LevelOfTransactions, c.run) }
 
 func (c *Transaction) run(b *batch) (result Result, _ *Error) {
+	b.mapping = b.mappingOf(c)
 	existed := false
 	var bytes, sizedChanges, sizedHidden, sizedCauses int // each change is sized once, however many parts follow
 	var removals removalGuard

@@ -71,6 +71,8 @@ const (
 	KindSplitPermission
 	KindUnsplitPermission
 	KindChangeDeletedInRole
+	KindSetMapping
+	KindDeleteMapping
 )
 
 // A commandTrait is a rule that apply follows for some kinds of commands.
@@ -152,6 +154,8 @@ var commandTypes = [...]struct {
 	KindSplitPermission:     {new(SplitPermission), 0},
 	KindUnsplitPermission:   {new(UnsplitPermission), inTransaction},
 	KindChangeDeletedInRole: {new(ChangeDeletedInRole), inTransaction},
+	KindSetMapping:          {new(SetMapping), 0},
+	KindDeleteMapping:       {new(DeleteMapping), 0},
 }
 
 var kindsByType = func() map[reflect.Type]Kind {

@@ -87,7 +87,7 @@ func (b *batch) record(c *Command, changes []Change) {
 	e := &Entry{
 		Time: c.Envelope.Time, Call: kind, Key: c.Envelope.Key, Peer: c.Envelope.Peer,
 		Reason: c.Envelope.Reason, OnBehalfOf: c.Envelope.OnBehalfOf, Operation: c.Envelope.Operation,
-		Changes: changes, Causes: b.causes, IsExact: isExact && len(b.causes)+b.kept > 0,
+		Mapping: b.mapping, Changes: changes, Causes: b.causes, IsExact: isExact && len(b.causes)+b.kept > 0,
 	}
 	b.hidden.AddTo(e)
 	if len(changes) > 0 {

@@ -162,6 +162,7 @@ var bases = map[string]string{
 	"AccessService":       "/access-service/v1",
 	"ChangesService":      "/changes-service/v1",
 	"IdentityService":     "/identity-service/v1",
+	"MappingsService":     "/mappings-service/v1",
 }
 
 // httpStatuses are the statuses that codes have over HTTP.

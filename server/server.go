@@ -20,6 +20,7 @@ import (
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	identityv1 "github.com/remit-io/remit/proto/identity/v1"
+	mappingsv1 "github.com/remit-io/remit/proto/mappings/v1"
 	nodev1 "github.com/remit-io/remit/proto/node/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	permioorganisationv1 "github.com/remit-io/remit/proto/permio/organisation/v1"
@@ -32,6 +33,7 @@ import (
 	"github.com/remit-io/remit/server/internal/api/cluster"
 	"github.com/remit-io/remit/server/internal/api/history"
 	"github.com/remit-io/remit/server/internal/api/identity"
+	"github.com/remit-io/remit/server/internal/api/mappings"
 	"github.com/remit-io/remit/server/internal/api/organisation"
 	"github.com/remit-io/remit/server/internal/api/permissions"
 	"github.com/remit-io/remit/server/internal/api/replica"
@@ -92,6 +94,7 @@ func (s *Server) addServices() {
 	add(stats, &usagev1.UsageService_ServiceDesc)
 	add(queries, &accessv1.AccessService_ServiceDesc)
 	add(transactions, &changesv1.ChangesService_ServiceDesc)
+	add(mappings.New(p), &mappingsv1.MappingsService_ServiceDesc)
 	add(identity.New(p), &identityv1.IdentityService_ServiceDesc)
 	if p.Peers.Cluster != nil {
 		add(cluster.New(p, s.jobs.Levels), &clusterv1.ClusterService_ServiceDesc)

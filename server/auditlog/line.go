@@ -54,6 +54,7 @@ type changeLine struct {
 	KeyID      string `json:"key_id,omitempty"`
 	KeyName    string `json:"key_name,omitempty"`
 	Person     string `json:"person,omitempty"` // the principal of who was signed in
+	Mapped     bool   `json:"mapped,omitempty"` // a mapping's relay made the change
 	Address    string `json:"address,omitempty"`
 	OnBehalfOf string `json:"on_behalf_of,omitempty"`
 	Reason     string `json:"reason,omitempty"`
@@ -169,7 +170,7 @@ func lineOf(event *historyv1.Event, i int) changeLine {
 		Escalation: change.GetEscalation(),
 		Principal:  change.GetPrincipalId(), Everyone: change.GetEveryone(), Resource: change.GetResourceUri(),
 		ID: change.GetId(), record: recordOf(change.GetRecord()),
-		Call: event.GetCall(), KeyID: event.GetKeyId(), KeyName: event.GetKeyName(), Person: event.GetPerson(), Address: event.GetAddress(),
+		Call: event.GetCall(), KeyID: event.GetKeyId(), KeyName: event.GetKeyName(), Person: event.GetPerson(), Mapped: event.GetMapped(), Address: event.GetAddress(),
 		OnBehalfOf: event.GetOnBehalfOf(), Reason: event.GetReason(),
 	}
 	line.Permissions, line.PermissionIDs = namesAndIDs(change.GetPermissions())

@@ -67,6 +67,8 @@ var calls = map[fsm.Kind]string{
 	fsm.KindSetPrincipalName:    "SetPrincipalName",
 	fsm.KindSetResourceTypes:    "SetResourceTypes",
 	fsm.KindChangeDeletedGrant:  "Apply",
+	fsm.KindSetMapping:          "SetMapping",
+	fsm.KindDeleteMapping:       "DeleteMapping",
 	fsm.KindChangeDeletedInRole: "Apply",
 	fsm.KindSetCursor:           "SetCursor",
 	fsm.KindSetConditions:       "SetRoleConditions",
@@ -81,13 +83,13 @@ var calls = map[fsm.Kind]string{
 
 // callOf names the call of an entry.
 func callOf(e *fsm.Entry) string {
-	if e.Call == fsm.KindCloseResource && len(e.Changes) > 0 && e.Changes[0].Action == fsm.Opened {
+	if e.Call == fsm.KindCloseResource && len(e.Changes) > 0 && e.Changes[0].Action != fsm.Closed {
 		return "OpenResource"
 	}
-	if e.Call == fsm.KindStop && len(e.Changes) > 0 && e.Changes[0].Action == fsm.Started {
+	if e.Call == fsm.KindStop && len(e.Changes) > 0 && e.Changes[0].Action != fsm.Stopped {
 		return "StartPrincipal"
 	}
-	if e.Call == fsm.KindStopOnResource && len(e.Changes) > 0 && e.Changes[0].Action == fsm.Started {
+	if e.Call == fsm.KindStopOnResource && len(e.Changes) > 0 && e.Changes[0].Action != fsm.Stopped {
 		return "StartOnResource"
 	}
 	return calls[e.Call]
@@ -124,6 +126,7 @@ func eventOf(e *fsm.Entry) *historyv1.Event {
 func addCaller(event *historyv1.Event, e *fsm.Entry) {
 	event.Call, event.KeyId, event.KeyName, event.Person = callOf(e), text(e.Key), e.KeyName, e.Person
 	event.Address, event.Reason, event.OnBehalfOf, event.Operation = e.Peer, e.Reason, e.OnBehalfOf, e.Operation
+	event.Mapped = convert.OnlyTrue(e.Mapping != "")
 }
 
 // actionMessage relies on the API having the same names for actions, in upper case.

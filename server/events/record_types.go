@@ -40,6 +40,9 @@ var recordTypes = map[fsm.RecordType]struct {
 	fsm.TypePushedMembership: {historyv1.RecordType_PROVIDER_MEMBERSHIP, (*Viewer).readsMembers, true},
 }
 
+// TypeMessage returns the API's value for a type of record.
+func TypeMessage(t fsm.RecordType) historyv1.RecordType { return recordTypes[t].message }
+
 func onOrganisation(permission string) func(*Viewer, *fsm.Change) bool {
 	return func(v *Viewer, _ *fsm.Change) bool { return v.holds(permission) }
 }

@@ -1,5 +1,5 @@
-// Package ownership tells which records the mappings of a project own. Each relay publishes a regular expression for its records in the
-// project's cursors. That is only advice for people: no decision depends on it.
+// Package ownership tells people which records the mappings of a project own. That is in each mapping's record. Below level 33, and with
+// the relay of an earlier release, it is a regular expression in the project's cursors instead.
 package ownership
 
 import (
@@ -25,24 +25,7 @@ const (
 
 // Line is what an expression matches. The kind is a record type, and the name is "role:NAME" or "permission:NAME" for a grant.
 func Line(kind fsm.RecordType, principal, resource, name string) string {
-	class := "user"
-	switch {
-	case (kind == fsm.TypeGroup || kind == fsm.TypeMembership) && (isProvided(principal) || isProvided(name)):
-		class = "provided"
-	case principal == fsm.Everyone:
-		class, principal = "everyone", ""
-	case fsm.IsGroup(principal):
-		class = "group"
-	case fsm.IsKeyPrincipal(principal):
-		class = "key"
-	}
-	return strings.Join([]string{string(kind), class, principal, resource, name}, "\n")
-}
-
-// isProvided reports whether a name is that of an identity provider's group, which no mapping owns.
-func isProvided(name string) bool {
-	local, _, _ := strings.Cut(name, "@/")
-	return fsm.IsGroup(name) && strings.Contains(local, "/")
+	return fsm.MappedLine(kind, principal, resource, name)
 }
 
 // CursorName returns the name of the cursor with a part of the text.
@@ -78,9 +61,10 @@ func Parts(expressions map[string]string) (parts []string, err error) {
 // Mapped finds the mapped records of a project, for one call.
 type Mapped struct {
 	project *fsm.Project
-	owned   *regexp.Regexp // nil without a mapping
+	owned   *regexp.Regexp // nil without an expression in the cursors
 	// work is what remains of maxWork.
-	work int
+	work     int
+	matching fsm.MatchingWork
 }
 
 // maxWork bounds the products of the lengths of the expression and the lines, since any editor can set the cursors. It is enough for about
@@ -101,6 +85,9 @@ func Of(p *fsm.Project) *Mapped {
 
 // Has reports whether a mapping owns a record that is no restriction. The arguments are those of Line.
 func (m *Mapped) Has(kind fsm.RecordType, principal, resource, name string) bool {
+	if m.hasRecorded(kind, principal, resource, name) {
+		return true
+	}
 	if m.owned == nil {
 		return false
 	}
@@ -109,10 +96,26 @@ func (m *Mapped) Has(kind fsm.RecordType, principal, resource, name string) bool
 	return m.work > 0 && m.owned.MatchString(line)
 }
 
+func (m *Mapped) hasRecorded(kind fsm.RecordType, principal, resource, name string) bool {
+	record := fsm.MappedRecord{Kind: fsm.MappedKind(kind), Principal: principal, Resource: resource, Name: name}
+	if kind == fsm.TypeGrant {
+		record.Name, record.IsRole = strings.CutPrefix(name, "role:")
+	}
+	if kind == fsm.TypeGrant && !record.IsRole {
+		record.Name = strings.TrimPrefix(name, "permission:")
+	}
+	for mapping := range m.project.Mappings() {
+		if name == AnyName && mapping.Matches(Line(kind, principal, resource, name), &m.matching) || name != AnyName && mapping.Owns(record, &m.matching) {
+			return true
+		}
+	}
+	return false
+}
+
 // HasGrant reports whether a mapping owns a part of a grant or, if that is empty, could own one.
 func (m *Mapped) HasGrant(g fsm.Grant) bool {
 	has := func(name string) bool { return m.Has(fsm.TypeGrant, g.Principal, g.URI, name) }
-	return m.owned != nil && (!g.HoldsAnything() && has(AnyName) ||
+	return (m.owned != nil || m.project.HasMappings()) && (!g.HoldsAnything() && has(AnyName) ||
 		slices.ContainsFunc(g.Roles, func(r *fsm.Role) bool { return has("role:" + r.Name) }) ||
 		slices.ContainsFunc(g.Permissions, func(p *fsm.Permission) bool { return has("permission:" + p.Name) }))
 }
@@ -129,6 +132,9 @@ func (m *Mapped) Reverts(c *fsm.Change) bool {
 	case fsm.TypeGrant:
 		return m.HasGrant(g)
 	case fsm.TypeResource, fsm.TypePrincipal, fsm.TypeResourceStop: // one that is being placed has no claim
+		if c.Action != fsm.Started && c.Action != fsm.Opened && m.project.HasMappings() { // an operator's is independent of the mapping's
+			return false
+		}
 		var names []string
 		for _, p := range g.Permissions {
 			names = append(names, p.Name)

@@ -10,6 +10,7 @@ import (
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	identityv1 "github.com/remit-io/remit/proto/identity/v1"
+	mappingsv1 "github.com/remit-io/remit/proto/mappings/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	usagev1 "github.com/remit-io/remit/proto/usage/v1"
@@ -165,6 +166,16 @@ func changesRoutes(conn grpc.ClientConnInterface) []route {
 	s.handle("POST /principal-names", unary(client.SetPrincipalName))
 	s.handle("GET /cursor", unary(client.GetCursor))
 	s.handle("POST /cursor", unary(client.SetCursor))
+	return s.routes
+}
+
+func mappingsRoutes(conn grpc.ClientConnInterface) []route {
+	s := service{base: "/mappings-service/v1"}
+	client := mappingsv1.NewMappingsServiceClient(conn)
+	s.handle("GET /mappings", unary(client.ListMappings))
+	s.handle("PUT /mappings", unary(client.SetMapping))
+	s.handle("DELETE /mappings", unary(client.DeleteMapping))
+	s.handle("GET /mappings/changes", unary(client.FollowMapping))
 	return s.routes
 }
 

@@ -125,7 +125,7 @@ func (r *reference) text() string {
 		routes func(grpc.ClientConnInterface) []route
 	}{
 		{"Permissions", permissionsRoutes}, {"Organisations", organisationRoutes}, {"History", historyRoutes}, {"Usage", usageRoutes},
-		{"Access", accessRoutes}, {"Changes", changesRoutes}, {"Identity", identityRoutes}, {"Cluster", clusterRoutes},
+		{"Access", accessRoutes}, {"Changes", changesRoutes}, {"Mappings", mappingsRoutes}, {"Identity", identityRoutes}, {"Cluster", clusterRoutes},
 	} {
 		fmt.Fprintf(&r.out, "\n## %s\n", service.title)
 		asked, before := &askedConn{}, ""

@@ -31,7 +31,7 @@ import (
 // It must be given paths as they came: an http.ServeMux in front of it would
 // redirect resource URIs whose leading slash is doubled.
 func Handler(conn grpc.ClientConnInterface, options httpcall.Options) http.Handler {
-	return newRouter(options, slices.Concat(permissionsRoutes(conn), organisationRoutes(conn), historyRoutes(conn), usageRoutes(conn), accessRoutes(conn), changesRoutes(conn), identityRoutes(conn), clusterRoutes(conn)))
+	return newRouter(options, slices.Concat(permissionsRoutes(conn), organisationRoutes(conn), historyRoutes(conn), usageRoutes(conn), accessRoutes(conn), changesRoutes(conn), mappingsRoutes(conn), identityRoutes(conn), clusterRoutes(conn)))
 }
 
 // A method fills a request message, calls one gRPC method with it and answers

@@ -1,7 +1,7 @@
 package base
 
 // MaxLevel is the highest level that this version supports. The level is the cluster's feature version: it selects formats and semantics.
-const MaxLevel = 32
+const MaxLevel = 33
 
 // These are the levels that introduce each feature. Level 1 is a single node.
 const (
@@ -60,6 +60,10 @@ const (
 	LevelOfAncestors    = 31 // a restore or recovery records the state that it continues from
 
 	LevelOfExactRoles = 32 // ChangeDeletedInRole
+
+	// LevelOfMappings adds SetMapping and DeleteMapping. In a project with a mapping, renames, splits and moves leave redirects, a
+	// restriction can have two placers, a deleted user is stopped, and the history names the mapping of each delivery.
+	LevelOfMappings = 33
 )
 
 // RequireLevel fails if the current level is below the required one.

@@ -464,6 +464,20 @@ var (
 		"invalid cursor name or value %q: expected 1 to %s printable ASCII characters", "value", "limit")
 	CursorAfterRemoval = newProblem("CURSOR_AFTER_REMOVAL", CodeFailedPrecondition,
 		"nothing was changed because change %s is too large to finish in one transaction: send it after the cursor until nothing remains", "removal")
+	MappingInvalid = newProblem("INVALID_MAPPING", CodeInvalidArgument,
+		"invalid mapping %q, because %s: shorten the mapping's name, or list fewer patterns under owns", "cursor", "problem")
+	MappingNotFound = newProblem("MAPPING_NOT_FOUND", CodeNotFound,
+		"the project has no mapping with the cursor %q: start its relay, or check the name with remit sync list", "cursor")
+	TooManyMappings = newProblem("LIMIT_REACHED.MAPPINGS", CodeResourceExhausted,
+		"the project has reached the limit of %s mappings: retire one with remit sync remove", "limit")
+	TooManyRedirects = newProblem("LIMIT_REACHED.REDIRECTS", CodeResourceExhausted,
+		"%s follows too many renames and moves to tie the records of %q to their rows: change the rows or the mapping instead", "mapping", "name")
+	TooManyStopsToRedirect = newProblem("LIMIT_REACHED.REDIRECTED_STOPS", CodeResourceExhausted,
+		"cannot tie the stops of permission %q to their rows among more than %s stops: create the new permission, and add it to the mapping",
+		"permission", "limit")
+	MoveLeavesMapping = newProblem("MOVE_LEAVES_MAPPING", CodeFailedPrecondition,
+		"moving %q to %q would take records to where %s does not own them, so they would outlive their rows: "+
+			"change the rows instead, or add the target to the mapping's owns", "from", "to", "mapping")
 	TooManyCursors = newProblem("LIMIT_REACHED.CURSORS", CodeResourceExhausted,
 		"the project has reached the limit of %s cursors: delete one by setting it to the empty value", "limit")
 )

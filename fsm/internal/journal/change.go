@@ -42,6 +42,9 @@ func MarkUndeleted(c *Change) { c.undeleted = true }
 // IsUndeleted reports whether MarkUndeleted was called for a change.
 func IsUndeleted(c *Change) bool { return c.undeleted }
 
+// IsUndeletion reports whether a created permission or role is back in the roles and grants that had it. A split is none.
+func (c *Change) IsUndeletion() bool { return c.undeleted && c.Like == "" }
+
 // ChangedRequirements returns the required permissions in the requirements that a permission gained or lost.
 func (c *Change) ChangedRequirements() (all []project.RequiredPermission) {
 	if c.Requirements == c.Before.Requirements {

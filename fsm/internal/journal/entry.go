@@ -27,6 +27,7 @@ type Entry struct {
 	KeyOrganisation ID
 	Operation       string // the caller's name for a group of related entries
 	Person          string // the principal of the signed-in person, whom Key and KeyName then describe
+	Mapping         string // the cursor of the mapping whose relay has made the changes, from level 33 on
 	// Changes are empty if the entry matters only to undo. Such an entry is not an event.
 	Changes []Change
 	Causes  []Cause // in the order of their changes
@@ -66,6 +67,7 @@ const (
 	entryHidden // a table
 	entryHiddenPlaces
 	entryUndoesIn
+	entryMapping
 )
 
 // These are the field numbers of a change.
@@ -155,6 +157,7 @@ func AppendEntry(e *Entry, b []byte, level uint32) []byte {
 	w.id(entryKeyOrganisation, e.KeyOrganisation)
 	w.text(entryOperation, e.Operation)
 	w.text(entryPerson, e.Person)
+	w.text(entryMapping, e.Mapping)
 	for i := range e.Causes {
 		fields := e.Causes[i].stored()
 		w.record(entryCause, fields[:])
@@ -341,6 +344,8 @@ func parseFields(record history.Record, withChanges bool) (*Entry, error) {
 			e.Operation = string(text)
 		case entryPerson:
 			e.Person = string(text)
+		case entryMapping:
+			e.Mapping = string(text)
 		case entryCause:
 			e.Causes = append(e.Causes, r.cause(text))
 		case entryUndoes:

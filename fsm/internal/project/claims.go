@@ -24,10 +24,12 @@ func ClaimName(principal, uri, permission string) string {
 // IsClaim reports whether a cursor is a claim.
 func IsClaim(name string) bool { return strings.HasPrefix(name, claimPrefix) }
 
-// ReleaseClaim deletes the claim on a restriction, if there is one.
+// ReleaseClaim deletes the claim on a restriction, if there is one, and its other placer.
 func (d *Draft) ReleaseClaim(principal, uri, permission string) {
 	if d.cursors.Len() > 0 {
-		d.putClaim(ClaimName(principal, uri, permission), "")
+		name := ClaimName(principal, uri, permission)
+		d.putClaim(name, "")
+		d.putClaim(name+OtherPlacerSuffix, "")
 	}
 }
 

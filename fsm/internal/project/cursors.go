@@ -44,6 +44,14 @@ func (r CursorRecord) Validate(level uint32) *Error {
 	return nil
 }
 
+// validateStored is Validate for a snapshot, which also has the cursors that only apply sets.
+func (r CursorRecord) validateStored(level uint32) *Error {
+	if level >= base.LevelOfMappings && IsClaim(r.Name) {
+		r.Name = strings.TrimSuffix(r.Name, OtherPlacerSuffix)
+	}
+	return r.Validate(level)
+}
+
 // SetCursor sets a cursor, or removes it if the value is empty. A new one fails if admit rejects the growth.
 func (d *Draft) SetCursor(c CursorRecord, level uint32, admit func(growth Usage) *Error) *Error {
 	if d.Cursor(c.Name) == "" && c.Value != "" && (!IsClaim(c.Name) || d.cursors.Len() >= freeClaims) {

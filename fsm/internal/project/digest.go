@@ -137,6 +137,12 @@ func digestProject(d base.Digest, p *Project, level uint32) {
 	for cursor := range p.cursors.From("") {
 		d.Add("cursor", []byte(cursor.Name), []byte(cursor.Value))
 	}
+	for m := range p.Mappings() {
+		d.Add("mapping", []byte(m.Cursor), []byte(m.Digest), []byte(m.Owned), m.Report, fmt.Append(nil, m.ReportedAt, m.LatestRedirect))
+		for x := range m.Redirects(0) {
+			d.Add("redirect", []byte(x.Kind), []byte(x.From), []byte(x.To), x.Source[:], x.Target[:], fmt.Append(nil, x.Number, x.Extends))
+		}
+	}
 	for g := range p.Groups("") {
 		d.Add("group", []byte(g.Name), []byte(g.Description))
 		for member := range p.Members(g.Name, "") {

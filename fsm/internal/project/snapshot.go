@@ -139,6 +139,7 @@ func writeProject(w *codec.RecordWriter, p *Project, level uint32) {
 	for cursor := range p.cursors.From("") {
 		w.Record(codec.RecordCursor, &cursor)
 	}
+	writeMappings(w, p)
 	for principal := range p.Stopped("") {
 		w.Record(codec.RecordStopped, &StoppedRecord{principal})
 	}

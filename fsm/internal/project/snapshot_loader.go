@@ -93,6 +93,8 @@ var recordLoaders = [...]struct {
 	codec.RecordStopCopy:              {codec.Decoding((*Loader).addStopCopy), inCatalogue},
 	codec.RecordResourceTypes:         {codec.Decoding((*Loader).addResourceTypes), inCatalogue},
 	codec.RecordPrincipalName:         {codec.Decoding((*Loader).addPrincipalName), inCatalogue},
+	codec.RecordMapping:               {codec.Decoding((*Loader).addMapping), inCatalogue},
+	codec.RecordRedirect:              {codec.Decoding((*Loader).addRedirect), inCatalogue},
 }
 
 // Add loads a record. It fails with ErrUpgrade for an unknown kind.
@@ -456,7 +458,7 @@ func (b *Loader) addCursor(r *CursorRecord) error {
 		p.cursors = p.cursors.Copy()
 	}
 	last := p.cursors.KeyAt(p.cursors.Len() - 1)
-	if b.level < base.LevelOfCursors || r.Validate(b.level) != nil || r.Value == "" || r.Name <= last || !p.hasRoomForCursor(b.level) {
+	if b.level < base.LevelOfCursors || r.validateStored(b.level) != nil || r.Value == "" || r.Name <= last || !p.hasRoomForCursor(b.level) {
 		return fmt.Errorf("invalid or misplaced cursor %q", base.Excerpt(r.Name))
 	}
 	p.cursors.Load(r.Name, *r)

@@ -3965,9 +3965,11 @@ type CreateGroupResponse struct {
 	// The group.
 	Group *Group `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
 	// The revision token of this write.
-	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *CreateGroupResponse) Reset() {
@@ -4010,6 +4012,13 @@ func (x *CreateGroupResponse) GetGroup() *Group {
 func (x *CreateGroupResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *CreateGroupResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -4219,9 +4228,11 @@ func (x *DeleteGroupRequest) GetOnBehalfOf() string {
 type DeleteGroupResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The revision token of this write.
-	Token         string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *DeleteGroupResponse) Reset() {
@@ -4257,6 +4268,13 @@ func (*DeleteGroupResponse) Descriptor() ([]byte, []int) {
 func (x *DeleteGroupResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *DeleteGroupResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -4500,9 +4518,11 @@ type AddGroupMembersResponse struct {
 	// The revision token of this write.
 	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
 	// The expiry time of the memberships, if the request set one.
-	Until         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=until,proto3,oneof" json:"until,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Until *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=until,proto3,oneof" json:"until,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *AddGroupMembersResponse) Reset() {
@@ -4554,6 +4574,13 @@ func (x *AddGroupMembersResponse) GetUntil() *timestamppb.Timestamp {
 		return x.Until
 	}
 	return nil
+}
+
+func (x *AddGroupMembersResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
+	}
+	return ""
 }
 
 // RemoveGroupMembersRequest lists the members to remove.
@@ -4646,9 +4673,11 @@ type RemoveGroupMembersResponse struct {
 	// The revision token of this write.
 	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
 	// The expiry time of the memberships, if the request set one.
-	Until         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=until,proto3,oneof" json:"until,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Until *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=until,proto3,oneof" json:"until,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RemoveGroupMembersResponse) Reset() {
@@ -4700,6 +4729,13 @@ func (x *RemoveGroupMembersResponse) GetUntil() *timestamppb.Timestamp {
 		return x.Until
 	}
 	return nil
+}
+
+func (x *RemoveGroupMembersResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
+	}
+	return ""
 }
 
 // ListGroupMembersRequest selects a page of a group's members.
@@ -5024,9 +5060,11 @@ type SetRoleConditionsResponse struct {
 	// One warning for each condition with a value that looks like a pattern, such as 10.0.0.0/8 or
 	// *@example.com, or like several values or comparisons. The condition was stored, and compares
 	// that value as literal text.
-	Warnings      []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Warnings []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SetRoleConditionsResponse) Reset() {
@@ -5078,6 +5116,13 @@ func (x *SetRoleConditionsResponse) GetWarnings() []string {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *SetRoleConditionsResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
+	}
+	return ""
 }
 
 // StopPrincipalRequest identifies the principal to stop.
@@ -5394,9 +5439,11 @@ type StartPrincipalResponse struct {
 	// Whether the principal had been stopped. Unset if the request is a retry of an earlier one.
 	Changed *bool `protobuf:"varint,1,opt,name=changed,proto3,oneof" json:"changed,omitempty"`
 	// The revision token of this write.
-	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *StartPrincipalResponse) Reset() {
@@ -5439,6 +5486,13 @@ func (x *StartPrincipalResponse) GetChanged() bool {
 func (x *StartPrincipalResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *StartPrincipalResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -5696,9 +5750,11 @@ type CreateScopedRoleResponse struct {
 	// The role, with its full name.
 	Role *v1.Role `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
 	// The revision token of this write.
-	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *CreateScopedRoleResponse) Reset() {
@@ -5741,6 +5797,13 @@ func (x *CreateScopedRoleResponse) GetRole() *v1.Role {
 func (x *CreateScopedRoleResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *CreateScopedRoleResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -5998,9 +6061,11 @@ type CreateScopedGroupResponse struct {
 	// The group, with its full name.
 	Group *Group `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
 	// The revision token of this write.
-	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *CreateScopedGroupResponse) Reset() {
@@ -6043,6 +6108,13 @@ func (x *CreateScopedGroupResponse) GetGroup() *Group {
 func (x *CreateScopedGroupResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *CreateScopedGroupResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -7189,9 +7261,11 @@ type SplitPermissionResponse struct {
 	// permissions.
 	Warnings []string `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// The revision token of this step.
-	Token         string `protobuf:"bytes,7,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,7,opt,name=token,proto3" json:"token,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SplitPermissionResponse) Reset() {
@@ -7269,6 +7343,13 @@ func (x *SplitPermissionResponse) GetWarnings() []string {
 func (x *SplitPermissionResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *SplitPermissionResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -8055,9 +8136,11 @@ type StartOnResourceResponse struct {
 	// Whether a stop was lifted. Unset if the request is a retry of an earlier one.
 	Changed *bool `protobuf:"varint,1,opt,name=changed,proto3,oneof" json:"changed,omitempty"`
 	// The revision token of this write.
-	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *StartOnResourceResponse) Reset() {
@@ -8100,6 +8183,13 @@ func (x *StartOnResourceResponse) GetChanged() bool {
 func (x *StartOnResourceResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *StartOnResourceResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -10193,10 +10283,12 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\vdescription\x18\x03 \x01(\tR\vdescription\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x05 \x01(\tR\n" +
-	"onBehalfOf\"S\n" +
+	"onBehalfOf\"\x96\x01\n" +
 	"\x13CreateGroupResponse\x12&\n" +
 	"\x05group\x18\x01 \x01(\v2\x10.access.v1.GroupR\x05group\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05token\"\x9d\x01\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x00R\x0emappingWarning\x88\x01\x01B\x12\n" +
+	"\x10_mapping_warning\"\x9d\x01\n" +
 	"\x0fGetGroupRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12=\n" +
@@ -10210,9 +10302,11 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x04 \x01(\tR\n" +
-	"onBehalfOf\"+\n" +
+	"onBehalfOf\"n\n" +
 	"\x13DeleteGroupResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token\"\xf9\x01\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x00R\x0emappingWarning\x88\x01\x01B\x12\n" +
+	"\x10_mapping_warning\"\xf9\x01\n" +
 	"\x11ListGroupsRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12E\n" +
@@ -10235,27 +10329,31 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\amembers\x18\x03 \x03(\tR\amembers\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x05 \x01(\tR\n" +
-	"onBehalfOf\"\x95\x01\n" +
+	"onBehalfOf\"\xd8\x01\n" +
 	"\x17AddGroupMembersResponse\x12\x19\n" +
 	"\x05added\x18\x01 \x01(\x05H\x00R\x05added\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x125\n" +
-	"\x05until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampH\x01R\x05until\x88\x01\x01B\b\n" +
+	"\x05until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampH\x01R\x05until\x88\x01\x01\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x02R\x0emappingWarning\x88\x01\x01B\b\n" +
 	"\x06_addedB\b\n" +
-	"\x06_until\"\xa6\x01\n" +
+	"\x06_untilB\x12\n" +
+	"\x10_mapping_warning\"\xa6\x01\n" +
 	"\x19RemoveGroupMembersRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
 	"\amembers\x18\x03 \x03(\tR\amembers\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x05 \x01(\tR\n" +
-	"onBehalfOf\"\x9e\x01\n" +
+	"onBehalfOf\"\xe1\x01\n" +
 	"\x1aRemoveGroupMembersResponse\x12\x1d\n" +
 	"\aremoved\x18\x01 \x01(\x05H\x00R\aremoved\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x125\n" +
-	"\x05until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampH\x01R\x05until\x88\x01\x01B\n" +
+	"\x05until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampH\x01R\x05until\x88\x01\x01\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x02R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
 	"\b_removedB\b\n" +
-	"\x06_until\"\x99\x02\n" +
+	"\x06_untilB\x12\n" +
+	"\x10_mapping_warning\"\x99\x02\n" +
 	"\x17ListGroupMembersRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1c\n" +
@@ -10288,11 +10386,13 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x05 \x01(\tR\n" +
 	"onBehalfOf\x12\x16\n" +
-	"\x06always\x18\x06 \x01(\bR\x06always\"w\n" +
+	"\x06always\x18\x06 \x01(\bR\x06always\"\xba\x01\n" +
 	"\x19SetRoleConditionsResponse\x12(\n" +
 	"\x04role\x18\x01 \x01(\v2\x14.permissions.v1.RoleR\x04role\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12\x1a\n" +
-	"\bwarnings\x18\x03 \x03(\tR\bwarnings\"\x96\x01\n" +
+	"\bwarnings\x18\x03 \x03(\tR\bwarnings\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x00R\x0emappingWarning\x88\x01\x01B\x12\n" +
+	"\x10_mapping_warning\"\x96\x01\n" +
 	"\x14StopPrincipalRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12\x16\n" +
@@ -10321,12 +10421,14 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x04 \x01(\tR\n" +
-	"onBehalfOf\"Y\n" +
+	"onBehalfOf\"\x9c\x01\n" +
 	"\x16StartPrincipalResponse\x12\x1d\n" +
 	"\achanged\x18\x01 \x01(\bH\x00R\achanged\x88\x01\x01\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05tokenB\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
-	"\b_changed\"\xec\x01\n" +
+	"\b_changedB\x12\n" +
+	"\x10_mapping_warning\"\xec\x01\n" +
 	"\x1cListStoppedPrincipalsRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12E\n" +
 	"\n" +
@@ -10352,10 +10454,12 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\b \x01(\tR\n" +
 	"onBehalfOfB\x11\n" +
-	"\x0f_included_roles\"Z\n" +
+	"\x0f_included_roles\"\x9d\x01\n" +
 	"\x18CreateScopedRoleResponse\x12(\n" +
 	"\x04role\x18\x01 \x01(\v2\x14.permissions.v1.RoleR\x04role\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05token\"\xa4\x02\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x00R\x0emappingWarning\x88\x01\x01B\x12\n" +
+	"\x10_mapping_warning\"\xa4\x02\n" +
 	"\x16ListScopedRolesRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1b\n" +
@@ -10381,10 +10485,12 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\vdescription\x18\x04 \x01(\tR\vdescription\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x06 \x01(\tR\n" +
-	"onBehalfOf\"Y\n" +
+	"onBehalfOf\"\x9c\x01\n" +
 	"\x19CreateScopedGroupResponse\x12&\n" +
 	"\x05group\x18\x01 \x01(\v2\x10.access.v1.GroupR\x05group\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05token\"\x95\x02\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x00R\x0emappingWarning\x88\x01\x01B\x12\n" +
+	"\x10_mapping_warning\"\x95\x02\n" +
 	"\x17ListScopedGroupsRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x16\n" +
@@ -10503,7 +10609,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x06cursor\x18\x06 \x01(\tR\x06cursor\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\b \x01(\tR\n" +
-	"onBehalfOf\"\x88\x02\n" +
+	"onBehalfOf\"\xcb\x02\n" +
 	"\x17SplitPermissionResponse\x12\x12\n" +
 	"\x04more\x18\x01 \x01(\bR\x04more\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +
@@ -10514,7 +10620,9 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"permission\x12\x1a\n" +
 	"\brevision\x18\x05 \x01(\x04R\brevision\x12\x1a\n" +
 	"\bwarnings\x18\x06 \x03(\tR\bwarnings\x12\x14\n" +
-	"\x05token\x18\a \x01(\tR\x05token\"t\n" +
+	"\x05token\x18\a \x01(\tR\x05token\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x00R\x0emappingWarning\x88\x01\x01B\x12\n" +
+	"\x10_mapping_warning\"t\n" +
 	"\vSplitCounts\x12\x14\n" +
 	"\x05roles\x18\x01 \x01(\x03R\x05roles\x12!\n" +
 	"\fscoped_roles\x18\x02 \x01(\x03R\vscopedRoles\x12\x16\n" +
@@ -10586,12 +10694,14 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\fkeep_limited\x18\x06 \x01(\bR\vkeepLimited\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\b \x01(\tR\n" +
-	"onBehalfOf\"Z\n" +
+	"onBehalfOf\"\x9d\x01\n" +
 	"\x17StartOnResourceResponse\x12\x1d\n" +
 	"\achanged\x18\x01 \x01(\bH\x00R\achanged\x88\x01\x01\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05tokenB\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
-	"\b_changed\"\x8f\x03\n" +
+	"\b_changedB\x12\n" +
+	"\x10_mapping_warning\"\x8f\x03\n" +
 	"\x18ListResourceStopsRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12#\n" +
@@ -11287,6 +11397,8 @@ func file_proto_access_v1_access_service_proto_init() {
 	file_proto_access_v1_access_service_proto_msgTypes[29].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[30].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[33].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[35].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[39].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[40].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[41].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[43].OneofWrappers = []any{}
@@ -11294,20 +11406,24 @@ func file_proto_access_v1_access_service_proto_init() {
 	file_proto_access_v1_access_service_proto_msgTypes[46].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[47].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[48].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[50].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[52].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[53].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[55].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[56].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[57].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[58].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[59].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[60].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[61].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[63].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[64].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[65].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[69].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[70].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[71].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[75].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[77].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[79].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[80].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[81].OneofWrappers = []any{}

@@ -1089,9 +1089,11 @@ type ApplyResponse struct {
 	// With dry_run, the effect that the changes would have.
 	Effect *Effect `protobuf:"bytes,3,opt,name=effect,proto3,oneof" json:"effect,omitempty"`
 	// On the first page of a dry run, the warnings about conditions that the results would have.
-	Warnings      []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Warnings []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ApplyResponse) Reset() {
@@ -1150,6 +1152,13 @@ func (x *ApplyResponse) GetWarnings() []string {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *ApplyResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
+	}
+	return ""
 }
 
 // Effect describes who would gain and who would lose access.
@@ -2514,9 +2523,11 @@ type RemovePrincipalResponse struct {
 	// Whether more remain. If true, repeat the call.
 	More bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
 	// The revision token of this write.
-	Token         string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RemovePrincipalResponse) Reset() {
@@ -2566,6 +2577,13 @@ func (x *RemovePrincipalResponse) GetMore() bool {
 func (x *RemovePrincipalResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *RemovePrincipalResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -2671,9 +2689,11 @@ type RemovePrincipalFromResourceResponse struct {
 	// Whether more remain. If true, repeat the call.
 	More bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
 	// The revision token of this write.
-	Token         string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RemovePrincipalFromResourceResponse) Reset() {
@@ -2723,6 +2743,13 @@ func (x *RemovePrincipalFromResourceResponse) GetMore() bool {
 func (x *RemovePrincipalFromResourceResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *RemovePrincipalFromResourceResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -2841,9 +2868,11 @@ type RemoveResourceResponse struct {
 	// The number of display names removed, likewise.
 	RemovedDisplayNames *int32 `protobuf:"varint,7,opt,name=removed_display_names,json=removedDisplayNames,proto3,oneof" json:"removed_display_names,omitempty"`
 	// The number of stops lifted, likewise.
-	RemovedStops  *int32 `protobuf:"varint,8,opt,name=removed_stops,json=removedStops,proto3,oneof" json:"removed_stops,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	RemovedStops *int32 `protobuf:"varint,8,opt,name=removed_stops,json=removedStops,proto3,oneof" json:"removed_stops,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RemoveResourceResponse) Reset() {
@@ -2930,6 +2959,13 @@ func (x *RemoveResourceResponse) GetRemovedStops() int32 {
 		return *x.RemovedStops
 	}
 	return 0
+}
+
+func (x *RemoveResourceResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
+	}
+	return ""
 }
 
 // MoveResourceRequest identifies the resource to move and its destination.
@@ -3034,9 +3070,11 @@ type MoveResourceResponse struct {
 	// Whether more remain. If true, repeat the call.
 	More bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
 	// The revision token of this write.
-	Token         string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *MoveResourceResponse) Reset() {
@@ -3086,6 +3124,13 @@ func (x *MoveResourceResponse) GetMore() bool {
 func (x *MoveResourceResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *MoveResourceResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -3297,9 +3342,11 @@ type OpenResourceResponse struct {
 	// Whether the resource had been closed. Unset if the request is a retry of an earlier one.
 	Changed *bool `protobuf:"varint,1,opt,name=changed,proto3,oneof" json:"changed,omitempty"`
 	// The revision token of this write.
-	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *OpenResourceResponse) Reset() {
@@ -3342,6 +3389,13 @@ func (x *OpenResourceResponse) GetChanged() bool {
 func (x *OpenResourceResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *OpenResourceResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -3539,9 +3593,11 @@ type UndoResponse struct {
 	// call undoes nothing, or makes more than about 1,000 changes.
 	Result *v14.Event `protobuf:"bytes,8,opt,name=result,proto3,oneof" json:"result,omitempty"`
 	// Set if the history, written below feature level 24, may lack some grants to restore.
-	Warning       *string `protobuf:"bytes,9,opt,name=warning,proto3,oneof" json:"warning,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Warning *string `protobuf:"bytes,9,opt,name=warning,proto3,oneof" json:"warning,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *UndoResponse) Reset() {
@@ -3633,6 +3689,13 @@ func (x *UndoResponse) GetResult() *v14.Event {
 func (x *UndoResponse) GetWarning() string {
 	if x != nil && x.Warning != nil {
 		return *x.Warning
+	}
+	return ""
+}
+
+func (x *UndoResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -3793,9 +3856,11 @@ func (x *UndeleteRequest) GetOnBehalfOf() string {
 type UndeleteResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The revision token of this write.
-	Token         string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *UndeleteResponse) Reset() {
@@ -3831,6 +3896,13 @@ func (*UndeleteResponse) Descriptor() ([]byte, []int) {
 func (x *UndeleteResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *UndeleteResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -4334,9 +4406,11 @@ type ImportResponse struct {
 	// The name of the import in the history.
 	Operation string `protobuf:"bytes,3,opt,name=operation,proto3" json:"operation,omitempty"`
 	// The revision token of the last write.
-	Token         string `protobuf:"bytes,4,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,4,opt,name=token,proto3" json:"token,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ImportResponse) Reset() {
@@ -4393,6 +4467,13 @@ func (x *ImportResponse) GetOperation() string {
 func (x *ImportResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *ImportResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -5137,9 +5218,11 @@ type LinkResourceResponse struct {
 	// The revision token of this write.
 	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
 	// Whether the resource is closed. If so, the link has no effect until it is reopened.
-	Closed        bool `protobuf:"varint,3,opt,name=closed,proto3" json:"closed,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Closed bool `protobuf:"varint,3,opt,name=closed,proto3" json:"closed,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *LinkResourceResponse) Reset() {
@@ -5191,6 +5274,13 @@ func (x *LinkResourceResponse) GetClosed() bool {
 		return x.Closed
 	}
 	return false
+}
+
+func (x *LinkResourceResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
+	}
+	return ""
 }
 
 // UnlinkResourceRequest identifies the link to remove.
@@ -5281,9 +5371,11 @@ type UnlinkResourceResponse struct {
 	// Whether the link existed. Unset if the request is a retry of an earlier one.
 	Changed *bool `protobuf:"varint,1,opt,name=changed,proto3,oneof" json:"changed,omitempty"`
 	// The revision token of this write.
-	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *UnlinkResourceResponse) Reset() {
@@ -5326,6 +5418,13 @@ func (x *UnlinkResourceResponse) GetChanged() bool {
 func (x *UnlinkResourceResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *UnlinkResourceResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -5420,9 +5519,11 @@ type SetDisplayNameResponse struct {
 	// Whether the name changed. Unset if the request is a retry of an earlier one.
 	Changed *bool `protobuf:"varint,1,opt,name=changed,proto3,oneof" json:"changed,omitempty"`
 	// The revision token of this write.
-	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SetDisplayNameResponse) Reset() {
@@ -5465,6 +5566,13 @@ func (x *SetDisplayNameResponse) GetChanged() bool {
 func (x *SetDisplayNameResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *SetDisplayNameResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -5917,9 +6025,11 @@ type SetPrincipalNameResponse struct {
 	// Whether the name changed. Unset if the request is a retry of an earlier one.
 	Changed *bool `protobuf:"varint,1,opt,name=changed,proto3,oneof" json:"changed,omitempty"`
 	// The revision token of this write.
-	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SetPrincipalNameResponse) Reset() {
@@ -5962,6 +6072,13 @@ func (x *SetPrincipalNameResponse) GetChanged() bool {
 func (x *SetPrincipalNameResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *SetPrincipalNameResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -6047,13 +6164,15 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x11create_backup_key\x18' \x01(\v2'.organisation.v1.CreateBackupKeyRequestH\x00R\x0fcreateBackupKey\x12\x19\n" +
 	"\x05until\x18\x14 \x01(\tH\x01R\x05until\x88\x01\x01B\b\n" +
 	"\x06changeB\b\n" +
-	"\x06_until\"\xab\x01\n" +
+	"\x06_until\"\xee\x01\n" +
 	"\rApplyResponse\x12,\n" +
 	"\aresults\x18\x01 \x03(\v2\x12.changes.v1.ResultR\aresults\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12/\n" +
 	"\x06effect\x18\x03 \x01(\v2\x12.changes.v1.EffectH\x00R\x06effect\x88\x01\x01\x12\x1a\n" +
-	"\bwarnings\x18\x04 \x03(\tR\bwarningsB\t\n" +
-	"\a_effect\"\xcf\b\n" +
+	"\bwarnings\x18\x04 \x03(\tR\bwarnings\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01B\t\n" +
+	"\a_effectB\x12\n" +
+	"\x10_mapping_warning\"\xcf\b\n" +
 	"\x06Effect\x12\x18\n" +
 	"\againing\x18\x01 \x01(\x03R\againing\x12\x16\n" +
 	"\x06losing\x18\x02 \x01(\x03R\x06losing\x12\x12\n" +
@@ -6188,13 +6307,15 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x04 \x01(\tR\n" +
 	"onBehalfOf\x12\x1c\n" +
-	"\toperation\x18\x05 \x01(\tR\toperation\"n\n" +
+	"\toperation\x18\x05 \x01(\tR\toperation\"\xb1\x01\n" +
 	"\x17RemovePrincipalResponse\x12\x1d\n" +
 	"\aremoved\x18\x01 \x01(\x05H\x00R\aremoved\x88\x01\x01\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x14\n" +
-	"\x05token\x18\x03 \x01(\tR\x05tokenB\n" +
+	"\x05token\x18\x03 \x01(\tR\x05token\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
-	"\b_removed\"\xe5\x01\n" +
+	"\b_removedB\x12\n" +
+	"\x10_mapping_warning\"\xe5\x01\n" +
 	"\"RemovePrincipalFromResourceRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12!\n" +
@@ -6202,13 +6323,15 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x05 \x01(\tR\n" +
 	"onBehalfOf\x12\x1c\n" +
-	"\toperation\x18\x06 \x01(\tR\toperation\"z\n" +
+	"\toperation\x18\x06 \x01(\tR\toperation\"\xbd\x01\n" +
 	"#RemovePrincipalFromResourceResponse\x12\x1d\n" +
 	"\aremoved\x18\x01 \x01(\x05H\x00R\aremoved\x88\x01\x01\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x14\n" +
-	"\x05token\x18\x03 \x01(\tR\x05tokenB\n" +
+	"\x05token\x18\x03 \x01(\tR\x05token\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
-	"\b_removed\"\xd8\x01\n" +
+	"\b_removedB\x12\n" +
+	"\x10_mapping_warning\"\xd8\x01\n" +
 	"\x15RemoveResourceRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x16\n" +
@@ -6216,7 +6339,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\fon_behalf_of\x18\x04 \x01(\tR\n" +
 	"onBehalfOf\x12\x1c\n" +
 	"\toperation\x18\x05 \x01(\tR\toperation\x12!\n" +
-	"\fremove_stops\x18\x06 \x01(\bR\vremoveStops\"\xb3\x03\n" +
+	"\fremove_stops\x18\x06 \x01(\bR\vremoveStops\"\xf6\x03\n" +
 	"\x16RemoveResourceResponse\x12\x1d\n" +
 	"\aremoved\x18\x01 \x01(\x05H\x00R\aremoved\x88\x01\x01\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x14\n" +
@@ -6225,14 +6348,16 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x0edeleted_groups\x18\x05 \x01(\x05H\x02R\rdeletedGroups\x88\x01\x01\x12(\n" +
 	"\rremoved_links\x18\x06 \x01(\x05H\x03R\fremovedLinks\x88\x01\x01\x127\n" +
 	"\x15removed_display_names\x18\a \x01(\x05H\x04R\x13removedDisplayNames\x88\x01\x01\x12(\n" +
-	"\rremoved_stops\x18\b \x01(\x05H\x05R\fremovedStops\x88\x01\x01B\n" +
+	"\rremoved_stops\x18\b \x01(\x05H\x05R\fremovedStops\x88\x01\x01\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x06R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
 	"\b_removedB\x10\n" +
 	"\x0e_deleted_rolesB\x11\n" +
 	"\x0f_deleted_groupsB\x10\n" +
 	"\x0e_removed_linksB\x18\n" +
 	"\x16_removed_display_namesB\x10\n" +
-	"\x0e_removed_stops\"\xdd\x01\n" +
+	"\x0e_removed_stopsB\x12\n" +
+	"\x10_mapping_warning\"\xdd\x01\n" +
 	"\x13MoveResourceRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12(\n" +
@@ -6240,12 +6365,14 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x05 \x01(\tR\n" +
 	"onBehalfOf\x12\x1c\n" +
-	"\toperation\x18\x06 \x01(\tR\toperation\"e\n" +
+	"\toperation\x18\x06 \x01(\tR\toperation\"\xa8\x01\n" +
 	"\x14MoveResourceResponse\x12\x19\n" +
 	"\x05moved\x18\x01 \x01(\x05H\x00R\x05moved\x88\x01\x01\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x14\n" +
-	"\x05token\x18\x03 \x01(\tR\x05tokenB\b\n" +
-	"\x06_moved\"\x96\x01\n" +
+	"\x05token\x18\x03 \x01(\tR\x05token\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01B\b\n" +
+	"\x06_movedB\x12\n" +
+	"\x10_mapping_warning\"\x96\x01\n" +
 	"\x14CloseResourceRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x16\n" +
@@ -6262,12 +6389,14 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x04 \x01(\tR\n" +
-	"onBehalfOf\"W\n" +
+	"onBehalfOf\"\x9a\x01\n" +
 	"\x14OpenResourceResponse\x12\x1d\n" +
 	"\achanged\x18\x01 \x01(\bH\x00R\achanged\x88\x01\x01\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05tokenB\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
-	"\b_changed\"\xd4\x03\n" +
+	"\b_changedB\x12\n" +
+	"\x10_mapping_warning\"\xd4\x03\n" +
 	"\vUndoRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x1c\n" +
 	"\trevisions\x18\x02 \x03(\x04R\trevisions\x12\x10\n" +
@@ -6287,7 +6416,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\toperation\x18\f \x01(\tR\toperation\x12\x1f\n" +
 	"\vskip_effect\x18\r \x01(\bR\n" +
 	"skipEffectB\r\n" +
-	"\v_pagination\"\x82\x03\n" +
+	"\v_pagination\"\xc5\x03\n" +
 	"\fUndoResponse\x12)\n" +
 	"\x06undone\x18\x01 \x03(\v2\x11.history.v1.EventR\x06undone\x122\n" +
 	"\tconflicts\x18\x02 \x03(\v2\x14.changes.v1.ConflictR\tconflicts\x12*\n" +
@@ -6298,10 +6427,12 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\rnext_revision\x18\x06 \x01(\x04R\fnextRevision\x12%\n" +
 	"\x0eother_projects\x18\a \x03(\tR\rotherProjects\x12.\n" +
 	"\x06result\x18\b \x01(\v2\x11.history.v1.EventH\x00R\x06result\x88\x01\x01\x12\x1d\n" +
-	"\awarning\x18\t \x01(\tH\x01R\awarning\x88\x01\x01B\t\n" +
+	"\awarning\x18\t \x01(\tH\x01R\awarning\x88\x01\x01\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x02R\x0emappingWarning\x88\x01\x01B\t\n" +
 	"\a_resultB\n" +
 	"\n" +
-	"\b_warning\"\x7f\n" +
+	"\b_warningB\x12\n" +
+	"\x10_mapping_warning\"\x7f\n" +
 	"\bConflict\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
@@ -6312,9 +6443,11 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x04 \x01(\tR\n" +
-	"onBehalfOf\"(\n" +
+	"onBehalfOf\"k\n" +
 	"\x10UndeleteResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token\"\x92\x04\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x00R\x0emappingWarning\x88\x01\x01B\x12\n" +
+	"\x10_mapping_warning\"\x92\x04\n" +
 	"\rExportRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12E\n" +
@@ -6372,14 +6505,16 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"onBehalfOf\x12\x1c\n" +
 	"\toperation\x18\x04 \x01(\tR\toperation\x12#\n" +
 	"\x04rows\x18\x05 \x03(\v2\x0f.changes.v1.RowR\x04rows\x12\x1b\n" +
-	"\tfirst_row\x18\x06 \x01(\x05R\bfirstRow\"\x83\x01\n" +
+	"\tfirst_row\x18\x06 \x01(\x05R\bfirstRow\"\xc6\x01\n" +
 	"\x0eImportResponse\x12\x12\n" +
 	"\x04rows\x18\x01 \x01(\x05R\x04rows\x12\x1d\n" +
 	"\achanged\x18\x02 \x01(\x05H\x00R\achanged\x88\x01\x01\x12\x1c\n" +
 	"\toperation\x18\x03 \x01(\tR\toperation\x12\x14\n" +
-	"\x05token\x18\x04 \x01(\tR\x05tokenB\n" +
+	"\x05token\x18\x04 \x01(\tR\x05token\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
-	"\b_changed\"\xd0\x02\n" +
+	"\b_changedB\x12\n" +
+	"\x10_mapping_warning\"\xd0\x02\n" +
 	"\x04Line\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1e\n" +
@@ -6457,13 +6592,15 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x06 \x01(\tR\n" +
 	"onBehalfOfB\x16\n" +
-	"\x14_previous_parent_uri\"o\n" +
+	"\x14_previous_parent_uri\"\xb2\x01\n" +
 	"\x14LinkResourceResponse\x12\x1d\n" +
 	"\achanged\x18\x01 \x01(\bH\x00R\achanged\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12\x16\n" +
-	"\x06closed\x18\x03 \x01(\bR\x06closedB\n" +
+	"\x06closed\x18\x03 \x01(\bR\x06closed\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
-	"\b_changed\"\xb6\x01\n" +
+	"\b_changedB\x12\n" +
+	"\x10_mapping_warning\"\xb6\x01\n" +
 	"\x15UnlinkResourceRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x1d\n" +
@@ -6471,24 +6608,28 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"parent_uri\x18\x03 \x01(\tR\tparentUri\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x05 \x01(\tR\n" +
-	"onBehalfOf\"Y\n" +
+	"onBehalfOf\"\x9c\x01\n" +
 	"\x16UnlinkResourceResponse\x12\x1d\n" +
 	"\achanged\x18\x01 \x01(\bH\x00R\achanged\x88\x01\x01\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05tokenB\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
-	"\b_changed\"\xba\x01\n" +
+	"\b_changedB\x12\n" +
+	"\x10_mapping_warning\"\xba\x01\n" +
 	"\x15SetDisplayNameRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12!\n" +
 	"\fdisplay_name\x18\x03 \x01(\tR\vdisplayName\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x05 \x01(\tR\n" +
-	"onBehalfOf\"Y\n" +
+	"onBehalfOf\"\x9c\x01\n" +
 	"\x16SetDisplayNameResponse\x12\x1d\n" +
 	"\achanged\x18\x01 \x01(\bH\x00R\achanged\x88\x01\x01\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05tokenB\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
-	"\b_changed\"\x9f\x01\n" +
+	"\b_changedB\x12\n" +
+	"\x10_mapping_warning\"\x9f\x01\n" +
 	"\x10GetCursorRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12>\n" +
@@ -6516,12 +6657,14 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\fdisplay_name\x18\x03 \x01(\tR\vdisplayName\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x05 \x01(\tR\n" +
-	"onBehalfOf\"[\n" +
+	"onBehalfOf\"\x9e\x01\n" +
 	"\x18SetPrincipalNameResponse\x12\x1d\n" +
 	"\achanged\x18\x01 \x01(\bH\x00R\achanged\x88\x01\x01\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05tokenB\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
-	"\b_changed2\xd3\v\n" +
+	"\b_changedB\x12\n" +
+	"\x10_mapping_warning2\xd3\v\n" +
 	"\x0eChangesService\x12<\n" +
 	"\x05Apply\x12\x18.changes.v1.ApplyRequest\x1a\x19.changes.v1.ApplyResponse\x12Z\n" +
 	"\x0fRemovePrincipal\x12\".changes.v1.RemovePrincipalRequest\x1a#.changes.v1.RemovePrincipalResponse\x12~\n" +
@@ -6939,6 +7082,7 @@ func file_proto_changes_v1_changes_service_proto_init() {
 	file_proto_changes_v1_changes_service_proto_msgTypes[21].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[22].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[23].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[26].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[27].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[28].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[31].OneofWrappers = []any{}

@@ -367,8 +367,11 @@ type Event struct {
 	Undoes []uint64 `protobuf:"varint,14,rep,packed,name=undoes,proto3" json:"undoes,omitempty"`
 	// The number of further changes that were omitted because of max_changes in the request.
 	OmittedChanges *int32 `protobuf:"varint,15,opt,name=omitted_changes,json=omittedChanges,proto3,oneof" json:"omitted_changes,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Whether a mapping's relay made the changes. Set from cluster feature level 33, if the caller is
+	// allowed to see who made changes.
+	Mapped        *bool `protobuf:"varint,16,opt,name=mapped,proto3,oneof" json:"mapped,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Event) Reset() {
@@ -504,6 +507,13 @@ func (x *Event) GetOmittedChanges() int32 {
 		return *x.OmittedChanges
 	}
 	return 0
+}
+
+func (x *Event) GetMapped() bool {
+	if x != nil && x.Mapped != nil {
+		return *x.Mapped
+	}
+	return false
 }
 
 // Change describes what happened to one record.
@@ -2832,7 +2842,7 @@ var File_proto_history_v1_history_service_proto protoreflect.FileDescriptor
 const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\n" +
 	"&proto/history/v1/history_service.proto\x12\n" +
-	"history.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a&proto/cluster/v1/cluster_service.proto\x1a0proto/organisation/v1/organisation_service.proto\x1a$proto/pagination/v1/pagination.proto\"\xea\x03\n" +
+	"history.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a&proto/cluster/v1/cluster_service.proto\x1a0proto/organisation/v1/organisation_service.proto\x1a$proto/pagination/v1/pagination.proto\"\x92\x04\n" +
 	"\x05Event\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12.\n" +
@@ -2850,8 +2860,10 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\toperation\x18\f \x01(\tR\toperation\x12\x16\n" +
 	"\x06person\x18\r \x01(\tR\x06person\x12\x16\n" +
 	"\x06undoes\x18\x0e \x03(\x04R\x06undoes\x12,\n" +
-	"\x0fomitted_changes\x18\x0f \x01(\x05H\x00R\x0eomittedChanges\x88\x01\x01B\x12\n" +
-	"\x10_omitted_changes\"\xa7\x05\n" +
+	"\x0fomitted_changes\x18\x0f \x01(\x05H\x00R\x0eomittedChanges\x88\x01\x01\x12\x1b\n" +
+	"\x06mapped\x18\x10 \x01(\bH\x01R\x06mapped\x88\x01\x01B\x12\n" +
+	"\x10_omitted_changesB\t\n" +
+	"\a_mapped\"\xa7\x05\n" +
 	"\x06Change\x12*\n" +
 	"\x06action\x18\x01 \x01(\x0e2\x12.history.v1.ActionR\x06action\x12*\n" +
 	"\x04type\x18\x02 \x01(\x0e2\x16.history.v1.RecordTypeR\x04type\x12!\n" +

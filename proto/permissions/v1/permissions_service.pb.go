@@ -1352,9 +1352,11 @@ type UpdatePermissionResponse struct {
 	Requirements []*Requirement `protobuf:"bytes,107,rep,name=requirements,proto3" json:"requirements,omitempty"`
 	// Whether it is reserved: a scoped role cannot list it, and a tenant's key cannot grant or revoke
 	// it directly.
-	Reserved      *bool `protobuf:"varint,108,opt,name=reserved,proto3,oneof" json:"reserved,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Reserved *bool `protobuf:"varint,108,opt,name=reserved,proto3,oneof" json:"reserved,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *UpdatePermissionResponse) Reset() {
@@ -1448,6 +1450,13 @@ func (x *UpdatePermissionResponse) GetReserved() bool {
 		return *x.Reserved
 	}
 	return false
+}
+
+func (x *UpdatePermissionResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
+	}
+	return ""
 }
 
 // DeletePermissionRequest identifies the permission to delete.
@@ -1907,9 +1916,11 @@ type CreateRoleResponse struct {
 	// Use SetRoleConditions to change them.
 	Conditions []string `protobuf:"bytes,122,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	// The role's scope, which is also the end of its name. Unset if it is unscoped.
-	Scope         *string `protobuf:"bytes,123,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Scope *string `protobuf:"bytes,123,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *CreateRoleResponse) Reset() {
@@ -2008,6 +2019,13 @@ func (x *CreateRoleResponse) GetConditions() []string {
 func (x *CreateRoleResponse) GetScope() string {
 	if x != nil && x.Scope != nil {
 		return *x.Scope
+	}
+	return ""
+}
+
+func (x *CreateRoleResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -2375,9 +2393,11 @@ type UpdateRoleResponse struct {
 	// Use SetRoleConditions to change them.
 	Conditions []string `protobuf:"bytes,122,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	// The role's scope, which is also the end of its name. Unset if it is unscoped.
-	Scope         *string `protobuf:"bytes,123,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Scope *string `protobuf:"bytes,123,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *UpdateRoleResponse) Reset() {
@@ -2480,6 +2500,13 @@ func (x *UpdateRoleResponse) GetScope() string {
 	return ""
 }
 
+func (x *UpdateRoleResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
+	}
+	return ""
+}
+
 // DeleteRoleRequest identifies the role to delete.
 type DeleteRoleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2557,9 +2584,11 @@ func (x *DeleteRoleRequest) GetOnBehalfOf() string {
 type DeleteRoleResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The revision token of this write. Send it with AT_LEAST_AS_FRESH to read the write on any node.
-	Token         string `protobuf:"bytes,110,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,110,opt,name=token,proto3" json:"token,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *DeleteRoleResponse) Reset() {
@@ -2595,6 +2624,13 @@ func (*DeleteRoleResponse) Descriptor() ([]byte, []int) {
 func (x *DeleteRoleResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+func (x *DeleteRoleResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
 	}
 	return ""
 }
@@ -2867,9 +2903,11 @@ type GrantUserPermissionsAndRolesOnResourceResponse struct {
 	// resource.
 	Changed *bool `protobuf:"varint,111,opt,name=changed,proto3,oneof" json:"changed,omitempty"`
 	// The expiry time, if the request set one.
-	Until         *timestamppb.Timestamp `protobuf:"bytes,112,opt,name=until,proto3,oneof" json:"until,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Until *timestamppb.Timestamp `protobuf:"bytes,112,opt,name=until,proto3,oneof" json:"until,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *GrantUserPermissionsAndRolesOnResourceResponse) Reset() {
@@ -2921,6 +2959,13 @@ func (x *GrantUserPermissionsAndRolesOnResourceResponse) GetUntil() *timestamppb
 		return x.Until
 	}
 	return nil
+}
+
+func (x *GrantUserPermissionsAndRolesOnResourceResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
+	}
+	return ""
 }
 
 // RevokeUserPermissionsAndRolesOnResourceRequest describes what to revoke.
@@ -3042,9 +3087,11 @@ type RevokeUserPermissionsAndRolesOnResourceResponse struct {
 	// resource.
 	Changed *bool `protobuf:"varint,111,opt,name=changed,proto3,oneof" json:"changed,omitempty"`
 	// The expiry time, if the request set one.
-	Until         *timestamppb.Timestamp `protobuf:"bytes,112,opt,name=until,proto3,oneof" json:"until,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Until *timestamppb.Timestamp `protobuf:"bytes,112,opt,name=until,proto3,oneof" json:"until,omitempty"`
+	// A reason and a message, if a mapping will revert or follow the change.
+	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RevokeUserPermissionsAndRolesOnResourceResponse) Reset() {
@@ -3096,6 +3143,13 @@ func (x *RevokeUserPermissionsAndRolesOnResourceResponse) GetUntil() *timestampp
 		return x.Until
 	}
 	return nil
+}
+
+func (x *RevokeUserPermissionsAndRolesOnResourceResponse) GetMappingWarning() string {
+	if x != nil && x.MappingWarning != nil {
+		return *x.MappingWarning
+	}
+	return ""
 }
 
 // GetUserPermissionsAndRolesOnResourceRequest identifies a principal and a resource.
@@ -4192,7 +4246,7 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\fon_behalf_of\x18q \x01(\tR\n" +
 	"onBehalfOfB\f\n" +
 	"\n" +
-	"_sensitive\"\xe2\x02\n" +
+	"_sensitive\"\xa5\x03\n" +
 	"\x18UpdatePermissionResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
 	"\x0forganisation_id\x18\x02 \x01(\tR\x0eorganisationId\x12\x12\n" +
@@ -4202,10 +4256,12 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\tsensitive\x18i \x01(\bH\x00R\tsensitive\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18n \x01(\tR\x05token\x12?\n" +
 	"\frequirements\x18k \x03(\v2\x1b.permissions.v1.RequirementR\frequirements\x12\x1f\n" +
-	"\breserved\x18l \x01(\bH\x01R\breserved\x88\x01\x01B\f\n" +
+	"\breserved\x18l \x01(\bH\x01R\breserved\x88\x01\x01\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x02R\x0emappingWarning\x88\x01\x01B\f\n" +
 	"\n" +
 	"_sensitiveB\v\n" +
-	"\t_reserved\"\x8a\x01\n" +
+	"\t_reservedB\x12\n" +
+	"\x10_mapping_warning\"\x8a\x01\n" +
 	"\x17DeletePermissionRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -4244,7 +4300,7 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\fon_behalf_of\x18q \x01(\tR\n" +
 	"onBehalfOf\x12I\n" +
 	"\x0eincluded_roles\x18x \x01(\v2\x1d.permissions.v1.IncludedRolesH\x00R\rincludedRoles\x88\x01\x01B\x11\n" +
-	"\x0f_included_roles\"\x9d\x03\n" +
+	"\x0f_included_roles\"\xe0\x03\n" +
 	"\x12CreateRoleResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
 	"\x0forganisation_id\x18\x02 \x01(\tR\x0eorganisationId\x12\x12\n" +
@@ -4257,9 +4313,11 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\n" +
 	"conditions\x18z \x03(\tR\n" +
 	"conditions\x12\x19\n" +
-	"\x05scope\x18{ \x01(\tH\x01R\x05scope\x88\x01\x01B\x11\n" +
+	"\x05scope\x18{ \x01(\tH\x01R\x05scope\x88\x01\x01\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x02R\x0emappingWarning\x88\x01\x01B\x11\n" +
 	"\x0f_included_rolesB\b\n" +
-	"\x06_scope\"\xbb\x01\n" +
+	"\x06_scopeB\x12\n" +
+	"\x10_mapping_warning\"\xbb\x01\n" +
 	"\x0eGetRoleRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12!\n" +
@@ -4296,7 +4354,7 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\fon_behalf_of\x18q \x01(\tR\n" +
 	"onBehalfOf\x12I\n" +
 	"\x0eincluded_roles\x18x \x01(\v2\x1d.permissions.v1.IncludedRolesH\x00R\rincludedRoles\x88\x01\x01B\x11\n" +
-	"\x0f_included_roles\"\x9d\x03\n" +
+	"\x0f_included_roles\"\xe0\x03\n" +
 	"\x12UpdateRoleResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
 	"\x0forganisation_id\x18\x02 \x01(\tR\x0eorganisationId\x12\x12\n" +
@@ -4309,17 +4367,21 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\n" +
 	"conditions\x18z \x03(\tR\n" +
 	"conditions\x12\x19\n" +
-	"\x05scope\x18{ \x01(\tH\x01R\x05scope\x88\x01\x01B\x11\n" +
+	"\x05scope\x18{ \x01(\tH\x01R\x05scope\x88\x01\x01\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x02R\x0emappingWarning\x88\x01\x01B\x11\n" +
 	"\x0f_included_rolesB\b\n" +
-	"\x06_scope\"\x80\x01\n" +
+	"\x06_scopeB\x12\n" +
+	"\x10_mapping_warning\"\x80\x01\n" +
 	"\x11DeleteRoleRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x16\n" +
 	"\x06reason\x18p \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18q \x01(\tR\n" +
-	"onBehalfOf\"*\n" +
+	"onBehalfOf\"m\n" +
 	"\x12DeleteRoleResponse\x12\x14\n" +
-	"\x05token\x18n \x01(\tR\x05token\"\x8e\x02\n" +
+	"\x05token\x18n \x01(\tR\x05token\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x00R\x0emappingWarning\x88\x01\x01B\x12\n" +
+	"\x10_mapping_warning\"\x8e\x02\n" +
 	"\x10ListRolesRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12E\n" +
 	"\n" +
@@ -4345,14 +4407,16 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x06reason\x18p \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18q \x01(\tR\n" +
 	"onBehalfOf\x12\x1a\n" +
-	"\beveryone\x18r \x01(\bR\beveryone\"\xb2\x01\n" +
+	"\beveryone\x18r \x01(\bR\beveryone\"\xf5\x01\n" +
 	".GrantUserPermissionsAndRolesOnResourceResponse\x12\x14\n" +
 	"\x05token\x18n \x01(\tR\x05token\x12\x1d\n" +
 	"\achanged\x18o \x01(\bH\x00R\achanged\x88\x01\x01\x125\n" +
-	"\x05until\x18p \x01(\v2\x1a.google.protobuf.TimestampH\x01R\x05until\x88\x01\x01B\n" +
+	"\x05until\x18p \x01(\v2\x1a.google.protobuf.TimestampH\x01R\x05until\x88\x01\x01\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x02R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
 	"\b_changedB\b\n" +
-	"\x06_until\"\x9d\x02\n" +
+	"\x06_untilB\x12\n" +
+	"\x10_mapping_warning\"\x9d\x02\n" +
 	".RevokeUserPermissionsAndRolesOnResourceRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x17\n" +
 	"\auser_id\x18\x02 \x01(\tR\x06userId\x12!\n" +
@@ -4362,14 +4426,16 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x06reason\x18p \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18q \x01(\tR\n" +
 	"onBehalfOf\x12\x1a\n" +
-	"\beveryone\x18r \x01(\bR\beveryone\"\xb3\x01\n" +
+	"\beveryone\x18r \x01(\bR\beveryone\"\xf6\x01\n" +
 	"/RevokeUserPermissionsAndRolesOnResourceResponse\x12\x14\n" +
 	"\x05token\x18n \x01(\tR\x05token\x12\x1d\n" +
 	"\achanged\x18o \x01(\bH\x00R\achanged\x88\x01\x01\x125\n" +
-	"\x05until\x18p \x01(\v2\x1a.google.protobuf.TimestampH\x01R\x05until\x88\x01\x01B\n" +
+	"\x05until\x18p \x01(\v2\x1a.google.protobuf.TimestampH\x01R\x05until\x88\x01\x01\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x02R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
 	"\b_changedB\b\n" +
-	"\x06_until\"\xda\x02\n" +
+	"\x06_untilB\x12\n" +
+	"\x10_mapping_warning\"\xda\x02\n" +
 	"+GetUserPermissionsAndRolesOnResourceRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x17\n" +
 	"\auser_id\x18\x02 \x01(\tR\x06userId\x12!\n" +
@@ -4672,6 +4738,7 @@ func file_proto_permissions_v1_permissions_service_proto_init() {
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[23].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[24].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[25].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[27].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[28].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[31].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[33].OneofWrappers = []any{}

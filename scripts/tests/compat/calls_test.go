@@ -14,6 +14,7 @@ import (
 	_ "github.com/remit-io/remit/proto/cluster/v1"
 	_ "github.com/remit-io/remit/proto/history/v1"
 	_ "github.com/remit-io/remit/proto/identity/v1"
+	_ "github.com/remit-io/remit/proto/mappings/v1"
 	_ "github.com/remit-io/remit/proto/organisation/v1"
 	_ "github.com/remit-io/remit/proto/permio/organisation/v1"
 	_ "github.com/remit-io/remit/proto/permio/permissions/v1"

@@ -20,6 +20,7 @@ import (
 	_ "github.com/remit-io/remit/proto/cluster/v1"
 	_ "github.com/remit-io/remit/proto/history/v1"
 	_ "github.com/remit-io/remit/proto/identity/v1"
+	_ "github.com/remit-io/remit/proto/mappings/v1"
 	_ "github.com/remit-io/remit/proto/organisation/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	_ "github.com/remit-io/remit/proto/usage/v1"

@@ -69,6 +69,7 @@ var (
 	totals        = Rule{Reach: InProject, Rights: []Right{{"permission.list", organisation}, {"role.list", organisation}, {"principal.list", organisation}}}
 	wholeProject  = Rule{Reach: InProject, Rights: append([]Right{{"principal.assignment.list", organisation}}, totals.Rights...)}
 	tenantHistory = Rule{Reach: InProject, Rights: []Right{{"audit.get", projectInPath.or(askedTenant)}}}
+	ofRelay       = Rule{Reach: InProject, Rights: []Right{{"principal.assignment.delete", allResources}}, Note: "also the role `editor`"}
 	unimplemented = Rule{Note: "it fails with `UNIMPLEMENTED`"}
 )
 
@@ -259,7 +260,11 @@ var Rules = map[string]Rule{
 	"ChangesService/GetCursor":        {Reach: InProject, Rights: []Right{{"principal.assignment.get", allResources}}},
 	"ChangesService/SetCursor": {Reach: InProject, Rights: []Right{{"principal.assignment.get", allResources}, {"principal.assignment.delete", allResources}},
 		Note: "for a mapping's claim on a restriction, the role `editor`"},
-	"ChangesService/Undo": {Reach: InProject, Note: "the caller must be able to see the events, and each inverse change requires the admin permissions of the equivalent single call"},
+	"MappingsService/ListMappings":  {Reach: InProject, Rights: []Right{{"principal.list", organisation.or(askedTenant)}, {"principal.assignment.get", tenantOrAll}}},
+	"MappingsService/FollowMapping": wholeProject,
+	"MappingsService/SetMapping":    ofRelay,
+	"MappingsService/DeleteMapping": ofRelay,
+	"ChangesService/Undo":           {Reach: InProject, Note: "the caller must be able to see the events, and each inverse change requires the admin permissions of the equivalent single call"},
 	"ChangesService/Undelete": {Reach: InProject, Rights: []Right{
 		{"permission.create", unlessScopedRole}, {"permission.get", unlessScopedRole},
 		{"role.create", organisation.or(deletedScope)}, {"role.get", organisation.or(deletedScope)}, {grant, allResources.or(deletedScope)},

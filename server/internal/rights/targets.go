@@ -266,6 +266,10 @@ var (
 		return c.inProject("/")
 	}}
 
+	tenantOrAll = Target{Path: "/organisation/{org}/project/{project}/resource{tenant}", expand: func(c Call) []path {
+		return c.inProject(cmp.Or(c.Request.(interface{ GetTenant() string }).GetTenant(), "/"))
+	}}
+
 	newResource = Target{Path: "/organisation/{org}/project/{project}/resource{new_resource_uri}", expand: func(c Call) []path {
 		return c.inProject(c.Request.(interface{ GetNewResourceUri() string }).GetNewResourceUri())
 	}}

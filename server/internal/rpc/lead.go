@@ -315,6 +315,9 @@ func (p *Pipeline) decideAt(ctx context.Context, c *Call, state *fsm.State, hand
 	}
 	defer done()
 	resp, err := p.run(ctx, c, handler)
+	if err == nil && c.Warning != "" {
+		addWarning(resp, c.Warning)
+	}
 	// Another attempt may have been applied since the state.
 	if r := (*alreadyApplied)(nil); errors.As(err, &r) {
 		if newer, err := c.At(p.States.Store.State()); err == nil {

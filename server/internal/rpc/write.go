@@ -107,6 +107,7 @@ func (cs *Writer) replicate(ctx context.Context, c *Call, command *fsm.Command) 
 	if err == nil {
 		cs.noteNewGrants(result)
 		cs.signalIfUrgent(c, result)
+		c.noteMapped(result)
 	}
 	return result, token, err
 }

@@ -164,6 +164,9 @@ func transition(c *fsm.Change) (before, after value, ok bool) {
 	case fsm.Granted, fsm.Closed, fsm.Stopped, fsm.Created, fsm.Linked:
 		return before, of(c.Content), ok
 	case fsm.Updated:
+		if c.Type == fsm.TypeResource || c.Type == fsm.TypePrincipal || c.Type == fsm.TypeResourceStop { // lifted, but a mapping has kept it
+			break
+		}
 		return of(c.Before), of(c.Content), ok
 	}
 	return of(c.Content), after, ok

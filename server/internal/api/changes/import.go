@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -78,7 +79,7 @@ func (s *importService) Import(stream grpc.ClientStreamingServer[changesv1.Impor
 			return err
 		}
 	}
-	response := &changesv1.ImportResponse{Rows: i.done, Operation: i.call.GetOperation(), Token: i.token}
+	response := &changesv1.ImportResponse{Rows: i.done, Operation: i.call.GetOperation(), Token: i.token, MappingWarning: i.warning}
 	if i.knows {
 		response.Changed = proto.Int32(i.changed)
 	}
@@ -99,6 +100,7 @@ type rowImport struct {
 	done, changed int32
 	knows         bool // whether changed is right
 	token         string
+	warning       *string
 }
 
 // A numberedRow has the number by which errors name it.
@@ -171,6 +173,7 @@ func (i *rowImport) makePart(ctx context.Context) error {
 	}
 	i.count(response, of)
 	i.done, i.token = i.done+int32(len(part)), response.Token
+	i.warning = cmp.Or(i.warning, response.MappingWarning)
 	i.rows, i.names, i.bytes = append(i.rows[:0], i.rows[len(part):]...), 0, 0
 	for _, row := range i.rows {
 		i.names, i.bytes = i.names+max(len(row.Permissions)+len(row.Roles), 1), i.bytes+proto.Size(row.Row)

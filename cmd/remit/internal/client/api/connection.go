@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -90,6 +91,8 @@ type Connection struct {
 	handshake handshake
 	motive    motive
 	tell      *cli.Progress
+	// mappingWarnings are those of the responses so far.
+	mappingWarnings sync.Map
 	// timeoutIsSet says that somebody has set Timeout, which then is the limit of waiting, too.
 	timeoutIsSet bool
 	node         grpc.ClientConnInterface // while a call of Dialled runs
@@ -333,6 +336,7 @@ func (c *Connection) intercept(ctx context.Context, method string, request, answ
 	}
 	switch {
 	case err == nil:
+		c.noteMappingWarning(answer)
 		return nil
 	case errors.Is(ctx.Err(), context.Canceled):
 		return &cli.Failure{Message: "interrupted", Cause: err}

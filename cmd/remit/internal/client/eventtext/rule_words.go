@@ -9,6 +9,8 @@ import (
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 )
 
+const keptByMapping = ", which a mapping keeps"
+
 func resourceStopWords(c *historyv1.Change) string {
 	stop := cli.Principal(c, cli.ShellWord) + " on " + cli.ShellWord(c.GetResourceUri())
 	if len(c.GetPermissions()) > 0 {
@@ -16,6 +18,9 @@ func resourceStopWords(c *historyv1.Change) string {
 	}
 	if c.GetAction() == historyv1.Action_STARTED {
 		return "lifted the stop of " + stop
+	}
+	if c.GetAction() == historyv1.Action_UPDATED {
+		return "withdrew from the stop of " + stop + keptByMapping
 	}
 	return "stopped " + stop
 }

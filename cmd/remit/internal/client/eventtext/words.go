@@ -230,6 +230,12 @@ func whatChanged(c *historyv1.Change) string {
 	case historyv1.Action_RESTORED:
 		return "restored a backup, which replaced all data"
 	case historyv1.Action_UPDATED:
+		if c.GetType() == historyv1.RecordType_PRINCIPAL {
+			return "withdrew from the stop of " + cli.ShellWord(c.GetPrincipalId()) + keptByMapping
+		}
+		if c.GetType() == historyv1.RecordType_RESOURCE {
+			return "withdrew from closing " + cli.ShellWord(c.GetResourceUri()) + ", which a mapping keeps closed"
+		}
 		return whatUpdated(c)
 	}
 	end := ""

@@ -43,7 +43,7 @@ type auditLine struct {
 	CauseFrom                                             string `json:"cause_from"`
 	CauseTo                                               string `json:"cause_to"`
 	Change, Of, Part, Parts                               int
-	Everyone                                              bool
+	Everyone, Mapped                                      bool
 
 	Permissions, Roles   []string
 	PermissionIDs        []string `json:"permission_ids"`
@@ -186,7 +186,11 @@ func (a *auditReader) readLine(name string, text []byte) (isValid bool) {
 		a.gap("%s lacks the events between revisions %d and %d", name, *a.gapAfter, at.Revision)
 	}
 	a.gapAfter, a.isJoined = nil, a.isJoined || a.loss.isBefore(at) || at.Epoch == a.loss.base.Epoch && at.Revision <= a.covered+1
-	a.loss.add(at, line.Organisation, c)
+	if line.Mapped {
+		a.loss.addMapped(at)
+	} else {
+		a.loss.add(at, line.Organisation, c)
+	}
 	if id := (lineID{position, line.Change, line.Part}); isNeeded && !a.seen[id] {
 		if _, isKnown := a.missing[position]; !isKnown {
 			a.missing[position] = line.Of

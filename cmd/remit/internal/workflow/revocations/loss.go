@@ -71,6 +71,8 @@ type loss struct {
 	names     map[string]string // by ID
 	splits    map[string]string // the old permissions by the new ones
 	last      map[fsm.Epoch]place
+	// hasMapped means that changes by a mapping were lost too.
+	hasMapped bool
 }
 
 // A move is that of a resource, or the rename of a principal.
@@ -106,8 +108,25 @@ func (l *loss) isBefore(at place) bool {
 }
 
 func (l *loss) addEvent(at api.Position, e *historyv1.Event) {
+	if e.GetMapped() {
+		l.addMapped(place{Position: at, time: e.Time.AsTime()})
+		return
+	}
 	for i, c := range e.Changes {
 		l.add(place{at, e.Time.AsTime(), i}, e.OrganisationId, c)
+	}
+}
+
+// addMapped is for a change by a mapping's relay, which repeats that itself. Repeated here, a restriction would be an operator's, and would
+// outlive its row.
+func (l *loss) addMapped(at place) {
+	if !l.has(at) {
+		return
+	}
+	l.hasMapped = true
+	l.except.use(at.Position)
+	if at.compare(l.last[at.Epoch]) > 0 {
+		l.last[at.Epoch] = at
 	}
 }
 

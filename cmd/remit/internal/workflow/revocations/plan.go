@@ -66,6 +66,9 @@ func (r *repair) plan() error {
 			return err
 		}
 	}
+	if r.loss.hasMapped {
+		r.Notes = append(r.Notes, "a mapping's changes were lost too, and its relay repeats those: wait for that with remit sync status --wait")
+	}
 	if len(r.Except) > 0 && r.From == "" {
 		r.Notes = append(r.Notes, "only a backup in --from has the later revocations that found nothing because of the excepted changes")
 	}
@@ -181,6 +184,18 @@ func (p *projectPlan) compare(subjects []subject) error {
 	current, err := p.readStored()
 	if err != nil {
 		return err
+	}
+	for r := range current.Records {
+		if !r.Kind.IsRestriction() {
+			continue
+		}
+		isOnlyMapped, err := p.isOnlyMapped(r)
+		if err != nil {
+			return err
+		}
+		if isOnlyMapped {
+			delete(current.Records, r)
+		}
 	}
 	c := &planner.Comparison{Stored: current.State, Desired: planner.NewState(), Boundary: func(planner.Record) bool { return true }}
 	for r, d := range p.causes {

@@ -12,6 +12,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
+	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	identityv1 "github.com/remit-io/remit/proto/identity/v1"
@@ -42,8 +43,27 @@ func (p *projectPlan) readStored() (*stored.Project, error) {
 		return nil, err
 	}
 	stopped, err := api.Collect(ctx, newest(), p.c.Access().ListStoppedPrincipals, &accessv1.ListStoppedPrincipalsRequest{ProjectName: p.project})
+	if err != nil {
+		return nil, err
+	}
 	current.Take(stored.In(stopped), keep)
-	return current, err
+	return current, nil
+}
+
+// isOnlyMapped reports whether a restriction would end with a mapping's row, so that an operator's must be placed beside it.
+func (p *projectPlan) isOnlyMapped(r planner.Record) (bool, error) {
+	read := func(name string) (string, error) {
+		resp, err := changesv1.NewChangesServiceClient(p.c.Node()).GetCursor(p.cmd.Context(), &changesv1.GetCursorRequest{
+			ProjectName: p.project, Name: name, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
+		})
+		return resp.GetValue(), err
+	}
+	claimant, err := read(fsm.ClaimName(r.Principal, r.Resource, r.Name))
+	if claimant == "" || err != nil {
+		return false, err
+	}
+	other, err := read(fsm.OtherPlacerName(r.Principal, r.Resource, r.Name))
+	return other == "", err
 }
 
 // addRemovalOfOwner gives a grant or membership the removal of its principal or group as a cause, unless it came back later.

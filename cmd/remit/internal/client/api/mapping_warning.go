@@ -1,0 +1,36 @@
+package api
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/server/ownership"
+)
+
+// A mappedResponse is that to a write which can change a mapping's records.
+type mappedResponse interface{ GetMappingWarning() string }
+
+// noteMappingWarning prints each warning of a command's responses once.
+func (c *Connection) noteMappingWarning(response any) {
+	r, canWarn := response.(mappedResponse)
+	if !canWarn || r.GetMappingWarning() == "" || c.tell == nil {
+		return
+	}
+	_, isRepeated := c.mappingWarnings.LoadOrStore(r.GetMappingWarning(), true)
+	if !isRepeated {
+		_, message, _ := strings.Cut(r.GetMappingWarning(), ": ")
+		fmt.Fprintln(c.tell.W, "warning: "+cli.Printable(message))
+	}
+}
+
+// RequireLifted fails if a mapping has kept a restriction that a write was to lift.
+func RequireLifted(response mappedResponse) error {
+	if !strings.HasPrefix(response.GetMappingWarning(), ownership.StaysRestricted+":") {
+		return nil
+	}
+	return &cli.Failure{
+		Message: "a mapping keeps the restriction, and only an operator's was lifted",
+		Hint:    "find the row with remit sync why, and change it",
+	}
+}

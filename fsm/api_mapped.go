@@ -1,0 +1,90 @@
+package fsm
+
+import (
+	"github.com/remit-io/remit/fsm/internal/mapped"
+	"github.com/remit-io/remit/fsm/internal/project"
+)
+
+type (
+	// A Mapping makes a project follow the tables of a database.
+	Mapping = project.Mapping
+	// A MappingRecord is what a project knows of a mapping.
+	MappingRecord = project.MappingRecord
+	// A MappedRecord identifies something that a row can yield.
+	MappedRecord = mapped.Record
+	// A MappedKind has the values of RecordType.
+	MappedKind = mapped.Kind
+	// MappedPatterns match the records that a mapping's rules could yield.
+	MappedPatterns = mapped.Patterns
+	// MatchingWork bounds the matching of one call.
+	MatchingWork = mapped.Work
+	// A Redirect records that a command has taken a mapping's records elsewhere.
+	Redirect = mapped.Redirect
+	// A RedirectKind says which command has.
+	RedirectKind = mapped.RedirectKind
+	// Redirects are indexed by their sources and targets.
+	Redirects = mapped.Redirects
+	// A RedirectStep is a record that some redirects lead to, or come from.
+	RedirectStep = mapped.Step
+)
+
+// These are the kinds of redirects.
+const (
+	RedirectOfRole       = mapped.RoleRenamed
+	RedirectOfPermission = mapped.PermissionRenamed
+	RedirectOfSplit      = mapped.PermissionSplit
+	RedirectOfPrincipal  = mapped.PrincipalRenamed
+	RedirectOfResource   = mapped.ResourceMoved
+)
+
+// MaxMappingReportBytes limits what a relay reports.
+const MaxMappingReportBytes = project.MaxMappingReportBytes
+
+// MappingCursor returns the name of the cursor of a mapping, whose name can be empty.
+func MappingCursor(name string) string {
+	if name == "" {
+		return project.MappingCursor
+	}
+	return project.MappingCursor + "-" + name
+}
+
+// MappedLine is MappedRecord.Line for a name that already has the prefix of a grant's.
+func MappedLine(kind RecordType, principal, resource, name string) string {
+	return mapped.Line(MappedKind(kind), principal, resource, name)
+}
+
+// CompileMappedPatterns takes the expression of a MappingRecord.
+func CompileMappedPatterns(expression string) (MappedPatterns, error) {
+	return mapped.Compile(expression)
+}
+
+// MappedRecordsOf returns the records of a change that a row could yield.
+func MappedRecordsOf(c *Change) (all []MappedRecord) {
+	r := MappedRecord{Kind: MappedKind(c.Type), Principal: c.Grant.Principal, Resource: c.Grant.URI}
+	switch c.Type {
+	case TypeGrant, TypeResourceStop:
+		if c.Type == TypeResourceStop && len(c.Grant.Permissions) == 0 {
+			return []MappedRecord{r}
+		}
+		for _, permission := range c.Grant.Permissions {
+			r.Name = permission.Name
+			all = append(all, r)
+		}
+		for _, role := range c.Grant.Roles {
+			r.Name = role.Name
+			r.IsRole = true
+			all = append(all, r)
+		}
+		return all
+	case TypeRole, TypeGroup:
+		return []MappedRecord{{Kind: r.Kind, Name: c.Name}}
+	case TypeMembership:
+		r.Name = c.Name
+	case TypeLink:
+		r.Name = c.Parent
+	case TypeDisplayName, TypePrincipalName, TypeResource, TypePrincipal:
+	default:
+		return nil
+	}
+	return []MappedRecord{r}
+}

@@ -1,0 +1,119 @@
+package fsm
+
+import (
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
+)
+
+// SetMapping registers a mapping, or updates its record. Like SetCursor, it reports no Change.
+type SetMapping struct {
+	Scope
+	// Cursor identifies the mapping. That cursor must exist, so a delayed request cannot bring a removed mapping back.
+	Cursor string `msgpack:"cursor"`
+	// Expected is the value that the cursor must have, unless it is empty.
+	Expected string `msgpack:"expected,omitempty"`
+	// Digest and Owned are replaced unless Digest is empty, and Report unless it is.
+	Digest string `msgpack:"digest,omitempty"`
+	Owned  string `msgpack:"owned,omitempty"`
+	Report []byte `msgpack:"report,omitempty"`
+	// Dropped are the numbers of redirects that no record needs any more.
+	Dropped []uint64 `msgpack:"dropped,omitempty"`
+}
+
+// DeleteMapping deletes a mapping's record. What it has written stays, and anybody can then lift its restrictions.
+type DeleteMapping struct {
+	Scope
+	Cursor string `msgpack:"cursor"`
+}
+
+// RequireMappings fails if the cluster's level is too low for mappings to be records.
+func (s *State) RequireMappings() error { return base.OrNil(s.requireLevel(base.LevelOfMappings)) }
+
+// ErrMappingNotFound is the error for a cursor that no mapping of a project has.
+func ErrMappingNotFound(cursor string) *Error { return base.MappingNotFound.With(base.Excerpt(cursor)) }
+
+func (c *SetMapping) apply(b *batch) Result {
+	o, p, err := b.projectOfMapping(c.Scope)
+	if err != nil {
+		return failed(err)
+	}
+	old := p.Mapping(c.Cursor)
+	switch actual := p.Cursor(c.Cursor); {
+	case actual == "" || c.Expected != "" && actual != c.Expected:
+		return failed(base.CursorMoved.With(base.Excerpt(c.Cursor), actual, base.Excerpt(c.Expected)))
+	case old == nil && c.Digest == "":
+		return failed(ErrMappingNotFound(c.Cursor))
+	case old == nil && !p.HasRoomForMapping():
+		return failed(base.TooManyMappings.With(project.MaxMappings))
+	}
+	next, err := project.WithRecord(old, c.record(old, b.time))
+	if err != nil {
+		return failed(err)
+	}
+	next = project.WithoutRedirects(next, c.Dropped)
+	if err := b.checkQuotas(o, Usage{Bytes: project.BytesOfMapping(next) - project.BytesOfMapping(old)}); err != nil {
+		return failed(err)
+	}
+	p.SetMapping(c.Cursor, next)
+	return Result{}
+}
+
+func (c *SetMapping) record(old *Mapping, now int64) MappingRecord {
+	record := MappingRecord{Cursor: c.Cursor}
+	if old != nil {
+		record = old.MappingRecord
+	}
+	if c.Digest != "" {
+		record.Digest = c.Digest
+		record.Owned = c.Owned
+	}
+	if len(c.Report) > 0 {
+		record.Report = c.Report
+		record.ReportedAt = now
+	}
+	return record
+}
+
+func (c *DeleteMapping) apply(b *batch) Result {
+	_, p, err := b.projectOfMapping(c.Scope)
+	if err != nil {
+		return failed(err)
+	}
+	p.SetMapping(c.Cursor, nil)
+	return Result{}
+}
+
+func (b *batch) projectOfMapping(scope Scope) (*project.OrganisationDraft, *project.Draft, *Error) {
+	o, p, err := b.editableProject(scope)
+	if err := base.FirstOf(err, b.requireLevel(base.LevelOfMappings)); err != nil {
+		return nil, nil, err
+	}
+	return o, p, b.requireEditor(o)
+}
+
+// requireEditor guards claims and mappings. Either can make a relay lift any restriction.
+func (b *batch) requireEditor(o *project.OrganisationDraft) *Error {
+	editor := project.Management.Granted[project.NumberOf(base.Must(project.Management.Roles.ByName(RoleEditor)))]
+	return b.requireAll(ManagementURI(o.ID), editor)
+}
+
+// mappingOf returns the cursor of the mapping whose relay has sent a transaction, or nothing. Only an editor's key counts as a relay.
+func (b *batch) mappingOf(c *Transaction) string {
+	if len(c.Parts) == 0 {
+		return ""
+	}
+	last, setsCursor := c.Parts[len(c.Parts)-1].Body.(*SetCursor)
+	if !setsCursor || b.state.Level < base.LevelOfMappings {
+		return ""
+	}
+	o, p, err := b.project(last.Scope)
+	if err != nil || p.Mapping(last.Name) == nil || b.requireEditor(o) != nil {
+		return ""
+	}
+	for _, part := range c.Parts {
+		if scope, _ := scopeOf(part.Body); scope != last.Scope {
+			return ""
+		}
+	}
+	return last.Name
+}

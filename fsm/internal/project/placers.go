@@ -1,0 +1,138 @@
+package project
+
+import (
+	"cmp"
+	"iter"
+
+	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/mapped"
+	"github.com/remit-io/remit/index"
+)
+
+// A Placer is somebody other than a mapping who can place a restriction. The values are stored.
+type Placer string
+
+// These are the placers.
+const (
+	// ByOperator is any caller but a relay.
+	ByOperator Placer = "operator"
+	// ByProvider stops a user whom an identity provider has deleted.
+	ByProvider Placer = "provider"
+)
+
+// Placers say why a restriction exists. It is lifted when none of them is left.
+type Placers struct {
+	// Mapping is the value of the restriction's claim.
+	Mapping string
+	Other   Placer
+}
+
+// And returns the placers of a restriction that two have become.
+func (a Placers) And(b Placers) Placers {
+	both := Placers{Mapping: cmp.Or(a.Mapping, b.Mapping), Other: cmp.Or(a.Other, b.Other)}
+	if b.Other == ByOperator {
+		both.Other = ByOperator
+	}
+	return both
+}
+
+// OtherPlacerSuffix turns the name of a claim into that of the cursor with Placers.Other. A restriction with neither is an operator's.
+// It is not printable, so no caller can set that cursor.
+const OtherPlacerSuffix = "\t"
+
+func claimOf(r mapped.Record) string { return ClaimName(r.Principal, r.Resource, r.Name) }
+
+func (p *Project) storedPlacers(r mapped.Record) Placers {
+	name := claimOf(r)
+	return Placers{Mapping: p.Cursor(name), Other: Placer(p.Cursor(name + OtherPlacerSuffix))}
+}
+
+// StoredPlacers returns what the cursors say about a restriction. Unlike PlacersOf, it assumes no operator.
+func (p View) StoredPlacers(r mapped.Record) Placers { return p.storedPlacers(r) }
+
+// PlacersOf returns those of a restriction that exists.
+func (p View) PlacersOf(r mapped.Record) Placers {
+	return cmp.Or(p.storedPlacers(r), Placers{Other: ByOperator})
+}
+
+// Claimant returns the mapping that has placed a restriction, or nil.
+func (p *Project) Claimant(r mapped.Record) *Mapping {
+	if !p.HasMappings() {
+		return nil
+	}
+	return p.Mapping(p.Cursor(claimOf(r)))
+}
+
+// SetPlacers stores those of a restriction. A claim that names no mapping of the project cannot be shared, and is dropped then.
+func (d *Draft) SetPlacers(r mapped.Record, placers Placers) {
+	if placers.Other != "" && d.Mapping(placers.Mapping) == nil {
+		placers.Mapping = ""
+	}
+	if placers == (Placers{Other: ByOperator}) {
+		placers = Placers{}
+	}
+	name := claimOf(r)
+	d.putClaim(name, placers.Mapping)
+	d.putClaim(name+OtherPlacerSuffix, string(placers.Other))
+}
+
+// HasRestriction reports whether a restriction exists.
+func (p View) HasRestriction(r mapped.Record) bool {
+	switch r.Kind {
+	case mapped.Closed:
+		return p.IsClosed(r.Resource)
+	case mapped.Stop:
+		return p.HasStop(r.Principal)
+	}
+	stop := p.StopOn(r.Principal, r.Resource)
+	if r.Name == "" {
+		return stop.All
+	}
+	permission, exists := p.permissions.Named(r.Name)
+	return exists && stop.Permissions.Has(permission.number)
+}
+
+// RestrictionsIn returns the stop of all permissions, and that of each single one.
+func (p View) RestrictionsIn(s StoredStop) (all []mapped.Record) {
+	record := mapped.Record{Kind: mapped.ResourceStop, Principal: s.Principal, Resource: s.URI}
+	if s.All {
+		all = append(all, record)
+	}
+	for _, permission := range p.permissions.Existing(s.Permissions.Numbers()) {
+		record.Name = permission.Name
+		all = append(all, record)
+	}
+	return all
+}
+
+// RestrictionsNaming yields the stops of a single permission. It examines all stops on resources.
+func (p View) RestrictionsNaming(permission *Permission) iter.Seq[mapped.Record] {
+	stops := p.resourceStops.orEmpty()
+	return func(yield func(mapped.Record) bool) {
+		for g := range stops.index.Grants(index.Grant{}) {
+			record := mapped.Record{Kind: mapped.ResourceStop, Principal: g.Principal, Resource: g.Pattern, Name: permission.Name}
+			if eval.StopIn(g.Value).Permissions.Has(permission.number) && !yield(record) {
+				return
+			}
+		}
+	}
+}
+
+// KeepPlacers is KeepClaims from LevelOfMappings on. A stop that the backup has too keeps the placers of both.
+func (d *Draft) KeepPlacers(before, backup *Project) {
+	keep := func(r mapped.Record) {
+		placers := ViewOf(before).PlacersOf(r)
+		if ViewOf(backup).HasRestriction(r) {
+			placers = placers.And(ViewOf(backup).PlacersOf(r))
+		}
+		d.SetPlacers(r, placers)
+	}
+	for principal := range before.Stopped("") {
+		keep(mapped.Record{Kind: mapped.Stop, Principal: principal})
+	}
+	for s := range ViewOf(d.Project).SameStops(before) {
+		for _, r := range d.RestrictionsIn(s) {
+			keep(r)
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package mappings
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
+	mappingsv1 "github.com/remit-io/remit/proto/mappings/v1"
+	"github.com/remit-io/remit/server/internal/convert"
+	"github.com/remit-io/remit/server/internal/rpc"
+)
+
+const (
+	// maxSilence lets a relay miss one of its reports, which come every minute.
+	maxSilence = 150 * time.Second
+	// maxLagSeconds is where remit sync status reports a problem too.
+	maxLagSeconds = 30
+)
+
+// ListMappings returns the mappings of a project.
+func (s *Service) ListMappings(ctx context.Context, req *mappingsv1.ListMappingsRequest) (*mappingsv1.ListMappingsResponse, error) {
+	c, v := rpc.InProject(ctx)
+	tenant := req.Tenant
+	if tenant != "" {
+		canonical, err := index.ParseURI(tenant)
+		if err != nil {
+			return nil, err
+		}
+		tenant = canonical
+	}
+	resp := &mappingsv1.ListMappingsResponse{Token: s.States.TokenOf(c.State)}
+	for m := range v.Project.Mappings() {
+		resp.Mappings = append(resp.Mappings, describe(m, tenant, time.Now()))
+	}
+	return resp, nil
+}
+
+func describe(m *fsm.Mapping, tenant string, now time.Time) *mappingsv1.Mapping {
+	described := &mappingsv1.Mapping{Name: m.Name(), Digest: m.Digest}
+	if tenant == "" {
+		described.Redirects = int32(m.RedirectCount())
+	}
+	report := new(mappingsv1.MappingReport)
+	if len(m.Report) == 0 || proto.Unmarshal(m.Report, report) != nil {
+		return described
+	}
+	isBusy := report.Activity != ""
+	if tenant != "" {
+		report = ofTenant(report, tenant)
+	}
+	described.Report = report
+	described.ReportedAt = convert.Timestamp(m.ReportedAt)
+	switch {
+	case now.Sub(time.UnixMilli(m.ReportedAt)) > maxSilence:
+		described.State = mappingsv1.MappingState_NOT_REPORTING
+	case report.Blocked || report.Bad > 0 || report.LagSeconds > maxLagSeconds && !isBusy:
+		described.State = mappingsv1.MappingState_NEEDS_ATTENTION
+	case isBusy:
+		described.State = mappingsv1.MappingState_CATCHING_UP
+	default:
+		described.State = mappingsv1.MappingState_FOLLOWING
+	}
+	return described
+}
+
+// ofTenant leaves out all that could tell of another tenant, such as the text of a problem.
+func ofTenant(all *mappingsv1.MappingReport, path string) *mappingsv1.MappingReport {
+	isBelow := func(tenant string) bool { return tenant != "" && index.Covers(path, tenant) }
+	own := &mappingsv1.MappingReport{Blocked: all.Blocked, Incomplete: all.Incomplete}
+	for _, t := range all.Tenants {
+		if isBelow(t.Tenant) {
+			own.Tenants = append(own.Tenants, t)
+			own.Pending += t.Pending
+			own.Bad += t.Bad
+			own.LagSeconds = max(own.LagSeconds, t.LagSeconds)
+		}
+	}
+	for _, row := range all.BadRows {
+		if isBelow(row.Tenant) {
+			own.BadRows = append(own.BadRows, row)
+		}
+	}
+	return own
+}
