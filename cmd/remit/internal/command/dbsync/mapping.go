@@ -154,7 +154,8 @@ func (e *endpoints) newConfirmCommand() *cobra.Command {
 		Use:   "confirm",
 		Short: "Resume a mapping after reviewing a dry run",
 		Long: `The relays of a mapping write nothing if the database has been restored or copied, and hold back a load
-that exceeds --max-deletions. This command shows what they would change, and lets them continue if you agree.
+that exceeds --max-deletions. After a failover, they withhold the access whose revocation the database has
+lost. This command shows what they would change, and lets them continue if you agree.
 
 A restored database gives back the access that was revoked since its backup, so review the additions too.`,
 		Example: `  remit sync confirm

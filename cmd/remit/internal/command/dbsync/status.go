@@ -30,9 +30,9 @@ With --check, the exit code is 1 if no relay is delivering, a row is rejected or
 seconds, row-level security may hide rows, or default privileges let a role insert them. It is 2 on error.
 
 For a mapping, it lists the first 100 bad rows. These, a suspended table, a trigger without ALWAYS, a load
-that awaits its confirmation, and a restore of remit that is not yet repaired also fail --check. If an API
-key like the relay's is set, it asks the node too, and so notices a restore before any relay has. If it
-cannot ask, it only warns.
+that awaits its confirmation, access that is withheld after a failover, a handover, and a restore of remit
+that is not yet repaired also fail --check. If an API key like the relay's is set, it asks the node too, and
+so notices a restore before any relay has. If it cannot ask, it only warns.
 
 With --wait, it first waits until remit has the changes that are pending now, and until any load or repair
 after a restore has ended. It then applies --check. For a mapping, it must be able to ask the node.`,
@@ -187,6 +187,9 @@ func describeMapping(s *relay.Status) []string {
 	}
 	for _, warning := range s.Warnings {
 		lines = append(lines, "warning: "+cli.Printable(warning))
+	}
+	for _, record := range s.WithheldRecords {
+		lines = append(lines, "withheld: "+cli.Printable(record))
 	}
 	return slices.Concat(lines, describeBadRows(s.BadRows, int(s.Bad)), describeRelays(s.Relays, s.Delivering, s.Problems))
 }

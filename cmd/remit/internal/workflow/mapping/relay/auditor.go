@@ -23,12 +23,13 @@ const deferredPage = 100
 
 // An auditor feeds the pages of a ledger.Audit. That is only in memory, so it starts over in each term.
 type auditor struct {
-	db       *store.Database
-	project  *remote.Project
-	sender   *remote.Sender
-	mapping  *mapping.Mapping
-	progress *schedule.Progress
-	log      *reporter
+	db          *store.Database
+	project     *remote.Project
+	sender      *remote.Sender
+	mapping     *mapping.Mapping
+	progress    *schedule.Progress
+	log         *reporter
+	withholding *ledger.Withholding
 
 	// audit is nil between two audits. The other two fields are its positions.
 	audit       *ledger.Audit
@@ -37,7 +38,15 @@ type auditor struct {
 }
 
 func newAuditor(t *term) *auditor {
-	return &auditor{db: t.config.Database, project: t.config.Project, sender: t.sender, mapping: t.mapping, progress: t.progress, log: t.log}
+	return &auditor{
+		db:          t.config.Database,
+		project:     t.config.Project,
+		sender:      t.sender,
+		mapping:     t.mapping,
+		progress:    t.progress,
+		log:         t.log,
+		withholding: t.withholding,
+	}
 }
 
 // nextPage returns what remit stores of some records, for the round to compare with the ledger.
@@ -110,6 +119,9 @@ func (a *auditor) addFindings(ctx context.Context, observed ledger.Observed, tal
 	for _, id := range differing {
 		tally := tallies[id]
 		m := ledger.Mismatch{Record: tally.Record, Stored: observed[id].Stored, Desired: tally.After, IsDirty: isDirty[id]}
+		if a.withholding.Explains(id, m) {
+			continue
+		}
 		if m.IsSurplusRestriction() {
 			claimant, err := a.project.Claimant(ctx, m.Record.Record, a.sender.Cursor().Token)
 			if err != nil {

@@ -3,20 +3,30 @@ package relay
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
+
+	"github.com/google/uuid"
 
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
 )
 
-// Confirm lets the relays continue with a database that has diverged, or with a load that exceeds their limit. review shows why they wait
-// and what would change, and fails unless the operator agrees. It is not called if nothing waits.
+// Confirm lets the relays continue with a database that has diverged, with a load that exceeds their limit, or with withheld records.
+// review shows why they wait and what would change, and fails unless the operator agrees. It is not called if nothing waits.
 func Confirm(ctx context.Context, db *store.Database, project *remote.Project, review func(why string, p *Preview) error) error {
 	state, err := db.ReadState(ctx)
 	if err != nil {
 		return err
 	}
+	withheld, err := db.ReadWithheld(ctx, state.Format)
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(withheld, func(_ uuid.UUID, w ledger.Withheld) bool { return w.IsConfirmed })
 	cursor, err := verifyPairing(ctx, db, project, state)
 	divergence, hasDiverged := errors.AsType[*fencing.Divergence](err)
 	var why string
@@ -27,6 +37,8 @@ func Confirm(ctx context.Context, db *store.Database, project *remote.Project, r
 		return err
 	case state.Progress.AwaitsConfirmation():
 		why = "the load exceeds --max-deletions"
+	case len(withheld) > 0:
+		why = withheldCause(int64(len(withheld)))
 	default:
 		return nil
 	}
@@ -44,5 +56,13 @@ func Confirm(ctx context.Context, db *store.Database, project *remote.Project, r
 	if hasDiverged {
 		return db.StartOver(ctx, state, cursor, state.Progress.AfterConfirmation(project.Name, int64(preview.Deletions)))
 	}
-	return db.ConfirmLoad(ctx, state)
+	if len(withheld) > 0 {
+		if err := db.ConfirmWithheld(ctx, state, slices.Collect(maps.Keys(withheld))); err != nil {
+			return err
+		}
+	}
+	if state.Progress.AwaitsConfirmation() {
+		return db.ConfirmLoad(ctx, state)
+	}
+	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/delivery"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
@@ -17,29 +18,33 @@ import (
 
 // A deliverer makes remit match the dirty records, a batch in each round. Package delivery explains its rules.
 type deliverer struct {
-	picker   *picker
-	writer   *store.Writer
-	project  *remote.Project
-	sender   *remote.Sender
-	mapping  *mapping.Mapping
-	progress *schedule.Progress
-	pacer    *schedule.Pacer
-	logger   *slog.Logger
+	picker      *picker
+	writer      *store.Writer
+	project     *remote.Project
+	sender      *remote.Sender
+	mapping     *mapping.Mapping
+	progress    *schedule.Progress
+	pacer       *schedule.Pacer
+	logger      *slog.Logger
+	withholding *ledger.Withholding
+	journal     *fencing.Journal
 
 	callWeight *int
 }
 
-func newDeliverer(t *term, callWeight *int) *deliverer {
+func newDeliverer(t *term) *deliverer {
 	return &deliverer{
-		picker:     newPicker(t),
-		writer:     t.writer,
-		project:    t.config.Project,
-		sender:     t.sender,
-		mapping:    t.mapping,
-		progress:   t.progress,
-		pacer:      t.pacer,
-		logger:     t.config.Logger,
-		callWeight: callWeight,
+		picker:      newPicker(t),
+		writer:      t.writer,
+		project:     t.config.Project,
+		sender:      t.sender,
+		mapping:     t.mapping,
+		progress:    t.progress,
+		pacer:       t.pacer,
+		logger:      t.config.Logger,
+		withholding: t.withholding,
+		journal:     &t.memory.journal,
+		callWeight:  &t.memory.callWeight,
 	}
 }
 
@@ -57,6 +62,7 @@ func (d *deliverer) deliver(ctx context.Context, round *schedule.Round, seen vie
 	if err := d.planRoles(ctx, batch); err != nil {
 		return nil, err
 	}
+	batch.Withhold(d.withholding)
 	if err := d.planClaims(ctx, batch); err != nil {
 		return nil, err
 	}
@@ -134,6 +140,7 @@ func (d *deliverer) send(ctx context.Context, round *schedule.Round, batch *deli
 
 func (d *deliverer) sendCall(ctx context.Context, call delivery.Call) (remote.Result, error) {
 	began := time.Now()
+	d.journal.NoteSent(call.Sent())
 	result, err := d.sender.Send(ctx, d.writer.Round(), call.Requests())
 	*d.callWeight = call.NextWeight(*d.callWeight, time.Since(began))
 	call.Finish(result.Applied)

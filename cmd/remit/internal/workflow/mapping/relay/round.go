@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
@@ -66,7 +68,7 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	err = t.config.Database.InSnapshot(ctx, func(snapshot *store.Snapshot) error {
 		seen = view{visibility: snapshot.Visibility, now: snapshot.Now}
 		e = newEvaluation(t, round, snapshot)
-		return e.run(ctx, observed)
+		return e.run(ctx, t.withholding.WithUnchecked(observed, round.Budget))
 	})
 	if err != nil {
 		return err
@@ -75,7 +77,9 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 		return err
 	}
 	t.auditor.finishIfDone()
+	released := t.releaseWithheld(round, e.tallies, seen)
 	outcome := e.finish()
+	outcome.Released = released
 	round.NoteYield(e.yield(outcome))
 	isIdle, err := t.commit(ctx, outcome, seen)
 	if err != nil || isIdle {
@@ -92,6 +96,15 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 type view struct {
 	visibility schedule.Visibility
 	now        planner.Expiry
+}
+
+func (t *term) releaseWithheld(round *schedule.Round, tallies ledger.Tallies, seen view) []uuid.UUID {
+	hasCaughtUp := !t.backlog.MayHaveMarkersIn(seen.visibility) && !t.progress.IsScanning()
+	released := t.withholding.Release(tallies, hasCaughtUp)
+	if hasCaughtUp && t.withholding.HasUnchecked() {
+		round.NoteMore()
+	}
+	return released
 }
 
 func (t *term) releaseLoad(ctx context.Context) error {
@@ -133,6 +146,7 @@ func (t *term) commit(ctx context.Context, outcome *store.Outcome, seen view) (i
 		if err := t.writer.Commit(ctx, outcome); err != nil {
 			return false, err
 		}
+		t.memory.journal.NoteRound(t.writer.Round(), t.writer.Term(), now)
 		t.checkpoint.NoteStored(t.progress, now)
 	}
 	t.memory.evaluatedUntil = t.progress.EvaluatedUntil

@@ -29,10 +29,13 @@ type Status struct {
 	store.Counts
 	// BadRows are the first 100.
 	BadRows []store.BadRow `json:"bad_rows"`
+	// Withheld counts the records whose revocation a failover has lost. WithheldRecords are 100 of them.
+	Withheld        int64    `json:"withheld,omitempty"`
+	WithheldRecords []string `json:"withheld_records,omitempty"`
 	// Activity describes a load, a rescan or the repair after a restore.
 	Activity string `json:"activity,omitempty"`
 	// Blocked counts the problems that need an operator: suspended tables, triggers without ALWAYS, a load that awaits its confirmation,
-	// and a stuck repair.
+	// withheld records, and a stuck repair.
 	Blocked    int                 `json:"blocked"`
 	Delivering bool                `json:"delivering"`
 	Relays     []syncing.Heartbeat `json:"relays"`
@@ -53,15 +56,22 @@ func (s *Status) Project() string { return s.state.Progress.Project }
 // IsFollowing reports whether the pending changes are all that remit lacks, and a relay is delivering them.
 func (s *Status) IsFollowing() bool { return s.Delivering && s.Activity == "" && !s.isBehind }
 
+// IsDrained reports whether a handover has nothing to wait for, even if no relay runs.
+func (s *Status) IsDrained() bool {
+	return s.state.Progress.Handover != nil || s.Pending == 0 && s.Activity == "" && !s.isBehind
+}
+
 // CompareWith adds what no relay may have noticed yet: that the project was restored, or follows another database.
 func (s *Status) CompareWith(ctx context.Context, db *store.Database, project *remote.Project) error {
-	cursor, err := verifyPairing(ctx, db, project, s.state)
-	switch {
-	case fencing.IsDivergence(err):
-		s.addBehind(err.Error())
-	case err != nil:
+	p, err := readPairing(ctx, db, project, s.state)
+	if err != nil {
 		return err
-	case fencing.IsRestored(s.state.Acknowledged, cursor):
+	}
+	divergence := p.evidence.Verify()
+	switch {
+	case divergence != nil && !p.mayAdopt(s.state):
+		s.addBehind(divergence.Error())
+	case fencing.IsRestored(s.state.Acknowledged, p.cursor):
 		s.addBehind(restoredProblem)
 	}
 	return nil
@@ -90,6 +100,13 @@ func ReadStatus(ctx context.Context, db *store.Database) (*Status, error) {
 			return nil, err
 		}
 	}
+	withheld, err := db.CountWithheld(ctx, state.Format, maxBadRows)
+	if err != nil {
+		return nil, err
+	}
+	s.Pending += withheld.Confirmed
+	s.Withheld = withheld.Unconfirmed
+	s.WithheldRecords = slices.Sorted(slices.Values(withheld.Examples))
 	if s.Relays, err = db.Heartbeats(ctx); err != nil {
 		return nil, err
 	}
@@ -117,6 +134,10 @@ func (s *Status) describe(state *store.State, triggerProblems []string, now time
 	slices.Sort(s.Problems)
 	s.Problems = append(s.Problems, triggerProblems...)
 	s.describeProgress(&state.Progress, state.Fingerprint, now)
+	if s.Withheld > 0 {
+		s.Problems = append(s.Problems, withheldCause(s.Withheld)+
+			": repeat the lost changes in the tables, or run remit sync confirm to give the access back")
+	}
 	s.Blocked = len(s.Problems)
 	s.isBehind = state.Progress.AwaitsConfirmation()
 	if state.Progress.IsRestored {
@@ -131,6 +152,11 @@ func (s *Status) describe(state *store.State, triggerProblems []string, now time
 			why = s.Relays[0].Name + " has failed: " + s.Relays[0].Error
 		}
 		s.Problems = append(s.Problems, "no relay is following the tables: "+why)
+	}
+	if h := state.Progress.Handover; h != nil && h.Source == state.Identity() {
+		s.addBehind(fencing.ErrHandedOver.Error())
+	} else if h != nil {
+		s.addBehind("no relay has adopted the handover on this copy")
 	}
 	if s.Bad > 0 {
 		problem := "bad rows give no access: correct them or the policy"
@@ -160,6 +186,10 @@ func (s *Status) describeProgress(p *schedule.Progress, current schedule.Fingerp
 		s.Problems = append(s.Problems, "the search for drift that began at "+p.RepairBegan.UTC().Format(time.RFC3339)+
 			" has not ended: check whether the relays are overloaded, or keep restarting")
 	}
+}
+
+func withheldCause(records int64) string {
+	return "a failover has lost the revocation of " + cli.Count(int(records), "record") + ", so that access is withheld"
 }
 
 func loadProblem(deletions int64) string {

@@ -49,6 +49,15 @@ func (b *Batch) Hold(holds Holds) (hasPostponed bool) {
 	return hasPostponed
 }
 
+// Withhold settles the additions of withheld records without sending them. It must follow PlanRole.
+func (b *Batch) Withhold(w *ledger.Withholding) {
+	for _, it := range b.Items {
+		if w.Blocks(it.ID, it.Value) {
+			it.Pending.Adds = false
+		}
+	}
+}
+
 // NextCall returns the first transactions of what is left to send, up to a weight. It is empty once nothing is.
 func (b *Batch) NextCall(weight int) Call {
 	weight = min(weight, b.maxCall)

@@ -141,6 +141,16 @@ func (c Call) Requests() []*changesv1.ApplyRequest {
 	return requests
 }
 
+// Sent returns what remit has if it applies the whole call.
+func (c Call) Sent() (all []ledger.Sent) {
+	for _, t := range c {
+		for _, h := range t.halves {
+			all = append(all, ledger.Sent{Record: h.Item.Record, Value: h.Item.Value, Revokes: h.Revokes})
+		}
+	}
+	return all
+}
+
 // Finish notes that remit has applied the first transactions.
 func (c Call) Finish(applied int) {
 	for _, t := range c[:applied] {

@@ -23,8 +23,9 @@ const (
 
 // The history shows these reasons for the relay's own work.
 const (
-	LoadReason  = "Load of the mapping"
-	DriftReason = "Repair of drift"
+	LoadReason     = "Load of the mapping"
+	DriftReason    = "Repair of drift"
+	FailoverReason = "Failover of the database"
 )
 
 // A Note is what the history records about a change. It never affects whether the change is delivered.

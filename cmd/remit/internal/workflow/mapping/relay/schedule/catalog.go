@@ -9,13 +9,15 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
 )
 
 // A Fingerprint changes whenever rows may have changed without a marker. The SQL function mapping_fingerprint computes it.
 type Fingerprint struct {
 	// File is the digest of the installed mapping.
-	File     string `json:"file"`
-	Database string `json:"database"`
+	File     string           `json:"file"`
+	Database string           `json:"database"`
+	Timeline fencing.Timeline `json:"timeline,omitempty"`
 	// Tables are those that the mapping reads, by schema and name.
 	Tables map[string]TableFingerprint `json:"tables"`
 	// Baseline is what the database will compare the catalog with, once a term has stored it. Format 1 has none.

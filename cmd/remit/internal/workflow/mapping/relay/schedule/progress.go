@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
 )
 
 // Progress is what a relay needs to continue where another has stopped. It is stored as JSON, which the SQL function freshness and the
@@ -38,6 +39,8 @@ type Progress struct {
 	// RepairBegan and RepairEnded are the times of the latest search for drift.
 	RepairBegan time.Time `json:"repair_began,omitzero"`
 	RepairEnded time.Time `json:"repair_ended,omitzero"`
+	// Handover is set from remit sync handover until a copy adopts it, or it is cancelled.
+	Handover *fencing.Handover `json:"handover,omitempty"`
 }
 
 // AuditProblem is a key of Problems that no source can have.

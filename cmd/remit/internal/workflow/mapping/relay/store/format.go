@@ -14,6 +14,9 @@ const (
 // TracksUsers reports whether the tables tell whom a pending change concerns, and since when. Otherwise they tell only its tenant.
 func (f Format) TracksUsers() bool { return f >= 2 }
 
+// CanResume reports whether a relay can continue by itself after a failover or a handover. Otherwise both need a confirmation.
+func (f Format) CanResume() bool { return f >= 2 }
+
 // ifTracking returns a part of a statement that needs the columns for that.
 func (f Format) ifTracking(sql string) string {
 	if !f.TracksUsers() {
@@ -23,7 +26,7 @@ func (f Format) ifTracking(sql string) string {
 }
 
 // baselineColumns are those of mapping_file that the SQL function mapping_baseline returns.
-const baselineColumns = "facts, own_files, context, xmins, schemas, classes, attributes, triggers, parents, enums"
+const baselineColumns = "facts, own_files, context, xmins, schemas, classes, attributes, triggers, parents, enums, timeline"
 
 // sameCatalog returns the condition that the catalog has not changed since the term began.
 func (s *statement) sameCatalog(p *schedule.Progress) string {

@@ -57,6 +57,14 @@ func (d *Database) ReadState(ctx context.Context) (*State, error) {
 	return s, nil
 }
 
+// Committed returns the latest round, and its term.
+func (s *State) Committed() fencing.Position { return fencing.Position{Round: s.round, Term: s.term} }
+
+// Identity returns that of the database now.
+func (s *State) Identity() fencing.Identity {
+	return fencing.Identity{Server: s.Server, Database: s.Fingerprint.Database, Timeline: s.Fingerprint.Timeline}
+}
+
 // Installed returns the mapping that the database has.
 func (d *Database) Installed(ctx context.Context) (*mapping.Mapping, error) {
 	s, err := d.ReadState(ctx)
@@ -95,7 +103,11 @@ func (d *Database) StartOver(ctx context.Context, reviewed *State, cursor fencin
 	w.add(`UPDATE mapping_state
 		SET term = '', leader = '', round = greatest(round, ?), cursor = ?, token = '', progress = ?
 		WHERE`+isReviewed, cursor.Position().Round, cursor.Value, asJSON(progress), reviewed.Fingerprint.File)
-	for _, table := range []string{"mapping_markers", "mapping_terms", "mapping_relays"} {
+	tables := []string{"mapping_markers", "mapping_terms", "mapping_relays"}
+	if reviewed.Format.CanResume() {
+		tables = append(tables, "mapping_withheld")
+	}
+	for _, table := range tables {
 		w.add(`DELETE FROM ` + table + ` WHERE` + guarded)
 	}
 	return d.write(ctx, w)

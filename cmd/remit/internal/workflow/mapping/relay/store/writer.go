@@ -29,22 +29,26 @@ func (d *Database) BeginTerm(ctx context.Context, s *State, relayName string) (*
 	w := new(statement)
 	w.add(`UPDATE mapping_state
 		SET term = ?, leader = ?, round = round + 1, progress = ?
-		WHERE term = ? AND round = ? AND cursor = ? AND`+durably,
-		writer.term, relayName, asJSON(s.Progress), s.term, s.round, s.Acknowledged.Value)
+		WHERE`+w.isUnchanged(s)+`AND`+durably, writer.term, relayName, asJSON(s.Progress))
 	w.add(`INSERT INTO mapping_terms SELECT ?, ? WHERE`+guarded, writer.round, writer.term)
 	w.add(`INSERT INTO mapping_relays
 		SELECT ?, clock_timestamp(), '', false WHERE`+guarded+`
 		ON CONFLICT (name) DO UPDATE SET seen_at = excluded.seen_at`, relayName)
-	if baseline := s.Fingerprint.Baseline; baseline != nil {
-		values := w.bind(`(SELECT `+baselineColumns+` FROM jsonb_populate_record(NULL::mapping_file, ?))`, string(baseline))
-		w.add(`UPDATE mapping_file
-			SET (` + baselineColumns + `) = ` + values + `
-			WHERE ((` + baselineColumns + `) = ` + values + `) IS NOT TRUE AND` + guarded)
-	}
+	w.storeBaseline(s.Fingerprint)
 	if err := d.write(ctx, w); err != nil {
 		return nil, err
 	}
 	return writer, nil
+}
+
+func (s *statement) storeBaseline(current schedule.Fingerprint) {
+	if current.Baseline == nil {
+		return
+	}
+	values := s.bind(`(SELECT `+baselineColumns+` FROM jsonb_populate_record(NULL::mapping_file, ?))`, string(current.Baseline))
+	s.add(`UPDATE mapping_file
+		SET (` + baselineColumns + `) = ` + values + `
+		WHERE ((` + baselineColumns + `) = ` + values + `) IS NOT TRUE AND` + guarded)
 }
 
 // Term returns the term's random ID.
@@ -65,6 +69,8 @@ type Outcome struct {
 	NewDefinitions []uuid.UUID
 	// UrgentRows are those whose revocations leave the load lane.
 	UrgentRows []uuid.UUID
+	// Released are the records that are no longer withheld.
+	Released []uuid.UUID
 	// Retries is how many due records leave the rejected lane at most.
 	Retries int
 	// Since is a time after which the changes of the dirty records were committed, or zero if none is known.
@@ -73,7 +79,7 @@ type Outcome struct {
 
 // IsEmpty reports whether it has nothing but progress and retries.
 func (o *Outcome) IsEmpty() bool {
-	return len(o.Markers)+len(o.Changed)+len(o.Dirty)+len(o.NewDefinitions) == 0
+	return len(o.Markers)+len(o.Changed)+len(o.Dirty)+len(o.NewDefinitions)+len(o.Released) == 0
 }
 
 // Leftovers are what earlier rounds have left to deliver.
@@ -111,6 +117,7 @@ func (w *Writer) Commit(ctx context.Context, o *Outcome) error {
 	s.upsertDirty(o.Dirty, w.round+1, o.Since)
 	s.expediteRevocations(o.UrgentRows, o.Dirty)
 	s.retryRejected(o.Retries, o.Dirty)
+	s.deleteWithheld(o.Released)
 	if err := w.db.write(ctx, s); err != nil {
 		return err
 	}

@@ -1,0 +1,91 @@
+package dbsync
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
+)
+
+func (e *endpoints) newHandoverCommand() *cobra.Command {
+	var cancels bool
+	var wait time.Duration
+	cmd := &cobra.Command{
+		Use:   "handover",
+		Short: "Prepare a mapped database for a move or a major upgrade",
+		Long: `Waits until remit has the pending changes, and then stops the deliveries from this database. Run it just
+before the final pg_dump, pg_upgrade or switch to a logical subscriber. The copy must include the mapping's
+own tables.
+
+The first relay that connects to a complete copy continues there, without a load or a confirmation. Until
+then, users whose access changes have to wait, and --cancel lets the relays continue on this database.`,
+		Example: `  remit sync handover
+  remit sync handover --cancel`,
+		Args: cli.ExactArgs(),
+		RunE: e.withRemit(func(cmd *cobra.Command, o *outbox.Outbox) error {
+			if wait <= 0 {
+				return cli.Usagef("invalid --wait %s: expected a positive duration, such as 10m", wait)
+			}
+			if err := findProject(cmd.Context(), o); err != nil {
+				return err
+			}
+			if cancels {
+				return e.cancelHandover(cmd, o)
+			}
+			return e.handOver(cmd, o, wait)
+		}),
+	}
+	cmd.Flags().BoolVar(&cancels, "cancel", false, "let the relays continue on this database, unless one has continued on a copy")
+	cmd.Flags().DurationVar(&wait, "wait", time.Minute, "wait this long at most for remit to catch up")
+	return cmd
+}
+
+func (e *endpoints) handOver(cmd *cobra.Command, o *outbox.Outbox, wait time.Duration) error {
+	ctx := cmd.Context()
+	if err := relay.CheckHandover(ctx, e.tables(o.Database), projectOf(o)); err != nil {
+		return err
+	}
+	if err := e.drain(ctx, o.Database, wait); err != nil {
+		return err
+	}
+	if err := relay.HandOver(ctx, e.tables(o.Database), projectOf(o)); err != nil {
+		return err
+	}
+	return e.say(cmd, map[string]bool{"handed_over": true}, "handed over: copy or upgrade the database now, and point the relays at the result")
+}
+
+// drain needs a relay only if something is pending.
+func (e *endpoints) drain(ctx context.Context, db *outbox.Database, limit time.Duration) error {
+	read := func() (*statusReport, error) {
+		s, err := relay.ReadStatus(ctx, e.tables(db))
+		return &statusReport{Mapping: s}, err
+	}
+	r, err := read()
+	if err == nil && !r.Mapping.IsDrained() {
+		r, err = awaitCatchUp(ctx, limit, read)
+	}
+	if err != nil || !r.TimedOut {
+		return err
+	}
+	return &cli.Failure{
+		Message: "remit has not caught up in time, so nothing was handed over:\n  " + strings.Join(describeMapping(r.Mapping), "\n  "),
+		Hint:    "fix any problem above, or use a longer --wait",
+	}
+}
+
+func (e *endpoints) cancelHandover(cmd *cobra.Command, o *outbox.Outbox) error {
+	wasHandedOver, err := relay.CancelHandover(cmd.Context(), e.tables(o.Database), projectOf(o))
+	if err != nil {
+		return err
+	}
+	line := "there is no handover to cancel"
+	if wasHandedOver {
+		line = "cancelled the handover: the relays continue on this database"
+	}
+	return e.say(cmd, map[string]bool{"cancelled": wasHandedOver}, line)
+}
