@@ -101,7 +101,8 @@ func (d *deliverer) planClaims(ctx context.Context, batch *delivery.Batch) error
 			return err
 		}
 		claim := delivery.Claim{Current: claimant, Own: fencing.CursorName(d.mapping.Name), Adopts: d.progress.AdoptsIn(it.Cause.Lane)}
-		if follows := it.PlanClaim(claim); !follows {
+		follows := it.PlanClaim(claim)
+		if !follows && it.Cause.Note.Reason != ledger.FailoverReason { // the lost rounds may have lifted it already
 			d.logger.Warn("not lifting a restriction, because the mapping has not placed it, or somebody else has too", "record", it.Record.String())
 		}
 	}
