@@ -66,15 +66,15 @@ func (d *Database) IsSubscriber(ctx context.Context) (is bool, err error) {
 }
 
 // Adopt makes a copy the database that feeds the project, unless the state has changed since it was read. It stores the state's progress,
-// and takes the current catalog for the baseline. No snapshot would have a marker whose transaction ID is in this server's future, so
-// those become markers of this transaction.
+// and takes the current catalog for the baseline.
+//
+// The markers' transaction IDs can be in this server's future. So they all get the ID 1, which precedes every snapshot, even that of a
+// request that is already waiting.
 func (d *Database) Adopt(ctx context.Context, s *State) error {
 	w := new(statement)
 	w.add(`UPDATE mapping_state SET progress = ? WHERE`+w.isUnchanged(s)+`AND progress -> 'handover' IS NOT NULL AND`+durably, asJSON(s.Progress))
 	w.storeBaseline(s.Fingerprint)
-	w.add(`UPDATE mapping_markers
-		SET xid = DEFAULT, id = DEFAULT
-		WHERE xid >= pg_snapshot_xmax(pg_current_snapshot())::text::bigint AND` + guarded)
+	w.add(`UPDATE mapping_markers SET xid = 1, id = DEFAULT WHERE xid > 0 AND` + guarded)
 	w.add(`DELETE FROM mapping_relays WHERE` + guarded)
 	return d.write(ctx, w)
 }
