@@ -39,7 +39,7 @@ func TestMapping(t *testing.T) {
 		"renamed label": (*mappingRig).testRenamedLabel, "repacked markers": (*mappingRig).testRepackedMarkers, "age": (*mappingRig).testAge,
 		"unreferenced import": (*mappingRig).testUnreferencedImport, "locked partition": (*mappingRig).testLockedPartition,
 		"rewrites": (*mappingRig).testRewrites, "unsaved": (*mappingRig).testUnsaved, "stale statistics": (*mappingRig).testStaleStatistics,
-		"status after restore": (*mappingRig).testStatusAfterRestore,
+		"status after restore": (*mappingRig).testStatusAfterRestore, "handover": (*mappingRig).testHandover,
 	} {
 		running <- struct{}{}
 		all.Go(func() {

@@ -36,9 +36,11 @@ func routineOperations() []routineOperation {
 		{name: "rename-expand-contract", run: (*routineRig).replaceColumn, promise: onlyFailsClosed},
 
 		{name: "switchover", run: (*routineRig).switchOver, disconnects: true},
-		{name: "failover-async", run: (*routineRig).failOverWithLoss, promise: onlyFailsClosed, disconnects: true},
-		{name: "upgrade-dump", run: (*routineRig).moveByDump, promise: onlyFailsClosed, disconnects: true},
-		{name: "upgrade-logical", run: (*routineRig).moveAllTables, promise: onlyFailsClosed, disconnects: true},
+		{name: "failover-async", run: (*routineRig).failOverWithLoss, promise: resumesSoon, disconnects: true},
+		{name: "old-clone", run: (*routineRig).meetOldClone, promise: onlyFailsClosed, disconnects: true},
+		{name: "upgrade-dump", run: (*routineRig).moveByDump, promise: resumesSoon, disconnects: true},
+		{name: "upgrade-logical", run: (*routineRig).moveAllTables, promise: resumesSoon, disconnects: true},
+		{name: "upgrade-in-place", run: (*routineRig).upgradeInPlace, promise: resumesSoon, disconnects: true},
 		{name: "upgrade-logical-own-tables", run: (*routineRig).moveOwnTables, promise: onlyFailsClosed, disconnects: true},
 
 		// These come last, so that the moves need not copy their rows.

@@ -49,6 +49,7 @@ func (r *routineRig) makePrimary(pg *postgresServer) {
 	must(r.t, os.Symlink(pg.dir, r.endpoint))
 	r.pg = pg
 	r.dropIdleConnections()
+	r.traffic.backAt = time.Now()
 }
 
 func (r *routineRig) newStandby() *postgresServer {
@@ -77,17 +78,6 @@ func (r *routineRig) switchOver() {
 	r.pg.End(fastShutdown, r.limit)
 	r.makePrimary(standby)
 	r.serve()
-}
-
-// failOverWithLoss promotes a standby that lacks changes which the relay has delivered.
-func (r *routineRig) failOverWithLoss() {
-	standby := r.newStandby()
-	execute(r.t, standby.db, `ALTER SYSTEM SET primary_conninfo = ''`)
-	execute(r.t, standby.db, `SELECT pg_reload_conf()`)
-	r.awaitTrue(standby.db, `NOT EXISTS (SELECT FROM pg_stat_wal_receiver)`)
-	r.awaitEveryRevocation()
-	r.makePrimary(standby)
-	r.settleAsOperator()
 }
 
 // newCopy restores a dump of the primary on a new server.
@@ -182,26 +172,12 @@ func (r *routineRig) cutOver(pg *postgresServer) {
 	r.makePrimary(pg)
 }
 
-func (r *routineRig) moveByDump() {
-	r.whileQuiet(func() { r.cutOver(r.newCopy()) })
-	r.settleAsOperator()
-}
-
-func (r *routineRig) moveBySubscription(tables string) {
-	subscriber := r.newSubscriber(tables)
+func (r *routineRig) moveOwnTables() {
+	subscriber := r.newSubscriber("TABLES IN SCHEMA public")
 	r.whileQuiet(func() {
 		r.unsubscribe(subscriber)
 		r.cutOver(subscriber)
 	})
-}
-
-func (r *routineRig) moveAllTables() {
-	r.moveBySubscription("ALL TABLES")
-	r.settleAsOperator()
-}
-
-func (r *routineRig) moveOwnTables() {
-	r.moveBySubscription("TABLES IN SCHEMA public")
 	r.serve()
 	r.deploy(r.mapping)
 	r.traffic.note("needs sync init")

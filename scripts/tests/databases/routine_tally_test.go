@@ -44,10 +44,11 @@ type routineTally struct {
 	counts   map[event]int
 	examples map[event]string
 	slowest  map[party]time.Duration
+	latest   map[event]time.Time
 }
 
 func newRoutineTally() *routineTally {
-	return &routineTally{counts: map[event]int{}, examples: map[event]string{}, slowest: map[party]time.Duration{}}
+	return &routineTally{counts: map[event]int{}, examples: map[event]string{}, slowest: map[party]time.Duration{}, latest: map[event]time.Time{}}
 }
 
 func (t *routineTally) add(who party, o observation) {
@@ -56,6 +57,7 @@ func (t *routineTally) add(who party, o observation) {
 	t.counts[event{who, attempted}]++
 	t.counts[event{who, o.what}]++
 	t.examples[event{who, o.what}] = o.detail
+	t.latest[event{who, o.what}] = time.Now()
 	t.slowest[who] = max(t.slowest[who], o.took)
 }
 

@@ -59,8 +59,11 @@ const (
 	servesBystanders    routinePromise = iota
 	servesAllButEditors                // whose own rows change
 	servesWithMaxStaleness
+	resumesSoon // within maxOutage of a new primary
 	onlyFailsClosed
 )
+
+const maxOutage = 5 * time.Second
 
 func chooseOperations(t *testing.T, names []string) []routineOperation {
 	var known []string
@@ -94,6 +97,9 @@ func (r *routineRig) report(o routineOperation, began time.Time) {
 	hurt := func(who party) int { return seen.count(event{who, failed}) + seen.count(event{who, wronglyDenied}) }
 	outOfAll := func(n int, who party) string { return fmt.Sprintf("%d/%d", n, seen.count(event{who, attempted})) }
 	seconds := func(d time.Duration) string { return fmt.Sprintf("%.1f", d.Seconds()) }
+	if o.promise == resumesSoon {
+		r.requireShortOutage(o)
+	}
 	cells := []any{o.name}
 	for _, who := range []party{otherTenant, sameTenant, editors, boundedUsers} {
 		cells = append(cells, outOfAll(hurt(who), who))
@@ -113,6 +119,17 @@ func (r *routineRig) report(o routineOperation, began time.Time) {
 	}
 }
 
+func (r *routineRig) requireShortOutage(o routineOperation) {
+	var outage time.Duration
+	for _, who := range []party{otherTenant, sameTenant, editors} {
+		outage = max(outage, r.traffic.tally.latest[event{who, failed}].Sub(r.traffic.backAt))
+	}
+	r.traffic.note(fmt.Sprintf("requests failed for %.1f s", outage.Seconds()))
+	if outage > maxOutage {
+		r.t.Errorf("%s: bystanders failed for %s after the database was back, want at most %s", o.name, outage, maxOutage)
+	}
+}
+
 func (o routineOperation) forbiddenEvents() (all []event) {
 	forbid := func(what verdict, parties ...party) {
 		for _, who := range parties {
@@ -126,6 +143,8 @@ func (o routineOperation) forbiddenEvents() (all []event) {
 		forbid(wronglyDenied, otherTenant, sameTenant, editors)
 	case servesAllButEditors:
 		forbid(failed, otherTenant, sameTenant)
+		forbid(wronglyDenied, otherTenant, sameTenant, editors)
+	case resumesSoon:
 		forbid(wronglyDenied, otherTenant, sameTenant, editors)
 	case servesWithMaxStaleness:
 		forbid(failed, boundedUsers)

@@ -22,7 +22,8 @@ type routineTraffic struct {
 	primary *sql.DB
 	unit    int
 	tally   *routineTally
-	notes   []string // for the operation's row in the table
+	notes   []string  // for the operation's row in the table
+	backAt  time.Time // when the latest primary got the address
 
 	standby          atomic.Pointer[sql.DB] // serves the requests if it is set
 	onlyTenantWrites atomic.Bool
