@@ -88,6 +88,7 @@ nav:
       - operations/disaster-recovery.md
       - operations/upgrade.md
       - operations/database-maintenance.md
+      - operations/database-failover.md
       - operations/monitoring.md
       - operations/audit-logs.md
       - operations/troubleshooting.md
