@@ -32,7 +32,7 @@ type Status struct {
 	// Withheld counts the records whose revocation a failover has lost. WithheldRecords are 100 of them.
 	Withheld        int64    `json:"withheld,omitempty"`
 	WithheldRecords []string `json:"withheld_records,omitempty"`
-	// Activity describes a load, a rescan or the repair after a restore.
+	// Activity describes a load, a rescan, the repair after a restore, or the release of withheld records.
 	Activity string `json:"activity,omitempty"`
 	// Blocked counts the problems that need an operator: suspended tables, triggers without ALWAYS, a load that awaits its confirmation,
 	// withheld records, and a stuck repair.
@@ -92,6 +92,15 @@ func ReadStatus(ctx context.Context, db *store.Database) (*Status, error) {
 		return nil, err
 	}
 	s := &Status{BadRows: []store.BadRow{}, state: state}
+	withheld, err := db.CountWithheld(ctx, state.Format, maxBadRows) // first, because confirmed ones become pending
+	if err != nil {
+		return nil, err
+	}
+	if withheld.Confirmed > 0 {
+		s.Activity = "giving back the access that was withheld"
+	}
+	s.Withheld = withheld.Unconfirmed
+	s.WithheldRecords = slices.Sorted(slices.Values(withheld.Examples))
 	if s.Counts, err = db.Count(ctx); err != nil {
 		return nil, err
 	}
@@ -100,13 +109,6 @@ func ReadStatus(ctx context.Context, db *store.Database) (*Status, error) {
 			return nil, err
 		}
 	}
-	withheld, err := db.CountWithheld(ctx, state.Format, maxBadRows)
-	if err != nil {
-		return nil, err
-	}
-	s.Pending += withheld.Confirmed
-	s.Withheld = withheld.Unconfirmed
-	s.WithheldRecords = slices.Sorted(slices.Values(withheld.Examples))
 	if s.Relays, err = db.Heartbeats(ctx); err != nil {
 		return nil, err
 	}
