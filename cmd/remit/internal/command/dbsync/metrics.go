@@ -44,7 +44,8 @@ func (e *endpoints) newMetrics(db *outbox.Database) *metrics {
 			Name: "remit_sync_mapping_drift_total", Help: "Records that this relay has found to differ from the mapped tables.",
 		}),
 		mappedRows: prometheus.NewDesc("remit_sync_mapping_rows", "Mapped rows and records that remit lacks, by state.", []string{"state"}, nil),
-		blocked:    prometheus.NewDesc("remit_sync_mapping_blocked", "Suspended tables, triggers without ALWAYS, unconfirmed loads, withheld access and stuck repairs.", nil, nil),
+		blocked: prometheus.NewDesc("remit_sync_mapping_blocked",
+			"Suspended tables, triggers without ALWAYS, unconfirmed loads, withheld access and stuck repairs.", nil, nil),
 	}
 }
 
