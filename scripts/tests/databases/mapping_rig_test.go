@@ -106,6 +106,7 @@ func (s *mappingRig) stored() (all facts, token string) {
 	s.t.Helper()
 	all = facts{}
 	request := &changesv1.ExportRequest{ProjectName: s.node.Project, WithDefinitions: true, WithRules: true, Consistency: organisationv1.Consistency_FULLY_CONSISTENT}
+	request.Pagination = &paginationv1.PaginationRequest{Limit: new(int32(1000))} // a second page expires if a stop is placed meanwhile
 	for more := true; more; more = request.Pagination.GetCursor() != "" {
 		page, err := changesv1.NewChangesServiceClient(s.node).Export(s.t.Context(), request)
 		must(s.t, err)

@@ -14,6 +14,9 @@ import (
 	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
+// nodeSettings keep a cluster at the level before mappings were records, with which a relay must still work.
+var nodeSettings = map[string][]string{"renamed role": {"REMIT_MAX_LEVEL=32"}, "ownership at level 32": {"REMIT_MAX_LEVEL=32"}}
+
 func TestMapping(t *testing.T) {
 	t.Parallel()
 	pg := newPostgres(t, memoryDir(t), "fsync=off", "max_connections=300")
@@ -25,7 +28,8 @@ func TestMapping(t *testing.T) {
 		"private by link": (*mappingRig).testPrivateByLink, "private by condition": (*mappingRig).testPrivateByCondition,
 		"private by close": (*mappingRig).testPrivateByClose, "impossible rules": (*mappingRig).testImpossibleRules, "unlikely rules": (*mappingRig).testUnlikelyRules,
 		"bad rows": (*mappingRig).testBadRows, "identifiers": (*mappingRig).testIdentifiers, "conditions": (*mappingRig).testConditions,
-		"ownership": (*mappingRig).testOwnership, "deletions": (*mappingRig).testDeletions, "wrong sides": (*mappingRig).testWrongSides,
+		"ownership": (*mappingRig).testOwnership, "ownership at level 32": (*mappingRig).testOwnership,
+		"deletions": (*mappingRig).testDeletions, "wrong sides": (*mappingRig).testWrongSides,
 		"drift": (*mappingRig).testDrift, "migrations": (*mappingRig).testMigrations, "locks": (*mappingRig).testLocks,
 		"validation": (*mappingRig).testValidation, "guide": (*mappingRig).testGuide, "pooler and outbox": (*mappingRig).testPoolerAndOutbox,
 		"other features": (*mappingRig).testOtherFeatures, "renamed role": (*mappingRig).testRenamedRole, "busy repair": (*mappingRig).testBusyRepair,
@@ -40,11 +44,13 @@ func TestMapping(t *testing.T) {
 		"unreferenced import": (*mappingRig).testUnreferencedImport, "locked partition": (*mappingRig).testLockedPartition,
 		"rewrites": (*mappingRig).testRewrites, "unsaved": (*mappingRig).testUnsaved, "stale statistics": (*mappingRig).testStaleStatistics,
 		"status after restore": (*mappingRig).testStatusAfterRestore, "handover": (*mappingRig).testHandover,
+		"renames": (*mappingRig).testRenames, "splits": (*mappingRig).testSplits, "moves": (*mappingRig).testMoves,
+		"changes by others": (*mappingRig).testChangesByOthers, "report": (*mappingRig).testReport, "removal": (*mappingRig).testRemoval,
 	} {
 		running <- struct{}{}
 		all.Go(func() {
 			defer func() { <-running }()
-			t.Run(name, func(t *testing.T) { test(newMappingRig(t, pg, startRemit(t).node)) })
+			t.Run(name, func(t *testing.T) { test(newMappingRig(t, pg, startRemit(t, nodeSettings[name]...).node)) })
 		})
 	}
 }
@@ -234,7 +240,10 @@ func (s *mappingRig) testOwnership() {
 	s.exec(`UPDATE members SET suspended = NOT suspended`) // the load has adopted the first stop, but the second is the operator's
 	s.has(want...)
 	s.exec(`UPDATE members SET suspended = false`)
-	s.awaitLog(r, "the mapping has not placed it")
+	s.keeps(want...)
+	if len(s.node.Env) > 0 { // from level 33 on, the node keeps it
+		s.awaitLog(r, "the mapping has not placed it")
+	}
 	s.exec(`UPDATE members SET suspended = true WHERE ws = 1`)
 	want = append(want, "stop user:1 /ws/1")
 	s.has(want...)

@@ -51,7 +51,7 @@ The database URL can also be read from the file that REMIT_DATABASE_FILE names.`
   remit sync init --order per-key --database postgres://app@localhost/app
   remit sync --database postgres://app@localhost/app --metrics-addr 127.0.0.1:7605`,
 	}, e.newSchemaCommand(), e.newInitCommand(), e.newStatusCommand(), e.newValidateCommand(), e.newDiffCommand(), e.newConfirmCommand(),
-		e.newHandoverCommand(), e.newRetryCommand(), e.newSkipCommand(), e.newResetCommand(), e.newReconcileCommand(), e.newFixtureCommand())
+		e.newHandoverCommand(), e.newListCommand(), e.newRemoveCommand(), e.newRetryCommand(), e.newSkipCommand(), e.newResetCommand(), e.newReconcileCommand(), e.newFixtureCommand())
 	cmd.RunE = e.withRemit(r.run)
 	c.AddFlags(cmd)
 	cmd.PersistentFlags().StringVar(&e.url, "database", "", "PostgreSQL `URL`; prefer the environment variable, because other users of this machine can see flags")
@@ -66,6 +66,7 @@ The database URL can also be read from the file that REMIT_DATABASE_FILE names.`
 	for _, member := range append(cmd.Commands(), cmd) {
 		member.Args = cobra.MatchAll(rejectURL, member.Args)
 	}
+	cmd.AddCommand(e.newWhyCommand()) // whose arguments can look like a URL
 	return cmd
 }
 

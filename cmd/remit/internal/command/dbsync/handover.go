@@ -50,7 +50,7 @@ func (e *endpoints) handOver(cmd *cobra.Command, o *outbox.Outbox, wait time.Dur
 	if err := relay.CheckHandover(ctx, e.tables(o.Database), projectOf(o)); err != nil {
 		return err
 	}
-	if err := e.drain(ctx, o.Database, wait); err != nil {
+	if err := e.drain(ctx, o.Database, wait, "handed over"); err != nil {
 		return err
 	}
 	if err := relay.HandOver(ctx, e.tables(o.Database), projectOf(o)); err != nil {
@@ -60,7 +60,7 @@ func (e *endpoints) handOver(cmd *cobra.Command, o *outbox.Outbox, wait time.Dur
 }
 
 // drain needs a relay only if something is pending.
-func (e *endpoints) drain(ctx context.Context, db *outbox.Database, limit time.Duration) error {
+func (e *endpoints) drain(ctx context.Context, db *outbox.Database, limit time.Duration, deed string) error {
 	read := func() (*statusReport, error) {
 		s, err := relay.ReadStatus(ctx, e.tables(db))
 		return &statusReport{Mapping: s}, err
@@ -73,7 +73,7 @@ func (e *endpoints) drain(ctx context.Context, db *outbox.Database, limit time.D
 		return err
 	}
 	return &cli.Failure{
-		Message: "remit has not caught up in time, so nothing was handed over:\n  " + strings.Join(describeMapping(r.Mapping), "\n  "),
+		Message: "remit has not caught up in time, so nothing was " + deed + ":\n  " + strings.Join(describeMapping(r.Mapping), "\n  "),
 		Hint:    "fix any problem above, or use a longer --wait",
 	}
 }

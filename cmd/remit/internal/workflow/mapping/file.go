@@ -25,6 +25,8 @@ type File struct {
 	Owns    []*Rule  `json:"owns,omitempty"`
 	// Adopt makes every load claim the existing restrictions that rows newly yield, as the first one does.
 	Adopt bool `json:"adopt,omitempty"`
+	// ExplicitPermissions were split off others, and the rows now name them themselves.
+	ExplicitPermissions []string `json:"explicit_permissions,omitempty"`
 	// Schema has the tables whose names do not include one.
 	Schema string `json:"schema"`
 }
@@ -66,7 +68,8 @@ func Parse(text string) (*Mapping, error) {
 		return nil, fmt.Errorf(`invalid YAML: %w; write one document, indent with spaces, and quote templates, as in "user:{id}"`, err)
 	}
 	p, f := new(parser), new(File)
-	top := p.fields(document.Content[0], "name", "project", "schema", "tenant", "tables", "owns", "adopt")
+	top := p.fields(document.Content[0], "name", "project", "schema", "tenant", "tables", "owns", "adopt", "explicit_permissions")
+	f.ExplicitPermissions = p.texts(top["explicit_permissions"])
 	f.Name, f.Project, f.Schema = p.text(top["name"]), p.text(top["project"]), cmp.Or(p.text(top["schema"]), "public")
 	tenant := p.tenant(top["tenant"], "")
 	p.entries(top["tables"], func(key, value *yaml.Node) { f.Tables = append(f.Tables, p.table(key, value, tenant)) })

@@ -9,16 +9,33 @@ import (
 	"github.com/remit-io/remit/server/ownership"
 )
 
-// publishedKinds are those that are no restrictions, which have claims instead.
-var publishedKinds = map[planner.Kind]fsm.RecordType{
+// recordTypes has the kinds that a row can yield.
+var recordTypes = map[planner.Kind]fsm.RecordType{
 	planner.Grant: fsm.TypeGrant, planner.Membership: fsm.TypeMembership, planner.Link: fsm.TypeLink, planner.Group: fsm.TypeGroup,
 	planner.Role: fsm.TypeRole, planner.DisplayName: fsm.TypeDisplayName, planner.PrincipalName: fsm.TypePrincipalName,
+	planner.Closed: fsm.TypeResource, planner.Stopped: fsm.TypePrincipal, planner.StoppedOn: fsm.TypeResourceStop,
+}
+
+// Mapped returns a record as the nodes name it. Its kind is empty unless a row can yield it.
+func Mapped(r planner.Record) fsm.MappedRecord {
+	return fsm.MappedRecord{Kind: fsm.MappedKind(recordTypes[r.Kind]), Principal: r.Principal, Resource: r.Resource, Name: r.Name, IsRole: r.IsRole}
+}
+
+// Unmapped is the inverse of Mapped.
+func Unmapped(r fsm.MappedRecord) planner.Record {
+	record := planner.Record{Principal: r.Principal, Resource: r.Resource, Name: r.Name, IsRole: r.IsRole}
+	for kind, recordType := range recordTypes {
+		if fsm.MappedKind(recordType) == r.Kind {
+			record.Kind = kind
+		}
+	}
+	return record
 }
 
 // OwnedExpression is Owns as a regular expression for ownership.Line.
 func (m *Mapping) OwnedExpression() string {
 	var all []string
-	for kind, recordType := range publishedKinds {
+	for kind, recordType := range recordTypes {
 		for _, r := range m.owned[kind] {
 			all = append(all, string(recordType)+"\n"+r.expression())
 		}

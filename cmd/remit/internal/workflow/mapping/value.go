@@ -19,6 +19,9 @@ func (v Value) Exists() bool { return v.Until > 0 }
 // voidRole gives nothing, whatever other rows add: a bad row may have had its conditions.
 var voidRole = Value{planner.Never, "null"}
 
+// IsVoidRole reports whether it is that of a role with a bad row.
+func (v Value) IsVoidRole() bool { return v == voidRole }
+
 // RoleValue returns the value of a role that exists.
 func RoleValue(d *planner.Definition) Value {
 	text, _ := json.Marshal(d) // it has only strings

@@ -13,6 +13,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
+	"github.com/remit-io/remit/fsm"
 )
 
 // auditPage is how many records a round audits at most.
@@ -25,8 +26,8 @@ const deferredPage = 100
 type auditor struct {
 	db          *store.Database
 	project     *remote.Project
-	sender      *remote.Sender
 	mapping     *mapping.Mapping
+	follower    *follower
 	progress    *schedule.Progress
 	log         *reporter
 	withholding *ledger.Withholding
@@ -41,8 +42,8 @@ func newAuditor(t *term) *auditor {
 	return &auditor{
 		db:          t.config.Database,
 		project:     t.config.Project,
-		sender:      t.sender,
 		mapping:     t.mapping,
+		follower:    t.follower,
 		progress:    t.progress,
 		log:         t.log,
 		withholding: t.withholding,
@@ -55,7 +56,8 @@ func (a *auditor) nextPage(ctx context.Context, round *schedule.Round, priority 
 		return nil, nil
 	}
 	if a.audit == nil {
-		a.audit = ledger.NewAudit(a.mapping, a.progress.AuditScope())
+		a.audit = ledger.NewAudit(a.follower.redirects, a.progress.AuditScope())
+		a.progress.StartAudit()
 		a.exportAfter = ""
 		a.ledgerAfter = uuid.Nil
 	}
@@ -88,6 +90,9 @@ func (a *auditor) readExport(ctx context.Context, limit int) (ledger.Observed, e
 	if err != nil {
 		return nil, err
 	}
+	if err := a.follower.refresh(ctx, ""); err != nil { // or what has just been moved would count as drift
+		return nil, err
+	}
 	a.exportAfter = next
 	return a.audit.ObserveExport(entries, next == ""), nil
 }
@@ -104,9 +109,15 @@ func (a *auditor) readLedger(ctx context.Context, limit int) (ledger.Observed, e
 // addFindings sets the finding of each observed record that needs a correction. It calls remit, so no snapshot may be open.
 func (a *auditor) addFindings(ctx context.Context, observed ledger.Observed, tallies ledger.Tallies, now planner.Expiry) error {
 	var differing []uuid.UUID
+	desired := map[uuid.UUID]mapping.Value{}
+	reported := 0
 	for id, o := range observed {
-		if o.Stored != tallies[id].After {
+		if value := a.desired(id, o, tallies); o.Stored != value {
 			differing = append(differing, id)
+			desired[id] = value
+		}
+		if o.IsReported {
+			reported++
 		}
 	}
 	if len(differing) == 0 {
@@ -116,29 +127,63 @@ func (a *auditor) addFindings(ctx context.Context, observed ledger.Observed, tal
 	if err != nil {
 		return err
 	}
+	lane := ledger.SmallLane
+	if reported > schedule.SmallMarkers {
+		lane = ledger.BulkLane
+	}
 	for _, id := range differing {
 		tally := tallies[id]
-		m := ledger.Mismatch{Record: tally.Record, Stored: observed[id].Stored, Desired: tally.After, IsDirty: isDirty[id]}
+		m := ledger.Mismatch{Record: tally.Record, Stored: observed[id].Stored, Desired: desired[id], IsDirty: isDirty[id]}
 		if a.withholding.Explains(id, m) {
 			continue
 		}
 		if m.IsSurplusRestriction() {
-			claimant, err := a.project.Claimant(ctx, m.Record.Record, a.sender.Cursor().Token)
+			claimant, err := a.project.Claimant(ctx, m.Record.Record, a.follower.token())
 			if err != nil {
 				return err
 			}
 			m.IsClaimed = claimant == fencing.CursorName(a.mapping.Name)
 		}
-		tally.Finding = a.audit.Assess(m, now, a.progress.Load != nil)
+		if observed[id].IsReported {
+			tally.Finding = ledger.AssessReported(m, a.follower.redirects, now, lane)
+		} else {
+			tally.Finding = a.audit.Assess(m, now, a.progress.Load != nil)
+		}
+		if tally.Finding != nil && m.Desired != tally.After {
+			tally.Finding.Redirected = &m.Desired
+		}
 	}
 	return nil
 }
 
-// finishIfDone follows addFindings, so that one commit has both the last findings and the end of the audit.
-func (a *auditor) finishIfDone() {
-	if a.audit != nil && a.audit.Stage == ledger.AuditDone {
-		a.progress.FinishAudit(time.Now())
-		a.audit = nil
+// desired returns what remit should store for an observed record.
+func (a *auditor) desired(id uuid.UUID, o ledger.Observation, tallies ledger.Tallies) mapping.Value {
+	redirects := a.follower.redirects
+	if !redirects.Involve(o.Record) {
+		return tallies[id].After
+	}
+	support := redirects.SupportOf(o.Record, func(source ledger.Record) mapping.Value {
+		return a.withholding.Limit(source.ID(), tallies[source.ID()].After)
+	})
+	a.noteUsed(support.Via)
+	return o.Desired(support)
+}
+
+// finishIfDone follows addFindings, so that one commit has both the last findings and the end of the audit. It returns the redirects that
+// the audit has found to be unused.
+func (a *auditor) finishIfDone() (unused []uint64) {
+	if a.audit == nil || a.audit.Stage != ledger.AuditDone {
+		return nil
+	}
+	unused = a.audit.UnusedRedirects()
+	a.progress.FinishAudit(time.Now())
+	a.audit = nil
+	return unused
+}
+
+func (a *auditor) noteUsed(redirects []*fsm.Redirect) {
+	if a.audit != nil {
+		a.audit.NoteUsed(redirects)
 	}
 }
 

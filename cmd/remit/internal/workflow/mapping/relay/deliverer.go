@@ -19,6 +19,8 @@ import (
 // A deliverer makes remit match the dirty records, a batch in each round. Package delivery explains its rules.
 type deliverer struct {
 	picker      *picker
+	db          *store.Database
+	redirects   *ledger.Redirects
 	writer      *store.Writer
 	project     *remote.Project
 	sender      *remote.Sender
@@ -35,6 +37,8 @@ type deliverer struct {
 func newDeliverer(t *term) *deliverer {
 	return &deliverer{
 		picker:      newPicker(t),
+		db:          t.config.Database,
+		redirects:   t.follower.redirects,
 		writer:      t.writer,
 		project:     t.config.Project,
 		sender:      t.sender,
@@ -49,7 +53,7 @@ func newDeliverer(t *term) *deliverer {
 }
 
 // deliver sends the records that the picker chooses, after the commit of a round's outcome.
-func (d *deliverer) deliver(ctx context.Context, round *schedule.Round, seen view, outcome *store.Outcome) (*delivery.Batch, error) {
+func (d *deliverer) deliver(ctx context.Context, round *schedule.Round, seen view, outcome *store.Outcome) (*delivery.Placement, error) {
 	records, holds, err := d.picker.pick(ctx, round, seen, outcome)
 	if err != nil {
 		return nil, err
@@ -57,7 +61,11 @@ func (d *deliverer) deliver(ctx context.Context, round *schedule.Round, seen vie
 	if slices.ContainsFunc(records, isSlowBulk) { // even if they are of an earlier round
 		round.NoteYield(schedule.ChangedRecords)
 	}
-	batch := delivery.NewBatch(d.mapping, records, seen.now)
+	placement, err := d.place(ctx, records)
+	if err != nil {
+		return nil, err
+	}
+	batch := delivery.NewBatch(d.mapping, placement.Records, seen.now)
 	batch.Hold(holds)
 	if err := d.planRoles(ctx, batch); err != nil {
 		return nil, err
@@ -66,14 +74,23 @@ func (d *deliverer) deliver(ctx context.Context, round *schedule.Round, seen vie
 	if err := d.planClaims(ctx, batch); err != nil {
 		return nil, err
 	}
-	return batch, d.send(ctx, round, batch)
+	return placement, d.send(ctx, round, batch)
+}
+
+func (d *deliverer) place(ctx context.Context, records []*ledger.Dirty) (*delivery.Placement, error) {
+	values, err := d.db.ReadYields(ctx, delivery.SourcesOf(records, d.redirects))
+	if err != nil {
+		return nil, err
+	}
+	yields := func(r ledger.Record) mapping.Value { return d.withholding.Limit(r.ID(), values[r.ID()]) }
+	return delivery.NewPlacement(d.mapping, records, d.redirects, yields), nil
 }
 
 func (d *deliverer) planRoles(ctx context.Context, batch *delivery.Batch) error {
 	var items []*delivery.Item
 	var names []string
 	for _, it := range batch.Items {
-		if it.Record.Kind == planner.Role {
+		if it.Record.Kind == planner.Role && !it.Pending.IsZero() {
 			items = append(items, it)
 			names = append(names, it.Record.Name)
 		}
@@ -93,7 +110,7 @@ func (d *deliverer) planRoles(ctx context.Context, batch *delivery.Batch) error 
 
 func (d *deliverer) planClaims(ctx context.Context, batch *delivery.Batch) error {
 	for _, it := range batch.Items {
-		if !it.Record.Kind.IsRestriction() {
+		if !it.Record.Kind.IsRestriction() || it.Pending.IsZero() {
 			continue
 		}
 		claimant, err := d.project.Claimant(ctx, it.Record.Record, d.sender.Cursor().Token)
@@ -102,7 +119,8 @@ func (d *deliverer) planClaims(ctx context.Context, batch *delivery.Batch) error
 		}
 		claim := delivery.Claim{Current: claimant, Own: fencing.CursorName(d.mapping.Name), Adopts: d.progress.AdoptsIn(it.Cause.Lane)}
 		follows := it.PlanClaim(claim)
-		if !follows && it.Cause.Note.Reason != ledger.FailoverReason { // the lost rounds may have lifted it already
+		mayBeLifted := it.Cause.Note.Reason == ledger.FailoverReason || it.StandsFor != nil // by the lost rounds, or by a move
+		if !follows && !mayBeLifted {
 			d.logger.Warn("not lifting a restriction, because the mapping has not placed it, or somebody else has too", "record", it.Record.String())
 		}
 	}

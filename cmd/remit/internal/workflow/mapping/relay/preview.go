@@ -35,10 +35,11 @@ type Preview struct {
 	Bad     int            `json:"bad"`
 	BadRows []store.BadRow `json:"bad_rows"`
 
-	mapping *mapping.Mapping
-	project *remote.Project
-	stored  *stored.Project
-	desired map[planner.Record]mapping.Value
+	mapping   *mapping.Mapping
+	project   *remote.Project
+	stored    *stored.Project
+	redirects *ledger.Redirects
+	desired   map[planner.Record]mapping.Value
 }
 
 // NewPreview compares the tables with remit, and writes to neither. The mapping need not be installed.
@@ -51,9 +52,14 @@ func NewPreview(ctx context.Context, db *store.Database, project *remote.Project
 		return nil, err
 	}
 	p := &Preview{BadRows: []store.BadRow{}, mapping: m, project: project, stored: records, desired: map[planner.Record]mapping.Value{}}
+	p.redirects, err = project.ReadRedirects(ctx, m)
+	if err != nil {
+		return nil, err
+	}
 	if err := db.EvaluateAll(ctx, m, p.addRow); err != nil {
 		return nil, err
 	}
+	p.desired = p.redirects.Expected(p.desired, p.storedValue)
 	known, err := db.KnownRecords(ctx)
 	if err != nil {
 		return nil, err
@@ -62,6 +68,17 @@ func NewPreview(ctx context.Context, db *store.Database, project *remote.Project
 		return nil, err
 	}
 	return p, p.findUnclaimed(ctx)
+}
+
+// storedValue has no content, which decides nothing about a record's place.
+func (p *Preview) storedValue(r ledger.Record) mapping.Value {
+	switch {
+	case r.Kind == planner.DisplayName && p.stored.Names[r.Resource].Text != "":
+		return mapping.Value{Until: planner.Never}
+	case r.Kind == planner.PrincipalName && p.stored.PrincipalNames[r.Principal].Text != "":
+		return mapping.Value{Until: planner.Never}
+	}
+	return mapping.Value{Until: p.stored.Records[r.Record].Until}
 }
 
 func (p *Preview) addRow(table, key string, row *mapping.Row) error {
@@ -97,7 +114,7 @@ func (p *Preview) checkName(r planner.Record) error {
 	if r.IsRole {
 		named.Kind = planner.Role
 	}
-	if r.Name == "" || api.ScopeInName(r.Name) != "" || p.stored.Has(named) {
+	if r.Name == "" || api.ScopeInName(r.Name) != "" || p.stored.Has(named) || p.redirects.IsRenamed(ledger.Name{Text: r.Name, IsRole: r.IsRole}) {
 		return nil
 	}
 	return fmt.Errorf("%s %.256q does not exist", named.Kind, r.Name)
@@ -105,8 +122,9 @@ func (p *Preview) checkName(r planner.Record) error {
 
 // compare includes the known records of the installed mapping. Its successor deletes them, even if its own rules do not cover them.
 func (p *Preview) compare(known map[uuid.UUID]bool, now planner.Expiry) []*planner.Difference {
+	isKnown := func(r ledger.Record) bool { return known[r.ID()] }
 	isOurs := func(r planner.Record) bool {
-		return p.desired[r].Exists() || known[ledger.Record{Record: r}.ID()] || p.mapping.Owns(r)
+		return p.desired[r].Exists() || slices.ContainsFunc(p.redirects.Sources(ledger.Record{Record: r}), isKnown) || p.redirects.Owns(r)
 	}
 	c := planner.Comparison{Stored: p.stored.State, Desired: planner.NewState(), Boundary: isOurs}
 	for r, v := range p.desired {

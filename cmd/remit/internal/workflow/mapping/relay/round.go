@@ -58,8 +58,7 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	if err := t.releaseLoad(ctx); err != nil {
 		return err
 	}
-	t.progress.StartRepairIfDue(round, t.sources, t.config.RepairInterval)
-	observed, err := t.auditor.nextPage(ctx, round, t.progress.AuditPriority(round, t.sources))
+	observed, err := t.observe(ctx, round)
 	if err != nil {
 		return err
 	}
@@ -68,7 +67,7 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	err = t.config.Database.InSnapshot(ctx, func(snapshot *store.Snapshot) error {
 		seen = view{visibility: snapshot.Visibility, now: snapshot.Now}
 		e = newEvaluation(t, round, snapshot)
-		return e.run(ctx, t.withholding.WithUnchecked(observed, round.Budget))
+		return e.run(ctx, t.withholding.WithUnchecked(observed.WithSources(t.follower.redirects), round.Budget))
 	})
 	if err != nil {
 		return err
@@ -76,20 +75,43 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	if err := t.auditor.addFindings(ctx, observed, e.tallies, seen.now); err != nil {
 		return err
 	}
-	t.auditor.finishIfDone()
+	unusedRedirects := t.auditor.finishIfDone()
 	released := t.releaseWithheld(round, e.tallies, seen)
 	outcome := e.finish()
 	outcome.Released = released
 	round.NoteYield(e.yield(outcome))
 	isIdle, err := t.commit(ctx, outcome, seen)
-	if err != nil || isIdle {
+	if err != nil {
 		return err
 	}
-	batch, err := t.deliverer.deliver(ctx, round, seen, outcome)
-	if err != nil || len(batch.Items) == 0 {
+	if err := t.follower.drop(ctx, unusedRedirects); err != nil || isIdle {
 		return err
 	}
-	return t.acknowledge(ctx, round, batch)
+	placement, err := t.deliverer.deliver(ctx, round, seen, outcome)
+	if err != nil || len(placement.Records) == 0 {
+		return err
+	}
+	return t.acknowledge(ctx, round, placement)
+}
+
+// observe returns what remit stores of some records: those that others have changed, and the next page of an audit.
+func (t *term) observe(ctx context.Context, round *schedule.Round) (ledger.Observed, error) {
+	changed, err := t.follower.nextChanges(ctx, round)
+	if err != nil {
+		return nil, err
+	}
+	t.progress.StartRepairIfDue(round, t.sources, t.config.RepairInterval)
+	page, err := t.auditor.nextPage(ctx, round, t.progress.AuditPriority(round, t.sources))
+	if err != nil || len(changed) == 0 {
+		return page, err
+	}
+	for id, o := range page {
+		if reported, isReported := changed[id]; isReported && reported.Stored == o.Stored {
+			continue
+		}
+		changed[id] = o // which is the later one
+	}
+	return changed, nil
 }
 
 // A view is what a round still needs of its snapshot once that is closed.
@@ -170,13 +192,22 @@ func (t *term) updateTriggers(ctx context.Context, now time.Time) error {
 }
 
 // acknowledge deletes the settled dirty records, and stores what is pending of the others.
-func (t *term) acknowledge(ctx context.Context, round *schedule.Round, batch *delivery.Batch) error {
-	settled, remaining := batch.Result()
+func (t *term) acknowledge(ctx context.Context, round *schedule.Round, placement *delivery.Placement) error {
+	if err := t.follower.refresh(ctx, t.follower.token()); err != nil {
+		return err
+	}
+	settled, remaining, hasMissed := placement.Result(t.follower.redirects)
+	if hasMissed {
+		round.NoteMore()
+	}
+	if placement.LeavesHomeless {
+		t.progress.RequestAudit()
+	}
 	for _, d := range remaining {
 		d.Tenant, _ = ledger.TenantsOf(t.mapping, d.Record) // it may have become dirty under a mapping with other tenants
 	}
-	t.auditor.noteDelivered(settled)
-	t.auditor.noteDelivered(remaining) // one half may have been sent
+	t.auditor.noteDelivered(placement.Records) // also those that remain, of which one half may have been sent
+	t.auditor.noteUsed(placement.Used)
 	t.log.countLoaded(settled)
 	t.config.OnDelivered(len(settled))
 	hasMore := round.HasMore() || round.Kind == schedule.Brief && t.pacer.IsBusy()

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -145,7 +146,8 @@ func (c Call) Requests() []*changesv1.ApplyRequest {
 func (c Call) Sent() (all []ledger.Sent) {
 	for _, t := range c {
 		for _, h := range t.halves {
-			all = append(all, ledger.Sent{Record: h.Item.Record, Value: h.Item.Value, Revokes: h.Revokes})
+			d := cmp.Or(h.Item.StandsFor, h.Item.Dirty)
+			all = append(all, ledger.Sent{Record: d.Record, Value: d.Value, Revokes: h.Revokes})
 		}
 	}
 	return all

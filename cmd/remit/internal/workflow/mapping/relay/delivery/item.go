@@ -63,7 +63,7 @@ func (it *Item) PlanRole(current mapping.Value) {
 		if d.Restricts() {
 			it.Pending.Revokes = true
 			it.revocation = d
-		} else {
+		} else if !it.OnlyNarrows {
 			it.Pending.Adds = true
 			it.addition = d
 		}

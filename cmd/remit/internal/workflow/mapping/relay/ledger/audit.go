@@ -1,11 +1,15 @@
 package ledger
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/google/uuid"
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+	"github.com/remit-io/remit/fsm"
 )
 
 // clockSkew is how much earlier than the database remit may expire a record, in milliseconds.
@@ -42,8 +46,11 @@ const (
 type Audit struct {
 	Stage AuditStage
 
-	mapping *mapping.Mapping
-	scope   AuditScope
+	redirects *Redirects
+	scope     AuditScope
+	// knownRedirect is the latest when it began. used has those through which something exists.
+	knownRedirect uint64
+	used          map[uint64]bool
 	// exported are the records that remit had. delivered are those that the relay has sent since the audit began.
 	exported, delivered map[uuid.UUID]bool
 	deferred            []Record
@@ -54,14 +61,41 @@ type Audit struct {
 type Observation struct {
 	Record Record
 	Stored mapping.Value
+	// IsReported means that it is from the history, and not from an audit.
+	IsReported bool
 }
 
 // Observed is a page of an audit, by the ID of each record.
 type Observed map[uuid.UUID]Observation
 
 // NewAudit starts with the export.
-func NewAudit(m *mapping.Mapping, scope AuditScope) *Audit {
-	return &Audit{mapping: m, scope: scope, exported: map[uuid.UUID]bool{}, delivered: map[uuid.UUID]bool{}, roles: planner.NewState()}
+func NewAudit(redirects *Redirects, scope AuditScope) *Audit {
+	return &Audit{
+		redirects:     redirects,
+		scope:         scope,
+		knownRedirect: redirects.Latest(),
+		used:          map[uint64]bool{},
+		exported:      map[uuid.UUID]bool{},
+		delivered:     map[uuid.UUID]bool{},
+		roles:         planner.NewState(),
+	}
+}
+
+// NoteUsed records that something exists through some redirects.
+func (a *Audit) NoteUsed(redirects []*fsm.Redirect) {
+	for _, x := range redirects {
+		a.used[x.Number] = true
+	}
+}
+
+// UnusedRedirects returns those that a finished audit has shown to be needless.
+func (a *Audit) UnusedRedirects() (numbers []uint64) {
+	for _, x := range a.redirects.All() {
+		if x.Number <= a.knownRedirect && !x.Extends && !a.used[x.Number] {
+			numbers = append(numbers, x.Number)
+		}
+	}
+	return numbers
 }
 
 // NoteDelivered records that the export may be outdated for a record.
@@ -74,7 +108,7 @@ func (a *Audit) ObserveExport(page stored.Entries, isLast bool) Observed {
 		if e.Kind == planner.Role {
 			a.roles.Put(e.Record, e.Definition)
 		}
-		if a.scope == AuditOwned && !a.mapping.Owns(e.Record) {
+		if a.scope == AuditOwned && !a.redirects.Owns(e.Record) {
 			continue
 		}
 		record := Record{e.Record}
@@ -83,7 +117,7 @@ func (a *Audit) ObserveExport(page stored.Entries, isLast bool) Observed {
 		if e.Kind == planner.Role || e.Kind.IsRestriction() {
 			a.deferred = append(a.deferred, record)
 		} else {
-			observed[id] = Observation{record, mapping.Value{Until: e.Until, Content: e.DisplayName}}
+			observed[id] = Observation{Record: record, Stored: mapping.Value{Until: e.Until, Content: e.DisplayName}}
 		}
 	}
 	if isLast {
@@ -112,7 +146,7 @@ func (a *Audit) ObserveDeferred(limit int) Observed {
 		if record.Kind == planner.Role {
 			value = mapping.RoleValue(a.roles.Role(record.Name))
 		}
-		observed[record.ID()] = Observation{record, value}
+		observed[record.ID()] = Observation{Record: record, Stored: value}
 	}
 	a.deferred = a.deferred[n:]
 	a.Stage = a.stageAfterExport()
@@ -123,7 +157,9 @@ func (a *Audit) ObserveDeferred(limit int) Observed {
 func (a *Audit) ObserveLedger(page map[uuid.UUID]Record, isLast bool) Observed {
 	observed := Observed{}
 	for id, record := range page {
-		if !a.exported[id] {
+		if a.redirects.Involve(record) {
+			a.observeHomes(record, observed)
+		} else if !a.exported[id] {
 			observed[id] = Observation{Record: record}
 		}
 	}
@@ -131,6 +167,47 @@ func (a *Audit) ObserveLedger(page map[uuid.UUID]Record, isLast bool) Observed {
 		a.Stage = AuditDone
 	}
 	return observed
+}
+
+// observeHomes adds those of a record that the export has lacked. One that was moved during the export can be in neither of its pages.
+func (a *Audit) observeHomes(record Record, observed Observed) {
+	if a.redirects.HaveTakenSince(a.knownRedirect, record) {
+		return
+	}
+	isExported := func(r Record) bool { return a.exported[r.ID()] }
+	for _, place := range a.redirects.Places(record) {
+		if place.IsHome && !isExported(place.Record) && !slices.ContainsFunc(a.redirects.StandIns(place.Record), isExported) {
+			observed[place.Record.ID()] = Observation{Record: place.Record}
+		}
+	}
+}
+
+// WithSources returns a page with the further records that Redirects.SupportOf needs.
+func (o Observed) WithSources(redirects *Redirects) Observed {
+	var all Observed
+	for _, one := range o {
+		if !redirects.Involve(one.Record) {
+			continue
+		}
+		if all == nil {
+			all = maps.Clone(o)
+		}
+		for _, source := range redirects.Sources(one.Record) {
+			all[source.ID()] = Observation{Record: source}
+		}
+	}
+	if all == nil {
+		return o
+	}
+	return all
+}
+
+// Desired returns what remit should store for a record that redirects involve. What somebody has just revoked comes back where it was.
+func (o Observation) Desired(support Support) mapping.Value {
+	if o.IsReported {
+		return support.UpTo(o.Record.Kind, support.Allowed)
+	}
+	return support.UpTo(o.Record.Kind, o.Stored)
 }
 
 // A Mismatch is a record whose observed value is not the ledger's, with the facts that can explain that.
@@ -152,17 +229,35 @@ func (m Mismatch) IsSurplusRestriction() bool {
 type Finding struct {
 	Stored mapping.Value
 	Cause  Cause
+	// Redirected is the desired value if that is not simply the ledger's.
+	Redirected *mapping.Value
+}
+
+// needsNoCorrection is true for a mismatch that does not matter, or is not the mapping's.
+func (m Mismatch) needsNoCorrection(redirects *Redirects, now planner.Expiry) bool {
+	switch {
+	case max(m.Stored.Until, m.Desired.Until) <= now+clockSkew: // it has expired on both sides
+		return true
+	case m.IsSurplusRestriction() && !m.IsClaimed: // an operator's
+		return true
+	default:
+		return !m.Desired.Exists() && !m.IsDirty && !redirects.Owns(m.Record.Record) // somebody else's
+	}
+}
+
+// AssessReported is Audit.Assess for a change that the history has reported. A clock's skew cannot explain that.
+func AssessReported(m Mismatch, redirects *Redirects, now planner.Expiry, lane Lane) *Finding {
+	if m.needsNoCorrection(redirects, now-clockSkew) {
+		return nil
+	}
+	return &Finding{Stored: m.Stored, Cause: Cause{Lane: lane, Note: Note{Reason: DriftReason}, IsDrift: !m.IsDirty}}
 }
 
 // Assess returns nil for a mismatch that needs no correction. During a load, corrections are part of it.
 func (a *Audit) Assess(m Mismatch, now planner.Expiry, isLoading bool) *Finding {
 	wasDelivered := a.delivered[m.Record.ID()]
 	switch {
-	case max(m.Stored.Until, m.Desired.Until) <= now+clockSkew: // it has expired on both sides
-		return nil
-	case m.IsSurplusRestriction() && !m.IsClaimed: // an operator's
-		return nil
-	case !m.Desired.Exists() && !m.IsDirty && !a.mapping.Owns(m.Record.Record): // somebody else's
+	case m.needsNoCorrection(a.redirects, now):
 		return nil
 	case wasDelivered && m.Desired.Until.IsZero(): // of an expiry, a delivery may have corrected only one direction
 		return nil
@@ -173,9 +268,9 @@ func (a *Audit) Assess(m Mismatch, now planner.Expiry, isLoading bool) *Finding 
 		m.Stored = mapping.RoleValue(role)
 	}
 	if isLoading {
-		return &Finding{m.Stored, Cause{Lane: LoadLane, Note: Note{Reason: LoadReason}}}
+		return &Finding{Stored: m.Stored, Cause: Cause{Lane: LoadLane, Note: Note{Reason: LoadReason}}}
 	}
-	return &Finding{m.Stored, Cause{Lane: BulkLane, Note: Note{Reason: DriftReason}, IsDrift: !wasDelivered && !m.IsDirty}}
+	return &Finding{Stored: m.Stored, Cause: Cause{Lane: BulkLane, Note: Note{Reason: DriftReason}, IsDrift: !wasDelivered && !m.IsDirty}}
 }
 
 // IncludeInherited adds to a stored role those of the desired permissions that it inherits.

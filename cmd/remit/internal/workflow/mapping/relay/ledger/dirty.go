@@ -27,6 +27,9 @@ type Dirty struct {
 	// Attempts counts remit's rejections. Error is that of the current round.
 	Attempts int
 	Error    string
+	// StandsFor is set for a copy at one of a record's places, which is not stored. OnlyNarrows is for such a copy of a role.
+	StandsFor   *Dirty
+	OnlyNarrows bool
 }
 
 // IsGraded reports whether remit can have either more or less than the value, as of a role or an expiry. A later change then adds to what

@@ -83,10 +83,14 @@ func (all Tallies) Dirty(m *mapping.Mapping) (dirty []*Dirty) {
 		if t.Finding != nil {
 			d.Cause = t.Finding.Cause
 			d.IsOverdue = d.Cause.IsDrift
-			d.IsDeletion = isDeletion(t.Record, t.Finding.Stored, t.After)
-			d.Pending = d.Pending.Or(EffectOf(t.Record, t.Finding.Stored, t.After))
+			if t.Finding.Redirected != nil {
+				d.Value = *t.Finding.Redirected
+			}
+			d.IsDeletion = isDeletion(t.Record, t.Finding.Stored, d.Value)
+			d.Pending = d.Pending.Or(EffectOf(t.Record, t.Finding.Stored, d.Value))
 		}
 		if hasChanged {
+			d.Value = t.After
 			d.Cause = t.changedBy.Cause
 			d.Origin = t.changedBy.ID
 			d.IsOverdue = d.IsOverdue || d.Cause.IsDrift || t.changedBy.Before[d.Origin].LacksRestriction

@@ -66,6 +66,14 @@ func (w *Withholding) Blocks(id uuid.UUID, desired mapping.Value) bool {
 	return exists && !withheld.IsConfirmed && withheld.isExceededBy(desired)
 }
 
+// Limit returns what may be delivered of a value.
+func (w *Withholding) Limit(id uuid.UUID, desired mapping.Value) mapping.Value {
+	if w.Blocks(id, desired) {
+		return w.records[id].Limit
+	}
+	return desired
+}
+
 // Explains reports whether a mismatch has no other cause, and so is not drift.
 func (w *Withholding) Explains(id uuid.UUID, m Mismatch) bool {
 	return w.Blocks(id, m.Desired) && !EffectOf(m.Record, m.Stored, m.Desired).Revokes

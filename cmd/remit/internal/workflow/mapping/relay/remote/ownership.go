@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/delivery"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	mappingsv1 "github.com/remit-io/remit/proto/mappings/v1"
 	"github.com/remit-io/remit/server/ownership"
 )
 
@@ -19,20 +19,39 @@ func (p *Project) readOwnership(ctx context.Context, token string) (parts []stri
 	return parts, expressions, err
 }
 
-// Mappings returns the names of those whose relays have published their ownership.
+// Mappings returns the names of those that have a record, or an expression in the cursors.
 func (p *Project) Mappings(ctx context.Context) ([]string, error) {
 	_, expressions, err := p.readOwnership(ctx, "")
-	return slices.Sorted(maps.Keys(expressions)), err
+	if err != nil {
+		return nil, err
+	}
+	names := slices.Collect(maps.Keys(expressions))
+	registered, err := p.Registry().ListMappings(ctx, &mappingsv1.ListMappingsRequest{ProjectName: p.Name})
+	if err != nil && !LacksRegistry(err) {
+		return nil, err
+	}
+	for _, m := range registered.GetMappings() {
+		names = append(names, m.Name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names), nil
 }
 
-// PublishOwnership stores which records a mapping owns, so that previews and the console can warn of a change that the relay reverts.
-func (p *Project) PublishOwnership(ctx context.Context, m *mapping.Mapping, token string) error {
+// PublishOwnership stores in the cursors which records a mapping without a record owns, so that previews and the console can warn of a
+// change that the relay reverts. The empty expression deletes that.
+func (p *Project) PublishOwnership(ctx context.Context, name, expression, token string) error {
 	old, expressions, err := p.readOwnership(ctx, token)
-	if err != nil {
+	if err != nil || expressions[name] == expression {
 		return err
 	}
-	expressions[m.Name] = m.OwnedExpression()
-	parts, err := ownership.Parts(expressions)
+	expressions[name] = expression
+	if expression == "" {
+		delete(expressions, name)
+	}
+	var parts []string
+	if len(expressions) > 0 {
+		parts, err = ownership.Parts(expressions)
+	}
 	if err != nil || slices.Equal(old, parts) {
 		return err
 	}

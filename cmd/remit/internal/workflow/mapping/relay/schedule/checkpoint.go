@@ -34,6 +34,7 @@ func (c *Checkpoint) NoteStored(p *Progress, now time.Time) {
 
 func essenceOf(p Progress) string {
 	p.Floor = 0
+	p.FollowedUntil = ""
 	p.Open = slices.DeleteFunc(slices.Clone(p.Open), func(xid int64) bool { return xid > 0 })
 	p.EvaluatedUntil = time.Time{}
 	p.Scans = maps.Clone(p.Scans)

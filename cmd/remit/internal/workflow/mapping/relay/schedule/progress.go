@@ -39,6 +39,12 @@ type Progress struct {
 	// RepairBegan and RepairEnded are the times of the latest search for drift.
 	RepairBegan time.Time `json:"repair_began,omitzero"`
 	RepairEnded time.Time `json:"repair_ended,omitzero"`
+	// FollowedUntil is the position in remit's history up to which the changes by others have become dirty records.
+	FollowedUntil string `json:"followed_until,omitempty"`
+	// NeedsAudit means that others may have changed records that the history does not name.
+	NeedsAudit bool `json:"needs_audit,omitempty"`
+	// isAuditLate means that the current audit began before that, and so does not count.
+	isAuditLate bool
 	// Handover is set from remit sync handover until a copy adopts it, or it is cancelled.
 	Handover *fencing.Handover `json:"handover,omitempty"`
 }

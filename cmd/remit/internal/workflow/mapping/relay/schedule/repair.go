@@ -13,7 +13,7 @@ func (p *Progress) HasUnfinishedRepair() bool { return p.RepairBegan.After(p.Rep
 
 // IsRepairing reports whether a repair is under way, and can make progress.
 func (p *Progress) IsRepairing() bool {
-	return p.HasUnfinishedRepair() && p.Load == nil && p.Problems[AuditProblem] == ""
+	return (p.HasUnfinishedRepair() || p.NeedsAudit) && p.Load == nil && p.Problems[AuditProblem] == ""
 }
 
 // StartRepairIfDue waits for the interval after the previous repair, and up to an hour longer if that was slow.
@@ -55,9 +55,11 @@ func (p *Progress) AuditPriority(round *Round, sources Sources) AuditPriority {
 		return NoAudit
 	case p.IsRestored || p.mustAuditLoad():
 		return UrgentAudit
-	case round.Kind != Repair || p.Load != nil || !p.HasUnfinishedRepair():
+	case round.Kind != Repair || p.Load != nil:
 		return NoAudit
-	case p.isSweeping(sources, round.Began):
+	case p.NeedsAudit:
+		return RoutineAudit
+	case !p.HasUnfinishedRepair() || p.isSweeping(sources, round.Began):
 		return NoAudit
 	default:
 		return RoutineAudit
@@ -97,6 +99,26 @@ func (p *Progress) AuditScope() ledger.AuditScope {
 	}
 }
 
+// StartFollowing sets the position in remit's history, unless there is one. Only an audit finds what has happened before.
+func (p *Progress) StartFollowing(position string) {
+	if p.FollowedUntil != "" {
+		return
+	}
+	p.FollowedUntil = position
+	if !p.mustAuditLoad() && !p.IsRestored {
+		p.RequestAudit()
+	}
+}
+
+// RequestAudit asks for one that starts now or later, without waiting for the interval.
+func (p *Progress) RequestAudit() {
+	p.NeedsAudit = true
+	p.isAuditLate = true
+}
+
+// StartAudit notes that one begins.
+func (p *Progress) StartAudit() { p.isAuditLate = false }
+
 // FinishAudit notes that every difference between remit and the ledger is now a dirty record. Any audit counts as a repair.
 func (p *Progress) FinishAudit(now time.Time) {
 	if p.Load != nil {
@@ -107,4 +129,5 @@ func (p *Progress) FinishAudit(now time.Time) {
 	}
 	p.RepairEnded = now
 	p.IsRestored = false
+	p.NeedsAudit = p.isAuditLate
 }

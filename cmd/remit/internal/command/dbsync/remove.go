@@ -1,0 +1,119 @@
+package dbsync
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
+)
+
+type removeFlags struct {
+	*endpoints
+	confirm        cli.Confirmation
+	keeps, deletes bool
+	name           string
+	wait           time.Duration
+}
+
+func (e *endpoints) newRemoveCommand() *cobra.Command {
+	f := &removeFlags{endpoints: e, confirm: cli.Confirmation{Verb: "remove"}}
+	cmd := &cobra.Command{
+		Use:   "remove",
+		Short: "Retire a mapping, and keep or delete what it has written",
+		Long: `Stops the mapping's relays from delivering, drops its triggers and tables, and deletes its record in remit.
+Authorizers fail from then on, so take them out of the application first.
+
+With --keep, its records stay as if somebody had written them by hand. With --delete, all records that it
+owns are deleted, and then its restrictions are lifted. An operator's restrictions stay.
+
+If the database is gone, use --name instead of --database. If the command is interrupted, run it again.`,
+		Example: `  remit sync remove --keep
+  remit sync remove --delete --name billing --yes`,
+		Args: cli.ExactArgs(),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if f.keeps == f.deletes {
+				return cli.Usagef("say what becomes of the mapping's records: pass either --keep or --delete")
+			}
+			if cmd.Flags().Changed("name") {
+				asIs := func(conn grpc.ClientConnInterface) grpc.ClientConnInterface { return conn }
+				return api.Dialled(e.Connection, asIs, f.removeByName)(cmd, args)
+			}
+			return e.withRemit(f.removeInstalled)(cmd, args)
+		},
+	}
+	cmd.Flags().BoolVar(&f.keeps, "keep", false, "keep the mapping's records")
+	cmd.Flags().BoolVar(&f.deletes, "delete", false, "delete the mapping's records")
+	cmd.Flags().StringVar(&f.name, "name", "", "remove the mapping with this `name` only from remit; it is empty if the mapping file has none")
+	cmd.Flags().DurationVar(&f.wait, "wait", time.Minute, "with --keep, wait this long at most for remit to catch up")
+	f.confirm.AddFlag(cmd)
+	return cmd
+}
+
+func (f *removeFlags) removeByName(cmd *cobra.Command, conn grpc.ClientConnInterface, _ []string) error {
+	removal, err := relay.NewRemoval(cmd.Context(), &remote.Project{Conn: conn, Name: f.Project}, f.name)
+	if err != nil {
+		return err
+	}
+	if err := f.review(cmd, removal, f.Project); err != nil {
+		return err
+	}
+	return f.run(cmd, removal)
+}
+
+func (f *removeFlags) removeInstalled(cmd *cobra.Command, o *outbox.Outbox) error {
+	ctx := cmd.Context()
+	if err := findProject(ctx, o); err != nil {
+		return err
+	}
+	removal, err := relay.NewRemovalOf(ctx, projectOf(o), f.tables(o.Database))
+	if err != nil {
+		return err
+	}
+	if err := f.review(cmd, removal, o.Project); err != nil {
+		return err
+	}
+	if f.keeps && removal.IsFeeding() { // or a pending revocation would be lost
+		if err := f.drain(ctx, o.Database, f.wait, "removed"); err != nil {
+			return err
+		}
+	}
+	return f.run(cmd, removal)
+}
+
+func (f *removeFlags) review(cmd *cobra.Command, removal *relay.Removal, project string) error {
+	deed := strings.TrimSpace("the mapping "+cli.Printable(removal.Name())) + " of project " + cli.Name(project)
+	if f.keeps {
+		deed += ", whose records then no longer follow the tables"
+	} else {
+		deletions, err := removal.Deletions(cmd.Context())
+		if err != nil {
+			return err
+		}
+		deed += " with " + cli.Count(len(deletions), "record")
+	}
+	return f.confirm.Agree(cmd, "Remove "+deed+"?", "this removes "+deed)
+}
+
+func (f *removeFlags) run(cmd *cobra.Command, removal *relay.Removal) error {
+	deleted, err := removal.Run(cmd.Context(), f.deletes)
+	if err != nil {
+		return &cli.Failure{
+			Message: fmt.Sprintf("the removal is unfinished, after deleting %s: %v", cli.Count(deleted, "record"), plain(err)),
+			Hint:    "fix that, and run the command again; if the mapping's tables are gone by then, use --name",
+			Cause:   err,
+		}
+	}
+	line := "removed the mapping, and kept its records"
+	if f.deletes {
+		line = "removed the mapping, and deleted " + cli.Count(deleted, "record")
+	}
+	return f.say(cmd, map[string]int{"deleted": deleted}, line+": stop its relays")
+}

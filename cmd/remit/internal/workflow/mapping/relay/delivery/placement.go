@@ -1,0 +1,150 @@
+package delivery
+
+import (
+	"github.com/google/uuid"
+
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
+	"github.com/remit-io/remit/fsm"
+)
+
+// A Placement turns a round's dirty records into those that remit has in their place: see ledger.Redirects. Usually they are the same.
+type Placement struct {
+	// Records are what to send.
+	Records []*ledger.Dirty
+	// Used are the redirects through which something will exist.
+	Used []*fsm.Redirect
+	// LeavesHomeless means that it takes away a place that may have stood in for another record's home. Only an audit can tell.
+	LeavesHomeless bool
+
+	dirty []placed
+	// knownRedirect is the latest when the placement was made.
+	knownRedirect uint64
+}
+
+type placed struct {
+	record *ledger.Dirty
+	// picked is the record before anything was sent.
+	picked ledger.Dirty
+	// copies are nil unless isRedirected.
+	copies       []*ledger.Dirty
+	isRedirected bool
+}
+
+// SourcesOf returns the records for which NewPlacement needs what the rows yield.
+func SourcesOf(records []*ledger.Dirty, redirects *ledger.Redirects) (all []ledger.Record) {
+	for _, d := range records {
+		if !redirects.Involve(d.Record) {
+			continue
+		}
+		for _, place := range redirects.Places(d.Record) {
+			all = append(all, redirects.Sources(place.Record)...)
+		}
+	}
+	return all
+}
+
+// NewPlacement gives each place one record, even if several dirty ones lead there.
+func NewPlacement(m *mapping.Mapping, records []*ledger.Dirty, redirects *ledger.Redirects, yields ledger.Yields) *Placement {
+	p := &Placement{dirty: make([]placed, len(records)), knownRedirect: redirects.Latest()}
+	byID := map[uuid.UUID]*ledger.Dirty{}
+	for i, d := range records {
+		p.dirty[i] = placed{record: d, picked: *d, isRedirected: redirects.Involve(d.Record)}
+		if !p.dirty[i].isRedirected {
+			p.Records = append(p.Records, d)
+			continue
+		}
+		for _, place := range redirects.Places(d.Record) {
+			support := redirects.SupportOf(place.Record, yields)
+			next := copyAt(m, d, place, support)
+			if next.Value.Exists() && !next.Pending.IsZero() {
+				p.Used = append(p.Used, support.Via...)
+			}
+			p.LeavesHomeless = p.LeavesHomeless || next.Value.Until < support.Allowed.Until && !next.Pending.IsZero()
+			if first := byID[next.ID]; first != nil {
+				join(first, next)
+			} else {
+				byID[next.ID] = next
+				p.Records = append(p.Records, next)
+			}
+			p.dirty[i].copies = append(p.dirty[i].copies, byID[next.ID])
+		}
+	}
+	return p
+}
+
+// copyAt returns what a dirty record means for one of its places.
+func copyAt(m *mapping.Mapping, d *ledger.Dirty, place ledger.Place, support ledger.Support) *ledger.Dirty {
+	next := *d
+	next.ID = place.Record.ID()
+	next.Record = place.Record
+	next.StandsFor = d
+	next.Tenant, next.Parent = ledger.TenantsOf(m, place.Record)
+	next.Value = support.Required
+	if place.IsCarried {
+		next.Value = support.UpTo(d.Record.Kind, d.Value)
+	}
+	exists := next.Value.Exists()
+	switch kind := d.Record.Kind; {
+	case kind.IsRestriction():
+		next.Pending = ledger.Effect{Revokes: exists && d.Pending.Revokes && place.IsHome, Adds: !exists && d.Pending.Adds}
+	case kind.IsName():
+		next.Pending = ledger.Effect{Adds: place.IsHome || !exists}
+	default:
+		next.Pending = ledger.Effect{Revokes: d.Pending.Revokes && (!exists || next.IsGraded()), Adds: d.Pending.Adds && exists && place.IsHome}
+	}
+	next.OnlyNarrows = d.Record.Kind == planner.Role && !place.IsHome
+	return &next
+}
+
+func join(first, next *ledger.Dirty) {
+	if next.Pending.Adds && !first.Pending.Adds {
+		first.StandsFor = next.StandsFor
+	}
+	if next.Value.Until > first.Value.Until {
+		first.Value = next.Value
+	}
+	first.Pending = first.Pending.Or(next.Pending)
+	first.OnlyNarrows = first.OnlyNarrows && next.OnlyNarrows
+	// Of a record that must exist, only an expiry or a role can still be narrowed.
+	if first.Value.Exists() && !first.IsGraded() && !first.Record.Kind.IsRestriction() {
+		first.Pending.Revokes = false
+	}
+}
+
+// Result follows the sending. It returns the dirty records of which nothing is pending any more, and those that stay dirty.
+//
+// The redirects must include all that preceded the sending. A record that a new one has taken elsewhere was sent to the wrong place.
+func (p *Placement) Result(redirects *ledger.Redirects) (settled, remaining []*ledger.Dirty, hasMissed bool) {
+	for i := range p.dirty {
+		one := &p.dirty[i]
+		d := one.record
+		switch {
+		case redirects.HaveTakenSince(p.knownRedirect, d.Record):
+			*d = one.picked
+			hasMissed = true
+		case one.isRedirected:
+			one.collect()
+		}
+		if d.Pending.IsZero() {
+			settled = append(settled, d)
+		} else {
+			remaining = append(remaining, d)
+		}
+	}
+	return settled, remaining, hasMissed
+}
+
+func (one *placed) collect() {
+	d := one.record
+	d.Pending = ledger.Effect{}
+	for _, c := range one.copies {
+		d.Pending = d.Pending.Or(c.Pending)
+		if c.Error != "" {
+			d.Error = c.Error
+			d.Attempts = c.Attempts
+			d.Cause.Lane = c.Cause.Lane
+		}
+	}
+}

@@ -1,0 +1,305 @@
+package ledger
+
+import (
+	"slices"
+
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+	"github.com/remit-io/remit/fsm"
+)
+
+// The ledger has each record as its row spells it. After a rename, a split or a move, remit has it somewhere else, and a redirect says so.
+//
+//   - A record's places are itself and all that it may have become. Its revocation goes to each of them.
+//   - Its homes are the places that must exist. A restriction is at home in every place. Anything else follows the names of roles and
+//     permissions, but not a moved path or a renamed principal: new rows with that path or name can be somebody else's.
+//   - Any other place may exist while the row yields the record, and then stands in for the home.
+
+// maxPlaces bounds the search for places and sources. An audit deletes what is beyond them.
+const maxPlaces = 1000
+
+// A Name is that of a role or a permission.
+type Name struct {
+	Text   string
+	IsRole bool
+}
+
+// Yields returns what the rows yield for a record, as they spell it.
+type Yields func(Record) mapping.Value
+
+// Redirects are those of one mapping.
+type Redirects struct {
+	mapping *mapping.Mapping
+	all     []*fsm.Redirect
+	index   fsm.Redirects
+	latest  uint64
+	// meanings has the current names for each one that does not just stand for itself.
+	meanings map[Name][]string
+	reuses   int
+}
+
+// NewRedirects has none yet.
+func NewRedirects(m *mapping.Mapping) *Redirects { return &Redirects{mapping: m} }
+
+// Add takes them in the order of their numbers.
+func (r *Redirects) Add(x *fsm.Redirect) {
+	r.all = append(r.all, x)
+	r.index.Add(x)
+	r.latest = x.Number
+}
+
+// Drop forgets those of some numbers.
+func (r *Redirects) Drop(numbers map[uint64]bool) {
+	r.all = slices.DeleteFunc(r.all, func(x *fsm.Redirect) bool { return numbers[x.Number] })
+	r.index = fsm.Redirects{}
+	for _, x := range r.all {
+		r.index.Add(x)
+	}
+}
+
+// SetMeanings replaces them.
+func (r *Redirects) SetMeanings(all map[Name][]string) {
+	for name, earlier := range r.meanings {
+		current, differs := all[name]
+		if !slices.Contains(earlier, name.Text) && (!differs || slices.Contains(current, name.Text)) {
+			r.reuses++
+		}
+	}
+	r.meanings = all
+}
+
+// Reuses counts the times that a name has come back after a rename, which gives records new homes.
+func (r *Redirects) Reuses() int { return r.reuses }
+
+// All returns them in order.
+func (r *Redirects) All() []*fsm.Redirect { return r.all }
+
+// Latest is the number of the last one that was added.
+func (r *Redirects) Latest() uint64 { return r.latest }
+
+func (r *Redirects) targets(record Record) []fsm.RedirectStep {
+	return r.index.Targets(mapping.Mapped(record.Record), maxPlaces)
+}
+
+func (r *Redirects) sources(record Record) []fsm.RedirectStep {
+	return r.index.Sources(mapping.Mapped(record.Record), maxPlaces)
+}
+
+func recordAt(s fsm.RedirectStep) Record { return Record{mapping.Unmapped(s.Record)} }
+
+// Involve reports whether remit may have a record in another form than the ledger, or under the name of another.
+func (r *Redirects) Involve(record Record) bool {
+	if r.index.IsEmpty() {
+		return false
+	}
+	return record.Kind == planner.Role || len(r.targets(record)) > 1 || len(r.sources(record)) > 1
+}
+
+// HaveTakenSince reports whether a redirect after a number applies to a record.
+func (r *Redirects) HaveTakenSince(number uint64, record Record) bool {
+	if number >= r.latest {
+		return false
+	}
+	isNew := func(x *fsm.Redirect) bool { return x.Number > number }
+	hasNew := func(s fsm.RedirectStep) bool { return slices.ContainsFunc(s.Via, isNew) }
+	return record.Kind == planner.Role || slices.ContainsFunc(r.targets(record), hasNew)
+}
+
+// Sources returns a record, and all that may have become it.
+func (r *Redirects) Sources(record Record) (all []Record) {
+	for _, s := range r.sources(record) {
+		all = append(all, recordAt(s))
+	}
+	return all
+}
+
+// Owns is Mapping.Owns, also for what a record that the mapping owns may have become.
+func (r *Redirects) Owns(record planner.Record) bool { return r.OwnsBy(r.mapping.Owns, record) }
+
+// OwnsBy is Owns with other rules than the mapping's.
+func (r *Redirects) OwnsBy(owns func(planner.Record) bool, record planner.Record) bool {
+	if r.index.IsEmpty() {
+		return owns(record)
+	}
+	return slices.ContainsFunc(r.sources(Record{record}), func(s fsm.RedirectStep) bool {
+		return isExtension(s) && owns(recordAt(s).Record)
+	})
+}
+
+// isExtension reports whether ownership follows all of a step's redirects, as it does in the nodes.
+func isExtension(s fsm.RedirectStep) bool {
+	return !slices.ContainsFunc(s.Via, func(x *fsm.Redirect) bool { return !x.Extends && !x.IsOfName() })
+}
+
+// carries is false if the way includes the split of a permission that the rows now name themselves.
+func (r *Redirects) carries(s fsm.RedirectStep) bool {
+	return !slices.ContainsFunc(s.Via, func(x *fsm.Redirect) bool {
+		return x.Kind == fsm.RedirectOfSplit && slices.Contains(r.mapping.ExplicitPermissions, x.To)
+	})
+}
+
+func (r *Redirects) meaningOf(name Name) []string {
+	if current, differs := r.meanings[name]; differs {
+		return current
+	}
+	return []string{name.Text}
+}
+
+// IsRenamed reports whether a name stands for one that exists, other than itself.
+func (r *Redirects) IsRenamed(name Name) bool { return len(r.meanings[name]) > 0 }
+
+func nameIn(record fsm.MappedRecord) (_ Name, hasOne bool) {
+	return Name{record.Name, record.NamesRole()}, record.NamesRole() || record.NamesPermission()
+}
+
+// canExist is false for a record whose role or permission has another name now, or none.
+func (r *Redirects) canExist(record fsm.MappedRecord) bool {
+	name, hasOne := nameIn(record)
+	return !hasOne || slices.Contains(r.meaningOf(name), name.Text)
+}
+
+// A Place is where remit may have a record.
+type Place struct {
+	Record Record
+	IsHome bool
+	// IsCarried means that the place may have the record's value.
+	IsCarried bool
+	Via       []*fsm.Redirect
+}
+
+// Places returns those of a record that can exist, or else the record itself, so that remit rejects it.
+func (r *Redirects) Places(record Record) (all []Place) {
+	start := mapping.Mapped(record.Record)
+	name, _ := nameIn(start)
+	hasHome := false
+	for _, s := range r.targets(record) {
+		if !r.canExist(s.Record) {
+			continue
+		}
+		hasMoved := s.Record.Principal != start.Principal || s.Record.Resource != start.Resource
+		isMeant := slices.Contains(r.meaningOf(name), s.Record.Name) || s.Record.Name == start.Name
+		isCarried := r.carries(s)
+		isHome := isCarried && (start.IsRestriction() || !hasMoved && isMeant)
+		hasHome = hasHome || isHome
+		all = append(all, Place{Record: recordAt(s), IsHome: isHome, IsCarried: isCarried, Via: s.Via})
+	}
+	if !hasHome {
+		all = append(all, Place{Record: record, IsHome: true, IsCarried: true})
+	}
+	return all
+}
+
+// StandIns returns the places of which any makes up for a home that does not exist. A split's copy is none, and a restriction has none.
+func (r *Redirects) StandIns(home Record) (all []Record) {
+	if home.Kind.IsRestriction() {
+		return nil
+	}
+	for _, s := range r.targets(home)[1:] {
+		if !slices.ContainsFunc(s.Via, func(x *fsm.Redirect) bool { return x.Kind == fsm.RedirectOfSplit }) {
+			all = append(all, recordAt(s))
+		}
+	}
+	return all
+}
+
+// Expected returns what remit should store, given all that the rows yield and what it stores now.
+func (r *Redirects) Expected(yielded map[planner.Record]mapping.Value, stored func(Record) mapping.Value) map[planner.Record]mapping.Value {
+	if r.index.IsEmpty() {
+		return yielded
+	}
+	yields := func(source Record) mapping.Value { return yielded[source.Record] }
+	isStored := func(record Record) bool { return stored(record).Exists() }
+	all := map[planner.Record]mapping.Value{}
+	for source := range yielded {
+		for _, place := range r.Places(Record{source}) {
+			record := place.Record
+			if isStored(record) || place.IsHome && !slices.ContainsFunc(r.StandIns(record), isStored) {
+				all[record.Record] = r.SupportOf(record, yields).UpTo(record.Kind, stored(record))
+			}
+		}
+	}
+	return all
+}
+
+// A Support is what the rows yield for a place.
+type Support struct {
+	// Required is from the records that are at home there. Allowed is from all that may have gone there.
+	Required, Allowed mapping.Value
+	// Via are the redirects without which less would be allowed, or may be.
+	Via []*fsm.Redirect
+}
+
+// SupportOf needs what is yielded for each of Sources.
+func (r *Redirects) SupportOf(place Record, yields Yields) (support Support) {
+	own := yields(place)
+	for _, s := range r.sources(place) {
+		source := recordAt(s)
+		value := r.withCurrentNames(source, yields(source))
+		if !value.Exists() || !r.carries(s) {
+			continue
+		}
+		support.Allowed = support.Allowed.Merge(place.Kind, value)
+		if slices.ContainsFunc(r.Places(source), func(p Place) bool { return p.IsHome && p.Record == place }) {
+			support.Required = support.Required.Merge(place.Kind, value)
+		}
+		if value.Until > own.Until {
+			support.Via = append(support.Via, s.Via...)
+		}
+	}
+	return support
+}
+
+// UpTo returns the value for a place that may keep a value, as far as the rows allow that.
+func (s Support) UpTo(kind planner.Kind, kept mapping.Value) mapping.Value {
+	until := min(kept.Until, s.Allowed.Until)
+	hasContent := kind == planner.Role || kind.IsName()
+	if until <= s.Required.Until || hasContent && s.Required.Exists() {
+		return s.Required
+	}
+	return mapping.Value{Until: until, Content: s.Allowed.Content}
+}
+
+// withCurrentNames translates what a role contains.
+func (r *Redirects) withCurrentNames(record Record, v mapping.Value) mapping.Value {
+	if record.Kind != planner.Role || len(r.meanings) == 0 || !v.Exists() || v.IsVoidRole() {
+		return v
+	}
+	translate := func(names planner.Set, isRole bool) (all planner.Set) {
+		for _, name := range names {
+			current := r.meaningOf(Name{name, isRole})
+			if len(current) == 0 {
+				current = []string{name}
+			}
+			copies := slices.DeleteFunc(slices.Clone(current[1:]), func(copied string) bool { return slices.Contains(r.mapping.ExplicitPermissions, copied) })
+			all = planner.SetOf(all, current[:1], copies)
+		}
+		return all
+	}
+	role := v.Role()
+	role.Permissions = translate(role.Permissions, false)
+	role.Includes = translate(role.Includes, true)
+	return mapping.RoleValue(role)
+}
+
+// An Alias makes the requests of a user, or in a tenant, also wait for the changes of rows that have a former name or path.
+type Alias struct {
+	Redirect     uint64
+	IsPath       bool
+	Name, Former string
+}
+
+// AliasesAfter returns those of the redirects after a number.
+func (r *Redirects) AliasesAfter(number uint64) (all []Alias) {
+	for i := len(r.all) - 1; i >= 0 && r.all[i].Number > number; i-- {
+		x := r.all[i]
+		alias := Alias{Redirect: x.Number, IsPath: x.Kind == fsm.RedirectOfResource, Name: x.To, Former: x.From}
+		if former := r.mapping.TenantAt(x.From); alias.IsPath && former != AnyTenant {
+			alias.Name = r.mapping.TenantAt(x.To)
+			alias.Former = former
+		}
+		if !x.IsOfName() && alias.Name != alias.Former {
+			all = append(all, alias)
+		}
+	}
+	return all
+}

@@ -1,0 +1,94 @@
+package ledger
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+	"github.com/remit-io/remit/fsm"
+)
+
+// redirectsOf takes each as its kind, source and target, and each meaning as a permission's name followed by the current ones.
+func redirectsOf(t *testing.T, redirects, meanings []string) *Redirects {
+	all := NewRedirects(sampleMapping(t))
+	for i, text := range redirects {
+		words := strings.Fields(text)
+		all.Add(&fsm.Redirect{Number: uint64(i + 1), Kind: fsm.RedirectKind(words[0]), From: words[1], To: words[2]})
+	}
+	current := map[Name][]string{}
+	for _, text := range meanings {
+		words := strings.Fields(text)
+		current[Name{Text: words[0]}] = words[1:]
+	}
+	all.SetMeanings(current)
+	return all
+}
+
+func recordIn(kind planner.Kind, text string) Record {
+	words := strings.Fields(text)
+	return Record{planner.Record{Kind: kind, Principal: words[0], Resource: words[1], Name: words[2]}}
+}
+
+func TestPlaces(t *testing.T) {
+	for name, c := range map[string]struct {
+		redirects, meanings []string
+		// Homes end with a star.
+		ofGrant, ofStop []string
+	}{
+		"none":      {nil, nil, []string{"u /ws/1/d a*"}, []string{"u /ws/1/d a*"}},
+		"rename":    {[]string{"permission a b"}, []string{"a b"}, []string{"u /ws/1/d b*"}, []string{"u /ws/1/d b*"}},
+		"reuse":     {[]string{"permission a b"}, nil, []string{"u /ws/1/d a*", "u /ws/1/d b"}, []string{"u /ws/1/d a*", "u /ws/1/d b*"}},
+		"deleted":   {[]string{"permission a b"}, []string{"a", "b"}, []string{"u /ws/1/d a*"}, []string{"u /ws/1/d a*"}},
+		"split":     {[]string{"split a b"}, []string{"a a b"}, []string{"u /ws/1/d a*", "u /ws/1/d b*"}, []string{"u /ws/1/d a*", "u /ws/1/d b*"}},
+		"move":      {[]string{"resource /ws/1 /ws/2"}, nil, []string{"u /ws/1/d a*", "u /ws/2/d a"}, []string{"u /ws/1/d a*", "u /ws/2/d a*"}},
+		"user":      {[]string{"principal u v"}, nil, []string{"u /ws/1/d a*", "v /ws/1/d a"}, []string{"u /ws/1/d a*", "v /ws/1/d a*"}},
+		"elsewhere": {[]string{"resource /ws/10 /ws/2", "role a b"}, nil, []string{"u /ws/1/d a*"}, []string{"u /ws/1/d a*"}},
+		"an earlier move from the target": {
+			[]string{"resource /ws/2 /ws/3", "resource /ws/1 /ws/2"}, nil, []string{"u /ws/1/d a*", "u /ws/2/d a"}, []string{"u /ws/1/d a*", "u /ws/2/d a*"},
+		},
+	} {
+		redirects := redirectsOf(t, c.redirects, c.meanings)
+		for kind, want := range map[planner.Kind][]string{planner.Grant: c.ofGrant, planner.StoppedOn: c.ofStop} {
+			var got []string
+			for _, p := range redirects.Places(recordIn(kind, "u /ws/1/d a")) {
+				got = append(got, p.Record.Principal+" "+p.Record.Resource+" "+p.Record.Name+map[bool]string{true: "*"}[p.IsHome])
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("%s, for a %s: got %q, want %q", name, kind, got, want)
+			}
+		}
+	}
+}
+
+func TestSupport(t *testing.T) {
+	redirects := redirectsOf(t, []string{"resource /ws/1 /ws/2"}, nil)
+	source, target := recordIn(planner.Grant, "u /ws/1 a"), recordIn(planner.Grant, "u /ws/2 a")
+	for name, c := range map[string]struct {
+		atSource, atTarget, stored, want planner.Expiry
+		isUsed                           bool
+	}{
+		"a moved grant stays":              {50, 0, 50, 50, true},
+		"it is never created":              {50, 0, 0, 0, true},
+		"it is never extended":             {50, 0, 40, 40, true},
+		"it is shortened with its row":     {30, 0, 50, 30, true},
+		"it ends with its row":             {0, 0, 50, 0, false},
+		"the target's own row is required": {50, 60, 0, 60, false},
+	} {
+		support := redirects.SupportOf(target, func(r Record) mapping.Value {
+			return mapping.Value{Until: map[Record]planner.Expiry{source: c.atSource, target: c.atTarget}[r]}
+		})
+		if got := support.UpTo(planner.Grant, mapping.Value{Until: c.stored}); got.Until != c.want || len(support.Via) > 0 != c.isUsed {
+			t.Errorf("%s: got the expiry %d through %v, want %d", name, got.Until, support.Via, c.want)
+		}
+	}
+}
+
+func TestAliases(t *testing.T) {
+	redirects := redirectsOf(t, []string{"resource /ws/1/a /ws/2/b", "resource /ws/1/a /ws/1/b", "principal u v", "role a b", "resource /ws /old"}, nil)
+	want := []Alias{{5, true, "/old", "/ws"}, {3, false, "v", "u"}, {1, true, "/ws/2", "/ws/1"}}
+	if got := redirects.AliasesAfter(0); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
