@@ -34,6 +34,8 @@ export type Values = Record<string, string | number | boolean | string[] | undef
 export interface Listener {
   reached(isReached: boolean): void;
   changed(): void;
+  /** warned gets what the mappings will do about some writes, as sentences. */
+  warned(warnings: string[]): void;
   refused(problem: Problem): void;
   /** ranOut renews a session that the node did not take, and says whether to try again. */
   ranOut(): Promise<boolean>;
@@ -49,6 +51,21 @@ export function inSession(request: RequestInit): RequestInit {
   return { ...request, headers, credentials: 'same-origin' };
 }
 
+/** Written is what the response to every write can have. */
+export interface Written {
+  token?: string;
+  /** A reason, a colon and a message, if a mapping will revert or follow the change, or keeps a restriction. */
+  mapping_warning?: string | null;
+}
+
+/** staysRestricted says whether a write left a stop or a closed resource in force, because a mapping has placed it too. */
+export const staysRestricted = (written: Written) => !!written.mapping_warning?.startsWith('MAPPED_RESTRICTION:');
+
+function sentenceOf(warning: string): string {
+  const message = warning.replace(/^[A-Z_]+: /, '');
+  return `${message.charAt(0).toUpperCase()}${message.slice(1)}.`;
+}
+
 const json = { 'Content-Type': 'application/json' };
 const attempts = 4;
 /** Proxies answer with these when the node does not. */
@@ -60,6 +77,8 @@ export class Api {
   // The revision token of the newest write. Later reads see that write on every node.
   private token = '';
   private together = 0;
+  // The mapping warnings that the listener has not got yet.
+  private warnings = new Set<string>();
 
   // The key stays here, in memory. Nothing stores it. Without one, the browser's session counts.
   constructor(
@@ -77,12 +96,7 @@ export class Api {
   }
 
   /** write changes something. If the answer is lost, it asks again with the same id, so that nothing happens twice. */
-  async write<T extends { token?: string }>(
-    method: string,
-    path: string,
-    values: object,
-    motive: Motive = {},
-  ): Promise<T> {
+  async write<T extends Written>(method: string, path: string, values: object, motive: Motive = {}): Promise<T> {
     const headers: Record<string, string> = { 'Remit-Request-Id': hex(crypto.getRandomValues(new Uint8Array(16))) };
     if (motive.reason) headers['Remit-Reason'] = encodeURIComponent(motive.reason);
     if (motive.onBehalfOf) headers['Remit-On-Behalf-Of'] = encodeURIComponent(motive.onBehalfOf);
@@ -97,7 +111,8 @@ export class Api {
       try {
         const answer = await this.call<T>(method, path, request);
         this.token = answer.token || this.token;
-        if (!this.together) this.listener.changed();
+        if (answer.mapping_warning) this.warnings.add(sentenceOf(answer.mapping_warning));
+        if (!this.together) this.tellOfWrites();
         return answer;
       } catch (error) {
         if (!(error instanceof Unreachable) || attempt === attempts) throw error;
@@ -111,15 +126,21 @@ export class Api {
     this.listener.changed();
   }
 
-  /** all makes many changes, after which the views read again once. */
+  /** all makes many changes, after which the views read again once, and each mapping warning is shown once. */
   async all<T>(change: () => Promise<T>): Promise<T> {
     this.together++;
     try {
       return await change();
     } finally {
       this.together--;
-      this.listener.changed();
+      this.tellOfWrites();
     }
+  }
+
+  private tellOfWrites() {
+    this.listener.changed();
+    if (this.warnings.size > 0) this.listener.warned([...this.warnings]);
+    this.warnings.clear();
   }
 
   private async call<T>(method: string, path: string, request: RequestInit, isRenewed = false): Promise<T> {

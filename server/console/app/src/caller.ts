@@ -38,6 +38,8 @@ function namedProjects(me: Identity): string[] {
 
 const retryPause = 3000;
 
+type Views = Pick<Listener, 'reached' | 'changed' | 'warned'>;
+
 interface Shown {
   caller?: Caller;
   /** Whether the node has said if somebody is signed in. Until then the page shows nothing. */
@@ -47,7 +49,7 @@ interface Shown {
 }
 
 /** newDoor returns the ways in and out. It tells each change to show. */
-function newDoor(views: Pick<Listener, 'reached' | 'changed'>, show: (shown: Shown) => void) {
+function newDoor(views: Views, show: (shown: Shown) => void) {
   let now: Shown = { notice: failureOfSignIn() };
   let timer: ReturnType<typeof setTimeout>;
   // Each way in or out makes the answers void that are still on their way.
@@ -132,7 +134,7 @@ function newDoor(views: Pick<Listener, 'reached' | 'changed'>, show: (shown: Sho
   };
 }
 
-export function useCaller(views: Pick<Listener, 'reached' | 'changed'>) {
+export function useCaller(views: Views) {
   const [shown, show] = useState<Shown>({ notice: '' });
   const door = useMemo(() => newDoor(views, show), []);
   // Who comes back from another tab may have changed something there, or signed in or out.

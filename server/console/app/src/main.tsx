@@ -73,10 +73,16 @@ function entryOf(view: string, subject?: string): string {
 function Console() {
   const [changes, setChanges] = useState(0);
   const [isReached, setReached] = useState(true);
+  const [warnings, setWarnings] = useState<string[]>([]);
+  // One write can have warnings from the API client and from its view.
+  const warn = (more: string[]) => setWarnings((shown) => [...new Set([...shown, ...more])]);
+  const dismiss = () => setWarnings([]);
   const { caller, isKnown, standing, notice, enter, look, signOut } = useCaller({
     reached: setReached,
     changed: () => setChanges((n) => n + 1),
+    warned: warn,
   });
+  useEffect(dismiss, [caller?.me.principal]);
   if (!caller) return isKnown ? <SignIn notice={notice} providers={standing?.providers ?? 0} enter={enter} /> : null;
   if (caller.me.person && caller.me.rights.length === 0)
     return <NoRights me={caller.me} leftOut={standing?.groups_left_out} look={look} signOut={signOut} />;
@@ -88,9 +94,27 @@ function Console() {
       isReached={isReached}
       problem={caller.hasKey ? undefined : standing?.problem}
       signOut={signOut}
-    />
+      warn={warn}
+    >
+      {warnings.length > 0 && <Warnings all={warnings} onClose={dismiss} />}
+    </Frame>
   );
 }
+
+const Warnings = ({ all, onClose }: { all: string[]; onClose: () => void }) => (
+  <Dialog title="Saved with warnings" onClose={onClose}>
+    <form onSubmit={(event) => (event.preventDefault(), onClose())}>
+      {all.map((warning) => (
+        <p class="warning">{warning}</p>
+      ))}
+      <footer>
+        <button type="submit" class="primary">
+          OK
+        </button>
+      </footer>
+    </form>
+  </Dialog>
+);
 
 interface FrameProps extends Caller {
   changes: number;
@@ -98,9 +122,11 @@ interface FrameProps extends Caller {
   /** Why the session may end soon. */
   problem?: string;
   signOut: () => Promise<void>;
+  warn: Session['warn'];
+  children: ComponentChildren;
 }
 
-function Frame({ api, me, projects, changes, isReached, problem, signOut }: FrameProps) {
+function Frame({ api, me, projects, changes, isReached, problem, signOut, warn, children }: FrameProps) {
   const { path, query, url, route } = useLocation();
   const [said, announce] = useState<ComponentChildren>('');
   const [isSearching, setSearching] = useState(false);
@@ -118,7 +144,6 @@ function Frame({ api, me, projects, changes, isReached, problem, signOut }: Fram
   const [title, Known, about = ''] = views.get(view) ?? ['Not found', NotFound];
   const subject = query[about];
   const View = subject || !about || about === 'uri' ? Known : NotFound;
-  const [warnings, warn] = useState<string[]>([]);
   const kept = useRef(new Map<string, unknown>()).current;
   const session: Session = useMemo(
     () => ({
@@ -292,20 +317,7 @@ function Frame({ api, me, projects, changes, isReached, problem, signOut }: Fram
         )}
       </div>
       {isSearching && <Search onClose={() => setSearching(false)} />}
-      {warnings.length > 0 && (
-        <Dialog title="Saved with warnings" onClose={() => warn([])}>
-          <form onSubmit={(event) => (event.preventDefault(), warn([]))}>
-            {warnings.map((warning) => (
-              <p class="warning">{warning}</p>
-            ))}
-            <footer>
-              <button type="submit" class="primary">
-                OK
-              </button>
-            </footer>
-          </form>
-        </Dialog>
-      )}
+      {children}
     </SessionContext.Provider>
   );
 }

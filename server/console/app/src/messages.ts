@@ -31,6 +31,8 @@ export interface Event {
   undoes?: string[];
   /** How many more changes it has than the request asked for. */
   omitted_changes?: number;
+  /** Whether a mapping's relay made the changes. */
+  mapped?: boolean | null;
 }
 
 /** A Cause is a request that changes many records at once. Its names are empty if the caller may not see them. */
@@ -372,6 +374,7 @@ export interface Conflict {
 }
 
 export interface Undone {
+  mapping_warning?: string | null;
   undone: Event[];
   conflicts: Conflict[];
   /** It is null if there is nothing to undo. */
@@ -596,4 +599,38 @@ export interface PeoplePage {
   names_hidden: boolean;
   hidden_groups: string[];
   unresolved_groups: string[];
+}
+
+export interface Mapping {
+  name: string;
+  state: 'NOT_REPORTING' | 'FOLLOWING' | 'CATCHING_UP' | 'NEEDS_ATTENTION';
+  report: MappingReport | null;
+  reported_at: string | null;
+}
+
+/** A tenant's report has no relay, activity or problems. */
+export interface MappingReport {
+  relay: string;
+  activity: string;
+  problems: string[];
+  pending: string;
+  lag_seconds: number;
+  bad: string;
+  bad_rows: BadRow[];
+  /** Whether it omits some of the tenants that have bad rows or lag. */
+  incomplete: boolean;
+  /** Whether a problem other than bad rows or lag affects all tenants. */
+  blocked: boolean;
+}
+
+export interface BadRow {
+  /** Empty for a record that could not be deleted. */
+  table: string;
+  /** A JSON array. */
+  key: string;
+  tenant: string;
+  record: string;
+  error: string;
+  /** Whether a restriction is missing, so that those whom it could restrict get no new access. */
+  holds: boolean;
 }

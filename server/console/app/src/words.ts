@@ -21,6 +21,13 @@ export function duration(microseconds: string | number): string {
   return `${(n / 1_000_000).toFixed(1)} s`;
 }
 
+/** timeSpan is a number of seconds in the largest unit that fits twice. */
+export function timeSpan(seconds: number): string {
+  if (seconds < 2 * 60) return `${Number(seconds.toFixed(1))} s`;
+  if (seconds < 2 * 3600) return `${Math.floor(seconds / 60)} min`;
+  return `${number(Math.floor(seconds / 3600))} h`;
+}
+
 /** A day of the API, such as 2026-12-21. The nodes count days in UTC, so whoever shows one says so. */
 export const day = (
   text: string,

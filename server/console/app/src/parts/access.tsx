@@ -249,7 +249,7 @@ export function SourceCells({
     <>
       <td data-label="Access">
         <Given source={source} />
-        {path.some((grant) => described.of(grant)?.mapped) && [' ', <Mapped />]}
+        {path.some((grant) => described.of(grant)?.mapped) && [' ', <Mapped principal={principal} />]}
         <Ends source={source} />
       </td>
       <td data-label="Source">

@@ -1,6 +1,7 @@
 // Buttons that do not submit a form.
 import { X, type IconNode } from 'lucide';
 import type { AriaAttributes } from 'preact';
+import { useState } from 'preact/hooks';
 import { Icon } from './icon';
 
 interface ButtonProps extends AriaAttributes {
@@ -29,3 +30,13 @@ export const RowButton = ({ label, about, onClick }: { label: string; about: str
 export const RemoveButton = ({ name, onClick }: { name: string; onClick: () => void }) => (
   <Button icon={X} class="quiet" aria-label={`Remove ${name}`} onClick={onClick} />
 );
+
+/** CopyButton is missing where browsers have no clipboard: on pages without TLS, except on this machine. */
+export function CopyButton({ text }: { text: string }) {
+  const [copied, setCopied] = useState<string>();
+  const copy = async () => {
+    await navigator.clipboard.writeText(text);
+    setCopied(text);
+  };
+  return 'clipboard' in navigator ? <Button label={copied === text ? 'Copied' : 'Copy'} onClick={copy} /> : null;
+}

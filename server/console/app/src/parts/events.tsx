@@ -367,13 +367,17 @@ function deed(change: Change, hasEnded: boolean): ComponentChildren {
       </>
     );
   }
+  // A restriction is updated when an operator lifts it, and it stays in force because a mapping has placed it too.
+  const isWithdrawn = change.action === 'UPDATED';
   if (change.type === 'RESOURCE') {
+    if (isWithdrawn) return <>Withdrew from closing {where}, which a mapping keeps closed</>;
     return change.action === 'CLOSED' ? (
       <>Blocked inheritance at {where} (closed)</>
     ) : (
       <>Restored inheritance at {where} (opened)</>
     );
   }
+  if (change.type === 'PRINCIPAL' && isWithdrawn) return <>Withdrew from the stop of {who}, which a mapping keeps</>;
   if (change.type === 'PRINCIPAL')
     return change.action === 'STOPPED' ? (
       <>Stopped {who}: all its checks are denied</>
@@ -384,7 +388,9 @@ function deed(change: Change, hasEnded: boolean): ComponentChildren {
   if (change.type === 'RESOURCE_STOP')
     return (
       <>
-        {capitalized(change.action)} {who} on {where} for {change.permissions.length > 0 ? rights : 'all permissions'}
+        {isWithdrawn ? 'Withdrew from the stop of' : capitalized(change.action)} {who} on {where} for{' '}
+        {change.permissions.length > 0 ? rights : 'all permissions'}
+        {isWithdrawn && ', which a mapping keeps'}
       </>
     );
   if (change.type === 'GRANT') {
@@ -457,7 +463,7 @@ export function Who({ event }: { event: Event }) {
   if (!event.call) return null;
   return (
     <span class="who">
-      by{' '}
+      by {event.mapped && 'a mapping’s relay, with '}
       {event.person ? (
         <>
           <Name title={event.address && `from ${event.address}`}>{event.key_name || event.person}</Name>
@@ -540,7 +546,9 @@ const shownRevisions = 5;
 
 const summaryVerbs: Partial<Record<Change['type'], Verbs>> = {
   LINK: { LINKED: 'added', UNLINKED: 'removed', UPDATED: 'moved' },
-  RESOURCE_STOP: { STOPPED: 'placed', STARTED: 'lifted' },
+  RESOURCE_STOP: { STOPPED: 'placed', STARTED: 'lifted', UPDATED: 'kept by a mapping' },
+  PRINCIPAL: { UPDATED: 'kept stopped by a mapping' },
+  RESOURCE: { UPDATED: 'kept closed by a mapping' },
 };
 
 /** summaryOf counts changes by kind: "100 grants revoked, 1 member removed". */

@@ -1,14 +1,54 @@
 // Records that follow the application's tables.
+import { useState } from 'preact/hooks';
+import { everyone } from '../everyone';
 import type { GrantDescriptions, GrantName } from '../messages';
 import { useDebounced, useRead } from '../reading';
 import { useSession } from '../session';
+import { command, inText } from '../words';
+import { Button, CopyButton } from './buttons';
+import { Dialog } from './dialog';
 import { Warning } from './states';
 
-export const Mapped = () => (
-  <span class="tag" title="A mapping owns this. Change it in your application.">
-    mapped
-  </span>
-);
+/** WhyCommand shows the command that finds the rows behind access. It takes a principal, or those of a check. */
+export function WhyCommand({ of }: { of: [string] | [principal: string, permission: string, uri: string] }) {
+  const text = command('sync why', ...of);
+  return (
+    <div class="command">
+      <code>{text}</code>
+      <CopyButton text={text} />
+    </div>
+  );
+}
+
+const owned = 'A mapping owns this. Change it in your application.';
+
+/** Mapped marks an entry of a list, and leads to the command. That takes a name, which everyone does not have. */
+export function Mapped({ principal }: { principal: string }) {
+  const [isOpen, setOpen] = useState(false);
+  if (principal === everyone)
+    return (
+      <span class="tag" title={owned}>
+        mapped
+      </span>
+    );
+  return (
+    <>
+      <Button
+        label="mapped"
+        class="tag"
+        title={owned}
+        aria-label={`mapped: find the rows of ${inText(principal)}`}
+        onClick={() => setOpen(true)}
+      />
+      {isOpen && (
+        <Dialog title="Find the row" onClose={() => setOpen(false)}>
+          <p>{owned} For the table and key of each row, run:</p>
+          <WhyCommand of={[principal]} />
+        </Dialog>
+      )}
+    </>
+  );
+}
 
 export const RevertWarning = () => (
   <Warning>
@@ -17,15 +57,18 @@ export const RevertWarning = () => (
   </Warning>
 );
 
-/** WarnIfMapped is for a dialog that shows no preview unless it is asked to. */
-export function WarnIfMapped({ grants }: { grants: GrantName[] }) {
-  const { api, project } = useSession();
+/** useIsMapped says whether a mapping owns one of some grants or memberships, as far as that is known. */
+export function useIsMapped(grants: GrantName[]) {
+  const { api, project, can } = useSession();
   const text = useDebounced(JSON.stringify(grants));
   const { data } = useRead(`mapped ${text}`, async (signal) => {
     const asked = { project_name: project, grants: JSON.parse(text) as GrantName[] };
-    return asked.grants.length > 0
+    return asked.grants.length > 0 && can('principal.list')
       ? api.ask<GrantDescriptions>('/access-service/v1/grant-descriptions', asked, signal)
       : undefined;
   });
-  return data?.grants.some((one) => one.mapped) ? <RevertWarning /> : null;
+  return !!data?.grants.some((one) => one.mapped);
 }
+
+/** WarnIfMapped is for a dialog that shows no preview unless it is asked to. */
+export const WarnIfMapped = ({ grants }: { grants: GrantName[] }) => (useIsMapped(grants) ? <RevertWarning /> : null);

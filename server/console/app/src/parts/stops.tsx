@@ -1,5 +1,6 @@
 // Stops on resources: their table, and the dialogs that place and lift them.
 import { useState } from 'preact/hooks';
+import { staysRestricted } from '../api';
 import { everyone } from '../everyone';
 import type { ResourceStop } from '../messages';
 import { usePages, type ReadPage } from '../reading';
@@ -14,7 +15,7 @@ import { EffectOf } from './effect';
 import { Checkbox, Choice, LookAlikes, NameField, NamesField, Resembles, ResourceField } from './fields';
 import { Table } from './layout';
 import { NamedResource, Names, PermissionName, Principal, PrincipalEntry, Unlinking, withNames } from './names';
-import { Paged } from './states';
+import { Paged, Warning } from './states';
 import { Mapped } from './mapped';
 
 export const StoppedPermissions = ({ stop }: { stop: ResourceStop }) =>
@@ -39,7 +40,10 @@ export const StopsTable = ({ stops, onStart }: { stops: ResourceStop[]; onStart?
       columns={{
         Principal: (stop) => <PrincipalEntry id={stop.principal_id} />,
         Resource: (stop) => <NamedResource uri={stop.resource_uri} />,
-        Denies: (stop) => [<StoppedPermissions stop={stop} />, stop.mapped && [' ', <Mapped />]],
+        Denies: (stop) => [
+          <StoppedPermissions stop={stop} />,
+          stop.mapped && [' ', <Mapped principal={stop.principal_id} />],
+        ],
       }}
       actions={
         onStart &&
@@ -187,8 +191,9 @@ export function StartDialog({ stop, permission = '', onClose }: StartProps) {
       onClose={onClose}
       run={async (motive) => {
         if (!isChosen) throw new Error('Choose a permission.');
-        await api.write('POST', '/access-service/v1/resources/start', { project_name: project, ...start }, motive);
-        announce(withNames`Lifted the stop of ${who} on ${uri}.`);
+        const path = '/access-service/v1/resources/start';
+        const written = await api.write('POST', path, { project_name: project, ...start }, motive);
+        if (!staysRestricted(written)) announce(withNames`Lifted the stop of ${who} on ${uri}.`);
       }}
     >
       <Unlinking>
@@ -198,6 +203,9 @@ export function StartDialog({ stop, permission = '', onClose }: StartProps) {
           apply.
         </p>
       </Unlinking>
+      {stop.mapped && (
+        <Warning>A mapping has placed this stop. What its rows deny stays denied until you change them.</Warning>
+      )}
       {stopped.length > 1 &&
         stopped.map((name) => (
           <Checkbox

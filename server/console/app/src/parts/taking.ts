@@ -1,5 +1,5 @@
 // Taking away many things, from one principal or from several.
-import { Problem, isTooOld, type Api, type Motive } from '../api';
+import { Problem, isTooOld, type Api, type Motive, type Written } from '../api';
 import { leave, revocation, revoke, type Granted } from './access';
 
 /** A Taken is what somebody loses: a grant, or the membership in a group. */
@@ -35,7 +35,7 @@ export function changesOf(all: Taken[]) {
 }
 
 /** apply makes changes together. All calls of one operation are undone as one. */
-export const apply = <T extends { token: string }>(api: Api, changes: object[], motive: Motive, project?: string) =>
+export const apply = <T extends Written>(api: Api, changes: object[], motive: Motive, project?: string) =>
   api.write<T>('POST', path, { project_name: project, changes, operation: motive.operation }, motive);
 
 async function takeOne(api: Api, taken: Taken, motive: Motive, isOld: boolean) {

@@ -5,7 +5,7 @@ import type { Values } from '../api';
 import { isAddress } from '../conditions';
 import { everyone } from '../everyone';
 import type { ChainEnd, Denial as Denied, Explanation, RequirementResult, ResourceStop, Source } from '../messages';
-import { Given } from '../parts/access';
+import { Given, pathOf } from '../parts/access';
 import { Button } from '../parts/buttons';
 import { Closed } from '../parts/closed';
 import { Who, Why, hasEndedByItself } from '../parts/events';
@@ -13,6 +13,7 @@ import { LookAlikes } from '../parts/fields';
 import { GrantDialog } from '../parts/grant';
 import { Alternatives } from '../parts/requirements';
 import { Chain } from '../parts/links';
+import { WhyCommand, useIsMapped } from '../parts/mapped';
 import {
   BoldName,
   Link,
@@ -110,6 +111,7 @@ export function Reasons({ principal, permission, uri, explained, isInDoubt, isTy
         <Path key={i} principal={principal} permission={permission} uri={uri} source={source} />
       ))}
       {more && <p class="muted">More grants allow this than are shown here.</p>}
+      {sources.length > 0 && principal !== everyone && <MappedSources {...{ principal, permission, uri, sources }} />}
       {closed && (
         <p>
           <Closed uri={closed} />
@@ -162,6 +164,17 @@ export function Reasons({ principal, permission, uri, explained, isInDoubt, isTy
       {granted && <GrantDialog {...granted} resource={granted.uri} onClose={() => setGranted(undefined)} />}
     </>
   );
+}
+
+/** MappedSources points to the rows behind a check, if a mapping owns one of its grants or memberships. */
+function MappedSources({ principal, permission, uri, sources }: Asked & { sources: Source[] }) {
+  const isMapped = useIsMapped(sources.flatMap((source) => pathOf(principal, source)));
+  return isMapped ? (
+    <div>
+      <p class="muted">A mapping gives this access. For the table and key of each row, run:</p>
+      <WhyCommand of={[principal, permission, uri]} />
+    </div>
+  ) : null;
 }
 
 /** Where a grant does not help, or would go around a condition. */

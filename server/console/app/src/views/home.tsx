@@ -13,6 +13,7 @@ import { scopedList } from '../scopes';
 import { useAddress, useSession } from '../session';
 import { useMembers } from './cluster';
 import { Endings } from './endings';
+import { Mappings } from './mappings';
 import { EditPermission } from './permissions';
 import { Tenants } from './resource';
 import { EditRole } from './roles';
@@ -43,7 +44,10 @@ export function HomeView() {
           <State />
         </>
       ) : (
-        <FirstSteps done={steps.data} />
+        <>
+          <Mappings />
+          <FirstSteps done={steps.data} />
+        </>
       )}
     </>
   );
@@ -107,6 +111,7 @@ function State() {
           unhealthy. <Link to="cluster">View cluster status</Link>
         </p>
       )}
+      <Mappings />
       {tenants.length > 0 ? <Tenants /> : <Endings />}
       {usage.data && <Checks usage={usage.data} title="Checks in all projects" />}
       {events.data && events.data.length > 0 && (

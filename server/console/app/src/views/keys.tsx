@@ -5,7 +5,7 @@ import { useRef, useState } from 'preact/hooks';
 import type { Api } from '../api';
 import type { ApiKey, Identity } from '../messages';
 import { assign } from '../parts/access';
-import { Button, RowButton } from '../parts/buttons';
+import { Button, CopyButton, RowButton } from '../parts/buttons';
 import { ChangeDialog, Dialog } from '../parts/dialog';
 import { Choice, NameField, TextField } from '../parts/fields';
 import { Entity } from '../parts/icon';
@@ -232,7 +232,6 @@ interface SecretProps {
 }
 
 export function Secret({ created, onClose, children }: SecretProps) {
-  const [isCopied, setCopied] = useState(false);
   return (
     <Dialog title={withNames`API key for ${created.name}`} onClose={onClose} isLasting>
       <p>Copy the key now. It will not be shown again.</p>
@@ -241,16 +240,7 @@ export function Secret({ created, onClose, children }: SecretProps) {
       </pre>
       {children}
       <footer>
-        {/* Browsers have no clipboard for pages without TLS, except on this machine. */}
-        {'clipboard' in navigator && (
-          <Button
-            label={isCopied ? 'Copied' : 'Copy'}
-            onClick={async () => {
-              await navigator.clipboard.writeText(created.key);
-              setCopied(true);
-            }}
-          />
-        )}
+        <CopyButton text={created.key} />
         <Button label="Done" class="primary" onClick={onClose} />
       </footer>
     </Dialog>

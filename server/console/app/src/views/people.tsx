@@ -144,9 +144,9 @@ function Access({ role, permission, group, resource_uri: uri, resources, until }
   );
 }
 
-const Status = ({ suspended, stops, mapped }: TenantPerson) => (
+const Status = ({ principal_id: id, suspended, stops, mapped }: TenantPerson) => (
   <>
-    {suspended && <span class="tag warn">suspended</span>} {mapped && <Mapped />}
+    {suspended && <span class="tag warn">suspended</span>} {mapped && <Mapped principal={id} />}
     {!suspended &&
       stops.map((stop) => (
         <small>

@@ -21,6 +21,7 @@ import { isWithin } from '../scopes';
 import { useAddress, useSession } from '../session';
 import { useTenant } from '../tenants';
 import { number } from '../words';
+import { Mappings } from './mappings';
 import { People } from './people';
 
 interface Props {
@@ -69,6 +70,7 @@ export function TenantView() {
         <div key={tenant} class="tenant-page">
           <Freeze tenant={tenant} />
           <Overview tenant={tenant} />
+          <Mappings tenant={tenant} />
           <People tenant={tenant} />
           <Shared tenant={tenant} />
           <Recent tenant={tenant} />

@@ -1,7 +1,7 @@
 // Taking back what the history has: one event, or all that a key did.
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { Problem, type Api, type Motive } from '../api';
+import { Problem, staysRestricted, type Api, type Motive } from '../api';
 import type { Change, Conflict, Event, Undone } from '../messages';
 import { ChangeDialog } from '../parts/dialog';
 import { Tried } from '../parts/effect';
@@ -142,11 +142,14 @@ function UndoDialog({ title, asked, known, children, onClose, after }: UndoProps
     }
     const values = { ...valuesOf(asked), skip_conflicts: isSkipping, operation: motive.operation };
     let now = progress;
+    let isRestricted = false;
     const show = (stoppedAt: string) => setMade({ about: JSON.stringify(asked), progress: now, stoppedAt });
     try {
       await api.all(async () => {
         do {
-          now = advanced(now, await api.write<Undone>('POST', path, { ...values, cursor: now.cursor }, motive));
+          const part = await api.write<Undone>('POST', path, { ...values, cursor: now.cursor }, motive);
+          now = advanced(now, part);
+          isRestricted ||= staysRestricted(part);
           show(stoppedAt);
         } while (now.cursor && !signal.aborted);
       });
@@ -160,10 +163,14 @@ function UndoDialog({ title, asked, known, children, onClose, after }: UndoProps
     const agreed = new Set(conflicts.map(conflictKey));
     if (now.skipped.some((one) => one.reason === 'HISTORY_INCOMPLETE' || !agreed.has(conflictKey(one))))
       throw new Error('The undo is incomplete: the changes listed above remain. All others were undone.');
+    const exceptions = [
+      now.skipped.length > 0 && count(now.skipped.length, 'change'),
+      isRestricted && 'the restrictions that a mapping keeps',
+    ].filter(Boolean);
     announce(
       <>
-        {now.skipped.length > 0 ? `Undone, except for ${count(now.skipped.length, 'change')}.` : 'Undone.'} The undo is
-        recorded as a new change.
+        {exceptions.length > 0 ? `Undone, except for ${exceptions.join(' and ')}.` : 'Undone.'} The undo is recorded as
+        a new change.
         {now.otherProjects.length > 0 && (
           <>
             {' '}
