@@ -119,7 +119,7 @@ func TestOwns(t *testing.T) {
 			name = map[bool]string{true: "role:", false: "permission:"}[r.IsRole] + name
 		}
 		published := regexp.MustCompile("^(?:" + m.OwnedExpression() + ")$")
-		if m.Owns(r) != want || published.MatchString(ownership.Line(publishedKinds[r.Kind], r.Principal, r.Resource, name)) != want {
+		if m.Owns(r) != want || published.MatchString(ownership.Line(recordTypes[r.Kind], r.Principal, r.Resource, name)) != want {
 			t.Errorf("%+v: want %t", r, want)
 		}
 	}
