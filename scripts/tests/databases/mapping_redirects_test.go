@@ -27,7 +27,7 @@ func (s *mappingRig) redirected() syncRelay {
 // audits makes the relay compare remit with the ledger, as it does after the deletion of a role.
 func (s *mappingRig) audits() {
 	s.t.Helper()
-	const ended = `SELECT progress ->> 'repair_ended' FROM remit_sync.mapping_state`
+	const ended = `SELECT progress ->> 'audit_ended' FROM remit_sync.mapping_state`
 	before := s.value(ended)
 	s.prints("", "role create passing --permission read")
 	s.prints("", "role delete passing --yes")
@@ -47,6 +47,15 @@ func (s *mappingRig) testRenames() {
 	s.has("grant user:1 /ws/1/root reader", benViews)
 	s.prints("", "sync diff")
 	s.prints(`from row ["1"] of members (as grant`, "sync why user:1 read /ws/1/root")
+
+	// A mapping without the rule would delete the renamed grant too, which counts towards the limit.
+	must(s.t, r.Stop())
+	r = s.relay(noRepairs, "--max-deletions 1")
+	s.install(strings.Replace(redirectedMapping, `grant: {to: "user:{id}", role: viewer, on: ./root}, `, "", 1))
+	s.awaitStatus(false, "would delete or narrow 2 records")
+	s.fails("load is unfinished", "sync remove --delete --yes")
+	s.install(redirectedMapping)
+	s.has("grant user:1 /ws/1/root reader", benViews)
 
 	// A relay that is down during both a rename and a deletion still finds the record.
 	must(s.t, r.Stop())
@@ -172,7 +181,9 @@ func (s *mappingRig) testRemoval() {
 	s.relay(noRepairs)
 	left = append(left, "grant user:1 /ws/1/root reader")
 	s.has(append(left, "stop user:1 /ws/1")...)
+	s.exec(`CREATE FUNCTION remit_sync.mapping_of_the_application() RETURNS int LANGUAGE sql AS 'SELECT 1'`)
 	s.prints("kept its records", "sync remove --keep --yes")
+	s.awaitValue("mapping_of_the_application", `SELECT string_agg(proname, ' ') FROM pg_proc WHERE pronamespace = 'remit_sync'::regnamespace`)
 	s.prints("started", "start user:1 --on /ws/1")
 	must(s.t, s.compare(left))
 }

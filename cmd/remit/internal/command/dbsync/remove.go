@@ -13,7 +13,10 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/plantext"
 )
+
+const maxListedDeletions = 20
 
 type removeFlags struct {
 	*endpoints
@@ -96,6 +99,9 @@ func (f *removeFlags) review(cmd *cobra.Command, removal *relay.Removal, project
 		deletions, err := removal.Deletions(cmd.Context())
 		if err != nil {
 			return err
+		}
+		for _, d := range deletions[:min(len(deletions), maxListedDeletions)] {
+			cmd.PrintErrln(cli.Printable(plantext.ChangeOf(d).String()))
 		}
 		deed += " with " + cli.Count(len(deletions), "record")
 	}

@@ -2,6 +2,8 @@ package relay
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -29,6 +31,7 @@ type auditor struct {
 	mapping     *mapping.Mapping
 	follower    *follower
 	progress    *schedule.Progress
+	sources     schedule.Sources
 	log         *reporter
 	withholding *ledger.Withholding
 
@@ -45,6 +48,7 @@ func newAuditor(t *term) *auditor {
 		mapping:     t.mapping,
 		follower:    t.follower,
 		progress:    t.progress,
+		sources:     t.sources,
 		log:         t.log,
 		withholding: t.withholding,
 	}
@@ -57,7 +61,7 @@ func (a *auditor) nextPage(ctx context.Context, round *schedule.Round, priority 
 	}
 	if a.audit == nil {
 		a.audit = ledger.NewAudit(a.follower.redirects, a.progress.AuditScope())
-		a.progress.StartAudit()
+		a.progress.StartAudit(a.sources, round.Began)
 		a.exportAfter = ""
 		a.ledgerAfter = uuid.Nil
 	}
@@ -123,7 +127,7 @@ func (a *auditor) addFindings(ctx context.Context, observed ledger.Observed, tal
 	if len(differing) == 0 {
 		return nil
 	}
-	isDirty, err := a.db.WhichAreDirty(ctx, differing)
+	isDirty, err := a.whichAreDirty(ctx, differing, observed)
 	if err != nil {
 		return err
 	}
@@ -156,6 +160,27 @@ func (a *auditor) addFindings(ctx context.Context, observed ledger.Observed, tal
 	return nil
 }
 
+// whichAreDirty also counts a record whose source is dirty. A load must see that its delivery deletes the record.
+func (a *auditor) whichAreDirty(ctx context.Context, records []uuid.UUID, observed ledger.Observed) (map[uuid.UUID]bool, error) {
+	asked := slices.Clone(records)
+	sources := map[uuid.UUID][]uuid.UUID{}
+	for _, id := range records {
+		for _, source := range a.follower.redirects.Sources(observed[id].Record)[1:] {
+			sources[id] = append(sources[id], source.ID())
+			asked = append(asked, source.ID())
+		}
+	}
+	isDirty, err := a.db.WhichAreDirty(ctx, asked)
+	if err != nil {
+		return nil, err
+	}
+	all := maps.Clone(isDirty)
+	for id, its := range sources {
+		all[id] = all[id] || slices.ContainsFunc(its, func(source uuid.UUID) bool { return isDirty[source] })
+	}
+	return all, nil
+}
+
 // desired returns what remit should store for an observed record.
 func (a *auditor) desired(id uuid.UUID, o ledger.Observation, tallies ledger.Tallies) mapping.Value {
 	redirects := a.follower.redirects
@@ -175,8 +200,13 @@ func (a *auditor) finishIfDone() (unused []uint64) {
 	if a.audit == nil || a.audit.Stage != ledger.AuditDone {
 		return nil
 	}
-	unused = a.audit.UnusedRedirects()
+	if a.progress.Load == nil { // whose deletions need them, and whose mapping may be a mistake
+		unused = a.audit.UnusedRedirects()
+	}
 	a.progress.FinishAudit(time.Now())
+	if a.audit.HasReliedOn(unused) {
+		a.progress.RequestAudit()
+	}
 	a.audit = nil
 	return unused
 }

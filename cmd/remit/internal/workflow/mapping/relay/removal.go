@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/delivery"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
@@ -35,10 +37,10 @@ type Removal struct {
 	db *store.Database
 	// installed is nil without a database.
 	installed *mapping.Mapping
-	// isFeeding means that the database has delivered, and no removal has begun.
+	// isFeeding means that the database delivers its changes, and no removal has begun.
 	isFeeding bool
-	// hasDelivered is false before the first load, when the records that fit the rules are still somebody else's.
-	hasDelivered bool
+	// isLoading means that records which fit the rules can still be somebody else's.
+	isLoading bool
 }
 
 // NewRemoval is for a mapping whose database is gone.
@@ -66,8 +68,8 @@ func NewRemovalOf(ctx context.Context, project *remote.Project, db *store.Databa
 	}
 	m, err := mapping.New(&state.File)
 	r := &Removal{project: project, name: state.File.Name, db: db, installed: m}
-	r.isFeeding = p.cursor.Value != ""
-	r.hasDelivered = state.Acknowledged.Value != ""
+	r.isFeeding = p.cursor.Value != "" && state.Progress.Load == nil
+	r.isLoading = state.Progress.Load != nil || state.Progress.Fingerprint.File != state.Fingerprint.File
 	return r, err
 }
 
@@ -82,7 +84,7 @@ func (r *Removal) readOwner(ctx context.Context) (owns func(planner.Record) bool
 	redirects := ledger.NewRedirects(nil)
 	resp, err := r.project.Follow(ctx, remote.Query{Mapping: r.name}, redirects)
 	if remote.IsUnregistered(err) && r.installed != nil {
-		return func(record planner.Record) bool { return r.hasDelivered && r.installed.Owns(record) }, nil
+		return r.installed.Owns, nil
 	}
 	if err != nil {
 		return nil, err
@@ -97,6 +99,9 @@ func (r *Removal) readOwner(ctx context.Context) (owns func(planner.Record) bool
 
 // Deletions returns those of all that the mapping has written, with its restrictions last.
 func (r *Removal) Deletions(ctx context.Context) ([]*planner.Difference, error) {
+	if r.isLoading {
+		return nil, errors.New("the mapping's load is unfinished, so the records that fit its rules can be somebody else's: finish that, or use --keep")
+	}
 	owns, err := r.readOwner(ctx)
 	if err != nil {
 		return nil, err
@@ -105,16 +110,9 @@ func (r *Removal) Deletions(ctx context.Context) ([]*planner.Difference, error) 
 	if err != nil {
 		return nil, err
 	}
-	isClaimed := map[planner.Record]bool{}
-	for record := range records.Records {
-		if !record.Kind.IsRestriction() || mapping.Mapped(record).Kind == "" {
-			continue
-		}
-		claimant, err := r.project.Claimant(ctx, record, records.Token)
-		if err != nil {
-			return nil, err
-		}
-		isClaimed[record] = claimant == fencing.CursorName(r.name)
+	isClaimed, err := r.readClaims(ctx, records)
+	if err != nil {
+		return nil, err
 	}
 	isOurs := func(record planner.Record) bool {
 		return isClaimed[record] || !record.Kind.IsRestriction() && owns(record)
@@ -126,6 +124,46 @@ func (r *Removal) Deletions(ctx context.Context) ([]*planner.Difference, error) 
 	return append(others, slices.DeleteFunc(all, func(d *planner.Difference) bool { return !isLifting(d) })...), nil
 }
 
+// readClaims returns the mapping's restrictions.
+func (r *Removal) readClaims(ctx context.Context, records *stored.Project) (map[planner.Record]bool, error) {
+	isClaimed := map[planner.Record]bool{}
+	for record := range records.Records {
+		if !mapping.Mapped(record).IsRestriction() {
+			continue
+		}
+		claimant, err := r.project.Claimant(ctx, record, records.Token)
+		if err != nil {
+			return nil, err
+		}
+		if claimant == fencing.CursorName(r.name) {
+			isClaimed[record] = true
+		}
+	}
+	return isClaimed, nil
+}
+
+// releaseClaims makes the mapping's restrictions an operator's, so that a later mapping with the same name does not lift them.
+func (r *Removal) releaseClaims(ctx context.Context) error {
+	records, err := r.project.ReadAll(ctx)
+	if err != nil {
+		return err
+	}
+	isClaimed, err := r.readClaims(ctx, records)
+	if err != nil {
+		return err
+	}
+	for batch := range slices.Chunk(slices.Collect(maps.Keys(isClaimed)), removalBatch) {
+		request := &changesv1.ApplyRequest{ProjectName: r.project.Name}
+		for _, record := range batch {
+			request.Changes = append(request.Changes, delivery.SetCursor(delivery.ClaimName(record), fencing.CursorName(r.name), ""))
+		}
+		if _, err := r.project.Changes().Apply(ctx, request); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Run stops the relays, deletes what the mapping has written if asked to, and then its record and its tables. It returns the number of
 // deleted records, also with an error.
 func (r *Removal) Run(ctx context.Context, deletesRecords bool) (deleted int, err error) {
@@ -134,9 +172,11 @@ func (r *Removal) Run(ctx context.Context, deletesRecords bool) (deleted int, er
 	}
 	if deletesRecords {
 		deleted, err = r.deleteRecords(ctx)
-		if err != nil {
-			return deleted, err
-		}
+	} else {
+		err = r.releaseClaims(ctx)
+	}
+	if err != nil {
+		return deleted, err
 	}
 	if err := r.project.PublishOwnership(ctx, r.name, "", ""); err != nil {
 		return deleted, err

@@ -6,8 +6,9 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
-// The relay lifts a stop, or opens a resource, only if it has the claim on that. A claim is a cursor whose value names the mapping. remit
-// deletes it when anybody places the restriction a second time, so an operator's survives whether it came before or after the mapping's.
+// The relay lifts a stop, or opens a resource, only if it has the claim on that. A claim is a cursor whose value names the mapping. If an
+// operator places the same restriction, before or after the mapping, remit keeps that until both have lifted it. Without a record of the
+// mapping, it deletes the claim instead.
 
 // ClaimName returns the name of the cursor that has the claim on a restriction.
 func ClaimName(r planner.Record) string { return fsm.ClaimName(r.Principal, r.Resource, r.Name) }
@@ -39,7 +40,7 @@ func (it *Item) PlanClaim(c Claim) (follows bool) {
 		return false
 	case isOurs || c.Current == "" && c.Adopts: // claiming last keeps the claim even if the restriction exists
 		it.withClaim = []*changesv1.Change{SetCursor(name, c.Current, ""), it.revocation.Change(), SetCursor(name, "", c.Own)}
-	default: // claiming first loses the claim if the restriction exists
+	default: // claiming first tells remit that a restriction which exists is somebody else's too
 		it.withClaim = []*changesv1.Change{SetCursor(name, c.Current, c.Own), it.revocation.Change()}
 	}
 	return true

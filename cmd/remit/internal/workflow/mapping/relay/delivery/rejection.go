@@ -8,7 +8,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	"github.com/remit-io/remit/proto/reason"
@@ -129,12 +128,12 @@ func (it *Item) MoveToRejectedLane(message string) {
 }
 
 // RenamedTo returns a name under which remit may still have a grant whose role or permission is gone, and which no repair would own.
-// granted are the principal's roles or permissions on that resource.
-func RenamedTo(m *mapping.Mapping, gone planner.Record, granted []string) string {
+// granted are the principal's roles or permissions on that resource. No redirect tells of a rename from before the mapping had a record.
+func RenamedTo(owns func(planner.Record) bool, gone planner.Record, granted []string) string {
 	for _, name := range granted {
 		candidate := gone
 		candidate.Name = name
-		if candidate == gone || !m.Owns(candidate) { // it may have its name back by now
+		if candidate == gone || !owns(candidate) { // it may have its name back by now
 			return name
 		}
 	}

@@ -51,6 +51,8 @@ type Audit struct {
 	// knownRedirect is the latest when it began. used has those through which something exists.
 	knownRedirect uint64
 	used          map[uint64]bool
+	// excusing has those that lead to a stand-in, for which it has not missed a home.
+	excusing map[uint64]bool
 	// exported are the records that remit had. delivered are those that the relay has sent since the audit began.
 	exported, delivered map[uuid.UUID]bool
 	deferred            []Record
@@ -75,6 +77,7 @@ func NewAudit(redirects *Redirects, scope AuditScope) *Audit {
 		scope:         scope,
 		knownRedirect: redirects.Latest(),
 		used:          map[uint64]bool{},
+		excusing:      map[uint64]bool{},
 		exported:      map[uuid.UUID]bool{},
 		delivered:     map[uuid.UUID]bool{},
 		roles:         planner.NewState(),
@@ -175,11 +178,29 @@ func (a *Audit) observeHomes(record Record, observed Observed) {
 		return
 	}
 	isExported := func(r Record) bool { return a.exported[r.ID()] }
-	for _, place := range a.redirects.Places(record) {
-		if place.IsHome && !isExported(place.Record) && !slices.ContainsFunc(a.redirects.StandIns(place.Record), isExported) {
-			observed[place.Record.ID()] = Observation{Record: place.Record}
+	places := a.redirects.Places(record)
+	for _, home := range places {
+		switch {
+		case !home.IsHome || isExported(home.Record):
+		case slices.ContainsFunc(a.redirects.StandIns(home.Record), isExported):
+			a.noteExcusing(places)
+		default:
+			observed[home.Record.ID()] = Observation{Record: home.Record}
 		}
 	}
+}
+
+func (a *Audit) noteExcusing(places []Place) {
+	for _, place := range places {
+		for _, x := range place.Via {
+			a.excusing[x.Number] = true
+		}
+	}
+}
+
+// HasReliedOn reports whether it would have missed a record without one of some redirects. That is so if a stand-in has a row of its own.
+func (a *Audit) HasReliedOn(redirects []uint64) bool {
+	return slices.ContainsFunc(redirects, func(number uint64) bool { return a.excusing[number] })
 }
 
 // WithSources returns a page with the further records that Redirects.SupportOf needs.

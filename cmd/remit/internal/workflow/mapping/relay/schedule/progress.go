@@ -45,6 +45,9 @@ type Progress struct {
 	NeedsAudit bool `json:"needs_audit,omitempty"`
 	// isAuditLate means that the current audit began before that, and so does not count.
 	isAuditLate bool
+	// isAuditExtra means that the current audit is no part of a repair or a load.
+	isAuditExtra bool
+	AuditEnded   time.Time `json:"audit_ended,omitzero"`
 	// Handover is set from remit sync handover until a copy adopts it, or it is cancelled.
 	Handover *fencing.Handover `json:"handover,omitempty"`
 }

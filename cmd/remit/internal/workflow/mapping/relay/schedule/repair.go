@@ -117,10 +117,20 @@ func (p *Progress) RequestAudit() {
 }
 
 // StartAudit notes that one begins.
-func (p *Progress) StartAudit() { p.isAuditLate = false }
+func (p *Progress) StartAudit(sources Sources, now time.Time) {
+	endsRepair := p.HasUnfinishedRepair() && !p.isSweeping(sources, now)
+	p.isAuditLate = false
+	p.isAuditExtra = !endsRepair && !p.MayHaveUnknownAccess()
+}
 
-// FinishAudit notes that every difference between remit and the ledger is now a dirty record. Any audit counts as a repair.
+// FinishAudit notes that every difference between remit and the ledger is now a dirty record. Any audit counts as a repair, unless it
+// was only requested: those could otherwise put the sweeps off for ever.
 func (p *Progress) FinishAudit(now time.Time) {
+	p.NeedsAudit = p.isAuditLate
+	p.AuditEnded = now
+	if p.isAuditExtra {
+		return
+	}
 	if p.Load != nil {
 		p.Load.IsAudited = true
 	}
@@ -129,5 +139,4 @@ func (p *Progress) FinishAudit(now time.Time) {
 	}
 	p.RepairEnded = now
 	p.IsRestored = false
-	p.NeedsAudit = p.isAuditLate
 }

@@ -3,18 +3,34 @@ package store
 import (
 	"context"
 	"fmt"
+	"io/fs"
+	"regexp"
 	"strings"
 	"text/template"
 
 	"github.com/jackc/pgx/v5"
 )
 
+// functionNames returns those that an installation creates, except the triggers'. The application can have others in the same schema.
+func functionNames() (names []string) {
+	definition := regexp.MustCompile(`CREATE (?:OR REPLACE )?FUNCTION (mapping_\w+)\(`)
+	files, _ := fs.Glob(templates, "sql/*") // the files are embedded, so this cannot fail
+	for _, file := range files {
+		text, _ := templates.ReadFile(file)
+		for _, match := range definition.FindAllStringSubmatch(string(text), -1) {
+			names = append(names, match[1])
+		}
+	}
+	return names
+}
+
 // Uninstall drops the mapping's triggers, functions and tables.
 func (d *Database) Uninstall(ctx context.Context) error {
 	const attempts, deadlock = 10, "40P01"
 	var sql strings.Builder
 	uninstall := template.Must(template.ParseFS(templates, "sql/uninstall.sql.tmpl"))
-	if err := uninstall.Execute(&sql, pgx.Identifier{d.schema}.Sanitize()); err != nil {
+	values := struct{ Schema, Functions string }{pgx.Identifier{d.schema}.Sanitize(), strings.Join(functionNames(), ",")}
+	if err := uninstall.Execute(&sql, values); err != nil {
 		return err
 	}
 	var err error
