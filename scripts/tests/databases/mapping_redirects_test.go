@@ -55,7 +55,7 @@ func (s *mappingRig) testRenames() {
 	s.awaitStatus(false, "would delete or narrow 2 records")
 	s.fails("load is unfinished", "sync remove --delete --yes")
 	s.install(redirectedMapping)
-	s.has("grant user:1 /ws/1/root reader", benViews)
+	s.has("grant user:1 /ws/1/root reader", annaViews, benViews) // to the ledger, the first row is new
 
 	// A relay that is down during both a rename and a deletion still finds the record.
 	must(s.t, r.Stop())
