@@ -3,7 +3,6 @@ package fsm
 import (
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/journal"
-	"github.com/remit-io/remit/fsm/internal/mapped"
 	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
@@ -76,8 +75,7 @@ type batch struct {
 	prepared            *preparedGrants // for the current command; may be nil
 	mapping             string          // as in the Result of the current command, like the next two
 	keptBy, redirected  *Mapping
-	matching            mapped.Work // of the current command, like the next
-	matched             int         // records
+	surveyed            surveyWork // by the current command
 	// failsInLog says that the current command fails and changes something all the same. So it has
 	// to go into the log.
 	failsInLog bool
@@ -112,7 +110,7 @@ func (b *batch) execute(c *Command) Result {
 	b.changes, b.causes, b.hidden, b.unchanged, b.kept, b.failsInLog = nil, nil, journal.Hidden{}, nil, 0, false
 	b.escalations, b.visitedRequirements, b.inspected, b.reserved = escalations{}, 0, 0, 0
 	b.mapping, b.keptBy, b.redirected = "", nil, nil
-	b.matching, b.matched = mapped.Work{}, 0
+	b.surveyed = surveyWork{}
 	if err := b.authorize(c); err != nil {
 		return failed(err)
 	}

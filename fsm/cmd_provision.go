@@ -126,7 +126,6 @@ func (c *Push) change(b *batch, o *project.OrganisationDraft, provider *Provider
 	if err := o.MayMerge(former, principal); err != nil && old.Becoming == nil && !isFree {
 		return failed(err)
 	}
-	first, rename := len(b.changes), Cause{Kind: PrincipalRenamed, From: former, To: principal}
 	if former != "" && !e.IsGroup {
 		if err := b.mayCopyResourceStops(o, former); err != nil && old.Becoming == nil && !isFree {
 			return failed(err)
@@ -139,6 +138,10 @@ func (c *Push) change(b *batch, o *project.OrganisationDraft, provider *Provider
 		}
 		b.storeRedirects(redirected)
 	}
+	if beginsRename := former != "" && old.Becoming == nil; beginsRename && !e.IsGroup {
+		b.startReturner(o, principal) // before the user's own stops arrive there
+	}
+	first, rename := len(b.changes), Cause{Kind: PrincipalRenamed, From: former, To: principal}
 	if former != "" && !e.IsGroup {
 		b.copyStops(o, former, principal)
 		rename.More = b.copyResourceStops(o, former, principal)

@@ -110,9 +110,10 @@ func (b *batch) mayCopyResourceStops(o *project.OrganisationDraft, from string) 
 // copyResourceStops is copyStops for the stops on resources. It reports whether there are more, which must be copied before any grant moves.
 func (b *batch) copyResourceStops(o *project.OrganisationDraft, from, to string) (more bool) {
 	room := project.NewStopRoom(true)
+	rename := mapped.Redirect{Kind: mapped.PrincipalRenamed, From: from, To: to}
 	for _, p := range stoppedOnResources(o, from) {
 		step := p.NextCopyStep(project.StopCopy{From: from, To: to, OfPrincipal: true}, room)
-		copyPlacers(p, step.Missing, mapped.Redirect{Kind: mapped.PrincipalRenamed, From: from, To: to})
+		copyPlacers(p, step.Missing, rename)
 		for _, s := range step.Missing {
 			there := p.StopOn(to, s.URI)
 			next := project.MergeStops(there, s.Stop)
@@ -124,6 +125,7 @@ func (b *batch) copyResourceStops(o *project.OrganisationDraft, from, to string)
 		if p.RecordCopyStep(step); !step.IsLast {
 			return true
 		}
+		mergePlacers(p, rename)
 	}
 	return false
 }

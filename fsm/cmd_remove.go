@@ -202,6 +202,9 @@ func (c *MoveResource) apply(b *batch) Result {
 	}
 	redirect := mapped.Redirect{Kind: mapped.ResourceMoved, From: from, To: to}
 	redirected, err := b.planMoveRedirect(o, p, redirect, found, named, stops)
+	if err == nil && (more || stops.more) {
+		err = b.requireMoveStaysMapped(p, redirect)
+	}
 	if err != nil {
 		return failed(err)
 	}

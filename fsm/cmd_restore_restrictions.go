@@ -95,8 +95,8 @@ func (b *batch) keepStops(was, restored *Organisation) {
 		}
 		if b.state.Level >= base.LevelOfClaims && project.ViewOf(p).StopCount()+p.ResourceStopCount() > 0 {
 			_, draft, _ := b.project(Scope{Organisation: restored.ID, Project: same.ID})
-			if b.state.Level >= base.LevelOfMappings {
-				draft.KeepPlacers(p, same)
+			if p.HasMappings() || same.HasMappings() {
+				draft.KeepPlacers(p, same, func(principal string) []string { return restoredNames(was, restored, principal) })
 			} else {
 				draft.KeepClaims(p)
 			}

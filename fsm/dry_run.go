@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/remit-io/remit/fsm/internal/journal"
@@ -16,7 +17,9 @@ type Trial struct {
 	bytes, sized int
 	removals     removalGuard
 	commands     int
-	grants       *preparedGrants // if the only command is a ChangeGrants
+	// keptBy and redirected are the first that a Result has had.
+	keptBy, redirected *Mapping
+	grants             *preparedGrants // if the only command is a ChangeGrants
 }
 
 // Try carries commands out on a copy of this state, one after the other. If one of them fails, it returns no Trial. It fails as
@@ -47,6 +50,8 @@ func (t *Trial) Add(c *Command) (*Result, error) {
 		return nil, r.Err
 	}
 	t.removals.add(&r)
+	t.keptBy = cmp.Or(t.keptBy, r.KeptBy)
+	t.redirected = cmp.Or(t.redirected, r.Redirected)
 	if !repeated {
 		t.hidden = append(t.hidden, t.batch.hidden.Changes...)
 	}
@@ -73,6 +78,11 @@ func (t *Trial) Expect(commands int) { t.changes = slices.Grow(t.changes, comman
 
 // Changes returns what the commands changed.
 func (t *Trial) Changes() []Change { return t.changes }
+
+// Summary returns the changes of all commands, and the mappings that they have met, as the result of one.
+func (t *Trial) Summary() *Result {
+	return &Result{Changes: t.changes, KeptBy: t.keptBy, Redirected: t.redirected}
+}
 
 // Next returns the state that the change leads to, at the revision of the state before.
 func (t *Trial) Next() *State {

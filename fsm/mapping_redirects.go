@@ -3,6 +3,7 @@ package fsm
 import (
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/mapped"
@@ -19,7 +20,17 @@ const (
 	maxStopsForRename = 200_000
 	// maxRedirected limits the records that one command examines. With more, it assumes that they are mapped.
 	maxRedirected = 20_000
+	// maxGrantsForRename limits the grants that one command searches for those of renamed roles. With more, it assumes the same.
+	maxGrantsForRename = 200_000
 )
+
+// surveyWork is what one command has spent on finding mapped records. The parts of a transaction share it.
+type surveyWork struct {
+	matching               mapped.Work
+	records, grants, stops int
+}
+
+func (w *surveyWork) isExhausted() bool { return w.matching.IsExhausted() || w.records > maxRedirected }
 
 // A redirection is the next version of some mappings.
 type redirection []redirectedMapping
@@ -44,15 +55,15 @@ func (b *batch) planRedirect(o *project.OrganisationDraft, p *project.Draft, x m
 	var all redirection
 	var growth Usage
 	for m := range p.Mappings() {
-		isMapped, leaver := b.survey(p, m, x, records)
+		isMapped, leaves := b.surveyed.survey(p, m, x, records)
 		if !isMapped {
 			continue
 		}
 		// A mapping would own all at the target that fits its rules at the source, and so delete what somebody has granted there by hand.
-		if leaver != nil && x.Kind == mapped.ResourceMoved {
-			return nil, base.MoveLeavesMapping.With(base.Excerpt(x.From), base.Excerpt(x.To), m.Title())
+		if leaves && x.Kind == mapped.ResourceMoved {
+			return nil, errMoveLeaves(m, x)
 		}
-		x.Extends = leaver != nil || records == nil || b.isTooMuchToMatch()
+		x.Extends = leaves || records == nil || b.surveyed.isExhausted()
 		next, err := project.WithRedirect(m, x)
 		if err != nil {
 			return nil, err
@@ -66,26 +77,28 @@ func (b *batch) planRedirect(o *project.OrganisationDraft, p *project.Draft, x m
 	return all, b.checkQuotas(o, growth)
 }
 
-func (b *batch) isTooMuchToMatch() bool { return b.matching.IsExhausted() || b.matched > maxRedirected }
+func errMoveLeaves(m *Mapping, x mapped.Redirect) *Error {
+	return base.MoveLeavesMapping.With(base.Excerpt(x.From), base.Excerpt(x.To), m.Title())
+}
 
-// survey reports whether a mapping may own some records, and returns one that it would not own at the target.
-func (b *batch) survey(p *project.Draft, m *Mapping, x mapped.Redirect, records iter.Seq[mapped.Record]) (isMapped bool, leaver *mapped.Record) {
+// survey reports whether a mapping may own some records, and whether it is known not to own one of those at the target.
+func (w *surveyWork) survey(p *project.Draft, m *Mapping, x mapped.Redirect, records iter.Seq[mapped.Record]) (isMapped, leaves bool) {
 	if records == nil {
-		return true, nil
+		return true, false
 	}
 	for r := range records {
-		b.matched++
-		isOwned := r.IsRestriction() && p.Claimant(r) == m || !r.IsRestriction() && m.Owns(r, &b.matching)
-		stays := !isOwned || m.Owns(x.Apply(r), &b.matching)
+		w.records++
+		isOwned := r.IsRestriction() && p.Claimant(r) == m || !r.IsRestriction() && m.Owns(r, &w.matching)
+		stays := !isOwned || m.Owns(x.Apply(r), &w.matching)
 		switch {
-		case b.isTooMuchToMatch():
-			return true, nil
+		case w.isExhausted():
+			return true, false
 		case !stays:
-			return true, &r
+			return true, true
 		}
 		isMapped = isMapped || isOwned
 	}
-	return isMapped, nil
+	return isMapped, false
 }
 
 // recordsOfGrant returns one for each permission and role. A deleted one has no name, and a relay audits if it is undeleted.
@@ -110,10 +123,9 @@ func (b *batch) planRoleRedirect(o *project.OrganisationDraft, p *project.Draft,
 	}
 	records := []mapped.Record{{Kind: mapped.Role, Name: old.Name}}
 	role := []number{project.NumberOf(old)}
-	examined := 0
 	for g := range p.GrantsIn(scope) {
-		examined++
-		if examined > 10*maxRedirected {
+		b.surveyed.grants++
+		if b.surveyed.grants > maxGrantsForRename {
 			return b.planRedirect(o, p, x, everything)
 		}
 		if len(records) <= maxRedirected && slices.Contains(project.NumbersIn(g), role[0]) {
@@ -128,7 +140,10 @@ func (b *batch) planPermissionRedirect(o *project.OrganisationDraft, p *project.
 	if x.To == old.Name || !p.HasMappings() {
 		return nil, nil
 	}
-	if p.StopsNaming(old) > 0 && p.ResourceStopCount() > maxStopsForRename {
+	if p.StopsNaming(old) > 0 {
+		b.surveyed.stops += p.ResourceStopCount()
+	}
+	if b.surveyed.stops > maxStopsForRename {
 		return nil, base.TooManyStopsToRedirect.With(old.Name, maxStopsForRename)
 	}
 	x.From = old.Name
@@ -175,6 +190,53 @@ func (b *batch) planMoveRedirect(
 	return b.planRedirect(o, p, x, slices.Values(records))
 }
 
+// requireMoveStaysMapped rejects the dry run of a large move if a later part would be rejected, rather than let it stop halfway.
+func (b *batch) requireMoveStaysMapped(p *project.Draft, x mapped.Redirect) *Error {
+	if !b.isDryRun {
+		return nil
+	}
+	for m := range p.Mappings() {
+		if m.IsLatestRedirect(x) { // an earlier part has looked ahead
+			continue
+		}
+		if _, leaves := new(surveyWork).survey(p, m, x, samplesIn(p, x.From)); leaves {
+			return errMoveLeaves(m, x)
+		}
+	}
+	return nil
+}
+
+// samplesIn yields some of the records that a move would take, because matching all would take too long. Which rule could yield a
+// record depends mostly on its kind, its name and the depth of its path, so these have a few of each combination.
+func samplesIn(p *project.Draft, uri string) iter.Seq[mapped.Record] {
+	const samplesOfShape = 50
+	type shape struct {
+		kind    mapped.Kind
+		name    string
+		depth   int
+		isGroup bool
+	}
+	grants := base.FlatMapped(p.GrantsIn(uri), func(g index.Grant) iter.Seq[mapped.Record] {
+		return slices.Values(recordsOfGrant(p, g.Principal, g.Pattern, project.NumbersIn(g)))
+	})
+	names := base.Mapped(p.NamedResources(uri, ""), func(r NamedResource) mapped.Record {
+		return mapped.Record{Kind: mapped.DisplayName, Resource: r.URI}
+	})
+	stops := base.FlatMapped(p.StopsIn(uri), func(s project.StoredStop) iter.Seq[mapped.Record] { return slices.Values(p.RestrictionsIn(s)) })
+	return func(yield func(mapped.Record) bool) {
+		seen := map[shape]int{}
+		looked := 0
+		for r := range base.Chained(stops, names, grants) {
+			s := shape{r.Kind, r.Name, strings.Count(r.Resource, "/"), IsGroup(r.Principal)}
+			seen[s]++
+			looked++
+			if looked > maxMoveLookahead || seen[s] <= samplesOfShape && !yield(r) {
+				return
+			}
+		}
+	}
+}
+
 // planPrincipalRedirects is for a rename by an identity provider, which applies to all projects.
 func (b *batch) planPrincipalRedirects(o *project.OrganisationDraft, from, to string) (all redirection, _ *Error) {
 	x := mapped.Redirect{Kind: mapped.PrincipalRenamed, From: from, To: to}
@@ -202,8 +264,11 @@ func recordsOfPrincipal(p *project.Draft, principal string) iter.Seq[mapped.Reco
 	memberships := base.Mapped(p.GroupsOf(principal, ""), func(group string) mapped.Record {
 		return mapped.Record{Kind: mapped.Membership, Principal: principal, Name: group}
 	})
-	stops := base.FlatMapped(base.KeysOf(p.ResourceStopIndex().Held(principal, "")), func(uri string) iter.Seq[mapped.Record] {
+	return base.Chained(slices.Values(own), grants, memberships, resourceStopsOf(p, principal))
+}
+
+func resourceStopsOf(p *project.Draft, principal string) iter.Seq[mapped.Record] {
+	return base.FlatMapped(base.KeysOf(p.ResourceStopIndex().Held(principal, "")), func(uri string) iter.Seq[mapped.Record] {
 		return slices.Values(p.RestrictionsIn(project.StoredStop{Principal: principal, URI: uri, Stop: p.StopOn(principal, uri)}))
 	})
-	return base.Chained(slices.Values(own), grants, memberships, stops)
 }

@@ -29,7 +29,8 @@ func (b *batch) placeFirst(p *project.Draft, r mapped.Record) {
 	p.SetPlacers(r, placers)
 }
 
-// placeAgain adds the caller to the placers of a restriction that exists. The history has that, unless the caller is a relay.
+// placeAgain adds the caller to the placers of a restriction that exists. It is a change only for an operator who joins a mapping.
+// Anywhere else, undoing it would lift what was there before, such as the stop of a deleted user.
 func (b *batch) placeAgain(o *project.OrganisationDraft, p *project.Draft, r mapped.Record) {
 	placers := p.StoredPlacers(r)
 	switch {
@@ -42,8 +43,9 @@ func (b *batch) placeAgain(o *project.OrganisationDraft, p *project.Draft, r map
 		}
 		return
 	default:
+		joinsMapping := p.IsOnlyMapped(r)
 		p.SetPlacers(r, project.Placers{Mapping: placers.Mapping, Other: project.ByOperator})
-		if placers != (project.Placers{}) && placers.Other != project.ByOperator {
+		if joinsMapping {
 			b.changed(restrictionChange(o, p, r, placingAction(r)))
 			return
 		}
@@ -98,6 +100,19 @@ func copyPlacers(p *project.Draft, sources []project.StoredStop, x mapped.Redire
 	}
 }
 
+// mergePlacers ends the copying of a principal's stops on resources. Those that the target had already were not among the copies.
+func mergePlacers(p *project.Draft, x mapped.Redirect) {
+	if !p.HasMappings() {
+		return
+	}
+	sources, _ := base.Take(resourceStopsOf(p, x.From), maxRedirected)
+	for _, r := range sources {
+		if target := x.Apply(r); p.HasRestriction(target) {
+			p.SetPlacers(target, placersOfCopy(p, r, target))
+		}
+	}
+}
+
 func placingAction(r mapped.Record) Action {
 	if r.Kind == mapped.Closed {
 		return Closed
@@ -137,7 +152,7 @@ func (b *batch) stopLeaver(o *project.OrganisationDraft, principal string) {
 	}
 }
 
-// startReturner withdraws the stops of stopLeaver when the provider creates that user again.
+// startReturner withdraws the stops of stopLeaver when the provider gives that name to a user again.
 func (b *batch) startReturner(o *project.OrganisationDraft, principal string) {
 	if b.state.Level < base.LevelOfMappings {
 		return
@@ -154,7 +169,9 @@ func (b *batch) startReturner(o *project.OrganisationDraft, principal string) {
 		}
 		p.SetStopped(principal, false)
 		p.ReleaseClaim(principal, "", "")
-		b.changed(restrictionChange(o, p, r, Started))
+		started := restrictionChange(o, p, r, Started)
+		started.Escalation = p.SensitiveCount() > 0
+		b.changed(started)
 	}
 }
 

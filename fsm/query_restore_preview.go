@@ -212,7 +212,8 @@ func (l *Lifted) addOfProvider(old, p *Provider) {
 
 func (l *Lifted) addOfProject(o *Organisation, old, p *Project) {
 	for uri := range old.ClosedBelow("/", "") {
-		if !p.IsClosed(uri) {
+		losesOperator := p.IsOnlyMapped(closed(uri)) && project.ViewOf(old).PlacersOf(closed(uri)).Other != ""
+		if !p.IsClosed(uri) || losesOperator {
 			l.add(Restriction{RestrictionClosedResource, o.ID, p.Name, uri, ""})
 		}
 	}

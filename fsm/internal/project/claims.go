@@ -44,6 +44,7 @@ func (d *Draft) KeepClaims(before *Project) {
 	keep := func(principal, uri, permission string) {
 		name := ClaimName(principal, uri, permission)
 		d.putClaim(name, before.Cursor(name))
+		d.putClaim(name+OtherPlacerSuffix, before.Cursor(name+OtherPlacerSuffix))
 	}
 	for principal := range before.Stopped("") {
 		keep(principal, "", "")

@@ -82,6 +82,17 @@ func (m *Mapping) NameRedirects() iter.Seq[mapped.Redirect] {
 	return base.Mapped(all, func(x *mapped.Redirect) mapped.Redirect { return *x })
 }
 
+// IsLatestRedirect reports whether its latest redirect already says all that another does.
+func (m *Mapping) IsLatestRedirect(x mapped.Redirect) bool {
+	latest, exists := m.redirects.Get(redirectKey(m.LatestRedirect))
+	if !exists {
+		return false
+	}
+	x.Number = latest.Number
+	x.Extends = x.Extends || latest.Extends
+	return x == *latest
+}
+
 // RedirectCount returns how many it has.
 func (m *Mapping) RedirectCount() int { return m.redirects.Len() }
 
@@ -130,13 +141,8 @@ func WithRecord(old *Mapping, r MappingRecord) (*Mapping, *Error) {
 // WithRedirect returns a mapping with a further redirect, or fails if it has too many. Each part of a large move adds the same one, which
 // is stored once.
 func WithRedirect(old *Mapping, x mapped.Redirect) (*Mapping, *Error) {
-	if latest, exists := old.redirects.Get(redirectKey(old.LatestRedirect)); exists {
-		same := x
-		same.Number = latest.Number
-		same.Extends = same.Extends || latest.Extends
-		if same == *latest {
-			return old, nil
-		}
+	if old.IsLatestRedirect(x) {
+		return old, nil
 	}
 	if old.redirects.Len() >= MaxRedirects || isLasting(&x) && len(old.lasting) >= MaxLastingRedirects {
 		return nil, base.TooManyRedirects.With(old.Title(), base.Excerpt(x.From))

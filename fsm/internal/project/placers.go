@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/mapped"
 	"github.com/remit-io/remit/index"
@@ -63,6 +64,11 @@ func (p *Project) Claimant(r mapped.Record) *Mapping {
 	return p.Mapping(p.Cursor(claimOf(r)))
 }
 
+// IsOnlyMapped reports whether a restriction would end with its row, because nobody but a mapping has placed it.
+func (p *Project) IsOnlyMapped(r mapped.Record) bool {
+	return p.Claimant(r) != nil && p.storedPlacers(r).Other == ""
+}
+
 // SetPlacers stores those of a restriction. A claim that names no mapping of the project cannot be shared, and is dropped then.
 func (d *Draft) SetPlacers(r mapped.Record, placers Placers) {
 	if placers.Other != "" && d.Mapping(placers.Mapping) == nil {
@@ -118,21 +124,31 @@ func (p View) RestrictionsNaming(permission *Permission) iter.Seq[mapped.Record]
 	}
 }
 
-// KeepPlacers is KeepClaims from LevelOfMappings on. A stop that the backup has too keeps the placers of both.
-func (d *Draft) KeepPlacers(before, backup *Project) {
-	keep := func(r mapped.Record) {
-		placers := ViewOf(before).PlacersOf(r)
-		if ViewOf(backup).HasRestriction(r) {
-			placers = placers.And(ViewOf(backup).PlacersOf(r))
+// KeepPlacers is KeepClaims for a project with a mapping. A stop that the backup has too keeps the placers of both. The function returns
+// the names that a principal has in the backup, where a permission can have another name too.
+func (d *Draft) KeepPlacers(before, backup *Project, namesOf func(principal string) []string) {
+	kept := map[mapped.Record]Placers{}
+	keep := func(source mapped.Record, permission string) {
+		for _, principal := range namesOf(source.Principal) {
+			r := mapped.Record{Kind: source.Kind, Principal: principal, Resource: source.Resource, Name: permission}
+			placers := kept[r].And(ViewOf(before).PlacersOf(source))
+			if ViewOf(backup).HasRestriction(r) {
+				placers = placers.And(ViewOf(backup).PlacersOf(r))
+			}
+			kept[r] = placers
+			d.SetPlacers(r, placers)
 		}
-		d.SetPlacers(r, placers)
 	}
 	for principal := range before.Stopped("") {
-		keep(mapped.Record{Kind: mapped.Stop, Principal: principal})
+		keep(mapped.Record{Kind: mapped.Stop, Principal: principal}, "")
 	}
-	for s := range ViewOf(d.Project).SameStops(before) {
-		for _, r := range d.RestrictionsIn(s) {
-			keep(r)
+	for g := range ViewOf(before).ResourceStopIndex().Grants(index.Grant{}) {
+		for _, r := range ViewOf(before).RestrictionsIn(storedStop(g)) {
+			if r.Name == "" {
+				keep(r, "")
+			} else if same, exists := SameRecord(d.permissions, base.Must(before.permissions.Named(r.Name))); exists {
+				keep(r, same.Name)
+			}
 		}
 	}
 }
