@@ -73,8 +73,11 @@ linters:
         fsm-eval:
           files: ["${base-path}/fsm/*/**", "!$test", "!**/*test/*.go", "!**/fsm/internal/{preview,journal,project,schema,eval}/**"]
           deny: [{pkg: github.com/remit-io/remit/fsm/internal/eval, desc: it is a higher layer}]
+        fsm-mapped:
+          files: ["${base-path}/fsm/*/**", "!$test", "!**/*test/*.go", "!**/fsm/internal/{preview,journal,project,mapped}/**"]
+          deny: [{pkg: github.com/remit-io/remit/fsm/internal/mapped, desc: it is a higher layer}]
         fsm-base:
-          files: ["${base-path}/fsm/*/**", "!$test", "!**/*test/*.go", "!**/fsm/internal/{preview,journal,project,schema,membership,eval,base}/**"]
+          files: ["${base-path}/fsm/*/**", "!$test", "!**/*test/*.go", "!**/fsm/internal/{preview,journal,project,mapped,schema,membership,eval,base}/**"]
           deny: [{pkg: github.com/remit-io/remit/fsm/internal/base, desc: it is a higher layer}]
 
         # Siblings

@@ -79,6 +79,12 @@ func recount(o *Organisation) Usage {
 			u.Bytes += project.BytesOf(r)
 		}
 		u.Bytes += cursorBytes * int64(len(slices.Collect(project.ViewOf(p).Cursors())))
+		for m := range p.Mappings() {
+			u.Bytes += 1000 + 2*MaxMappingReportBytes + 150*int64(len(m.Owned))
+			for x := range m.Redirects(0) {
+				u.Bytes += 500 + project.TextBytes(x.From) + project.TextBytes(x.To)
+			}
+		}
 		var names index.Loader
 		for named := range p.NamedPrincipals("") {
 			names.Add(named.Principal, "/", named.Name)

@@ -238,7 +238,12 @@ func everyField(s *State) (all []string) {
 		for p := range o.Projects("") {
 			own := *p
 			omit(&own, "keys permissions roles grants groups deletions expiries closed stopped providers roleIndexes sweep.Scoped links displayNames "+
-				"requirements resourceStops cursors types principalNames")
+				"requirements resourceStops cursors types principalNames mappings")
+			for m := range p.Mappings() {
+				add("mapping %+v", m.MappingRecord)
+				add("redirects %+v", slices.Collect(m.Redirects(0)))
+				add("redirects of names %+v", slices.Collect(m.NameRedirects()))
+			}
 			add("cursors %v", project.ViewOf(p).Cursors())
 			add("types %v", project.ViewOf(p).TypesContent())
 			add("principal names %v", slices.Collect(p.NamedPrincipals("")))

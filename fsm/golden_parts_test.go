@@ -271,7 +271,10 @@ func goldenLogOfParts(t testing.TB, level uint32) (log []*Command) {
 	if log = append(log, goldenLogOfAlternatives()...); level == 31 {
 		return log
 	}
-	return append(log, goldenLogOfExactRoles()...)
+	if log = append(log, goldenLogOfExactRoles()...); level == 32 {
+		return log
+	}
+	return append(log, goldenLogOfMappings()...)
 }
 
 // goldenLogFile compares a log with the dump in a file and returns the commands of the dump. See goldenCommand.

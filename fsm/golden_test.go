@@ -152,6 +152,8 @@ var goldenCommands = map[string]Body{
 	"62_split_permission":            &SplitPermission{goldenScope, goldenID(0x48), "doc.assign", "Zuweisen", goldenID(0x49), 500, false},
 	"63_unsplit_permission":          &UnsplitPermission{goldenScope, goldenID(0x48)},
 	"64_change_deleted_in_role":      &ChangeDeletedInRole{goldenScope, goldenID(0x19), []ID{goldenID(0x11)}, []ID{goldenID(1)}},
+	"65_set_mapping":                 &SetMapping{goldenScope, "mapping-büro", "7", "d1", "grant\n.*", []byte{1, 2}, []uint64{3, 500}},
+	"66_delete_mapping":              &DeleteMapping{goldenScope, "mapping"},
 	"40_change_grants": &ChangeGrants{
 		Scope: goldenScope,
 		Rights: []SharedRights{
@@ -508,6 +510,7 @@ func TestGoldenSnapshots(t *testing.T) {
 		"_of_level_24": goldenStateOfLevel24(t), "_of_level_25": goldenStateOfLevel25(t), "_of_level_26": goldenStateOfLevel26(t),
 		"_of_level_27": goldenStateOfLevel27(t), "_of_level_28": goldenStateOfLevel28(t), "_of_level_29": goldenStateOfSplits(t),
 		"_of_level_30": machineWithClaims(t).store.State(), "_of_level_31": goldenStateOfAlternatives(t), "_of_level_32": goldenStateOfExactRoles(t),
+		"_of_level_33": goldenStateOfMappings(t),
 	} {
 		newest = max(newest, want.Level)
 		written := snapshotOf(t, want)

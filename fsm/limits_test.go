@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/mapped"
 	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
 )
@@ -67,6 +68,14 @@ func TestLimitsNeverChange(t *testing.T) {
 		"members in a push":                      {MaxPushedMembers, 10_000},
 		"bytes of the attributes of an entry":    {MaxAttributesBytes, 8 << 10},
 		"groups that let a person administer":    {MaxAdministeringGroups, 100},
+		"mappings of a project":                  {project.MaxMappings, 100},
+		"bytes of a mapping's report":            {MaxMappingReportBytes, 64 << 10},
+		"bytes of a mapping's expression":        {mapped.MaxExpressionBytes, 32 << 10},
+		"redirects of a mapping":                 {project.MaxRedirects, 100_000},
+		"lasting redirects of a mapping":         {project.MaxLastingRedirects, 1000},
+		"records surveyed by a command":          {maxRedirected, 20_000},
+		"grants surveyed for renamed roles":      {maxGrantsForRename, 200_000},
+		"stops surveyed for renamed permissions": {maxStopsForRename, 200_000},
 	}
 	for _, what := range slices.Sorted(maps.Keys(limits)) {
 		if is, was := limits[what][0], limits[what][1]; is != was {

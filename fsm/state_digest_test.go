@@ -48,6 +48,8 @@ var snapshotRecords = map[codec.RecordKind]any{
 	codec.RecordStopCopy:              project.StopCopyRecord{},
 	codec.RecordResourceTypes:         project.ResourceTypesRecord{},
 	codec.RecordPrincipalName:         NamedPrincipal{},
+	codec.RecordMapping:               MappingRecord{},
+	codec.RecordRedirect:              Redirect{},
 }
 
 // notInDigest has the fields of snapshots that the digest omits on purpose, and why.
@@ -106,7 +108,7 @@ func loadRecords(header *State, records []storedRecord) *State {
 func TestDigestCoversSnapshots(t *testing.T) {
 	t.Parallel()
 	m := &machine{t: t, store: newStore(t), scope: goldenScope}
-	m.store.publish(goldenStateOfSplits(t))
+	m.store.publish(goldenStateOfMappings(t))
 	m.index = m.store.Revision()
 	m.must(&BeginRestore{backupID, 10})
 	m.must(&RestoreChunk{backupID, 0, []byte("abc")})

@@ -12,11 +12,12 @@ import (
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	mappingsv1 "github.com/remit-io/remit/proto/mappings/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
 )
 
-// The features of levels 28 to 32 wait for the last node, and then apply to the data from before the upgrade.
+// The features of levels 28 to 33 wait for the last node, and then apply to the data from before the upgrade.
 func TestUpgradeFromLevel27_Long(t *testing.T) {
 	t.Parallel()
 	leader := newMember(t, "leader", 1, nil)
@@ -116,7 +117,28 @@ func TestUpgradeFromLevel27_Long(t *testing.T) {
 	if !returnsAfterUndo(leader, "early", func() {}) || returnsAfterUndo(leader, "late", func() { upgradeReplica(32) }) {
 		t.Error("want an undo to take a deleted permission from a role at level 32, and not at level 31")
 	}
-	replica.reopen(32, 0)
+	leader.apply(&changesv1.Change{Change: &changesv1.Change_SetCursor{SetCursor: &changesv1.SetCursorRequest{Name: "mapping", Value: "1"}}})
+	register := func() error {
+		return replica.call(func(ctx context.Context, conn *grpc.ClientConn) error {
+			_, err := mappingsv1.NewMappingsServiceClient(conn).SetMapping(ctx, &mappingsv1.SetMappingRequest{ProjectName: project, Digest: "1"})
+			return err
+		})
+	}
+	if err := claim(""); err != nil {
+		t.Fatalf("a claim at level 32: %v", err)
+	}
+	if err := register(); reason.Of(err) != "LEVEL_TOO_LOW" {
+		t.Fatalf("a mapping at level 32: %v", err)
+	}
+	upgradeReplica(33)
+	if err := register(); err != nil {
+		t.Fatalf("a mapping at level 33: %v", err)
+	}
+	leader.apply(stop)
+	if err := claim("mapping"); err != nil {
+		t.Fatalf("the claim of level 32, after an operator has repeated its stop: %v", err)
+	}
+	replica.reopen(33, 0)
 	for _, m := range []*member{leader, replica} {
 		m.until(m.cfg.NodeName+" allows the new permission through the 17th parent", func() bool { return m.mayRead("anna", "/doc") })
 	}

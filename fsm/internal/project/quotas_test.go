@@ -75,6 +75,10 @@ func TestLimitsNeverChange(t *testing.T) {
 		"bytes that count for a group":            {groupBytes, 350},
 		"bytes that count for a provider":         {providerBytes, 2500},
 		"bytes that count for an entry":           {provisionedBytes, 650},
+		"bytes that count for a mapping":          {mappingBytes, 132_072},
+		"bytes for each of its expression":        {expressionFactor, 150},
+		"bytes that count for a redirect":         {redirectBytes, 500},
+		"earlier names of a mapped record":        {maxSources, 256},
 	} {
 		if limit[0] != limit[1] {
 			t.Errorf("%s: %d, and in earlier releases %d", what, limit[0], limit[1])
