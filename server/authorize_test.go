@@ -17,6 +17,7 @@ import (
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	identityv1 "github.com/remit-io/remit/proto/identity/v1"
+	mappingsv1 "github.com/remit-io/remit/proto/mappings/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	permioorganisationv1 "github.com/remit-io/remit/proto/permio/organisation/v1"
 	permiov1 "github.com/remit-io/remit/proto/permio/permissions/v1"
@@ -69,7 +70,7 @@ func TestRightsTable(t *testing.T) {
 		}
 	}
 	others := -1 // GetSignIn, which anybody may call
-	for _, desc := range []grpc.ServiceDesc{clusterv1.ClusterService_ServiceDesc, historyv1.HistoryService_ServiceDesc, usagev1.UsageService_ServiceDesc, accessv1.AccessService_ServiceDesc, changesv1.ChangesService_ServiceDesc, identityv1.IdentityService_ServiceDesc, replicav1.ReplicaService_ServiceDesc} {
+	for _, desc := range []grpc.ServiceDesc{clusterv1.ClusterService_ServiceDesc, historyv1.HistoryService_ServiceDesc, usagev1.UsageService_ServiceDesc, accessv1.AccessService_ServiceDesc, changesv1.ChangesService_ServiceDesc, identityv1.IdentityService_ServiceDesc, mappingsv1.MappingsService_ServiceDesc, replicav1.ReplicaService_ServiceDesc} {
 		others += len(desc.Methods) + len(desc.Streams)
 	}
 	rows += len(adapters()) // which have only one name

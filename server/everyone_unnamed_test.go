@@ -78,6 +78,7 @@ func TestNothingNamesEveryone(t *testing.T) {
 					ProjectName: project, Everyone: true, ResourceUris: []string{uri}, Permissions: []string{"read"}, Expected: proto.Bool(uri != "/public"),
 				})
 			}
+			api.registerMapping()
 			weak := api.keyWith("weak", project, "")
 			_, err := access.ListResources(weak, &accessv1.ListResourcesRequest{Everyone: true})
 			wantReason(t, err, "PERMISSION_MISSING")
@@ -90,7 +91,7 @@ func TestNothingNamesEveryone(t *testing.T) {
 			look("an error", fmt.Sprint(err, reason.Metadata(err)))
 
 			values := map[string]string{
-				"project_name": project, "organisation_id": api.org(), "id": api.org(), "GetRole id": "viewer", "name": "read", "under_uri": "/public/a",
+				"project_name": project, "organisation_id": api.org(), "id": api.org(), "GetRole id": "viewer", "FollowMapping name": "app", "name": "read", "under_uri": "/public/a",
 				"permission": "read", "permissions": "read", "resource_uri": "/public", "resource_uris": "/public",
 				"tenant": "/public", "ListTenantEvents principal_id": "", "PollTenantEvents principal_id": "",
 				"principal_id": "anna", "user_id": "anna", "ListHolders role": "viewer", "Search search": "everyone", "ListEvents principal_id": "", "PollEvents principal_id": "",

@@ -15,6 +15,7 @@ import (
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	identityv1 "github.com/remit-io/remit/proto/identity/v1"
+	mappingsv1 "github.com/remit-io/remit/proto/mappings/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	permioorganisationv1 "github.com/remit-io/remit/proto/permio/organisation/v1"
 	permiov1 "github.com/remit-io/remit/proto/permio/permissions/v1"
@@ -59,7 +60,7 @@ func methodTable() string {
 	var b strings.Builder
 	for _, desc := range []grpc.ServiceDesc{
 		permissionsv1.PermissionsService_ServiceDesc, organisationv1.OrganisationService_ServiceDesc, historyv1.HistoryService_ServiceDesc, usagev1.UsageService_ServiceDesc, accessv1.AccessService_ServiceDesc,
-		changesv1.ChangesService_ServiceDesc, identityv1.IdentityService_ServiceDesc, replicav1.ReplicaService_ServiceDesc, clusterv1.ClusterService_ServiceDesc,
+		changesv1.ChangesService_ServiceDesc, mappingsv1.MappingsService_ServiceDesc, identityv1.IdentityService_ServiceDesc, replicav1.ReplicaService_ServiceDesc, clusterv1.ClusterService_ServiceDesc,
 		permiov1.PermissionsService_ServiceDesc, permioorganisationv1.OrganisationService_ServiceDesc,
 	} {
 		fmt.Fprintf(&b, "\n`%s`\n\n| Method | Key type | Admin permission → resource |\n|---|---|---|\n", desc.ServiceName)

@@ -95,6 +95,11 @@ var tenantCalls = map[string][]tenantCall{
 	"OrganisationService/InvalidateAPIKey":         denied(`"id": "{role}"`),
 	"OrganisationService/WhoAmI":                   {own(``, "/resource/ws/1")},
 
+	"MappingsService/ListMappings":  {own(`"tenant": "{ws}"`, ""), {forbidden, ``, ""}, {forbidden, `"tenant": "/ws"`, ""}},
+	"MappingsService/SetMapping":    denied(`"digest": "1"`),
+	"MappingsService/DeleteMapping": denied(``),
+	"MappingsService/FollowMapping": denied(``),
+
 	"HistoryService/ListEvents": {
 		own(``, "reviewer@/ws/1"), own(`"principalId": "anna"`, "group:eng@/ws/1"), own(`"resourceUri": "{ws}"`, "/ws/1/closed"),
 		own(`"role": "reviewer@{ws}"`, "anna"), own(`"role": "{role}"`, "anna"), own(`"principalId": "group:eng@{ws}"`, "carl"), own(`"role": "viewer"`, "/ws/1"),

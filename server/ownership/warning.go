@@ -21,7 +21,7 @@ func Warning(o *fsm.Organisation, result *fsm.Result) string {
 	case result.Mapping != "":
 		return ""
 	case result.KeptBy != nil:
-		return StaysRestricted + ": the restriction is still in force, because " + result.KeptBy.Title() + " has placed it too: change the row to lift it"
+		return StaysRestricted + ": the restriction stays in force, because " + result.KeptBy.Title() + " has placed it too: change the row to lift it"
 	case result.Redirected != nil:
 		return StaysTied + ": " + result.Redirected.Title() + " keeps its records tied to their rows, which still have the old name or path: " +
 			"update the rows or the mapping too"

@@ -48,6 +48,7 @@ const (
 	onlyHistory  = "only the history has reviews"
 	cutsOff      = "a full quota must not keep anybody from cutting off access"
 	linkedPath   = "a path move is rejected where there are links"
+	noPlacers    = "an export has a restriction once, whoever has placed it"
 	cleanUp      = "it cleans up after a deletion, whose event says it all"
 )
 
@@ -98,6 +99,8 @@ var recordTypes = map[fsm.RecordType]recordType{
 			{"close a resource", fsm.Closed, loses, annaReads, closeDoc, nil},
 			{"open a resource", fsm.Opened, gains, commands{grant("anna", "/docs"), closeDoc},
 				&fsm.CloseResource{Scope: production, URI: "/docs/1", Opened: true}, nil},
+			{"open a resource that a mapping keeps closed", fsm.Updated, same, besideMapping(closeDoc, "", "/docs/1"),
+				&fsm.CloseResource{Scope: production, URI: "/docs/1", Opened: true}, exceptions{export: noPlacers}},
 		},
 	},
 	fsm.TypeLink: {
@@ -143,6 +146,8 @@ var recordTypes = map[fsm.RecordType]recordType{
 		scenarios: []scenario{
 			{"stop a principal", fsm.Stopped, loses, annaReads, stop, exceptions{quotas: cutsOff}},
 			{"start a principal", fsm.Started, gains, commands{grant("anna", "/docs"), stop}, &fsm.Stop{Scope: production, Principal: "anna", Started: true}, nil},
+			{"start a principal whom a mapping keeps stopped", fsm.Updated, same, besideMapping(stop, "anna", ""),
+				&fsm.Stop{Scope: production, Principal: "anna", Started: true}, exceptions{export: noPlacers}},
 		},
 	},
 	fsm.TypeResourceStop: {
@@ -156,6 +161,8 @@ var recordTypes = map[fsm.RecordType]recordType{
 			{"start a permission on a resource", fsm.Started, gains, commands{grant("anna", "/docs"), stopOn("anna", read, write)}, startOn("anna", read), nil},
 			{"start everyone on a resource", fsm.Started, gains, commands{grant("anna", "/docs"), stopOn(fsm.Everyone)}, startOn(fsm.Everyone), nil},
 			{"start a permission of everyone", fsm.Started, gains, commands{grant("anna", "/docs"), stopOn(fsm.Everyone, read)}, startOn(fsm.Everyone, read), nil},
+			{"lift a stop on a resource that a mapping keeps", fsm.Updated, same, besideMapping(stopOn("anna"), "anna", stopOn("anna").URI),
+				startOn("anna"), exceptions{export: noPlacers}},
 		},
 	},
 	fsm.TypePermission: {
@@ -326,6 +333,8 @@ var recordTypes = map[fsm.RecordType]recordType{
 				&fsm.ChangeDeletedInRole{Scope: production, Role: reader, Remove: ids(read)}, nil},
 			{"checkpoint", "", same, nil, &fsm.Checkpoint{}, nil},
 			{"set a cursor", "", same, nil, &fsm.SetCursor{Scope: production, Name: "outbox", Value: "1"}, nil},
+			{"register a mapping", "", same, commands{mappingCursor}, registerMapping, nil},
+			{"delete a mapping", "", same, commands{mappingCursor, registerMapping}, &fsm.DeleteMapping{Scope: production, Cursor: "mapping"}, nil},
 			{"require", "", same, annaReads, &fsm.Require{Scope: production, Principal: "anna", URI: "/docs"}, nil},
 		},
 	},
@@ -360,8 +369,17 @@ var (
 	joinStaff    = &fsm.Push{Organisation: organisation, ID: corpStaff, IsGroup: true, Join: ids(corpAnna)}
 	deactivate   = pushAnna(fsm.PushedFields{Name: "anna", Deactivated: true})
 
+	mappingCursor   = &fsm.SetCursor{Scope: production, Name: "mapping", Value: "1"}
+	registerMapping = &fsm.SetMapping{Scope: production, Cursor: "mapping", Digest: "1", Owned: "link\n.*"}
+
 	backup        = backupOfFixture()
 	beginRestore  = &fsm.BeginRestore{ID: newID, Size: uint64(len(backup))}
 	restoreChunk  = &fsm.RestoreChunk{ID: newID, Data: backup}
 	commitRestore = &fsm.CommitRestore{ID: newID, SHA256: sha256.Sum256(backup), Epoch: fsm.ID{0xe2}}
 )
+
+// besideMapping has a mapping place a restriction of anna's access, and then an operator.
+func besideMapping(place fsm.Body, principal, uri string) commands {
+	claim := &fsm.SetCursor{Scope: production, Name: fsm.ClaimName(principal, uri, ""), Value: "mapping"}
+	return commands{grant("anna", "/docs"), mappingCursor, registerMapping, place, claim, place}
+}

@@ -164,7 +164,7 @@ func transition(c *fsm.Change) (before, after value, ok bool) {
 	case fsm.Granted, fsm.Closed, fsm.Stopped, fsm.Created, fsm.Linked:
 		return before, of(c.Content), ok
 	case fsm.Updated:
-		if c.Type == fsm.TypeResource || c.Type == fsm.TypePrincipal || c.Type == fsm.TypeResourceStop { // lifted, but a mapping has kept it
+		if isRestriction(c.Type) { // lifted, but a mapping has kept it
 			break
 		}
 		return of(c.Before), of(c.Content), ok
@@ -186,6 +186,7 @@ func (p *Plan) planned(t *trail) value {
 // overdueOrStored also returns a value that has expired, if the log does not say so yet.
 func (p *Plan) overdueOrStored(t *trail) (v value) {
 	switch project := p.Project; {
+	case p.isWithdrawn(t):
 	case t.Type == fsm.TypeGrant:
 		v = present(project.GrantItem(t.Who, t.On, t.ID))
 	case t.Type == fsm.TypeMembership:
@@ -203,6 +204,27 @@ func (p *Plan) overdueOrStored(t *trail) (v value) {
 		v = *t.current()
 	}
 	return v
+}
+
+// isWithdrawn reports whether an operator has lifted a restriction, and it is stored only because a mapping keeps it. It then counts as
+// missing, so that undoing that places the operator's again.
+func (p *Plan) isWithdrawn(t *trail) bool {
+	if !isRestriction(t.Type) || t.last == nil || t.last.after.exists() || !p.Project.HasMappings() {
+		return false
+	}
+	r := fsm.MappedRecord{Kind: fsm.MappedKind(t.Type), Principal: t.Who, Resource: t.On}
+	if t.ID != (fsm.ID{}) {
+		permission, exists := p.Project.Permission(t.ID.String())
+		if !exists {
+			return false
+		}
+		r.Name = permission.Name
+	}
+	return p.Project.IsOnlyMapped(r)
+}
+
+func isRestriction(t fsm.RecordType) bool {
+	return t == fsm.TypeResource || t == fsm.TypePrincipal || t == fsm.TypeResourceStop
 }
 
 // exists reports whether a permission or role exists now.

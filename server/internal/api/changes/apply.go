@@ -58,7 +58,9 @@ func (s *Service) Apply(ctx context.Context, req *changesv1.ApplyRequest) (*chan
 	}
 	if req.DryRun {
 		effect, err := s.effect(ctx, c, t, req.Pagination)
-		return &changesv1.ApplyResponse{Effect: effect, Token: s.States.TokenOf(c.State), Warnings: conditionWarnings(req)}, err
+		return &changesv1.ApplyResponse{
+			Effect: effect, Token: s.States.TokenOf(c.State), Warnings: conditionWarnings(req), MappingWarning: mappingWarning(c, t.dryRun.Summary()),
+		}, err
 	}
 	return s.commit(ctx, c, t)
 }

@@ -42,7 +42,7 @@ func (s *Service) effect(ctx context.Context, c *rpc.Call, t *transaction, page 
 	}
 	w := s.reader.Work(ctx, c)
 	defer w.Done()
-	told.Mapped = convert.OnlyTrue(changesMapped(c, t.dryRun.Changes()))
+	told.Mapped = convert.OnlyTrue(isOverruled(c, t.dryRun.Summary()))
 	p := newEffectPage(c, mayList, told, limit, behind)
 	t.addImpacts(w, c, p)
 	if p.hasNext {
@@ -138,6 +138,19 @@ func (t *transaction) moves(project fsm.ID) (all []*fsm.MoveResource) {
 		}
 	}
 	return all
+}
+
+// isOverruled reports whether a mapping keeps a restriction that a dry run lifts, or would revert it. A relay follows a rename or a move.
+func isOverruled(c *rpc.Call, result *fsm.Result) bool {
+	return result.KeptBy != nil || result.Redirected == nil && changesMapped(c, result.Changes)
+}
+
+// mappingWarning is for a dry run, or a transaction of a sequence. The pipeline adds the warning of any other write.
+func mappingWarning(c *rpc.Call, result *fsm.Result) *string {
+	if warning := ownership.Warning(c.Caller.Organisation, result); warning != "" {
+		return &warning
+	}
+	return nil
 }
 
 // changesMapped reports whether a mapping owns one of the first records that change, in the project of the first.

@@ -63,6 +63,7 @@ func (s *Service) ApplySequence(ctx context.Context, req *changesv1.ApplySequenc
 		if err != nil {
 			return nil, err
 		}
+		response.MappingWarning = mappingWarning(c, w.Result)
 		resp.Responses, resp.Token = append(resp.Responses, response), w.Token
 	}
 	if err := cmp.Or(err, rejected); err != nil {

@@ -194,6 +194,9 @@ func (s *Service) finishPart(
 		return c.Type == fsm.TypeRole || c.Type == fsm.TypePermission || c.Type == fsm.TypeGroup || c.Type == fsm.TypeResourceTypes
 	}
 	resp.Result = resultOfUndo(plan, t.dryRun.Changes())
+	if u.DryRun {
+		resp.MappingWarning = mappingWarning(c, t.dryRun.Summary())
+	}
 	switch {
 	case !u.DryRun:
 		// Apply looks for races by principal and resource, which does not cover definitions. A transaction also needs one part.

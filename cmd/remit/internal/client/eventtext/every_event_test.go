@@ -108,6 +108,10 @@ var eventWords = map[string]string{
 	"undelete a permission":              "created permission doc.read",
 	"undelete a role":                    "created role reader (+doc.read)",
 	"unlink a resource":                  "unlinked /docs/1 from /folders/1",
+
+	"lift a stop on a resource that a mapping keeps": "withdrew from the stop of anna on /docs/1, which a mapping keeps",
+	"open a resource that a mapping keeps closed":    "withdrew from closing /docs/1, which a mapping keeps closed",
+	"start a principal whom a mapping keeps stopped": "withdrew from the stop of anna, which a mapping keeps",
 }
 
 func TestRemovalOfScopeHasWords(t *testing.T) {
