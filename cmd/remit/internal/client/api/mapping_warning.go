@@ -1,8 +1,12 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/server/ownership"
@@ -30,7 +34,12 @@ func RequireLifted(response mappedResponse) error {
 		return nil
 	}
 	return &cli.Failure{
-		Message: "a mapping keeps the restriction, and only an operator's was lifted",
+		Message: "a mapping keeps the restriction, and this command lifts only an operator's",
 		Hint:    "find the row with remit sync why, and change it",
 	}
+}
+
+// FailUnlifted returns the error of RequireLifted. With --output json, it prints the response first.
+func (c *Connection) FailUnlifted(cmd *cobra.Command, response proto.Message, unlifted error) error {
+	return cmp.Or(c.Print(cmd, response, func() error { return nil }), unlifted)
 }

@@ -72,7 +72,7 @@ func (p *Preview) Try(c *Connection, cmd *cobra.Command, changes ...*changesv1.C
 	if len(first) < len(changes) && tried.GetEffect() != nil {
 		MarkUntried(tried.Effect, p.OnlyAdds)
 	}
-	WarnIfMapped(cmd, tried.GetEffect())
+	WarnIfMapped(cmd, tried)
 	if !p.Warned {
 		WarnOfUndoSize(cmd, tried.GetEffect().GetTooLargeToUndo())
 	}
@@ -161,9 +161,15 @@ func (p *Preview) Agree(cmd *cobra.Command, confirm *cli.Confirmation) error {
 	return nil
 }
 
-// WarnIfMapped warns of a change that a relay reverts.
-func WarnIfMapped(cmd *cobra.Command, e *changesv1.Effect) {
-	if e.GetMapped() {
+// A mappedPreview is the response to a dry run.
+type mappedPreview interface {
+	mappedResponse
+	GetEffect() *changesv1.Effect
+}
+
+// WarnIfMapped warns of a change that a relay reverts, if the response has no warning of its own: the connection has printed that.
+func WarnIfMapped(cmd *cobra.Command, tried mappedPreview) {
+	if tried.GetEffect().GetMapped() && tried.GetMappingWarning() == "" {
 		cmd.PrintErrln("warning: a mapping owns what this changes, and its relay reverts that: change your tables instead, or use remit stop")
 	}
 }

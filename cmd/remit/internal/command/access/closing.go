@@ -103,8 +103,11 @@ func newClosingCommand(c *api.Connection, cmd *cobra.Command, keep *[]string) *c
 		if err != nil {
 			return err
 		}
-		defer api.HintAtUndo(c, cmd, applied.GetToken())
 		answer, line := closing.result(applied)
+		if err := api.RequireLifted(applied); err != nil {
+			return c.FailUnlifted(cmd, answer, err)
+		}
+		defer api.HintAtUndo(c, cmd, applied.GetToken())
 		return c.Print(cmd, answer, func() error { return cli.WriteLines(cmd, append([]string{line}, closing.kept...)) })
 	}))
 	c.AddReasonFlags(cmd)
@@ -339,6 +342,7 @@ func (cl *closing) result(applied *changesv1.ApplyResponse) (proto.Message, stri
 	}
 	last, name := applied.Results[len(applied.Results)-1], cli.Name(cl.uri)
 	if opened := last.GetOpenResource(); opened != nil {
+		opened.MappingWarning = applied.MappingWarning
 		if opened.Changed != nil && !*opened.Changed {
 			return opened, name + " is not closed: nothing changed"
 		}

@@ -139,13 +139,16 @@ func startOnResource(c *api.Connection, cmd *cobra.Command, s *accessv1.Resource
 	if err != nil {
 		return err
 	}
+	left := sources.ReadStops(c, cmd, seeing(started.GetToken()), s.ResourceUri, who, fsm.Everyone)
+	defer left.Note(c, cmd, "is still")
+	if err := api.RequireLifted(started); err != nil {
+		return c.FailUnlifted(cmd, started, err)
+	}
 	for _, stop := range before.Applying().Within().All {
 		if len(stop.Permissions) > 0 {
 			cmd.PrintErrf("note: this lifted the stop of %s\n", sources.Stopped(stop))
 		}
 	}
-	left := sources.ReadStops(c, cmd, seeing(started.GetToken()), s.ResourceUri, who, fsm.Everyone)
-	defer left.Note(c, cmd, "is still")
 	inProject := !s.Everyone && isStoppedInProject(c, cmd, s)
 	if inProject {
 		defer cmd.PrintErrf("note: %s is still stopped in the whole project, or deactivated by its identity provider\n", who)

@@ -85,7 +85,8 @@ Run it again to continue.`,
 					Hint: "--skip-conflicts undoes the rest; --dry-run lists all conflicts",
 				}
 			}
-			if api.WarnIfMapped(cmd, tried.Effect); tried.Warning != nil {
+			api.WarnIfMapped(cmd, tried)
+			if tried.Warning != nil {
 				cmd.PrintErrln("warning: " + cli.Printable(*tried.Warning))
 			}
 			result, did := tried, trailOf(c, cmd, request)
