@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
@@ -59,7 +60,11 @@ type decision struct {
 	until planner.Expiry
 	// movedTo is set if the record has only moved. To remove it would leave nothing to move again.
 	movedTo string
+	// copyOf has the principal and resource of the restriction that a move or rename has copied, if that is how it was placed.
+	copyOf fsm.Record
 }
+
+func (d decision) isCopy() bool { return d.copyOf != fsm.Record{} }
 
 // A loss has the net effect of the changes after a base. They can arrive in any order, and more than once.
 type loss struct {
@@ -139,9 +144,14 @@ func (l *loss) add(at place, organisation string, c *historyv1.Change) {
 		l.last[at.Epoch] = at
 	}
 	in, isExcepted, movedTo := scope{organisation, c.ProjectName}, l.except.use(at.Position), ""
+	var copyOf fsm.Record
 	if kind, isMove := moveKinds[c.GetCause().GetType()]; isMove && c.Cause.From != "" && c.Cause.To != "" && c.Type != historyv1.RecordType_PROVIDER_USER {
 		movedTo = c.Cause.To
-		l.moves[move{in, fsm.Cause{Kind: kind, From: c.Cause.From, To: movedTo}, at.Position, isExcepted}] = at
+		cause := fsm.Cause{Kind: kind, From: c.Cause.From, To: movedTo}
+		l.moves[move{in, cause, at.Position, isExcepted}] = at
+		if c.Action == historyv1.Action_STOPPED || c.Action == historyv1.Action_CLOSED {
+			copyOf, _ = cause.Inverse().Carry(fsm.Record{Who: cli.HolderOf(c), On: c.ResourceUri})
+		}
 	}
 	// Nobody has lifted a restriction that went with its resource.
 	if isExcepted || c.GetCause().GetType() != 0 && c.ResourceUri != "" && (c.Action == historyv1.Action_STARTED || c.Action == historyv1.Action_OPENED) {
@@ -156,7 +166,7 @@ func (l *loss) add(at place, organisation string, c *historyv1.Change) {
 	if c.Action != historyv1.Action_REVOKED {
 		movedTo = ""
 	}
-	decide(c, func(s subject, until planner.Expiry) { l.set(in, s, decision{at, until, movedTo}) })
+	decide(c, func(s subject, until planner.Expiry) { l.set(in, s, decision{at, until, movedTo, copyOf}) })
 }
 
 var moveKinds = map[historyv1.CauseType]fsm.CauseKind{
@@ -176,6 +186,9 @@ func (l *loss) followMoves() {
 			to, isCarried := by.Carry(fsm.Record{Who: s.Principal, On: s.Resource})
 			if isCarried && s.Kind != planner.Requirement && d.until != planner.Never && d.movedTo == "" && d.at.compare(l.moves[m]) == side {
 				s.Principal, s.Resource = to.Who, to.On
+				if side < 0 && l.decisions[m.scope][s].isCopy() { // the earlier decision says whose restriction that is
+					delete(l.decisions[m.scope], s)
+				}
 				l.set(m.scope, s, d)
 			}
 		}

@@ -185,17 +185,8 @@ func (p *projectPlan) compare(subjects []subject) error {
 	if err != nil {
 		return err
 	}
-	for r := range current.Records {
-		if !r.Kind.IsRestriction() {
-			continue
-		}
-		isOnlyMapped, err := p.isOnlyMapped(r)
-		if err != nil {
-			return err
-		}
-		if isOnlyMapped {
-			delete(current.Records, r)
-		}
+	if err := p.separateMapped(current); err != nil {
+		return err
 	}
 	c := &planner.Comparison{Stored: current.State, Desired: planner.NewState(), Boundary: func(planner.Record) bool { return true }}
 	for r, d := range p.causes {

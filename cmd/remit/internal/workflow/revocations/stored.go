@@ -12,7 +12,6 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
-	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	identityv1 "github.com/remit-io/remit/proto/identity/v1"
@@ -50,20 +49,33 @@ func (p *projectPlan) readStored() (*stored.Project, error) {
 	return current, nil
 }
 
-// isOnlyMapped reports whether a restriction would end with a mapping's row, so that an operator's must be placed beside it.
-func (p *projectPlan) isOnlyMapped(r planner.Record) (bool, error) {
-	read := func(name string) (string, error) {
-		resp, err := changesv1.NewChangesServiceClient(p.c.Node()).GetCursor(p.cmd.Context(), &changesv1.GetCursorRequest{
-			ProjectName: p.project, Name: name, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
-		})
-		return resp.GetValue(), err
+// separateMapped keeps a mapping's restrictions apart from an operator's. One that only a mapping has placed counts as missing, so that an
+// operator's is placed beside it. The copy that a lost move or rename has made of one is left to the relay.
+func (p *projectPlan) separateMapped(current *stored.Project) error {
+	ctx := p.cmd.Context()
+	placers, err := p.c.ReadPlacers(ctx, p.project, "")
+	if err != nil && !api.IsDenied(err) { // without the mappings, each restriction counts as an operator's
+		return err
 	}
-	claimant, err := read(fsm.ClaimName(r.Principal, r.Resource, r.Name))
-	if claimant == "" || err != nil {
-		return false, err
+	for r, d := range p.causes {
+		if !r.Kind.IsRestriction() {
+			continue
+		}
+		isMapped, err := placers.IsOnlyMapped(ctx, r.Principal, r.Resource, r.Name)
+		if err == nil && !isMapped && d.isCopy() {
+			isMapped, err = placers.IsOnlyMapped(ctx, d.copyOf.Who, d.copyOf.On, r.Name)
+		}
+		if err != nil {
+			return err
+		}
+		if isMapped {
+			delete(current.Records, r)
+		}
+		if isMapped && d.isCopy() {
+			delete(p.causes, r)
+		}
 	}
-	other, err := read(fsm.OtherPlacerName(r.Principal, r.Resource, r.Name))
-	return other == "", err
+	return nil
 }
 
 // addRemovalOfOwner gives a grant or membership the removal of its principal or group as a cause, unless it came back later.

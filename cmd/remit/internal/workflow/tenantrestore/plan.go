@@ -48,6 +48,8 @@ type builder struct {
 	types   api.Types // only if they are enforced
 	clock   planner.Expiry
 	present map[string]bool // the principals that have something in the tenant now
+	placers *api.Placers
+	hidden  map[planner.Record]bool // the stored restrictions that only a mapping has placed
 }
 
 func (r *restore) plan(from *source) (*plan, error) {
@@ -70,6 +72,9 @@ func (r *restore) plan(from *source) (*plan, error) {
 		b.types = types
 	}
 	if p.Notes, err = b.compareDefinitions(b.clock); err != nil {
+		return nil, err
+	}
+	if err := b.hideMapped(); err != nil {
 		return nil, err
 	}
 	b.addRecords()
@@ -145,8 +150,14 @@ func (b *builder) addRecords() {
 		switch v := b.from.Records[r]; r.Kind {
 		case planner.Role:
 			b.desired.Put(r, b.translateRole(r, v.Definition))
-		case planner.Group, planner.Closed:
+		case planner.Group:
 			b.desired.Add(r, v)
+		case planner.Closed:
+			if b.wasOnlyMapped(r) && !b.now.Has(r) { // what is closed on both sides stays closed
+				b.leaveToRelay(r)
+			} else {
+				b.desired.Add(r, v)
+			}
 		case planner.Link:
 			b.add(r, v, b.linkObstacle(r))
 		case planner.Grant, planner.Membership:

@@ -39,6 +39,8 @@ type fate struct {
 	outcome outcome
 	// seen is when it was last known to be stored. Later splits may not have copied it.
 	seen time.Time
+	// isPresumed means that only a move or a removal shows the stop, which does not tell whether it was an operator's or a mapping's.
+	isPresumed bool
 }
 
 // stillStored is later than any split.
@@ -51,6 +53,8 @@ type stopTrail struct {
 	names map[fsm.ID]string
 	// paths are the tenant, and where its resources have moved to.
 	paths []string
+	// mapped are the stored stops that only a mapping has placed.
+	mapped map[fsm.Record]bool
 }
 
 // A stopEdit is a change of a stop, or a move.
@@ -59,6 +63,8 @@ type stopEdit struct {
 	at     api.Position
 	time   time.Time
 	isUndo bool
+	// isMapped means that a relay has made it.
+	isMapped bool
 }
 
 func (b *builder) stopKey(r planner.Record) fsm.Record {
@@ -69,11 +75,32 @@ func (b *builder) stopKey(r planner.Record) fsm.Record {
 	return key
 }
 
+// sourceStopKey is stopKey for a record under the names of the source.
+func (b *builder) sourceStopKey(then planner.Record) fsm.Record {
+	key := fsm.Record{Type: fsm.TypeResourceStop, Who: then.Principal, On: then.Resource}
+	if permission, exists := b.from.project.Permission(then.Name); exists {
+		key.ID = permission.ID
+	}
+	return key
+}
+
+// forgetPresumed is for a stop that turns out to have been only a mapping's.
+func (t *stopTrail) forgetPresumed(key fsm.Record) {
+	if t.fates[key].isPresumed {
+		delete(t.fates, key)
+	}
+}
+
 func (b *builder) traceStops() *stopTrail {
-	t := &stopTrail{fates: map[fsm.Record]fate{}, names: map[fsm.ID]string{}, paths: []string{b.Tenant}}
+	t := &stopTrail{fates: map[fsm.Record]fate{}, names: map[fsm.ID]string{}, paths: []string{b.Tenant}, mapped: map[fsm.Record]bool{}}
 	for r := range b.now.Records {
 		if r.Kind == planner.StoppedOn {
-			t.fates[b.stopKey(r)] = fate{standing, stillStored}
+			t.fates[b.stopKey(r)] = fate{outcome: standing, seen: stillStored}
+		}
+	}
+	for r := range b.hidden {
+		if r.Kind == planner.StoppedOn {
+			t.mapped[b.stopKey(r)] = true
 		}
 	}
 	var edits []stopEdit
@@ -101,7 +128,7 @@ func (b *builder) traceStops() *stopTrail {
 func (b *builder) readStopEdits(t *stopTrail, path string) (all []stopEdit) {
 	first, err := b.eachEvent(path, 0, func(event *historyv1.Event) bool {
 		at, _ := api.ParsePosition(event.Token)
-		e := stopEdit{at: at, time: event.Time.AsTime(), isUndo: len(event.Undoes) > 0}
+		e := stopEdit{at: at, time: event.Time.AsTime(), isUndo: len(event.Undoes) > 0, isMapped: event.GetMapped()}
 		if at.Epoch == b.from.epoch && at.Revision <= b.from.revision || at.Epoch != b.from.epoch && e.time.Before(b.from.changed) {
 			return false
 		}
@@ -146,8 +173,17 @@ func (t *stopTrail) revert(e stopEdit) {
 		})
 	}
 	for _, key := range keys {
-		later, next := t.fates[key].outcome, fate{standing, e.time}
-		switch isPlaced := e.Action == historyv1.Action_STOPPED; {
+		isPlaced := e.Action == historyv1.Action_STOPPED
+		if isPlaced && e.isMapped || e.Action == historyv1.Action_UPDATED { // from then on, only a mapping had placed it
+			t.forgetPresumed(key)
+		}
+		if isPlaced && (e.isMapped || e.Cause != nil && t.mapped[key]) {
+			continue
+		}
+		later, next := t.fates[key].outcome, fate{outcome: standing, seen: e.time, isPresumed: e.Cause != nil}
+		switch {
+		case isPlaced && e.Cause == nil && later == standing && t.fates[key].isPresumed:
+			next.seen = t.fates[key].seen
 		case later > undone, isPlaced && later == undone:
 			continue
 		case isPlaced:

@@ -18,6 +18,11 @@ var stopsStay = &obstacle{"STOP", "stops stay as they are"}
 // had since. Otherwise, restoring that resource would give a suspended member more than they had at any time.
 func (b *builder) addStops() {
 	stops := slices.DeleteFunc(b.from.sorted(), func(r planner.Record) bool { return r.Kind != planner.StoppedOn })
+	mapped := slices.DeleteFunc(slices.Clone(stops), func(r planner.Record) bool { return !b.wasOnlyMapped(r) })
+	stops = slices.DeleteFunc(stops, b.wasOnlyMapped)
+	for _, then := range mapped {
+		b.leaveToRelay(then)
+	}
 	if b.from.isMove {
 		stops = append(stops, b.stopsFromOutside()...)
 		b.noteStopsLeftBehind()
@@ -30,6 +35,9 @@ func (b *builder) addStops() {
 	}
 	b.noteStopsAbove()
 	trail, usedNow, usedAfter := b.traceStops(), inUse(b.now.State), inUse(b.desired)
+	for _, then := range mapped {
+		trail.forgetPresumed(b.sourceStopKey(then))
+	}
 	for _, then := range stops {
 		r, exists := b.translateStop(then)
 		if !exists {
@@ -128,18 +136,24 @@ func (b *builder) isReadmitted(principal string) bool {
 
 // stopsFromOutside returns the stops above a moved tenant and in its whole project, as stops on the tenant: it can change no other record.
 func (b *builder) stopsFromOutside() (all []planner.Record) {
-	above := func(c *contents) (stops []planner.Record) {
-		for _, stop := range c.Restrictions.StopsAbove {
-			stops = slices.AppendSeq(stops, planner.Stops(cli.HolderOf(stop), b.Tenant, stop.Permissions))
-		}
-		for _, principal := range c.Restrictions.StoppedPrincipals {
-			stops = append(stops, planner.Record{Kind: planner.StoppedOn, Principal: principal, Resource: b.Tenant})
+	onTenant := func(stops []planner.Record) []planner.Record {
+		for i := range stops {
+			stops[i].Kind = planner.StoppedOn
+			stops[i].Resource = b.Tenant
 		}
 		slices.SortFunc(stops, planner.Record.Compare)
 		return slices.Compact(stops)
 	}
-	here := above(b.now)
-	for _, r := range above(b.from.contents) {
+	var there []planner.Record
+	for _, r := range b.from.stopsOutside() {
+		if b.wasOnlyMapped(r) {
+			b.leaveToRelay(r)
+		} else {
+			there = append(there, r)
+		}
+	}
+	here := onTenant(slices.DeleteFunc(b.now.stopsOutside(), func(r planner.Record) bool { return b.hidden[r] }))
+	for _, r := range onTenant(there) {
 		_, isHere := slices.BinarySearchFunc(here, r, planner.Record.Compare)
 		switch _, exists := b.from.project.Permission(r.Name); {
 		case isHere, r.Name != "" && exists && b.permission(r.Name) == nil: // the tenant does not use the permission
@@ -150,6 +164,17 @@ func (b *builder) stopsFromOutside() (all []planner.Record) {
 		}
 	}
 	return all
+}
+
+// stopsOutside returns those above the tenant and in its whole project.
+func (c *contents) stopsOutside() (stops []planner.Record) {
+	for _, stop := range c.Restrictions.StopsAbove {
+		stops = slices.AppendSeq(stops, planner.Stops(cli.HolderOf(stop), stop.ResourceUri, stop.Permissions))
+	}
+	for _, principal := range c.Restrictions.StoppedPrincipals {
+		stops = append(stops, planner.Record{Kind: planner.Stopped, Principal: principal})
+	}
+	return stops
 }
 
 // noteStopsLeftBehind counts the project-wide stops that a move omits because no stored record gives their principals access. A check can,
