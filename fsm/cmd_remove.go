@@ -182,6 +182,10 @@ func (c *MoveResource) apply(b *batch) Result {
 		return failed(err)
 	}
 	found, left, more := p.AtOnce(base.MaxRemovedAtOnce/2, p.GrantsIn(from)) // each is a revoke and a grant
+	if n := surveyable(p, found, len(to)); n < len(found) {
+		found = found[:n]
+		more = true
+	}
 	var named []NamedResource
 	if !more {
 		named, more = p.NamedAtOnce(from, left, len(to))

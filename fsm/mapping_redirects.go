@@ -166,6 +166,25 @@ func renamePlacers(p *project.Draft, old *Permission, name string, isCopy bool) 
 	}
 }
 
+// surveyable returns how many of a move's grants one command can match at both ends, and at least one. Beyond that, it would have to assume
+// that they leave their mapping. Half of the work is left for restrictions and display names.
+func surveyable(p *project.Draft, grants []project.Share, targetBytes int) int {
+	const otherBytes = 50 // of a line: about its kind and name
+	expressionBytes := 0
+	for m := range p.Mappings() {
+		expressionBytes += len(m.Owned)
+	}
+	work := 0
+	for i, g := range grants {
+		lineBytes := otherBytes + len(g.Principal) + len(g.Pattern)
+		work += expressionBytes * len(g.Numbers) * (2*lineBytes + targetBytes)
+		if work > mapped.MaxWork/2 {
+			return max(i, 1)
+		}
+	}
+	return len(grants)
+}
+
 // planMoveRedirect takes what one command of a move takes along.
 func (b *batch) planMoveRedirect(
 	o *project.OrganisationDraft, p *project.Draft, x mapped.Redirect, grants []project.Share, named []NamedResource, stops stopMove,

@@ -315,7 +315,7 @@ func TestLargeMoveOfMappedRecords(t *testing.T) {
 	for m.must(&MoveResource{m.scope, "/ws/1", "/ws/2"}).More {
 		parts++
 	}
-	if got := m.redirects(); parts != 3 || got != "resource /ws/1 /ws/2 false" {
+	if got := m.redirects(); parts != 3 || got != "resource /ws/1 /ws/2 false; resource /ws/1 /ws/2 false" { // one for each with mapped records
 		t.Errorf("%d parts leave %q", parts, got)
 	}
 }

@@ -272,9 +272,9 @@ func TestMeanings(t *testing.T) {
 		{`{"updateRole": {"id": "reader", "name": "guest"}}`, "reader[guest] viewer[guest]"},
 		{`{"createRole": {"name": "viewer"}}`, "reader[guest]"},
 		{`{"deleteRole": {"id": "guest"}}`, "guest[] reader[]"},
-		{`{"createRole": {"name": "guest"}}, {"createRole": {"name": "reader"}}`, "[1 2]"},
-		{"split", "read[read list] [1 2]"},
-		{`{"updatePermission": {"name": "list", "newName": "browse"}}`, "list[browse] read[read browse] [1 2]"},
+		{`{"createRole": {"name": "guest"}}, {"createRole": {"name": "reader"}}`, "new:guest new:reader [1 2]"},
+		{"split", "read[read list] new:guest new:reader [1 2]"},
+		{`{"updatePermission": {"name": "list", "newName": "browse"}}`, "list[browse] read[read browse] new:guest new:reader [1 2]"},
 	} {
 		if c.change == "split" {
 			do(w.apiClient, accessv1.NewAccessServiceClient(w.conn).SplitPermission,
@@ -285,7 +285,11 @@ func TestMeanings(t *testing.T) {
 		resp := w.follow("", 0)
 		var got []string
 		for _, m := range resp.Meanings {
-			got = append(got, m.Name+fmt.Sprint(m.CurrentNames))
+			if m.Unrelated {
+				got = append(got, "new:"+m.Name)
+			} else {
+				got = append(got, m.Name+fmt.Sprint(m.CurrentNames))
+			}
 		}
 		if len(resp.ObsoleteRedirects) > 0 {
 			got = append(got, fmt.Sprint(resp.ObsoleteRedirects))

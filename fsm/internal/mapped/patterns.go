@@ -11,8 +11,8 @@ import (
 const (
 	// MaxExpressionBytes limits the regular expression for the lines of a mapping's records.
 	MaxExpressionBytes = 32 << 10
-	// maxWork bounds the products of the lengths of an expression and its lines. It is enough for about 2,000 records of a usual mapping.
-	maxWork = 1 << 28
+	// MaxWork bounds the products of the lengths of an expression and its lines. It is enough for about 2,000 records of a usual mapping.
+	MaxWork = 1 << 28
 )
 
 // Patterns match the records that a mapping's rules could yield.
@@ -43,7 +43,7 @@ func Compile(expression string) (Patterns, error) {
 type Work struct{ done int }
 
 // IsExhausted reports whether a line has been left unmatched.
-func (w *Work) IsExhausted() bool { return w.done > maxWork }
+func (w *Work) IsExhausted() bool { return w.done > MaxWork }
 
 // Match reports whether the expression matches a Line.
 func (p Patterns) Match(line string, work *Work) bool {

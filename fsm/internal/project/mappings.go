@@ -138,10 +138,10 @@ func WithRecord(old *Mapping, r MappingRecord) (*Mapping, *Error) {
 	return next, nil
 }
 
-// WithRedirect returns a mapping with a further redirect, or fails if it has too many. Each part of a large move adds the same one, which
-// is stored once.
+// WithRedirect returns a mapping with a further redirect, or fails if it has too many. Each part of a large move adds the same one. That
+// is stored once if it extends the mapping. Any other needs a new number, because the relay may be about to drop the earlier one.
 func WithRedirect(old *Mapping, x mapped.Redirect) (*Mapping, *Error) {
-	if old.IsLatestRedirect(x) {
+	if x.Extends && old.IsLatestRedirect(x) {
 		return old, nil
 	}
 	if old.redirects.Len() >= MaxRedirects || isLasting(&x) && len(old.lasting) >= MaxLastingRedirects {

@@ -1282,7 +1282,9 @@ type Meaning struct {
 	// Whether it is that of a role.
 	IsRole bool `protobuf:"varint,2,opt,name=is_role,json=isRole,proto3" json:"is_role,omitempty"`
 	// The current names. Empty if none exists.
-	CurrentNames  []string `protobuf:"bytes,3,rep,name=current_names,json=currentNames,proto3" json:"current_names,omitempty"`
+	CurrentNames []string `protobuf:"bytes,3,rep,name=current_names,json=currentNames,proto3" json:"current_names,omitempty"`
+	// Whether a rename or split once led to this name, but another role or permission has it now.
+	Unrelated     bool `protobuf:"varint,4,opt,name=unrelated,proto3" json:"unrelated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1336,6 +1338,13 @@ func (x *Meaning) GetCurrentNames() []string {
 		return x.CurrentNames
 	}
 	return nil
+}
+
+func (x *Meaning) GetUnrelated() bool {
+	if x != nil {
+		return x.Unrelated
+	}
+	return false
 }
 
 var File_proto_mappings_v1_mappings_service_proto protoreflect.FileDescriptor
@@ -1439,11 +1448,12 @@ const file_proto_mappings_v1_mappings_service_proto_rawDesc = "" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04from\x18\x03 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x04 \x01(\tR\x02to\x12\x18\n" +
-	"\aextends\x18\x05 \x01(\bR\aextends\"[\n" +
+	"\aextends\x18\x05 \x01(\bR\aextends\"y\n" +
 	"\aMeaning\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\ais_role\x18\x02 \x01(\bR\x06isRole\x12#\n" +
-	"\rcurrent_names\x18\x03 \x03(\tR\fcurrentNames*V\n" +
+	"\rcurrent_names\x18\x03 \x03(\tR\fcurrentNames\x12\x1c\n" +
+	"\tunrelated\x18\x04 \x01(\bR\tunrelated*V\n" +
 	"\fMappingState\x12\x11\n" +
 	"\rNOT_REPORTING\x10\x00\x12\r\n" +
 	"\tFOLLOWING\x10\x01\x12\x0f\n" +

@@ -182,7 +182,7 @@ func apiMethods() map[string]protoreflect.MethodDescriptor {
 	return all
 }
 
-func TestMappedCommandsAreComplete(t *testing.T) {
+func TestMappingCommandsAreComplete(t *testing.T) {
 	methods := apiMethods()
 	for name := range methods {
 		if _, isMixed := mappedCommands[name]; isMixed == harmlessCalls.MatchString(name) {

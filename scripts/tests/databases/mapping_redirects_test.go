@@ -63,6 +63,12 @@ func (s *mappingRig) testRenames() {
 	s.exec(`DELETE FROM members`)
 	r = s.relay(noRepairs)
 	s.has()
+
+	// A name that the role has only passed through is free for another.
+	s.prints("", "role create reader --permission read")
+	s.prints("", "grant user:1 --role reader --on /ws/1/root")
+	s.audits()
+	s.has("grant user:1 /ws/1/root reader")
 	if log := r.Stderr.String(); strings.Contains(log, "differs from the tables") {
 		s.t.Errorf("a renamed record counts as drift: %s", log)
 	}

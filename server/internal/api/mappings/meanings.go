@@ -44,12 +44,22 @@ func meaningsIn(p *fsm.Project, m *fsm.Mapping) (meanings []*mappingsv1.Meaning,
 		}
 		slices.Sort(names)
 		for _, name := range slices.Compact(names) {
-			if current := c.meaningOf(name, redirects[isRole]); !slices.Equal(current, []string{name}) {
-				meanings = append(meanings, &mappingsv1.Meaning{Name: name, IsRole: isRole, CurrentNames: current})
+			current := c.meaningOf(name, redirects[isRole])
+			isUnrelated := c.isUnrelated(name, redirects[isRole])
+			if isUnrelated || !slices.Equal(current, []string{name}) {
+				meanings = append(meanings, &mappingsv1.Meaning{Name: name, IsRole: isRole, CurrentNames: current, Unrelated: isUnrelated})
 			}
 		}
 	}
 	return meanings, obsolete
+}
+
+// isUnrelated reports whether redirects lead to a name, but not to what has that name now.
+func (c catalogue) isUnrelated(name string, redirects []fsm.Redirect) bool {
+	id, _, exists := c.find(name)
+	leadsThere := func(x fsm.Redirect) bool { return x.To == name }
+	leadsToIt := func(x fsm.Redirect) bool { return x.To == name && x.Target == id }
+	return exists && slices.ContainsFunc(redirects, leadsThere) && !slices.ContainsFunc(redirects, leadsToIt)
 }
 
 // meaningOf returns the role or permission that has a name, or else the last one that was renamed from it, with all that was split off that.

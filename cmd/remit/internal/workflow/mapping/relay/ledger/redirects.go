@@ -35,7 +35,9 @@ type Redirects struct {
 	latest  uint64
 	// meanings has the current names for each one that does not just stand for itself.
 	meanings map[Name][]string
-	reuses   int
+	// isUnrelated has the names to which a redirect leads, but which something else has taken since.
+	isUnrelated map[Name]bool
+	reuses      int
 }
 
 // NewRedirects has none yet.
@@ -58,7 +60,7 @@ func (r *Redirects) Drop(numbers map[uint64]bool) {
 }
 
 // SetMeanings replaces them.
-func (r *Redirects) SetMeanings(all map[Name][]string) {
+func (r *Redirects) SetMeanings(all map[Name][]string, isUnrelated map[Name]bool) {
 	for name, earlier := range r.meanings {
 		current, differs := all[name]
 		if !slices.Contains(earlier, name.Text) && (!differs || slices.Contains(current, name.Text)) {
@@ -66,6 +68,7 @@ func (r *Redirects) SetMeanings(all map[Name][]string) {
 		}
 	}
 	r.meanings = all
+	r.isUnrelated = isUnrelated
 }
 
 // Reuses counts the times that a name has come back after a rename, which gives records new homes.
@@ -78,11 +81,19 @@ func (r *Redirects) All() []*fsm.Redirect { return r.all }
 func (r *Redirects) Latest() uint64 { return r.latest }
 
 func (r *Redirects) targets(record Record) []fsm.RedirectStep {
-	return r.index.Targets(mapping.Mapped(record.Record), maxPlaces)
+	all := r.index.Targets(mapping.Mapped(record.Record), maxPlaces)
+	return slices.DeleteFunc(all, func(s fsm.RedirectStep) bool { return s.Record.Name != record.Name && r.hasUnrelatedName(s.Record) })
 }
 
 func (r *Redirects) sources(record Record) []fsm.RedirectStep {
-	return r.index.Sources(mapping.Mapped(record.Record), maxPlaces)
+	place := mapping.Mapped(record.Record)
+	all := r.index.Sources(place, maxPlaces)
+	return slices.DeleteFunc(all, func(s fsm.RedirectStep) bool { return s.Record.Name != place.Name && r.hasUnrelatedName(place) })
+}
+
+func (r *Redirects) hasUnrelatedName(record fsm.MappedRecord) bool {
+	name, hasOne := nameIn(record)
+	return hasOne && r.isUnrelated[name]
 }
 
 func recordAt(s fsm.RedirectStep) Record { return Record{mapping.Unmapped(s.Record)} }

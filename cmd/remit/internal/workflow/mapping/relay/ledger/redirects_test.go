@@ -22,7 +22,7 @@ func redirectsOf(t *testing.T, redirects, meanings []string) *Redirects {
 		words := strings.Fields(text)
 		current[Name{Text: words[0]}] = words[1:]
 	}
-	all.SetMeanings(current)
+	all.SetMeanings(current, nil)
 	return all
 }
 

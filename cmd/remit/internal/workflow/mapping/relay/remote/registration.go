@@ -102,10 +102,13 @@ func addRedirects(redirects *ledger.Redirects, resp *mappingsv1.FollowMappingRes
 		redirects.Add(&fsm.Redirect{Number: x.Number, Kind: fsm.RedirectKind(x.Kind), From: x.From, To: x.To, Extends: x.Extends})
 	}
 	meanings := make(map[ledger.Name][]string, len(resp.Meanings))
+	isUnrelated := map[ledger.Name]bool{}
 	for _, m := range resp.Meanings {
-		meanings[ledger.Name{Text: m.Name, IsRole: m.IsRole}] = m.CurrentNames
+		name := ledger.Name{Text: m.Name, IsRole: m.IsRole}
+		meanings[name] = m.CurrentNames
+		isUnrelated[name] = m.Unrelated
 	}
-	redirects.SetMeanings(meanings)
+	redirects.SetMeanings(meanings, isUnrelated)
 }
 
 var changedKinds = map[historyv1.RecordType]planner.Kind{
