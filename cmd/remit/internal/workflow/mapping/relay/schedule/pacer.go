@@ -16,7 +16,7 @@ const (
 
 // A budget is how many rows and records of bulk work a round takes.
 const (
-	MinBudget = 75
+	MinBudget = 100
 	// usualBudget is the limit outside a load, because a short round without much work says little about the next one.
 	usualBudget = 500
 	MaxBudget   = 5000
