@@ -20,6 +20,8 @@ const (
 	// reportInterval is the shortest pause between two reports, and maxReportAge the longest.
 	reportInterval = 3 * time.Second
 	maxReportAge   = time.Minute
+	// reportPauseFactor makes the pause that many times as long as reading the status has taken, which counts all that is pending.
+	reportPauseFactor = 100
 
 	maxReportedTenants  = 200
 	maxReportedProblems = 10
@@ -39,6 +41,8 @@ type publisher struct {
 	sent   *mappingsv1.MappingReport
 	sentAt time.Time
 	at     *position
+	// nextAt is when it may read the status again.
+	nextAt time.Time
 }
 
 func (p *publisher) publish(ctx context.Context) {
@@ -50,10 +54,13 @@ func (p *publisher) publish(ctx context.Context) {
 		return
 	}
 	isDue := time.Since(p.sentAt) >= maxReportAge || p.at == nil || p.at.term != at.term
-	if !isDue && *p.at == *at && proto.Equal(p.sent, &mappingsv1.MappingReport{Relay: p.relay.config.Name}) { // it is idle, and was well
+	isIdleAndWell := !isDue && *p.at == *at && proto.Equal(p.sent, &mappingsv1.MappingReport{Relay: p.relay.config.Name})
+	began := time.Now()
+	if isIdleAndWell || !isDue && began.Before(p.nextAt) {
 		return
 	}
 	report, err := readReport(ctx, p.relay.config)
+	p.nextAt = began.Add(reportPauseFactor * time.Since(began))
 	if err != nil { // the rounds then fail too, or the next attempt succeeds
 		return
 	}
@@ -125,6 +132,9 @@ func addTenants(ctx context.Context, db *store.Database, report *mappingsv1.Mapp
 			break
 		}
 		report.Tenants = append(report.Tenants, &mappingsv1.TenantReport{Tenant: t.Tenant, Pending: t.Pending, LagSeconds: math.Round(t.LagSeconds), Bad: t.Bad})
+	}
+	if report.Bad == 0 {
+		return nil
 	}
 	rows, err := db.BadRowsByTenant(ctx, maxBadRows)
 	for _, b := range rows {
