@@ -185,7 +185,7 @@ func (a *auditor) whichAreDirty(ctx context.Context, records []uuid.UUID, observ
 func (a *auditor) desired(id uuid.UUID, o ledger.Observation, tallies ledger.Tallies) mapping.Value {
 	redirects := a.follower.redirects
 	if !redirects.Involve(o.Record) {
-		return tallies[id].After
+		return a.withholding.Limit(id, tallies[id].After)
 	}
 	support := redirects.SupportOf(o.Record, func(source ledger.Record) mapping.Value {
 		return a.withholding.Limit(source.ID(), tallies[source.ID()].After)

@@ -56,13 +56,8 @@ func Confirm(ctx context.Context, db *store.Database, project *remote.Project, r
 	if hasDiverged {
 		return db.StartOver(ctx, state, cursor, state.Progress.AfterConfirmation(project.Name, int64(preview.Deletions)))
 	}
-	if len(withheld) > 0 {
-		if err := db.ConfirmWithheld(ctx, state, slices.Collect(maps.Keys(withheld))); err != nil {
-			return err
-		}
-	}
-	if state.Progress.AwaitsConfirmation() {
+	if state.Progress.AwaitsConfirmation() { // withheld access is a decision of its own
 		return db.ConfirmLoad(ctx, state)
 	}
-	return nil
+	return db.ConfirmWithheld(ctx, state, slices.Collect(maps.Keys(withheld)))
 }

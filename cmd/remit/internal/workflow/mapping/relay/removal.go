@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
@@ -46,7 +47,15 @@ type Removal struct {
 // NewRemoval is for a mapping whose database is gone.
 func NewRemoval(ctx context.Context, project *remote.Project, name string) (*Removal, error) {
 	r := &Removal{project: project, name: name}
-	_, err := r.readOwner(ctx)
+	if _, err := r.readOwner(ctx); err != nil {
+		return nil, err
+	}
+	listed, err := project.Registry().ListMappings(ctx, &mappingsv1.ListMappingsRequest{ProjectName: project.Name})
+	for _, m := range listed.GetMappings() {
+		texts := append(m.Report.GetProblems(), m.Report.GetActivity())
+		isOfLoad := func(text string) bool { return strings.HasPrefix(text, loading) }
+		r.isLoading = r.isLoading || m.Name == name && slices.ContainsFunc(texts, isOfLoad)
+	}
 	return r, err
 }
 
@@ -68,7 +77,11 @@ func NewRemovalOf(ctx context.Context, project *remote.Project, db *store.Databa
 	}
 	m, err := mapping.New(&state.File)
 	r := &Removal{project: project, name: state.File.Name, db: db, installed: m}
-	r.isFeeding = p.cursor.Value != "" && state.Progress.Load == nil
+	isFirstLoad := state.Progress.Load != nil && state.Progress.Load.IsFirst
+	r.isFeeding = p.cursor.Value != "" && !isFirstLoad
+	if r.isFeeding && state.Progress.Handover != nil {
+		return nil, errors.New("the database has been handed over, so nothing was removed: run this on the copy, or cancel the handover")
+	}
 	r.isLoading = state.Progress.Load != nil || state.Progress.Fingerprint.File != state.Fingerprint.File
 	return r, err
 }
@@ -100,7 +113,7 @@ func (r *Removal) readOwner(ctx context.Context) (owns func(planner.Record) bool
 // Deletions returns those of all that the mapping has written, with its restrictions last.
 func (r *Removal) Deletions(ctx context.Context) ([]*planner.Difference, error) {
 	if r.isLoading {
-		return nil, errors.New("the mapping's load is unfinished, so the records that fit its rules can be somebody else's: finish that, or use --keep")
+		return nil, errors.New("the mapping's load is unfinished, so the records that fit its rules can be somebody else's: finish or correct it, or use --keep")
 	}
 	owns, err := r.readOwner(ctx)
 	if err != nil {

@@ -48,6 +48,9 @@ type Status struct {
 	isBehind bool
 }
 
+// loading begins the activity and the problem of a load, by which a report tells of one.
+const loading = "loading the mapping"
+
 const restoredProblem = "remit has been restored, and can allow revoked access until a running relay has repaired it"
 
 // Project returns the one that the database feeds, or nothing before the first load.
@@ -179,7 +182,7 @@ func (s *Status) describeProgress(p *schedule.Progress, current schedule.Fingerp
 	case p.AwaitsConfirmation():
 		s.Problems = append(s.Problems, loadProblem(p.Load.Deletions))
 	case p.Load != nil:
-		s.Activity = "loading the mapping: read " + cli.Count(int(p.Load.Rows), "row")
+		s.Activity = loading + ": read " + cli.Count(int(p.Load.Rows), "row")
 	case p.IsRestored:
 		s.Activity = "repairing remit after a restore"
 	case p.HasUntrackedRevocations() || current.NeedsRescan(p.Fingerprint):
@@ -195,6 +198,6 @@ func withheldCause(records int64) string {
 }
 
 func loadProblem(deletions int64) string {
-	return fmt.Sprintf("loading the mapping would delete or narrow %s, more than --max-deletions, so those revocations and all new access wait: "+
+	return fmt.Sprintf(loading+" would delete or narrow %s, more than --max-deletions, so those revocations and all new access wait: "+
 		"review them with remit sync diff, and run remit sync confirm or correct the mapping", cli.Count(int(deletions), "record"))
 }

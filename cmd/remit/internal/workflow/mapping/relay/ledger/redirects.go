@@ -37,22 +37,30 @@ type Redirects struct {
 	meanings map[Name][]string
 	// isUnrelated has the names to which a redirect leads, but which something else has taken since.
 	isUnrelated map[Name]bool
-	reuses      int
+	// successors caches successorsOf.
+	successors map[Name]map[string]bool
+	reuses     int
 }
 
 // NewRedirects has none yet.
-func NewRedirects(m *mapping.Mapping) *Redirects { return &Redirects{mapping: m} }
+func NewRedirects(m *mapping.Mapping) *Redirects {
+	return &Redirects{mapping: m, successors: map[Name]map[string]bool{}}
+}
 
 // Add takes them in the order of their numbers.
 func (r *Redirects) Add(x *fsm.Redirect) {
 	r.all = append(r.all, x)
 	r.index.Add(x)
 	r.latest = x.Number
+	if x.IsOfName() {
+		clear(r.successors)
+	}
 }
 
 // Drop forgets those of some numbers.
 func (r *Redirects) Drop(numbers map[uint64]bool) {
 	r.all = slices.DeleteFunc(r.all, func(x *fsm.Redirect) bool { return numbers[x.Number] })
+	clear(r.successors)
 	r.index = fsm.Redirects{}
 	for _, x := range r.all {
 		r.index.Add(x)
@@ -82,18 +90,39 @@ func (r *Redirects) Latest() uint64 { return r.latest }
 
 func (r *Redirects) targets(record Record) []fsm.RedirectStep {
 	all := r.index.Targets(mapping.Mapped(record.Record), maxPlaces)
-	return slices.DeleteFunc(all, func(s fsm.RedirectStep) bool { return s.Record.Name != record.Name && r.hasUnrelatedName(s.Record) })
+	return slices.DeleteFunc(all, func(s fsm.RedirectStep) bool { return !r.mayHaveBecome(record.Name, s.Record) })
 }
 
 func (r *Redirects) sources(record Record) []fsm.RedirectStep {
 	place := mapping.Mapped(record.Record)
 	all := r.index.Sources(place, maxPlaces)
-	return slices.DeleteFunc(all, func(s fsm.RedirectStep) bool { return s.Record.Name != place.Name && r.hasUnrelatedName(place) })
+	return slices.DeleteFunc(all, func(s fsm.RedirectStep) bool { return !r.mayHaveBecome(s.Record.Name, place) })
 }
 
-func (r *Redirects) hasUnrelatedName(record fsm.MappedRecord) bool {
-	name, hasOne := nameIn(record)
-	return hasOne && r.isUnrelated[name]
+// mayHaveBecome reports whether a place names the role or permission that once had a name, or a copy of that. The index goes only by names,
+// and so also leads to what has merely taken over one of them.
+func (r *Redirects) mayHaveBecome(earlier string, place fsm.MappedRecord) bool {
+	name, _ := nameIn(place)
+	return earlier == name.Text || !r.isUnrelated[name] && r.successorsOf(Name{earlier, name.IsRole})[name.Text]
+}
+
+// successorsOf replays the renames and splits, and returns the last names of all that has left a name.
+func (r *Redirects) successorsOf(start Name) map[string]bool {
+	if known, isKnown := r.successors[start]; isKnown {
+		return known
+	}
+	all := map[string]bool{}
+	for _, x := range r.all {
+		if !x.IsOfName() || start.IsRole != (x.Kind == fsm.RedirectOfRole) || x.From != start.Text && !all[x.From] {
+			continue
+		}
+		if x.Kind != fsm.RedirectOfSplit {
+			delete(all, x.From)
+		}
+		all[x.To] = true
+	}
+	r.successors[start] = all
+	return all
 }
 
 func recordAt(s fsm.RedirectStep) Record { return Record{mapping.Unmapped(s.Record)} }

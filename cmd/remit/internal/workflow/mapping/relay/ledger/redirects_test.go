@@ -45,6 +45,15 @@ func TestPlaces(t *testing.T) {
 		"move":      {[]string{"resource /ws/1 /ws/2"}, nil, []string{"u /ws/1/d a*", "u /ws/2/d a"}, []string{"u /ws/1/d a*", "u /ws/2/d a*"}},
 		"user":      {[]string{"principal u v"}, nil, []string{"u /ws/1/d a*", "v /ws/1/d a"}, []string{"u /ws/1/d a*", "v /ws/1/d a*"}},
 		"elsewhere": {[]string{"resource /ws/10 /ws/2", "role a b"}, nil, []string{"u /ws/1/d a*"}, []string{"u /ws/1/d a*"}},
+		"another has had a name on the way": {
+			[]string{"permission a b", "permission b c", "permission b d"}, []string{"a c", "b d"}, []string{"u /ws/1/d c*"}, []string{"u /ws/1/d c*"},
+		},
+		"another has it now": {
+			[]string{"permission a b", "permission b c", "permission d b"}, []string{"a c", "d b"}, []string{"u /ws/1/d c*"}, []string{"u /ws/1/d c*"},
+		},
+		"back and forth": {
+			[]string{"permission a b", "permission b a", "permission a b"}, []string{"a b"}, []string{"u /ws/1/d b*"}, []string{"u /ws/1/d b*"},
+		},
 		"an earlier move from the target": {
 			[]string{"resource /ws/2 /ws/3", "resource /ws/1 /ws/2"}, nil, []string{"u /ws/1/d a*", "u /ws/2/d a"}, []string{"u /ws/1/d a*", "u /ws/2/d a*"},
 		},

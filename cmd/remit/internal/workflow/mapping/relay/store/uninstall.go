@@ -11,8 +11,10 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// functionNames returns those that an installation creates, except the triggers'. The application can have others in the same schema.
-func functionNames() (names []string) {
+// functionNames returns those that an installation creates, except the triggers', separated by commas.
+// The application can have others in the same schema.
+func functionNames() string {
+	var names []string
 	definition := regexp.MustCompile(`CREATE (?:OR REPLACE )?FUNCTION (mapping_\w+)\(`)
 	files, _ := fs.Glob(templates, "sql/*") // the files are embedded, so this cannot fail
 	for _, file := range files {
@@ -21,7 +23,7 @@ func functionNames() (names []string) {
 			names = append(names, match[1])
 		}
 	}
-	return names
+	return strings.Join(names, ",")
 }
 
 // Uninstall drops the mapping's triggers, functions and tables.
@@ -29,7 +31,7 @@ func (d *Database) Uninstall(ctx context.Context) error {
 	const attempts, deadlock = 10, "40P01"
 	var sql strings.Builder
 	uninstall := template.Must(template.ParseFS(templates, "sql/uninstall.sql.tmpl"))
-	values := struct{ Schema, Functions string }{pgx.Identifier{d.schema}.Sanitize(), strings.Join(functionNames(), ",")}
+	values := struct{ Schema, Functions string }{pgx.Identifier{d.schema}.Sanitize(), functionNames()}
 	if err := uninstall.Execute(&sql, values); err != nil {
 		return err
 	}
