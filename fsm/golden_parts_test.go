@@ -271,7 +271,8 @@ func goldenLogOfParts(t testing.TB, level uint32) (log []*Command) {
 	if log = append(log, goldenLogOfAlternatives()...); level == 31 {
 		return log
 	}
-	if log = append(log, goldenLogOfExactRoles()...); level == 32 {
+	log = append(log, goldenLogOfExactRoles()...)
+	if level == 32 {
 		return log
 	}
 	return append(log, goldenLogOfMappings()...)

@@ -30,29 +30,33 @@ const (
 type MappingState int32
 
 const (
-	// No relay has reported in the last two and a half minutes.
-	MappingState_NOT_REPORTING MappingState = 0
+	// Not used.
+	MappingState_MAPPING_STATE_UNSPECIFIED MappingState = 0
 	// The relay follows the tables.
 	MappingState_FOLLOWING MappingState = 1
 	// It is loading the mapping, or reading tables again.
 	MappingState_CATCHING_UP MappingState = 2
 	// There are bad rows or other problems.
 	MappingState_NEEDS_ATTENTION MappingState = 3
+	// No relay has reported in the last two and a half minutes.
+	MappingState_NOT_REPORTING MappingState = 4
 )
 
 // Enum value maps for MappingState.
 var (
 	MappingState_name = map[int32]string{
-		0: "NOT_REPORTING",
+		0: "MAPPING_STATE_UNSPECIFIED",
 		1: "FOLLOWING",
 		2: "CATCHING_UP",
 		3: "NEEDS_ATTENTION",
+		4: "NOT_REPORTING",
 	}
 	MappingState_value = map[string]int32{
-		"NOT_REPORTING":   0,
-		"FOLLOWING":       1,
-		"CATCHING_UP":     2,
-		"NEEDS_ATTENTION": 3,
+		"MAPPING_STATE_UNSPECIFIED": 0,
+		"FOLLOWING":                 1,
+		"CATCHING_UP":               2,
+		"NEEDS_ATTENTION":           3,
+		"NOT_REPORTING":             4,
 	}
 )
 
@@ -223,8 +227,8 @@ type Mapping struct {
 	State MappingState `protobuf:"varint,3,opt,name=state,proto3,enum=mappings.v1.MappingState" json:"state,omitempty"`
 	// The relay's latest report, if any.
 	Report *MappingReport `protobuf:"bytes,4,opt,name=report,proto3" json:"report,omitempty"`
-	// The time of that report. A relay reports each change within about five seconds, and otherwise
-	// every minute.
+	// The time of that report. A relay reports each change within about five seconds unless much is
+	// pending, and at least every minute.
 	ReportedAt *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=reported_at,json=reportedAt,proto3" json:"reported_at,omitempty"`
 	// The number of renames, splits and moves that the relay follows. Omitted for a tenant.
 	Redirects     int32 `protobuf:"varint,6,opt,name=redirects,proto3" json:"redirects,omitempty"`
@@ -280,7 +284,7 @@ func (x *Mapping) GetState() MappingState {
 	if x != nil {
 		return x.State
 	}
-	return MappingState_NOT_REPORTING
+	return MappingState_MAPPING_STATE_UNSPECIFIED
 }
 
 func (x *Mapping) GetReport() *MappingReport {
@@ -1453,12 +1457,13 @@ const file_proto_mappings_v1_mappings_service_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\ais_role\x18\x02 \x01(\bR\x06isRole\x12#\n" +
 	"\rcurrent_names\x18\x03 \x03(\tR\fcurrentNames\x12\x1c\n" +
-	"\tunrelated\x18\x04 \x01(\bR\tunrelated*V\n" +
-	"\fMappingState\x12\x11\n" +
-	"\rNOT_REPORTING\x10\x00\x12\r\n" +
+	"\tunrelated\x18\x04 \x01(\bR\tunrelated*u\n" +
+	"\fMappingState\x12\x1d\n" +
+	"\x19MAPPING_STATE_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tFOLLOWING\x10\x01\x12\x0f\n" +
 	"\vCATCHING_UP\x10\x02\x12\x13\n" +
-	"\x0fNEEDS_ATTENTION\x10\x032\xe5\x02\n" +
+	"\x0fNEEDS_ATTENTION\x10\x03\x12\x11\n" +
+	"\rNOT_REPORTING\x10\x042\xe5\x02\n" +
 	"\x0fMappingsService\x12S\n" +
 	"\fListMappings\x12 .mappings.v1.ListMappingsRequest\x1a!.mappings.v1.ListMappingsResponse\x12M\n" +
 	"\n" +

@@ -328,7 +328,7 @@ func (s *mappingRig) testOtherFeatures() {
 	want := []string{annaViews, benViews, link, "stop user:1 /ws/1"}
 	s.has(want...)
 	for _, change := range []string{"revoke user:2 --role viewer --on /ws/2/root", "start user:1 --on /ws/1", "resource unlink /ws/1/folder/1 --from /ws/1/root"} {
-		s.prints("mapping owns", change+" --dry-run")
+		s.prints("change the row", change+" --dry-run")
 	}
 	s.prints(`"mapped": true`, "people /ws/1 -o json")
 	page, err := historyv1.NewHistoryServiceClient(s.node).ListEvents(s.t.Context(), &historyv1.ListEventsRequest{ProjectName: s.node.Project, OnBehalfOf: "anna"})

@@ -39,7 +39,7 @@ func (s *Service) ListMappings(ctx context.Context, req *mappingsv1.ListMappings
 }
 
 func describe(m *fsm.Mapping, tenant string, now time.Time) *mappingsv1.Mapping {
-	described := &mappingsv1.Mapping{Name: m.Name(), Digest: m.Digest}
+	described := &mappingsv1.Mapping{Name: m.Name(), Digest: m.Digest, State: mappingsv1.MappingState_NOT_REPORTING}
 	if tenant == "" {
 		described.Redirects = int32(m.RedirectCount())
 	}

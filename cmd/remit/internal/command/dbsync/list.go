@@ -19,8 +19,9 @@ func (e *endpoints) newListCommand() *cobra.Command {
 		Short: "List the mappings of a project",
 		Long: `Lists the mappings that feed a project, each with the state that its relay has last reported. Unlike
 remit sync status, it needs no database.`,
-		Example: `  remit sync list`,
-		Args:    cli.ExactArgs(),
+		Example: `  remit sync list
+  remit sync list --project staging -o json`,
+		Args: cli.ExactArgs(),
 		RunE: api.Dialled(e.Connection, mappingsv1.NewMappingsServiceClient, func(cmd *cobra.Command, client mappingsv1.MappingsServiceClient, _ []string) error {
 			listed, err := client.ListMappings(cmd.Context(), &mappingsv1.ListMappingsRequest{ProjectName: e.Project})
 			if err != nil {

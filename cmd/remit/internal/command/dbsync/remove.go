@@ -11,6 +11,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/plantext"
@@ -57,6 +58,7 @@ If the database is gone, use --name instead of --database. If the command is int
 	cmd.Flags().StringVar(&f.name, "name", "", "remove the mapping with this `name` only from remit; it is empty if the mapping file has none")
 	cmd.Flags().DurationVar(&f.wait, "wait", time.Minute, "with --keep, wait this long at most for remit to catch up")
 	f.confirm.AddFlag(cmd)
+	e.AddReasonFlags(cmd)
 	return cmd
 }
 
@@ -109,6 +111,7 @@ func (f *removeFlags) review(cmd *cobra.Command, removal *relay.Removal, project
 }
 
 func (f *removeFlags) run(cmd *cobra.Command, removal *relay.Removal) error {
+	removal.Note = ledger.NewNote(cmd.Flag("for").Value.String(), cmd.Flag("reason").Value.String())
 	deleted, err := removal.Run(cmd.Context(), f.deletes)
 	if err != nil {
 		return &cli.Failure{

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,7 +25,7 @@ import (
 )
 
 const (
-	// removalReason is what the history shows for the deletions.
+	// removalReason is what the history shows for the deletions, unless the operator gives a reason.
 	removalReason = "Removal of the mapping"
 	// removalBatch keeps a transaction short, because other writes wait for it.
 	removalBatch = 250
@@ -32,6 +33,9 @@ const (
 
 // A Removal retires a mapping. Each of its steps can be repeated, so an interrupted one is finished by the next.
 type Removal struct {
+	// Note is what the history records about the deletions.
+	Note ledger.Note
+
 	project *remote.Project
 	name    string
 	// db is nil if only remit is to forget the mapping.
@@ -232,7 +236,7 @@ func (r *Removal) deleteRecords(ctx context.Context) (deleted int, err error) {
 	}
 	cursor := fencing.CursorName(r.name)
 	for batch := range slices.Chunk(all, removalBatch) {
-		request := &changesv1.ApplyRequest{ProjectName: r.project.Name, Reason: removalReason}
+		request := &changesv1.ApplyRequest{ProjectName: r.project.Name, OnBehalfOf: r.Note.Author, Reason: cmp.Or(r.Note.Reason, removalReason)}
 		changes, sources := planner.Changes(batch, nil)
 		for i, d := range sources {
 			if d.Kind.IsRestriction() {
