@@ -181,6 +181,7 @@ var plantedBugs = []plantedBug{
 		wrong: `IF marks IS NOT NULL THEN
 			{{if and (eq .Source "assignees") (not .Lookup)}}
 				marks[3] := coalesce((SELECT 'user:' || user_id FROM public.seats WHERE id = OLD.seat_id), '');
+				marks[6] := marks[3];
 			{{end}}`,
 		scenarios: "lookup changes during",
 		finding:   findsRevoked,

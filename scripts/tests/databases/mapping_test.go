@@ -333,7 +333,9 @@ func (s *mappingRig) testOtherFeatures() {
 	s.prints(`"mapped": true`, "people /ws/1 -o json")
 	page, err := historyv1.NewHistoryServiceClient(s.node).ListEvents(s.t.Context(), &historyv1.ListEventsRequest{ProjectName: s.node.Project, OnBehalfOf: "anna"})
 	must(s.t, err)
-	s.prints("", fmt.Sprint("undo --yes ", page.Events[0].Revision)) // which is drift, since the row still says otherwise
+	s.prints("stays in force", fmt.Sprint("undo --yes ", page.Events[0].Revision)) // since the row still yields the stop
+	must(s.t, s.compare(want))
+	s.prints("will not last", "revoke user:2 --role viewer --on /ws/2/root")
 	s.awaitMetrics(r, "mapping_drift_total 1")
 	s.has(want...)
 	s.exec(`UPDATE members SET suspended = false`)
