@@ -37,6 +37,10 @@ const words: Record<string, string> = {
   'set the expiry of a key': 'Set the expiry of API key ci to 1 Jan 2100, 12:00',
   'limit the rate of a key': 'Updated API key ci',
   'invalidate a key': 'Invalidated API key ci',
+  'lift a stop on a resource that a mapping keeps':
+    'Withdrew from the stop of anna on /docs/1 for all permissions, which a mapping keeps',
+  'open a resource that a mapping keeps closed': 'Withdrew from closing /docs/1, which a mapping keeps closed',
+  'start a principal whom a mapping keeps stopped': 'Withdrew from the stop of anna, which a mapping keeps',
   'add a member': 'Added anna to group:eng',
   'remove a member': 'Removed anna from group:eng',
   'set the expiry of a membership': 'Set the expiry of the membership of anna in group:eng to 1 Jan 2100, 12:00',

@@ -165,12 +165,12 @@ test('a change that a mapping reverts or overrides has a warning, and no false s
   }
   await signIn(page, node, `/console/principal?${new URLSearchParams({ project, id: dana })}`);
   await page.getByRole('button', { name: /^Start/ }).click();
-  await confirm('Lift stop', /^The restriction is still in force, because the mapping/);
+  await confirm('Lift stop', /^The restriction stays in force, because the mapping/);
   expect(await page.locator('.toast').textContent()).toBe('');
 
   await open(page, `resource?uri=${globex}`);
   await choose(page, 'Restore inheritance');
-  await confirm('Restore inheritance', /^The restriction is still in force/);
+  await confirm('Restore inheritance', /^The restriction stays in force/);
   expect(await page.locator('.toast').textContent()).toBe('');
 
   await open(page, 'history');
