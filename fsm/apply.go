@@ -75,7 +75,9 @@ type batch struct {
 	prepared            *preparedGrants // for the current command; may be nil
 	mapping             string          // as in the Result of the current command, like the next two
 	keptBy, redirected  *Mapping
-	surveyed            surveyWork // by the current command
+	surveyed            surveyWork    // by the current command
+	undone              *undoneClaims // nil unless the current command is an undo
+	aliases             []Alias       // that all commands of a dry run need
 	// failsInLog says that the current command fails and changes something all the same. So it has
 	// to go into the log.
 	failsInLog bool
@@ -111,11 +113,13 @@ func (b *batch) execute(c *Command) Result {
 	b.escalations, b.visitedRequirements, b.inspected, b.reserved = escalations{}, 0, 0, 0
 	b.mapping, b.keptBy, b.redirected = "", nil, nil
 	b.surveyed = surveyWork{}
+	b.undone = nil
 	if err := b.authorize(c); err != nil {
 		return failed(err)
 	}
 	var r Result
 	if c.Envelope.Undo != nil {
+		b.undone = &undoneClaims{revisions: c.Envelope.Undo.Revisions}
 		r = b.undo(c)
 	} else {
 		r = c.Body.apply(b)

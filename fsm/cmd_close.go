@@ -132,6 +132,9 @@ func (b *batch) moveClosed(o *project.OrganisationDraft, p *project.Draft, from,
 		p.SetPlacers(closed(moved[i]), placers[i])
 	}
 	if !more {
+		for _, uri := range left {
+			b.noteLostClaims(p, closed(uri))
+		}
 		b.open(o, p, left...)
 	}
 	return nil

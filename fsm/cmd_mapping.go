@@ -18,6 +18,9 @@ type SetMapping struct {
 	Report []byte `msgpack:"report,omitempty"`
 	// Dropped are the numbers of redirects that no record needs any more.
 	Dropped []uint64 `msgpack:"dropped,omitempty"`
+	// Announced is added as an announcement: see Alias. Acknowledged is the number up to which the relay has stored the aliases.
+	Announced    *Redirect `msgpack:"announced,omitempty"`
+	Acknowledged *uint64   `msgpack:"acknowledged,omitempty"`
 }
 
 // DeleteMapping deletes a mapping's record. What it has written stays, and anybody can then lift its restrictions.
@@ -50,7 +53,10 @@ func (c *SetMapping) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
-	next = project.WithoutRedirects(next, c.Dropped)
+	next, err = c.announce(project.WithoutRedirects(next, c.Dropped), b.time)
+	if err != nil {
+		return failed(err)
+	}
 	if err := b.checkQuotas(o, Usage{Bytes: project.BytesOfMapping(next) - project.BytesOfMapping(old)}); err != nil {
 		return failed(err)
 	}
@@ -71,7 +77,22 @@ func (c *SetMapping) record(old *Mapping, now int64) MappingRecord {
 		record.Report = c.Report
 		record.ReportedAt = now
 	}
+	if c.Acknowledged != nil {
+		record.StoresAliases = true
+		record.AcknowledgedRedirect = min(*c.Acknowledged, record.LatestRedirect)
+	}
 	return record
+}
+
+func (c *SetMapping) announce(m *Mapping, now int64) (*Mapping, *Error) {
+	x := c.Announced
+	if x == nil {
+		return m, nil
+	}
+	if !x.IsValid() || x.IsOfName() {
+		return nil, base.MappingInvalid.With(base.Excerpt(c.Cursor), "only a move or the rename of a principal can be announced")
+	}
+	return project.WithRedirect(m, Redirect{Kind: x.Kind, From: x.From, To: x.To, AnnouncedAt: max(now, 1)})
 }
 
 func (c *DeleteMapping) apply(b *batch) Result {

@@ -131,12 +131,18 @@ func (c *Push) change(b *batch, o *project.OrganisationDraft, provider *Provider
 			return failed(err)
 		}
 	}
+	if old != nil && old.Deactivated && !e.Deactivated {
+		b.needEarlierAliases(o, provider.Principal(old))
+	}
 	if former != "" {
 		redirected, err := b.planPrincipalRedirects(o, former, principal)
 		if err != nil && old.Becoming == nil && !isFree {
 			return failed(err)
 		}
 		b.storeRedirects(redirected)
+		if isActiveUser := !e.IsGroup && !e.Deactivated; isActiveUser && old.Becoming == nil {
+			b.needAliases(o, redirected)
+		}
 	}
 	if beginsRename := former != "" && old.Becoming == nil; beginsRename && !e.IsGroup {
 		b.startReturner(o, principal) // before the user's own stops arrive there

@@ -217,6 +217,7 @@ func (c *MoveResource) apply(b *batch) Result {
 		return failed(err)
 	}
 	b.storeRedirects(redirected)
+	b.needAliases(o, redirected)
 	copyPlacers(p, stops.sources, redirect)
 	b.placeStops(o, p, stops.placed)
 	if p.RecordCopyStep(stops.step); !more {

@@ -169,6 +169,9 @@ func (b *batch) placeStops(o *project.OrganisationDraft, p *project.Draft, all [
 
 func (b *batch) liftStops(o *project.OrganisationDraft, p *project.Draft, all []project.StoredStop) {
 	for _, s := range all {
+		if p.HasMappings() {
+			b.noteLostClaims(p, p.RestrictionsIn(s)...)
+		}
 		b.setResourceStop(o, p, s.Principal, s.URI, eval.Stop{})
 	}
 }

@@ -10,7 +10,7 @@ import (
 func goldenLogOfMappings() (log []*Command) {
 	s, org, role, split, user := goldenScope, goldenScope.Organisation, ID{0x33, 1}, ID{0x33, 2}, ID{0x33, 3}
 	const owned = "(?:grant|resource|resource stop|principal)\n[a-z]+\n[^\n]*\n(?:/mapped/[^\n]*)?\n[^\n]*"
-	register := &SetMapping{s, "mapping", "1", "d1", owned, []byte("report"), nil}
+	register := &SetMapping{s, "mapping", "1", "d1", owned, []byte("report"), nil, nil, nil}
 	push := func(name string, isNew bool) *Push {
 		return &Push{Organisation: org, ID: user, IsNew: isNew, Fields: &PushedFields{Name: name, ExternalID: name}}
 	}
@@ -33,6 +33,7 @@ func goldenLogOfMappings() (log []*Command) {
 		&SplitPermission{Scope: s, ID: split, Name: "claimed.some", Like: claimedPermission}, &MoveResource{s, "/mapped/1", "/mapped/2"},
 		&MoveResource{s, "/mapped/2", "/mapped/3"}, &SetMapping{Scope: s, Cursor: "mapping", Dropped: []uint64{4}},
 		push("mira", false), &DeletePushed{Organisation: org, ID: user}, push("mira", true), &DeletePushed{Organisation: org, ID: user},
+		Alias{s, "mapping", RedirectOfResource, "/mapped/3", "/elsewhere"}.Announcement(), &SetMapping{Scope: s, Cursor: "mapping", Acknowledged: new(uint64(6))},
 		&MoveResource{s, "/mapped/3", "/elsewhere"},
 	)
 	for i, body := range bodies {

@@ -152,7 +152,7 @@ var goldenCommands = map[string]Body{
 	"62_split_permission":            &SplitPermission{goldenScope, goldenID(0x48), "doc.assign", "Zuweisen", goldenID(0x49), 500, false},
 	"63_unsplit_permission":          &UnsplitPermission{goldenScope, goldenID(0x48)},
 	"64_change_deleted_in_role":      &ChangeDeletedInRole{goldenScope, goldenID(0x19), []ID{goldenID(0x11)}, []ID{goldenID(1)}},
-	"65_set_mapping":                 &SetMapping{goldenScope, "mapping-büro", "7", "d1", "grant\n.*", []byte{1, 2}, []uint64{3, 500}},
+	"65_set_mapping":                 &SetMapping{goldenScope, "mapping-büro", "7", "d1", "grant\n.*", []byte{1, 2}, []uint64{3, 500}, &Redirect{Kind: RedirectOfResource, From: "/a", To: "/b"}, new(uint64(9))},
 	"66_delete_mapping":              &DeleteMapping{goldenScope, "mapping"},
 	"40_change_grants": &ChangeGrants{
 		Scope: goldenScope,

@@ -36,8 +36,9 @@ func (w *surveyWork) isExhausted() bool { return w.matching.IsExhausted() || w.r
 type redirection []redirectedMapping
 
 type redirectedMapping struct {
-	project *project.Draft
-	mapping *Mapping
+	project  *project.Draft
+	mapping  *Mapping
+	redirect mapped.Redirect
 }
 
 func (b *batch) storeRedirects(all redirection) {
@@ -68,7 +69,7 @@ func (b *batch) planRedirect(o *project.OrganisationDraft, p *project.Draft, x m
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, redirectedMapping{p, next})
+		all = append(all, redirectedMapping{p, next, x})
 		growth.Bytes += project.BytesOfMapping(next) - project.BytesOfMapping(m)
 	}
 	if len(all) == 0 {

@@ -26,6 +26,9 @@ func (b *batch) placeFirst(p *project.Draft, r mapped.Record) {
 	if b.mapping == "" && p.Claimant(r) != nil {
 		placers.Mapping = ""
 	}
+	if cursor := b.restoredClaim(p, r); cursor != "" {
+		placers.Mapping = cursor
+	}
 	p.SetPlacers(r, placers)
 }
 
@@ -51,6 +54,31 @@ func (b *batch) placeAgain(o *project.OrganisationDraft, p *project.Draft, r map
 		}
 	}
 	b.noOp(p.ID, historyRecordOf(p, r))
+}
+
+// requireClaims fails a relay's transaction that a rename has overtaken. Its stop has the permission's ID, but its claim the old name,
+// so the stop would count as an operator's.
+func (b *batch) requireClaims(c *Transaction) *Error {
+	if b.mapping == "" {
+		return nil
+	}
+	for _, part := range c.Parts {
+		stop, isStop := part.Body.(*StopOnResource)
+		if !isStop || stop.Started {
+			continue
+		}
+		_, p, err := b.project(stop.Scope)
+		if err != nil {
+			return err
+		}
+		for _, id := range stop.Permissions {
+			permission, exists := p.Permission(id.String())
+			if exists && p.Cursor(ClaimName(stop.Principal, stop.URI, permission.Name)) == "" {
+				return base.ChangedMeanwhile.With()
+			}
+		}
+	}
+	return nil
 }
 
 // isKept reports whether a restriction would stay if the caller withdrew from it.

@@ -378,3 +378,19 @@ func TestRenamesShareTheirLimitOfStops(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestRenameOvertakesAMappedStop(t *testing.T) {
+	m := newMappedFixture(t)
+	id := ID{0x77}
+	m.must(&PutPermission{Scope: m.scope, ID: id, Name: "old"})
+	delivery := &Transaction{Parts: []*Command{
+		{Body: &SetCursor{m.scope, ClaimName("u1", "/ws/1", "old"), "", "mapping"}},
+		{Body: &StopOnResource{m.scope, "u1", "/ws/1", []ID{id}, false, false}},
+		{Body: &SetCursor{m.scope, "mapping", "1", "1"}},
+	}}
+	m.fork().must(delivery)
+	m.must(&UpdatePermission{Scope: m.scope, ID: id, Name: "new"})
+	if _, err := m.store.State().Try(&Command{Body: delivery}); err == nil || !strings.Contains(err.Error(), "concurrent request") {
+		t.Errorf("got %v, want a retry instead of a stop without its claim", err)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/remit-io/remit/fsm"
@@ -15,6 +16,7 @@ import (
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	mappingsv1 "github.com/remit-io/remit/proto/mappings/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/internal/rpc"
 )
 
 func (api *apiClient) mappings() mappingsv1.MappingsServiceClient {
@@ -296,6 +298,54 @@ func TestMeanings(t *testing.T) {
 		}
 		if strings.Join(got, " ") != c.want {
 			t.Errorf("after %s: got %q, want %s", c.change, got, c.want)
+		}
+	}
+}
+
+func TestFollowMappingHasCurrentNames(t *testing.T) {
+	w := newMappedWorld(newNode(t).ready().client(serviceName))
+	start := w.follow("", 0)
+	w.change(viewerJSON("anna", "/ws/1"))
+	w.change(`{"updateRole": {"id": "viewer", "name": "reader", "permissions": ["read"]}}`)
+	if grant := w.follow(start.Position, 0).Changes[0]; grant.Name != "reader" {
+		t.Errorf("got %v", grant)
+	}
+}
+
+func TestUndoReturnsRestrictionsToTheirMapping(t *testing.T) {
+	const stop = `{"stopOnResource": {"principalId": %q, "resourceUri": "/ws/1"}}`
+	for _, lift := range []string{
+		`{"moveResource": {"resourceUri": "/ws/1", "newResourceUri": "/ws/2"}}`,
+		`{"removeResource": {"resourceUri": "/ws/1", "removeStops": true}}`,
+	} {
+		w := newMappedWorld(newNode(t).ready().client(serviceName))
+		w.deliver(claimJSON(fsm.ClaimName("", "/ws/1", ""), "", "mapping-app") + `, {"closeResource": {"resourceUri": "/ws/1"}}`)
+		for _, user := range []string{"mapped", "both"} {
+			w.deliver(claimJSON(fsm.ClaimName(user, "/ws/1", ""), "", "mapping-app") + "," + fmt.Sprintf(stop, user))
+		}
+		w.change(fmt.Sprintf(stop+","+stop, "both", "manual"))
+		w.change(lift)
+		w.undo(w.revision(), false)
+		p := w.view().Project
+		for user, want := range map[string]bool{"": true, "mapped": true, "both": false, "manual": false} {
+			exists := p.ResourceStop(user, "/ws/1").All || user == "" && p.IsClosed("/ws/1")
+			if got := p.IsOnlyMapped(fsm.MappedRecord{Principal: user, Resource: "/ws/1"}); got != want || !exists {
+				t.Errorf("after undoing %s, the restriction of %q exists: %t, and ends with its row: %t", lift, user, exists, got)
+			}
+		}
+	}
+}
+
+func TestRetriedLiftKeepsItsWarning(t *testing.T) {
+	w := newMappedWorld(newNode(t).ready().client(serviceName))
+	w.deliver(claimJSON(fsm.ClaimName("anna", "/ws/1", "read"), "", "mapping-app") +
+		`, {"stopOnResource": {"principalId": "anna", "resourceUri": "/ws/1", "permissions": ["read"]}}`)
+	ctx := metadata.AppendToOutgoingContext(w.ctx, rpc.MetadataRequestID, strings.Repeat("a", 32))
+	request := &accessv1.StartOnResourceRequest{ProjectName: project, PrincipalId: "anna", ResourceUri: "/ws/1"}
+	for attempt := range 2 {
+		resp, err := accessv1.NewAccessServiceClient(w.conn).StartOnResource(ctx, request)
+		if err != nil || reasonOfWarning(resp) != "MAPPED_RESTRICTION" {
+			t.Errorf("attempt %d: got %v, %v", attempt, resp, err)
 		}
 	}
 }

@@ -33,16 +33,22 @@ type Redirect struct {
 	// Extends means that the mapping owns records at the target only through this redirect. So it must stay even if it is unused, because
 	// an undo or a restore can bring such records back.
 	Extends bool `msgpack:"extends,omitempty"`
+	// AnnouncedAt is set, in Unix milliseconds, if it only announces a command. No record has followed it.
+	AnnouncedAt int64 `msgpack:"announced_at,omitempty"`
 }
+
+// IsAnnouncement reports whether it only announces a command.
+func (x *Redirect) IsAnnouncement() bool { return x.AnnouncedAt != 0 }
 
 // IsOfName reports whether it is that of a role or a permission.
 func (x *Redirect) IsOfName() bool {
 	return x.Kind == RoleRenamed || x.Kind == PermissionRenamed || x.Kind == PermissionSplit
 }
 
-// IsKnown reports whether its kind is valid.
-func (x *Redirect) IsKnown() bool {
-	return x.IsOfName() || x.Kind == PrincipalRenamed || x.Kind == ResourceMoved
+// IsValid reports whether it has a known kind, and both ends.
+func (x *Redirect) IsValid() bool {
+	isKnown := x.IsOfName() || x.Kind == PrincipalRenamed || x.Kind == ResourceMoved
+	return isKnown && x.From != "" && x.To != ""
 }
 
 // Apply returns a record at the target. The record must be at the source.

@@ -139,7 +139,13 @@ func digestProject(d base.Digest, p *Project, level uint32) {
 	}
 	for m := range p.Mappings() {
 		d.Add("mapping", []byte(m.Cursor), []byte(m.Digest), []byte(m.Owned), m.Report, fmt.Append(nil, m.ReportedAt, m.LatestRedirect))
+		if m.StoresAliases || m.AcknowledgedRedirect > 0 {
+			d.Add("aliases", fmt.Append(nil, m.StoresAliases, m.AcknowledgedRedirect))
+		}
 		for x := range m.Redirects(0) {
+			if x.IsAnnouncement() {
+				d.Add("announcement", fmt.Append(nil, x.AnnouncedAt))
+			}
 			d.Add("redirect", []byte(x.Kind), []byte(x.From), []byte(x.To), x.Source[:], x.Target[:], fmt.Append(nil, x.Number, x.Extends))
 		}
 	}

@@ -44,6 +44,9 @@ type MappingRecord struct {
 	ReportedAt int64  `msgpack:"reported_at,omitempty"`
 	// LatestRedirect is a number, even if that redirect has been dropped.
 	LatestRedirect uint64 `msgpack:"latest_redirect,omitempty"`
+	// StoresAliases means that its relay tells the database of redirects. It has done so up to the number AcknowledgedRedirect.
+	StoresAliases        bool   `msgpack:"stores_aliases,omitempty"`
+	AcknowledgedRedirect uint64 `msgpack:"acknowledged_redirect,omitempty"`
 }
 
 // A Mapping makes a project follow the tables of a database. It is immutable.
@@ -93,8 +96,15 @@ func (m *Mapping) IsLatestRedirect(x mapped.Redirect) bool {
 	return x == *latest
 }
 
-// RedirectCount returns how many it has.
-func (m *Mapping) RedirectCount() int { return m.redirects.Len() }
+// RedirectCount returns how many it has, without the announcements.
+func (m *Mapping) RedirectCount() (n int) {
+	for x := range m.redirects.After("") {
+		if !x.IsAnnouncement() {
+			n++
+		}
+	}
+	return n
+}
 
 func redirectKey(number uint64) string { return string(binary.BigEndian.AppendUint64(nil, number)) }
 
@@ -244,7 +254,8 @@ func (b *Loader) addMapping(r *MappingRecord) error {
 	all := b.project.mappingList()
 	isInOrder := len(all) == 0 || all[len(all)-1].Cursor < r.Cursor
 	m, err := WithRecord(nil, *r)
-	if b.level < base.LevelOfMappings || b.project.IsBuiltIn() || err != nil || !isInOrder || len(all) == MaxMappings {
+	hasRoom := b.level >= base.LevelOfMappings && !b.project.IsBuiltIn() && len(all) < MaxMappings
+	if err != nil || !hasRoom || !isInOrder {
 		return fmt.Errorf("invalid or misplaced mapping %q", base.Excerpt(r.Cursor))
 	}
 	m.redirects = m.redirects.Copy()
@@ -263,7 +274,7 @@ func (b *Loader) addRedirect(x *mapped.Redirect) error {
 	key := redirectKey(x.Number)
 	isInOrder := x.Number > 0 && x.Number <= m.LatestRedirect && key > m.redirects.KeyAt(m.redirects.Len()-1)
 	isFull := m.redirects.Len() == MaxRedirects || isLasting(x) && len(m.lasting) == MaxLastingRedirects
-	if !x.IsKnown() || x.From == "" || x.To == "" || !isInOrder || isFull {
+	if !x.IsValid() || !isInOrder || isFull {
 		return invalid
 	}
 	m.redirects.Load(key, x)

@@ -617,8 +617,11 @@ type SetMappingRequest struct {
 	Report *MappingReport `protobuf:"bytes,6,opt,name=report,proto3" json:"report,omitempty"`
 	// The numbers of the redirects to delete.
 	DroppedRedirects []uint64 `protobuf:"varint,7,rep,packed,name=dropped_redirects,json=droppedRedirects,proto3" json:"dropped_redirects,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The number of the last redirect of which the database knows. Once this has been set, a move or
+	// a user's rename waits until its announcement is acknowledged in this way.
+	AcknowledgedRedirect *uint64 `protobuf:"varint,8,opt,name=acknowledged_redirect,json=acknowledgedRedirect,proto3,oneof" json:"acknowledged_redirect,omitempty"`
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *SetMappingRequest) Reset() {
@@ -698,6 +701,13 @@ func (x *SetMappingRequest) GetDroppedRedirects() []uint64 {
 		return x.DroppedRedirects
 	}
 	return nil
+}
+
+func (x *SetMappingRequest) GetAcknowledgedRedirect() uint64 {
+	if x != nil && x.AcknowledgedRedirect != nil {
+		return *x.AcknowledgedRedirect
+	}
+	return 0
 }
 
 // SetMappingResponse confirms the update.
@@ -946,7 +956,7 @@ type FollowMappingResponse struct {
 	// The regular expression for the records that the mapping owns.
 	Owned string `protobuf:"bytes,2,opt,name=owned,proto3" json:"owned,omitempty"`
 	// The changed records of all kinds that a row can yield, oldest first. What a move or rename has
-	// taken from its source is omitted.
+	// taken from its source is omitted. Roles and permissions have their current names.
 	Changes []*ChangedRecord `protobuf:"bytes,3,rep,name=changes,proto3" json:"changes,omitempty"`
 	// The position after these changes.
 	Position string `protobuf:"bytes,4,opt,name=position,proto3" json:"position,omitempty"`
@@ -1208,7 +1218,9 @@ type Redirect struct {
 	// The new name or path.
 	To string `protobuf:"bytes,4,opt,name=to,proto3" json:"to,omitempty"`
 	// Whether the mapping owns records there only through this redirect.
-	Extends       bool `protobuf:"varint,5,opt,name=extends,proto3" json:"extends,omitempty"`
+	Extends bool `protobuf:"varint,5,opt,name=extends,proto3" json:"extends,omitempty"`
+	// Whether it only announces a command, so that no record has followed it.
+	Announcement  bool `protobuf:"varint,6,opt,name=announcement,proto3" json:"announcement,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1274,6 +1286,13 @@ func (x *Redirect) GetTo() string {
 func (x *Redirect) GetExtends() bool {
 	if x != nil {
 		return x.Extends
+	}
+	return false
+}
+
+func (x *Redirect) GetAnnouncement() bool {
+	if x != nil {
+		return x.Announcement
 	}
 	return false
 }
@@ -1399,7 +1418,7 @@ const file_proto_mappings_v1_mappings_service_proto_rawDesc = "" +
 	"\x06tenant\x18\x03 \x01(\tR\x06tenant\x12\x16\n" +
 	"\x06record\x18\x04 \x01(\tR\x06record\x12\x14\n" +
 	"\x05error\x18\x05 \x01(\tR\x05error\x12\x14\n" +
-	"\x05holds\x18\x06 \x01(\bR\x05holds\"\x82\x02\n" +
+	"\x05holds\x18\x06 \x01(\bR\x05holds\"\xd6\x02\n" +
 	"\x11SetMappingRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12'\n" +
@@ -1407,7 +1426,9 @@ const file_proto_mappings_v1_mappings_service_proto_rawDesc = "" +
 	"\x06digest\x18\x04 \x01(\tR\x06digest\x12\x14\n" +
 	"\x05owned\x18\x05 \x01(\tR\x05owned\x122\n" +
 	"\x06report\x18\x06 \x01(\v2\x1a.mappings.v1.MappingReportR\x06report\x12+\n" +
-	"\x11dropped_redirects\x18\a \x03(\x04R\x10droppedRedirects\"*\n" +
+	"\x11dropped_redirects\x18\a \x03(\x04R\x10droppedRedirects\x128\n" +
+	"\x15acknowledged_redirect\x18\b \x01(\x04H\x00R\x14acknowledgedRedirect\x88\x01\x01B\x18\n" +
+	"\x16_acknowledged_redirect\"*\n" +
 	"\x12SetMappingResponse\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\"M\n" +
 	"\x14DeleteMappingRequest\x12!\n" +
@@ -1446,13 +1467,14 @@ const file_proto_mappings_v1_mappings_service_proto_rawDesc = "" +
 	"\ais_role\x18\x06 \x01(\bR\x06isRole\x12\x16\n" +
 	"\x06exists\x18\a \x01(\bR\x06exists\x120\n" +
 	"\x05until\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12!\n" +
-	"\fdisplay_name\x18\t \x01(\tR\vdisplayName\"t\n" +
+	"\fdisplay_name\x18\t \x01(\tR\vdisplayName\"\x98\x01\n" +
 	"\bRedirect\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04from\x18\x03 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x04 \x01(\tR\x02to\x12\x18\n" +
-	"\aextends\x18\x05 \x01(\bR\aextends\"y\n" +
+	"\aextends\x18\x05 \x01(\bR\aextends\x12\"\n" +
+	"\fannouncement\x18\x06 \x01(\bR\fannouncement\"y\n" +
 	"\aMeaning\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\ais_role\x18\x02 \x01(\bR\x06isRole\x12#\n" +
@@ -1541,6 +1563,7 @@ func file_proto_mappings_v1_mappings_service_proto_init() {
 	if File_proto_mappings_v1_mappings_service_proto != nil {
 		return
 	}
+	file_proto_mappings_v1_mappings_service_proto_msgTypes[6].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -206,6 +206,7 @@ func TestMappingWithCommands(t *testing.T) {
 	for _, table := range commandsTables {
 		m.exec(`CREATE TABLE ` + table + ` (ws int, id int, other int NOT NULL, flag boolean NOT NULL, PRIMARY KEY (ws, id))`)
 	}
+	defer m.logHistoryIfFailed()
 	m.addProvider()
 	m.install(commandsMapping)
 	m.running = m.relay(noRepairs)
@@ -223,6 +224,13 @@ func TestMappingWithCommands(t *testing.T) {
 		}
 		m.gets()
 		m.requireNoClaims()
+	}
+}
+
+// logHistoryIfFailed shows how the deliveries and the commands have interleaved, which the seed does not decide.
+func (m *commandMixer) logHistoryIfFailed() {
+	if m.t.Failed() {
+		m.t.Log(m.prints("", "history --revisions --changes 0 --limit 1000"))
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/remit-io/remit/cluster/clustertest"
 )
 
 // The tests in this file turn the periodic comparison off.
@@ -122,9 +124,24 @@ func (s *mappingRig) testMoves() {
 	s.has(benViews, moved[1], "stop user:1 /ws/9", "grant user:4 /ws/9/root viewer")
 	s.prints("follows 1 redirect", "sync list")
 	s.audits()
-	s.awaitValue("0", `SELECT count(*) FROM remit_sync.mapping_aliases`)
+	s.awaitValue("1", `SELECT max(redirect) FROM remit_sync.mapping_aliases`) // only its announcement stays for a while
 	s.exec(`INSERT INTO members VALUES (1, 5, true)`)
 	s.has(benViews, moved[1], "stop user:1 /ws/9", "grant user:4 /ws/9/root viewer", "grant user:5 /ws/1/root viewer", "stop user:5 /ws/1")
+}
+
+// testMoveWithoutRelay would leave a revoked grant at a path for which no request waits.
+func (s *mappingRig) testMoveWithoutRelay() {
+	r := s.redirected()
+	must(s.t, r.Pause())
+	s.fails("start remit sync", "resource move /ws/1 /ws/9 --yes --timeout 3s")
+	must(s.t, s.compare([]string{annaViews, benViews}))
+
+	must(s.t, r.Resume())
+	s.prints("tied to their rows", "resource move /ws/1 /ws/8 --yes")
+	r.Kill()
+	s.exec(`DELETE FROM members WHERE id = 1`)
+	s.isFresh("/ws/8", "revoking")
+	s.isFresh("/ws/2", "fresh")
 }
 
 func (s *mappingRig) testChangesByOthers() {
@@ -133,7 +150,7 @@ func (s *mappingRig) testChangesByOthers() {
 		s.prints("will not last", line)
 		began := time.Now()
 		s.gets(annaViews, benViews)
-		s.t.Logf("repaired %q in %s", line, time.Since(began).Round(time.Millisecond))
+		clustertest.Within(s.t, "the repair of "+line, time.Since(began), time.Second)
 	}
 
 	// Each placer of a restriction lifts only its own.

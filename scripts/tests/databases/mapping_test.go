@@ -44,7 +44,8 @@ func TestMapping(t *testing.T) {
 		"unreferenced import": (*mappingRig).testUnreferencedImport, "locked partition": (*mappingRig).testLockedPartition,
 		"rewrites": (*mappingRig).testRewrites, "unsaved": (*mappingRig).testUnsaved, "stale statistics": (*mappingRig).testStaleStatistics,
 		"status after restore": (*mappingRig).testStatusAfterRestore, "handover": (*mappingRig).testHandover,
-		"renames": (*mappingRig).testRenames, "splits": (*mappingRig).testSplits, "moves": (*mappingRig).testMoves,
+		"renames": (*mappingRig).testRenames, "splits": (*mappingRig).testSplits, "move without relay": (*mappingRig).testMoveWithoutRelay,
+		"moves":             (*mappingRig).testMoves,
 		"changes by others": (*mappingRig).testChangesByOthers, "report": (*mappingRig).testReport, "removal": (*mappingRig).testRemoval,
 	} {
 		running <- struct{}{}

@@ -18,6 +18,24 @@ func (c *Call) noteMapped(result *fsm.Result) {
 	}
 }
 
+// ReplayLift is the replay of a write that lifts restrictions. A retry must not report success while a mapping keeps one of them.
+func ReplayLift[Q interface{ GetProjectName() string }](lifted func(*fsm.Project, Q) []fsm.MappedRecord) replayFunc {
+	return func(c *Call, id fsm.ID, token string) (proto.Message, error) {
+		resp, err := ReplayToken(c, id, token)
+		request := c.Request.(Q)
+		v, isVisible := c.VisibleProject(request.GetProjectName())
+		if err != nil || !isVisible {
+			return resp, err
+		}
+		for _, r := range lifted(v.Project, request) {
+			if m := v.Project.Claimant(r); m != nil {
+				addWarning(resp, ownership.Warning(c.Caller.Organisation, &fsm.Result{KeptBy: m}))
+			}
+		}
+		return resp, nil
+	}
+}
+
 // addWarning sets the field of a response, if it has one.
 func addWarning(response any, warning string) {
 	message, isMessage := response.(proto.Message)

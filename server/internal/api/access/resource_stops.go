@@ -46,6 +46,22 @@ func (s *Service) StartOnResource(ctx context.Context, req *accessv1.StartOnReso
 	return &accessv1.StartOnResourceResponse{Changed: new(len(result.Changes) > 0), Token: token}, err
 }
 
+func startedOn(p *fsm.Project, req *accessv1.StartOnResourceRequest) (all []fsm.MappedRecord) {
+	uri, _ := index.ParseURI(req.ResourceUri) // the write has accepted it
+	record := fsm.MappedRecord{Kind: fsm.MappedKind(fsm.TypeResourceStop), Principal: req.PrincipalId, Resource: uri}
+	if len(req.Permissions) == 0 {
+		all = append(all, record)
+	}
+	liftsAll := len(req.Permissions) == 0 && !req.KeepLimited
+	for _, permission := range p.ResourceStop(req.PrincipalId, uri).Permissions {
+		if liftsAll || slices.Contains(req.Permissions, permission.Name) || slices.Contains(req.Permissions, permission.ID.String()) {
+			record.Name = permission.Name
+			all = append(all, record)
+		}
+	}
+	return all
+}
+
 // confirmResourceStop is confirmStop for a stop on a resource. It also reports the access that remains.
 func (s *Service) confirmResourceStop(ctx context.Context, c *rpc.Call, response any) error {
 	req, resp := c.Request.(*accessv1.StopOnResourceRequest), response.(*accessv1.StopOnResourceResponse)

@@ -26,6 +26,10 @@ func (s *Service) StartPrincipal(ctx context.Context, req *accessv1.StartPrincip
 	return &accessv1.StartPrincipalResponse{Changed: new(len(result.Changes) > 0), Token: token}, err
 }
 
+func started(_ *fsm.Project, req *accessv1.StartPrincipalRequest) []fsm.MappedRecord {
+	return []fsm.MappedRecord{{Kind: fsm.MappedKind(fsm.TypePrincipal), Principal: req.PrincipalId}}
+}
+
 // ListStoppedPrincipals returns a page of those who are stopped.
 func (s *Service) ListStoppedPrincipals(ctx context.Context, req *accessv1.ListStoppedPrincipalsRequest) (*accessv1.ListStoppedPrincipalsResponse, error) {
 	_, v, w := rpc.Reading(ctx)

@@ -46,6 +46,9 @@ func (s *Service) ApplySequence(ctx context.Context, req *changesv1.ApplySequenc
 		yieldAfter(i)
 	}
 	written, err := sequence.Write(ctx)
+	if open, ok := errors.AsType[*rpc.AttemptError](rejected); ok && len(written) > 0 {
+		open.NotApplied = false
+	}
 	if failed, ok := errors.AsType[*fsm.Error](err); ok && accepted[len(written)].grants != nil && failed.Metadata()[fsm.PartNumber] != "" {
 		// A batch does not say which change has failed, which consumers need to know. Another dry run does.
 		sequence.Refresh()

@@ -64,7 +64,7 @@ func (s *Service) Operations() rpc.Operations {
 		},
 		"RemoveResource":   {Change: rpc.AsChange("remove_resource", s.RemoveResource), Sweeps: true, Replay: rpc.ReplayWith(replayRemoveResource)},
 		"CloseResource":    {Change: rpc.AsChange("close_resource", s.CloseResource), Replay: rpc.ReplayToken},
-		"OpenResource":     {Change: rpc.AsChange("open_resource", s.OpenResource), Replay: rpc.ReplayToken},
+		"OpenResource":     {Change: rpc.AsChange("open_resource", s.OpenResource), Replay: rpc.ReplayLift(opened)},
 		"LinkResource":     {Change: rpc.AsChange("link_resource", s.LinkResource), Replay: rpc.ReplayWith(replayLinkResource)},
 		"UnlinkResource":   {Change: rpc.AsChange("unlink_resource", s.UnlinkResource), Replay: rpc.ReplayToken},
 		"SetDisplayName":   {Change: rpc.AsChange("set_display_name", s.SetDisplayName), Replay: rpc.ReplayToken},

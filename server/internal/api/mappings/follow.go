@@ -2,6 +2,7 @@ package mappings
 
 import (
 	"context"
+	"slices"
 
 	"github.com/remit-io/remit/fsm"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
@@ -42,7 +43,7 @@ func (s *Service) FollowMapping(ctx context.Context, req *mappingsv1.FollowMappi
 	addRedirects(resp, m, req.AfterRedirect)
 	resp.Meanings, resp.ObsoleteRedirects = meaningsIn(v.Project, m)
 	if req.After != "" {
-		f := follower{state: c.State, scope: v.Scope(), mapping: m, resp: resp}
+		f := follower{state: c.State, scope: v.Scope(), project: v.Project, mapping: m, resp: resp}
 		f.follow(req.After)
 	}
 	return resp, nil
@@ -56,7 +57,9 @@ func addRedirects(resp *mappingsv1.FollowMappingResponse, m *fsm.Mapping, after 
 			return
 		}
 		bytes += messageBytes + len(x.From) + len(x.To)
-		resp.Redirects = append(resp.Redirects, &mappingsv1.Redirect{Number: x.Number, Kind: string(x.Kind), From: x.From, To: x.To, Extends: x.Extends})
+		resp.Redirects = append(resp.Redirects, &mappingsv1.Redirect{
+			Number: x.Number, Kind: string(x.Kind), From: x.From, To: x.To, Extends: x.Extends, Announcement: x.IsAnnouncement(),
+		})
 	}
 }
 
@@ -64,6 +67,7 @@ func addRedirects(resp *mappingsv1.FollowMappingResponse, m *fsm.Mapping, after 
 type follower struct {
 	state   *fsm.State
 	scope   fsm.Scope
+	project *fsm.Project
 	mapping *fsm.Mapping
 	resp    *mappingsv1.FollowMappingResponse
 	bytes   int
@@ -132,7 +136,7 @@ func (f *follower) addChange(c *fsm.Change) {
 			}
 		}
 	}
-	for _, r := range fsm.MappedRecordsOf(c) {
+	for _, r := range fsm.MappedRecordsOf(withCurrentNames(f.project, *c)) {
 		f.bytes += messageBytes + len(r.Principal) + len(r.Resource) + len(r.Name) + len(c.Name)
 		if f.bytes > maxChangeBytes {
 			f.resp.Incomplete = true
@@ -140,6 +144,23 @@ func (f *follower) addChange(c *fsm.Change) {
 		}
 		f.resp.Changes = append(f.resp.Changes, changedRecord(c, r))
 	}
+}
+
+// withCurrentNames accounts for the renames that have followed a change. Its earlier names may stand for nothing, or for something else.
+func withCurrentNames(p *fsm.Project, c fsm.Change) *fsm.Change {
+	c.Grant.Roles = slices.Clone(c.Grant.Roles)
+	for i, role := range c.Grant.Roles {
+		if current, exists := p.Role(role.ID.String()); exists {
+			c.Grant.Roles[i] = current
+		}
+	}
+	c.Grant.Permissions = slices.Clone(c.Grant.Permissions)
+	for i, permission := range c.Grant.Permissions {
+		if current, exists := p.Permission(permission.ID.String()); exists {
+			c.Grant.Permissions[i] = current
+		}
+	}
+	return &c
 }
 
 func changedRecord(c *fsm.Change, r fsm.MappedRecord) *mappingsv1.ChangedRecord {

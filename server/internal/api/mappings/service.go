@@ -42,7 +42,7 @@ func (s *Service) SetMapping(ctx context.Context, req *mappingsv1.SetMappingRequ
 	}
 	_, token, err := s.Write(ctx, c, &fsm.SetMapping{
 		Scope: v.Scope(), Cursor: fsm.MappingCursor(req.Name), Expected: req.ExpectedCursor,
-		Digest: req.Digest, Owned: req.Owned, Report: report, Dropped: req.DroppedRedirects,
+		Digest: req.Digest, Owned: req.Owned, Report: report, Dropped: req.DroppedRedirects, Acknowledged: req.AcknowledgedRedirect,
 	})
 	return &mappingsv1.SetMappingResponse{Token: token}, err
 }

@@ -204,7 +204,7 @@ func (a *auditor) finishIfDone() (unused []uint64) {
 		unused = a.audit.UnusedRedirects()
 	}
 	a.progress.FinishAudit(time.Now())
-	if a.audit.HasReliedOn(unused) {
+	if a.audit.HasReliedOn(unused) || a.audit.IsOvertaken() {
 		a.progress.RequestAudit()
 	}
 	a.audit = nil

@@ -22,6 +22,9 @@ import (
 const (
 	// followInterval is below a tick, so that an idle relay reads the history in each round.
 	followInterval = schedule.Tick / 2
+	// eagerInterval replaces it for eagerPeriod after an announcement. A provider renames its users one by one, and each waits for a read.
+	eagerInterval = 20 * time.Millisecond
+	eagerPeriod   = time.Second
 	// registerInterval is the pause after remit has rejected a mapping's record, as it does until all nodes are upgraded.
 	registerInterval = 10 * time.Second
 )
@@ -31,6 +34,7 @@ type follower struct {
 	project  *remote.Project
 	sender   *remote.Sender
 	writer   *store.Writer
+	format   store.Format
 	mapping  *mapping.Mapping
 	progress *schedule.Progress
 	logger   *slog.Logger
@@ -45,6 +49,8 @@ type follower struct {
 	latestToken, sentToken string
 	// latestAlias is the redirect up to which the database has the aliases.
 	latestAlias uint64
+	// owesAcknowledgement means that remit does not know that yet.
+	owesAcknowledgement bool
 	// rejection is why the record is not current, as it was last logged.
 	rejection string
 }
@@ -54,6 +60,7 @@ func newFollower(t *term) *follower {
 		project:   t.config.Project,
 		sender:    t.sender,
 		writer:    t.writer,
+		format:    t.format,
 		mapping:   t.mapping,
 		progress:  t.progress,
 		logger:    t.config.Logger,
@@ -80,7 +87,28 @@ func (f *follower) register(ctx context.Context) error {
 	if slices.ContainsFunc(f.redirects.All(), (*fsm.Redirect).IsOfName) { // a name may have come back since the previous term
 		f.progress.RequestAudit()
 	}
-	return f.replaceAliases(ctx)
+	if err := f.replaceAliases(ctx); err != nil {
+		return err
+	}
+	f.owesAcknowledgement = true
+	return f.acknowledge(ctx)
+}
+
+// acknowledge lets the commands go on that wait for their aliases. If that fails, only they wait longer.
+func (f *follower) acknowledge(ctx context.Context) error {
+	if !f.owesAcknowledgement || !f.format.TracksUsers() {
+		return nil
+	}
+	err := f.project.AcknowledgeRedirects(ctx, f.mapping.Name, f.latestAlias, f.sender.Cursor())
+	if errors.Is(err, fencing.ErrStale) {
+		return err
+	}
+	f.owesAcknowledgement = err != nil && !syncing.IsPermanent(err)
+	return nil
+}
+
+func (f *follower) isEager(now time.Time) bool {
+	return f.redirects.HasAnnouncementSince(now.Add(-eagerPeriod))
 }
 
 // noteRegistration keeps the expression in the project's cursors only as long as there is no record.
@@ -113,7 +141,8 @@ func (f *follower) nextChanges(ctx context.Context, round *schedule.Round) (ledg
 			return nil, err
 		}
 	}
-	if !f.isFollowing || round.Began.Before(f.followAt) {
+	isDue := !round.Began.Before(f.followAt) || f.isEager(round.Began)
+	if !f.isFollowing || !isDue {
 		return nil, nil
 	}
 	f.followAt = round.Began.Add(followInterval)
@@ -174,8 +203,11 @@ func (f *follower) follow(ctx context.Context, q remote.Query) (*mappingsv1.Foll
 			return nil, err
 		}
 	}
-	f.latestAlias = f.redirects.Latest()
-	return resp, nil
+	if latest := f.redirects.Latest(); latest > f.latestAlias {
+		f.latestAlias = latest
+		f.owesAcknowledgement = true
+	}
+	return resp, f.acknowledge(ctx)
 }
 
 func (f *follower) replaceAliases(ctx context.Context) error {
@@ -201,5 +233,8 @@ func (f *follower) drop(ctx context.Context, numbers []uint64) error {
 		return nil
 	}
 	f.redirects.Drop(dropped)
+	if err := f.refresh(ctx, ""); err != nil { // a node that lags could lack the redirect that has followed an announcement
+		return err
+	}
 	return f.replaceAliases(ctx)
 }

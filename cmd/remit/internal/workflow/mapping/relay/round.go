@@ -38,6 +38,9 @@ func (t *term) step(ctx context.Context) error {
 		return err
 	}
 	t.pacer.Finish(round, time.Now(), t.progress.IsRepairing())
+	if t.follower.isEager(now) {
+		t.pacer.TickBy(now.Add(eagerInterval))
+	}
 	if round.Kind == schedule.Brief {
 		return nil
 	}
@@ -75,7 +78,7 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	if err := t.auditor.addFindings(ctx, observed, e.tallies, seen.now); err != nil {
 		return err
 	}
-	unusedRedirects := t.auditor.finishIfDone()
+	unusedRedirects := append(t.auditor.finishIfDone(), t.follower.redirects.ExpiredAnnouncements(round.Began)...)
 	released := t.releaseWithheld(round, e.tallies, seen)
 	outcome := e.finish()
 	outcome.Released = released
@@ -200,7 +203,7 @@ func (t *term) acknowledge(ctx context.Context, round *schedule.Round, placement
 	if hasMissed {
 		round.NoteMore()
 	}
-	if placement.LeavesHomeless {
+	if placement.NeedsAudit {
 		t.progress.RequestAudit()
 	}
 	for _, d := range remaining {

@@ -72,18 +72,6 @@ func (b *Batch) NextCall(weight int) Call {
 	return newCall(b.order(min(weight, maxTransactionWeight)), weight)
 }
 
-// Result returns the records of which nothing is pending any more, and those that stay dirty.
-func (b *Batch) Result() (settled, remaining []*ledger.Dirty) {
-	for _, it := range b.Items {
-		if it.Pending.IsZero() {
-			settled = append(settled, it.Dirty)
-		} else {
-			remaining = append(remaining, it.Dirty)
-		}
-	}
-	return settled, remaining
-}
-
 // ShouldYield reports whether the rest must wait for the next round. Each rejection takes a call, and many of them must not delay that
 // round's revocations.
 func (b *Batch) ShouldYield(elapsed time.Duration) bool {

@@ -53,6 +53,10 @@ func (it *Item) PlanRemoval() {
 
 // PlanRole plans a role from what remit stores, because narrowing one takes the intersection with that.
 func (it *Item) PlanRole(current mapping.Value) {
+	if it.OnlyUpdates && !current.Exists() {
+		it.Pending = ledger.Effect{}
+		return
+	}
 	differences := ledger.RoleDifferences(it.Record, current, it.Value)
 	narrows := len(differences) > 0 && differences[0].Action == planner.Narrow
 	if narrows && it.Attempts > 0 {

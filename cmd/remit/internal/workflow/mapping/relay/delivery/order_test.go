@@ -176,3 +176,15 @@ func TestNextWeight(t *testing.T) {
 		}
 	}
 }
+
+// Result returns the records of which nothing is pending any more, and those that stay dirty.
+func (b *Batch) Result() (settled, remaining []*ledger.Dirty) {
+	for _, it := range b.Items {
+		if it.Pending.IsZero() {
+			settled = append(settled, it.Dirty)
+		} else {
+			remaining = append(remaining, it.Dirty)
+		}
+	}
+	return settled, remaining
+}

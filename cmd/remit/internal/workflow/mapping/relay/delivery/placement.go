@@ -15,8 +15,8 @@ type Placement struct {
 	Records []*ledger.Dirty
 	// Used are the redirects through which something will exist.
 	Used []*fsm.Redirect
-	// LeavesHomeless means that it takes away a place that may have stood in for another record's home. Only an audit can tell.
-	LeavesHomeless bool
+	// NeedsAudit means that what is left to do depends on which places exist. Only an audit can tell.
+	NeedsAudit bool
 
 	dirty []placed
 	// knownRedirect is the latest when the placement was made.
@@ -61,7 +61,10 @@ func NewPlacement(m *mapping.Mapping, records []*ledger.Dirty, redirects *ledger
 			if next.Value.Exists() && !next.Pending.IsZero() {
 				p.Used = append(p.Used, support.Via...)
 			}
-			p.LeavesHomeless = p.LeavesHomeless || next.Value.Until < support.Allowed.Until && !next.Pending.IsZero()
+			next.OnlyUpdates = d.Record.Kind == planner.Role && !yields(place.Record).Exists()
+			takesStandIn := next.Value.Until < support.Allowed.Until && !next.Pending.IsZero()
+			skipsContent := d.Record.HasContent() && next.Value.Exists() && !place.IsHome
+			p.NeedsAudit = p.NeedsAudit || takesStandIn || skipsContent
 			if first := byID[next.ID]; first != nil {
 				join(first, next)
 			} else {
@@ -92,7 +95,9 @@ func copyAt(m *mapping.Mapping, d *ledger.Dirty, place ledger.Place, support led
 	case kind.IsName():
 		next.Pending = ledger.Effect{Adds: place.IsHome || !exists}
 	default:
-		next.Pending = ledger.Effect{Revokes: d.Pending.Revokes && (!exists || next.IsGraded()), Adds: d.Pending.Adds && exists && place.IsHome}
+		canNarrow := !exists || next.IsGraded()
+		next.Pending.Revokes = d.Pending.Revokes && canNarrow
+		next.Pending.Adds = d.Pending.Adds && exists && place.IsHome
 	}
 	next.OnlyNarrows = d.Record.Kind == planner.Role && !place.IsHome
 	return &next

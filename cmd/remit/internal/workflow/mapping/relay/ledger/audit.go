@@ -203,6 +203,9 @@ func (a *Audit) HasReliedOn(redirects []uint64) bool {
 	return slices.ContainsFunc(redirects, func(number uint64) bool { return a.excusing[number] })
 }
 
+// IsOvertaken reports whether a redirect has arrived since it began. A record can then be in none of its pages.
+func (a *Audit) IsOvertaken() bool { return a.redirects.Latest() > a.knownRedirect }
+
 // WithSources returns a page with the further records that Redirects.SupportOf needs.
 func (o Observed) WithSources(redirects *Redirects) Observed {
 	var all Observed

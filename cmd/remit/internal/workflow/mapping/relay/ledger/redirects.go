@@ -32,7 +32,9 @@ type Redirects struct {
 	mapping *mapping.Mapping
 	all     []*fsm.Redirect
 	index   fsm.Redirects
-	latest  uint64
+	// announcements only have aliases. latest counts them too.
+	announcements []*fsm.Redirect
+	latest        uint64
 	// meanings has the current names for each one that does not just stand for itself.
 	meanings map[Name][]string
 	// isUnrelated has the names to which a redirect leads, but which something else has taken since.
@@ -49,9 +51,13 @@ func NewRedirects(m *mapping.Mapping) *Redirects {
 
 // Add takes them in the order of their numbers.
 func (r *Redirects) Add(x *fsm.Redirect) {
+	r.latest = x.Number
+	if x.IsAnnouncement() {
+		r.announcements = append(r.announcements, x)
+		return
+	}
 	r.all = append(r.all, x)
 	r.index.Add(x)
-	r.latest = x.Number
 	if x.IsOfName() {
 		clear(r.successors)
 	}
@@ -59,7 +65,9 @@ func (r *Redirects) Add(x *fsm.Redirect) {
 
 // Drop forgets those of some numbers.
 func (r *Redirects) Drop(numbers map[uint64]bool) {
-	r.all = slices.DeleteFunc(r.all, func(x *fsm.Redirect) bool { return numbers[x.Number] })
+	isDropped := func(x *fsm.Redirect) bool { return numbers[x.Number] }
+	r.all = slices.DeleteFunc(r.all, isDropped)
+	r.announcements = slices.DeleteFunc(r.announcements, isDropped)
 	clear(r.successors)
 	r.index = fsm.Redirects{}
 	for _, x := range r.all {
@@ -319,27 +327,4 @@ func (r *Redirects) withCurrentNames(record Record, v mapping.Value) mapping.Val
 	role.Permissions = translate(role.Permissions, false)
 	role.Includes = translate(role.Includes, true)
 	return mapping.RoleValue(role)
-}
-
-// An Alias makes the requests of a user, or in a tenant, also wait for the changes of rows that have a former name or path.
-type Alias struct {
-	Redirect     uint64
-	IsPath       bool
-	Name, Former string
-}
-
-// AliasesAfter returns those of the redirects after a number.
-func (r *Redirects) AliasesAfter(number uint64) (all []Alias) {
-	for i := len(r.all) - 1; i >= 0 && r.all[i].Number > number; i-- {
-		x := r.all[i]
-		alias := Alias{Redirect: x.Number, IsPath: x.Kind == fsm.RedirectOfResource, Name: x.To, Former: x.From}
-		if former := r.mapping.TenantAt(x.From); alias.IsPath && former != AnyTenant {
-			alias.Name = r.mapping.TenantAt(x.To)
-			alias.Former = former
-		}
-		if !x.IsOfName() && alias.Name != alias.Former {
-			all = append(all, alias)
-		}
-	}
-	return all
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
@@ -99,5 +100,25 @@ func TestAliases(t *testing.T) {
 	want := []Alias{{5, true, "/old", "/ws"}, {3, false, "v", "u"}, {1, true, "/ws/2", "/ws/1"}}
 	if got := redirects.AliasesAfter(0); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestAnnouncements(t *testing.T) {
+	redirects := redirectsOf(t, nil, nil)
+	now := time.Now()
+	for i, age := range []time.Duration{80 * time.Second, 55 * time.Second, 0} {
+		redirects.Add(&fsm.Redirect{Number: uint64(i + 1), Kind: fsm.RedirectOfPrincipal, From: "u", To: "v", AnnouncedAt: now.Add(-age).UnixMilli()})
+	}
+	if redirects.Involve(recordIn(planner.StoppedOn, "u /ws/1 a")) || len(redirects.AliasesAfter(0)) != 3 {
+		t.Error("want an alias for each announcement, but no place")
+	}
+	for later, want := range map[time.Duration][]uint64{0: nil, 15 * time.Second: {1, 2}} {
+		if got := redirects.ExpiredAnnouncements(now.Add(later)); !slices.Equal(got, want) {
+			t.Errorf("%s later, %v have expired, want %v", later, got, want)
+		}
+	}
+	redirects.Drop(map[uint64]bool{1: true, 2: true})
+	if left := redirects.AliasesAfter(0); len(left) != 1 {
+		t.Errorf("%v are left", left)
 	}
 }

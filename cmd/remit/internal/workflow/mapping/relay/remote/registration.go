@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -44,6 +45,14 @@ func (p *Project) Register(ctx context.Context, m *mapping.Mapping, digest strin
 func (p *Project) DropRedirects(ctx context.Context, mappingName string, numbers []uint64, cursor fencing.Cursor) error {
 	_, err := p.Registry().SetMapping(ctx, &mappingsv1.SetMappingRequest{
 		ProjectName: p.Name, Name: mappingName, ExpectedCursor: cursor.Value, DroppedRedirects: numbers,
+	})
+	return staleIfMoved(err)
+}
+
+// AcknowledgeRedirects reports that the database has the aliases up to a number, unless the cursor has moved.
+func (p *Project) AcknowledgeRedirects(ctx context.Context, mappingName string, number uint64, cursor fencing.Cursor) error {
+	_, err := p.Registry().SetMapping(ctx, &mappingsv1.SetMappingRequest{
+		ProjectName: p.Name, Name: mappingName, ExpectedCursor: cursor.Value, AcknowledgedRedirect: &number,
 	})
 	return staleIfMoved(err)
 }
@@ -99,7 +108,11 @@ func (p *Project) ReadRedirects(ctx context.Context, m *mapping.Mapping) (*ledge
 
 func addRedirects(redirects *ledger.Redirects, resp *mappingsv1.FollowMappingResponse) {
 	for _, x := range resp.Redirects {
-		redirects.Add(&fsm.Redirect{Number: x.Number, Kind: fsm.RedirectKind(x.Kind), From: x.From, To: x.To, Extends: x.Extends})
+		redirect := &fsm.Redirect{Number: x.Number, Kind: fsm.RedirectKind(x.Kind), From: x.From, To: x.To, Extends: x.Extends}
+		if x.Announcement {
+			redirect.AnnouncedAt = time.Now().UnixMilli() // which is late enough whatever the leader's clock says
+		}
+		redirects.Add(redirect)
 	}
 	meanings := make(map[ledger.Name][]string, len(resp.Meanings))
 	isUnrelated := map[ledger.Name]bool{}
