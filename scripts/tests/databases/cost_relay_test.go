@@ -187,3 +187,32 @@ func (c *contender) awaitMarkersTaken(poll time.Duration) {
 		return c.value(`SELECT EXISTS (SELECT FROM remit_sync.mapping_markers)`) == "false", nil
 	}))
 }
+
+// measureFirstLoad loads 200,000 records with UUID names. The versions take turns at going first.
+func measureFirstLoad(t *testing.T) {
+	var seconds, database, relay, node pairedSamples
+	for turn := range setting(t, "REMIT_TEST_PASSES", 3) {
+		t.Run(fmt.Sprint(turn), func(t *testing.T) {
+			both := newContenders(t, diskDir, "shared_buffers=1GB", "max_wal_size=8GB")
+			for _, side := range []int{turn % 2, 1 - turn%2} {
+				c := both[side]
+				c.exec(fmt.Sprintf(benchmarkTables, 20_000))
+				c.install(benchmarkMapping)
+				before := c.pg.cpu(t)
+				began := time.Now()
+				c.running = c.relay(noRepairs)
+				c.catchUp()
+				seconds.add(side, time.Since(began).Seconds())
+				database.add(side, (c.pg.cpu(t) - before).Seconds())
+				relay.add(side, c.running.CPU().Seconds())
+				node.add(side, c.node.CPU().Seconds())
+				must(t, c.running.Stop())
+			}
+		})
+	}
+	printCostHeading("A first load of 200,000 records, in seconds")
+	seconds.printMedian("until it is delivered")
+	database.printMedian("CPU of the database")
+	relay.printMedian("CPU of the relay")
+	node.printMedian("CPU of the node")
+}

@@ -21,6 +21,7 @@ func TestMappingCost(t *testing.T) {
 		t.Skip("run make bench-sync")
 	}
 	t.Run("freshness", measureFreshness)
+	t.Run("load", measureFirstLoad)
 	t.Run("idle", measureIdleRelay)
 	t.Run("denial", measureCommitToDenial)
 	t.Run("backlog", measureBacklog)

@@ -217,3 +217,37 @@ func (s *mappingRig) testUnreadableLabels() {
 	s.exec(`ALTER TABLE profiles RENAME details TO info`)
 	s.has(danaViews, "name user:4 Anna")
 }
+
+// testSwappedColumns deletes a row while the trigger takes another column for its user.
+func (s *mappingRig) testSwappedColumns() {
+	const (
+		swap = `ALTER TABLE members RENAME who TO aside; ALTER TABLE members RENAME inviter TO who; ALTER TABLE members RENAME aside TO inviter`
+		own  = `SELECT revoking FROM remit_sync.freshness('/ws/1', 'user:1', '', json_build_object('snapshot', pg_current_snapshot()::text, 'own', true)::text)`
+	)
+	s.exec(`CREATE TABLE members (id int PRIMARY KEY, ws int, who int, inviter int); INSERT INTO members VALUES (1, 1, 1, 7), (2, 2, 2, 7)`)
+	s.install(`{tenant: "/ws/{ws}", tables: {members: [grant: {to: "user:{who}", role: viewer, on: ./root}]}}`)
+	r := s.relay(noRepairs)
+	s.has(annaViews, benViews)
+	must(s.t, r.Stop())
+	s.exec(`ALTER TABLE members ALTER ws SET NOT NULL, ALTER inviter SET DEFAULT 0, ADD note text`)
+	if s.value(own) != "false" {
+		s.t.Error("an ordinary migration of several columns fails a request")
+	}
+	s.exec(swap + `; DELETE FROM members WHERE id = 1; UPDATE members SET inviter = 3;` + swap)
+	if s.value(own) != "true" {
+		s.t.Error("the deleted member does not wait")
+	}
+	s.relay(noRepairs)
+	s.has("grant user:3 /ws/2/root viewer")
+}
+
+// testLoadMeetsDirtyRecord starts with the undelivered revocation of a record that another row still yields.
+func (s *mappingRig) testLoadMeetsDirtyRecord() {
+	s.workspace()
+	s.exec(`INSERT INTO members VALUES (1, 1, 'viewer'); DELETE FROM remit_sync.mapping_markers`)
+	s.exec(`INSERT INTO remit_sync.mapping_dirty (id, record, tenant, round, until, lane, rank, narrow, widen, graded, deletes, content, author, reason)
+		VALUES (left(encode(sha256(convert_to($1, 'UTF8')), 'hex'), 32)::uuid, $1, '/ws/1', 0, 0, 2, 1, true, false, false, false, '', '', '')`,
+		"role_grant\tuser:1\t/ws/1/root\tviewer")
+	s.relay(noRepairs)
+	s.has(annaViews)
+}

@@ -45,8 +45,10 @@ func TestMapping(t *testing.T) {
 		"rewrites": (*mappingRig).testRewrites, "unsaved": (*mappingRig).testUnsaved, "stale statistics": (*mappingRig).testStaleStatistics,
 		"status after restore": (*mappingRig).testStatusAfterRestore, "handover": (*mappingRig).testHandover,
 		"renames": (*mappingRig).testRenames, "splits": (*mappingRig).testSplits, "move without relay": (*mappingRig).testMoveWithoutRelay,
-		"moves":             (*mappingRig).testMoves,
-		"changes by others": (*mappingRig).testChangesByOthers, "report": (*mappingRig).testReport, "removal": (*mappingRig).testRemoval,
+		"swapped columns":         (*mappingRig).testSwappedColumns,
+		"load meets dirty record": (*mappingRig).testLoadMeetsDirtyRecord,
+		"moves":                   (*mappingRig).testMoves,
+		"changes by others":       (*mappingRig).testChangesByOthers, "report": (*mappingRig).testReport, "removal": (*mappingRig).testRemoval,
 	} {
 		running <- struct{}{}
 		all.Go(func() {

@@ -20,6 +20,8 @@ type Dirty struct {
 	Tenant, Parent string
 	// Origin is the row whose change has caused it. It is zero if only an audit has.
 	Origin uuid.UUID
+	// IsNew means that no row has yielded it before this round.
+	IsNew bool
 	// IsDeletion means that an audit has seen remit store more. A load counts these.
 	IsDeletion bool
 	// IsOverdue means that its change can be of any age: it is drift, or a bad row has lacked it.

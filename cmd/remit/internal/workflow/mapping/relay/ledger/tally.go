@@ -91,6 +91,7 @@ func (all Tallies) Dirty(m *mapping.Mapping) (dirty []*Dirty) {
 		}
 		if hasChanged {
 			d.Value = t.After
+			d.IsNew = !t.Before.Exists()
 			d.Cause = t.changedBy.Cause
 			d.Origin = t.changedBy.ID
 			d.IsOverdue = d.IsOverdue || d.Cause.IsDrift || t.changedBy.Before[d.Origin].LacksRestriction

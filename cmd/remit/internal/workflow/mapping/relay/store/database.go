@@ -27,6 +27,7 @@ const QueryTimeout = 2 * time.Minute
 
 // PostgreSQL's error codes.
 const (
+	uniqueViolation       = "23505"
 	readOnly              = "25006"
 	insufficientPrivilege = "42501"
 	undefinedTable        = "42P01"

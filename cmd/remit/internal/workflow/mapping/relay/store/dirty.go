@@ -1,8 +1,11 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -86,18 +89,7 @@ func (d *Database) CountLoadDeletions(ctx context.Context) (n int64, err error) 
 // A change with an origin comes from a row, and is always merged. One without comes from an audit, and is merged only if it has found
 // something new, so that it does not reset the attempts of a rejected record.
 func (s *statement) upsertDirty(all []*ledger.Dirty, round int64, since time.Time) {
-	if len(all) == 0 {
-		return
-	}
-	var sinceValues string
-	if s.format.TracksUsers() {
-		sinceValues = s.bind(`, (ARRAY[?::timestamptz, '-infinity'])[1 + unnest(?)::int]`, timestamp(since), flags(all, isOverdue))
-	}
-	s.add(`INSERT INTO mapping_dirty AS d
-			(id, record, until, content, narrow, widen, graded, deletes, lane, rank, origin, author, reason, tenant, parent, round`+s.format.ifTracking(`, since`)+`)
-		SELECT unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?),
-			unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), nullif(unnest(?), ''), ?`+sinceValues+`
-		WHERE`+guarded+`
+	s.insertDirty(all, round, since, `
 		ON CONFLICT (id) DO UPDATE SET
 			narrow = excluded.narrow OR (excluded.graded AND d.narrow),
 			widen = excluded.widen OR (excluded.graded AND d.widen),
@@ -111,7 +103,23 @@ func (s *statement) upsertDirty(all []*ledger.Dirty, round int64, since time.Tim
 			author = excluded.author, reason = excluded.reason, tenant = excluded.tenant, parent = excluded.parent,
 			created_at = excluded.created_at
 		WHERE excluded.origin IS NOT NULL`+s.format.ifTracking(` OR excluded.since < d.since`)+`
-			OR excluded.deletes > d.deletes OR excluded.narrow > d.narrow OR excluded.widen > d.widen`,
+			OR excluded.deletes > d.deletes OR excluded.narrow > d.narrow OR excluded.widen > d.widen`)
+}
+
+func (s *statement) insertDirty(all []*ledger.Dirty, round int64, since time.Time, onConflict string) {
+	if len(all) == 0 {
+		return
+	}
+	all = slices.SortedFunc(slices.Values(all), inDeliveryOrder)
+	var sinceValues string
+	if s.format.TracksUsers() {
+		sinceValues = s.bind(`, (ARRAY[?::timestamptz, '-infinity'])[1 + unnest(?)::int]`, timestamp(since), flags(all, isOverdue))
+	}
+	s.add(`INSERT INTO mapping_dirty AS d
+			(id, record, until, content, narrow, widen, graded, deletes, lane, rank, origin, author, reason, tenant, parent, round`+s.format.ifTracking(`, since`)+`)
+		SELECT unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?),
+			unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), unnest(?), nullif(unnest(?), ''), ?`+sinceValues+`
+		WHERE`+guarded+onConflict,
 		idsOf(all),
 		texts(all, func(d *ledger.Dirty) string { return d.Record.Text() }),
 		numbers(all, func(d *ledger.Dirty) int64 { return int64(d.Value.Until) }),
@@ -128,6 +136,11 @@ func (s *statement) upsertDirty(all []*ledger.Dirty, round int64, since time.Tim
 		texts(all, func(d *ledger.Dirty) string { return d.Tenant }),
 		texts(all, func(d *ledger.Dirty) string { return d.Parent }),
 		round)
+}
+
+// inDeliveryOrder puts the records that are read and deleted together on the same pages.
+func inDeliveryOrder(a, b *ledger.Dirty) int {
+	return cmp.Or(strings.Compare(a.Tenant, b.Tenant), strings.Compare(a.Record.Principal, b.Record.Principal))
 }
 
 func isOverdue(d *ledger.Dirty) bool { return d.IsOverdue }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"maps"
@@ -24,6 +25,11 @@ func sourceOf(r *ledger.Row) string { return r.Source }
 
 func rowID(r *ledger.Row) uuid.UUID { return r.ID }
 
+// compareIDs is the order of the indexes. Searches in that order find most of their pages in the processor's cache.
+func compareIDs(a, b uuid.UUID) int { return bytes.Compare(a[:], b[:]) }
+
+func byRowID(a, b *ledger.Row) int { return compareIDs(a.ID, b.ID) }
+
 // ReadEntries sets Before of some rows, which it gets by ID.
 func (s *Snapshot) ReadEntries(ctx context.Context, rows map[uuid.UUID]*ledger.Row) error {
 	if len(rows) == 0 {
@@ -38,7 +44,7 @@ func (s *Snapshot) ReadEntries(ctx context.Context, rows map[uuid.UUID]*ledger.R
 		}
 		row.Before[id] = e
 	}, &origin, &id, &e.Record, &e.Value.Until, &e.Value.Content, &e.Tenant, &e.Parent, &e.Error, &e.LacksRestriction)
-	all := slices.Collect(maps.Values(rows))
+	all := slices.SortedFunc(maps.Values(rows), byRowID)
 	return s.query(ctx, read, `
 		SELECT l.origin, id, record, until, content, tenant, coalesce(parent, ''), coalesce(error, ''), holds
 		FROM unnest($1::text[], $2::uuid[]) r (source, origin),
@@ -59,6 +65,7 @@ func (s *Snapshot) AddUnchanged(ctx context.Context, tallies ledger.Tallies, cha
 			plain = append(plain, id)
 		}
 	}
+	slices.SortFunc(plain, compareIDs)
 	var id uuid.UUID
 	var v mapping.Value
 	// Of a record without content, only the latest expiry matters, however many rows yield it.
@@ -226,7 +233,7 @@ func (s *statement) insertEntries(changed []*ledger.Row, condition string) {
 		row *ledger.Row
 	}
 	var all []entry
-	for _, row := range changed {
+	for _, row := range slices.SortedFunc(slices.Values(changed), byRowID) {
 		for id, e := range row.After {
 			if !keepsEntry(row, id) {
 				all = append(all, entry{&e, id, row})

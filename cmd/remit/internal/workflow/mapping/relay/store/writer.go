@@ -85,12 +85,12 @@ func (o *Outcome) IsEmpty() bool {
 // Leftovers are what earlier rounds have left to deliver.
 type Leftovers struct{ HasDirty, HasRetries bool }
 
-// Verify fails where Commit would, but writes nothing.
+// Verify fails where Commit would, but writes nothing. While a delivery has more to follow, it saves the search for dirty records.
 func (w *Writer) Verify(ctx context.Context, p *schedule.Progress) (left Leftovers, err error) {
 	s := &statement{format: w.format}
 	sql := `
 		SELECT EXISTS (SELECT FROM mapping_state WHERE` + w.isCurrent(s, p) + `),
-			EXISTS (SELECT FROM mapping_dirty WHERE narrow IN (true, false)),
+			` + s.bind(`?::boolean`, w.owesSummary) + ` OR EXISTS (SELECT FROM mapping_dirty WHERE narrow IN (true, false)),
 			EXISTS (SELECT FROM mapping_dirty WHERE` + inLane(ledger.RejectedLane) + `AND retry_at <= now())`
 	var isCurrent bool
 	err = w.db.query(ctx, into(&isCurrent, &left.HasDirty, &left.HasRetries), sql, s.args...)
@@ -107,6 +107,26 @@ func (w *Writer) isCurrent(s *statement, p *schedule.Progress) string {
 // Commit writes an outcome atomically. It also fails if the catalog has changed, because the snapshot may then have seen a table as empty
 // that was truncated or rewritten later.
 func (w *Writer) Commit(ctx context.Context, o *Outcome) error {
+	// An insert costs a quarter less than an upsert. In a first load, a record that is new to the ledger is dirty only if the application
+	// has just deleted another row that yielded it.
+	if load := o.Progress.Load; load != nil && load.IsFirst {
+		err := w.commit(ctx, o, func(d *ledger.Dirty) bool { return d.IsNew && d.Cause.Lane == ledger.LoadLane })
+		if code(err) != uniqueViolation {
+			return err
+		}
+	}
+	return w.commit(ctx, o, func(*ledger.Dirty) bool { return false })
+}
+
+func (w *Writer) commit(ctx context.Context, o *Outcome, isInserted func(*ledger.Dirty) bool) error {
+	var inserted, upserted []*ledger.Dirty
+	for _, d := range o.Dirty {
+		if isInserted(d) {
+			inserted = append(inserted, d)
+		} else {
+			upserted = append(upserted, d)
+		}
+	}
 	s := &statement{format: w.format}
 	s.add(`UPDATE mapping_state
 		SET round = round + 1, progress = ?`+s.widenSummary(o)+`
@@ -114,9 +134,10 @@ func (w *Writer) Commit(ctx context.Context, o *Outcome) error {
 	s.settleMarkers(o.Markers)
 	s.insertResendMarkers(o.NewDefinitions)
 	s.replaceEntries(o.Changed)
-	s.upsertDirty(o.Dirty, w.round+1, o.Since)
-	s.expediteRevocations(o.UrgentRows, o.Dirty)
-	s.retryRejected(o.Retries, o.Dirty)
+	s.insertDirty(inserted, w.round+1, o.Since, "")
+	s.upsertDirty(upserted, w.round+1, o.Since)
+	s.expediteRevocations(o.UrgentRows, upserted)
+	s.retryRejected(o.Retries, upserted)
 	s.deleteWithheld(o.Released)
 	if err := w.db.write(ctx, s); err != nil {
 		return err
