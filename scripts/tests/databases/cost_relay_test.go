@@ -2,6 +2,7 @@ package databases
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -165,7 +166,7 @@ func measureBulkUpdate(t *testing.T) {
 	both := newContenders(t, diskDir)
 	both.load(benchmarkApplication(), noRepairs)
 	var denials, elapsed pairedSamples
-	for _, role := range []string{"editor", "viewer", "editor"} {
+	for _, role := range slices.Repeat([]string{"editor", "viewer"}, 5) {
 		for side, c := range both {
 			c.exec(`UPDATE shares SET role = $1 WHERE ws = id(100)`, role)
 			began := time.Now()
