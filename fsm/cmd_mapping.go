@@ -92,6 +92,7 @@ func (c *SetMapping) announce(m *Mapping, now int64) (*Mapping, *Error) {
 	if !x.IsValid() || x.IsOfName() {
 		return nil, base.MappingInvalid.With(base.Excerpt(c.Cursor), "only a move or the rename of a principal can be announced")
 	}
+	m = project.WithoutRedirects(m, unheardAnnouncements(m, now))
 	return project.WithRedirect(m, Redirect{Kind: x.Kind, From: x.From, To: x.To, AnnouncedAt: max(now, 1)})
 }
 

@@ -95,7 +95,7 @@ func (c *Transaction) run(b *batch) (result Result, _ *Error) {
 		}
 	}
 	b.shareChanges(result.Parts)
-	return result, base.FirstOf(b.requireClaims(c), b.requireUnchanged())
+	return result, base.FirstOf(b.requireClaimedStops(c), b.requireUnchanged())
 }
 
 // shareChanges points the results of a command's parts at their ranges of its changes, which may have been reallocated as they grew.

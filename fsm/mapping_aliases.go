@@ -3,6 +3,7 @@ package fsm
 import (
 	"time"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/mapped"
 	"github.com/remit-io/remit/fsm/internal/project"
 )
@@ -10,10 +11,13 @@ import (
 // An authorizer asks the database which changes concern its user and tenant. So the database must know a new name or path before any access
 // exists there. The leader announces the redirect, the relay stores an alias and acknowledges that, and only then does the command run.
 
-// AnnouncementLifetime is how long a leader relies on an announcement. A relay keeps its alias for longer.
+// AnnouncementLifetime is how long a leader relies on an announcement. A relay keeps its alias for longer. It is part of LevelOfMappings.
 const AnnouncementLifetime = 30 * time.Second
 
-// recentRedirects bounds the search for an announcement. An earlier one is only repeated.
+// announcementPatience is how long a relay has to acknowledge one. It ends before a write times out.
+const announcementPatience = 4 * time.Second
+
+// recentRedirects bounds the search for an announcement. An earlier one is only repeated. It is part of that level too.
 const recentRedirects = 2000
 
 // An Alias is a new name or path of which a mapping's database must know before a command is applied.
@@ -39,6 +43,8 @@ type AliasState int
 const (
 	AliasUnannounced AliasState = iota
 	AliasAnnounced
+	// AliasOverdue means that no relay seems to run.
+	AliasOverdue
 	// AliasReady is also that of an alias that no relay would store.
 	AliasReady
 )
@@ -62,9 +68,23 @@ func (s *State) StateOfAlias(a Alias, now time.Time) AliasState {
 		if x.Number <= m.AcknowledgedRedirect {
 			return AliasReady
 		}
+		if now.Sub(time.UnixMilli(x.AnnouncedAt)) > announcementPatience {
+			return AliasOverdue
+		}
 		return AliasAnnounced
 	}
 	return AliasUnannounced
+}
+
+// unheardAnnouncements returns some that have expired without a relay. Failed commands would otherwise use up the mapping's redirects.
+func unheardAnnouncements(m *Mapping, now int64) (numbers []uint64) {
+	unacknowledged, _ := base.Take(m.Redirects(m.AcknowledgedRedirect), recentRedirects)
+	for _, x := range unacknowledged {
+		if x.IsAnnouncement() && x.AnnouncedAt <= now-AnnouncementLifetime.Milliseconds() {
+			numbers = append(numbers, x.Number)
+		}
+	}
+	return numbers
 }
 
 func (b *batch) needAlias(scope Scope, m *Mapping, x mapped.Redirect) {

@@ -36,6 +36,10 @@ func TestAliases(t *testing.T) {
 		now = time.UnixMilli(x.AnnouncedAt)
 	}
 	expect(now, AliasAnnounced)
+	expect(now.Add(5*time.Second), AliasOverdue)
+	if unheard := unheardAnnouncements(m.project().Mapping("mapping"), now.Add(AnnouncementLifetime).UnixMilli()); len(unheard) != 1 {
+		t.Errorf("%v would be dropped, want the announcement", unheard)
+	}
 	acknowledge()
 	expect(now, AliasReady)
 	expect(now.Add(AnnouncementLifetime), AliasUnannounced)

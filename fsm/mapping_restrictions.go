@@ -56,9 +56,9 @@ func (b *batch) placeAgain(o *project.OrganisationDraft, p *project.Draft, r map
 	b.noOp(p.ID, historyRecordOf(p, r))
 }
 
-// requireClaims fails a relay's transaction that a rename has overtaken. Its stop has the permission's ID, but its claim the old name,
+// requireClaimedStops fails a relay's transaction that a rename has overtaken. Its stop has the permission's ID, but its claim the old name,
 // so the stop would count as an operator's.
-func (b *batch) requireClaims(c *Transaction) *Error {
+func (b *batch) requireClaimedStops(c *Transaction) *Error {
 	if b.mapping == "" {
 		return nil
 	}

@@ -41,13 +41,14 @@ type undoneClaims struct {
 	claims    map[Record]string
 }
 
-// read gives up after lateSteps. The other restrictions then become an operator's, which errs towards less access.
+// read gives up after lateSteps. The restrictions then become an operator's, which errs towards less access.
 func (u *undoneClaims) read(s *State, p *project.Draft) {
 	u.claims = map[Record]string{}
 	steps := 0
 	for _, revision := range u.revisions {
 		entries, isComplete := s.HistoryAfter(s.Epoch, revision-1)
 		if !isComplete || steps > lateSteps {
+			clear(u.claims)
 			return
 		}
 		first, _ := base.Take(entries, 1)
@@ -68,16 +69,25 @@ func (u *undoneClaims) add(e *Entry, p *project.Draft) {
 		if c.Type != TypeResource && c.Type != TypeResourceStop {
 			continue
 		}
+		isPlacement := c.Action == Stopped || c.Action == Closed
 		for record := range c.Records() {
-			if _, hasEarlierChange := u.claims[record]; hasEarlierChange {
-				continue
-			}
-			u.claims[record] = ""
-			for m := range p.Mappings() {
-				if isNoted[claimRecord(m, record).Hash(p.ID)] {
-					u.claims[record] = m.Cursor
-				}
+			cursor := lostClaim(p, record, isNoted)
+			earlier, hasEarlierChange := u.claims[record]
+			switch {
+			case !hasEarlierChange:
+				u.claims[record] = cursor
+			case !isPlacement && cursor != earlier: // the undo can restore either version
+				u.claims[record] = ""
 			}
 		}
 	}
+}
+
+func lostClaim(p *project.Draft, restriction Record, isNoted map[uint64]bool) (cursor string) {
+	for m := range p.Mappings() {
+		if isNoted[claimRecord(m, restriction).Hash(p.ID)] {
+			return m.Cursor
+		}
+	}
+	return ""
 }

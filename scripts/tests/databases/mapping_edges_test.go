@@ -221,17 +221,24 @@ func (s *mappingRig) testUnreadableLabels() {
 // testSwappedColumns deletes a row while the trigger takes another column for its user.
 func (s *mappingRig) testSwappedColumns() {
 	const (
-		swap = `ALTER TABLE members RENAME who TO aside; ALTER TABLE members RENAME inviter TO who; ALTER TABLE members RENAME aside TO inviter`
-		own  = `SELECT revoking FROM remit_sync.freshness('/ws/1', 'user:1', '', json_build_object('snapshot', pg_current_snapshot()::text, 'own', true)::text)`
+		grant = `GRANT SELECT (id, who, inviter) ON members TO PUBLIC`
+		swap  = `ALTER TABLE members RENAME who TO aside; ALTER TABLE members RENAME inviter TO who; ALTER TABLE members RENAME aside TO inviter`
+		own   = `SELECT revoking FROM remit_sync.freshness('/ws/1', 'user:1', '', json_build_object('snapshot', pg_current_snapshot()::text, 'own', true)::text)`
 	)
 	s.exec(`CREATE TABLE members (id int PRIMARY KEY, ws int, who int, inviter int); INSERT INTO members VALUES (1, 1, 1, 7), (2, 2, 2, 7)`)
+	s.exec(grant)
 	s.install(`{tenant: "/ws/{ws}", tables: {members: [grant: {to: "user:{who}", role: viewer, on: ./root}]}}`)
 	r := s.relay(noRepairs)
 	s.has(annaViews, benViews)
 	must(s.t, r.Stop())
-	s.exec(`ALTER TABLE members ALTER ws SET NOT NULL, ALTER inviter SET DEFAULT 0, ADD note text`)
-	if s.value(own) != "false" {
-		s.t.Error("an ordinary migration of several columns fails a request")
+	for _, ordinary := range []string{grant, `ALTER TABLE members ALTER who SET NOT NULL, ALTER inviter SET DEFAULT 0, ADD note text`} {
+		s.exec(ordinary)
+		if s.value(own) != "false" {
+			s.t.Errorf("%s fails a request", ordinary)
+		}
+		r = s.relay(noRepairs)
+		s.awaitValue("true", `SELECT remit_sync.mapping_is_unchanged()`)
+		must(s.t, r.Stop())
 	}
 	s.exec(swap + `; DELETE FROM members WHERE id = 1; UPDATE members SET inviter = 3;` + swap)
 	if s.value(own) != "true" {

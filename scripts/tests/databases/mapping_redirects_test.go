@@ -133,7 +133,7 @@ func (s *mappingRig) testMoves() {
 func (s *mappingRig) testMoveWithoutRelay() {
 	r := s.redirected()
 	must(s.t, r.Pause())
-	s.fails("start remit sync", "resource move /ws/1 /ws/9 --yes --timeout 3s")
+	s.fails("start remit sync", "resource move /ws/1 /ws/9 --yes")
 	must(s.t, s.compare([]string{annaViews, benViews}))
 
 	must(s.t, r.Resume())

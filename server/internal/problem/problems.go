@@ -240,8 +240,8 @@ var (
 	NodeOnHold   = reason.New(codes.Unavailable, "NODE_ON_HOLD",
 		"this node serves no checks while lost revocations are repaired: retry after its operator has restarted it without --hold")
 	RelayNeeded = reason.New(codes.FailedPrecondition, "RELAY_NEEDED",
-		"no relay has told the mapped database that %q becomes %q, so requests there could miss a revocation: "+
-			"start remit sync, or change the rows instead", "from", "to")
+		"no relay has told the database of project %q that %q becomes %q, so requests there could miss a revocation: "+
+			"start remit sync and retry, or run remit sync remove if the mapping is no longer used", "project", "from", "to")
 	NodeDraining = reason.New(codes.Unavailable, "NODE_SHUTTING_DOWN", "this node is shutting down: use another node")
 	StateTooOld  = reason.New(codes.Unavailable, "STATE_TOO_OLD",
 		"this node's state may be %s old, which exceeds the staleness bound of %s: retry, or use another node", "age", "limit")

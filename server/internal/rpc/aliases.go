@@ -30,13 +30,34 @@ func (cs *Writer) awaitAliases(ctx context.Context, c *Call, aliases []fsm.Alias
 	ctx, cancel := context.WithTimeout(ctx, aliasTimeout)
 	defer cancel()
 	for _, a := range aliases {
-		for cs.stateOfAlias(a) != fsm.AliasReady {
-			if !wait.Sleep(ctx, aliasPoll) {
-				return problem.RelayNeeded.With(a.From, a.To)
-			}
+		if err := cs.awaitAlias(ctx, c, a); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+func (cs *Writer) awaitAlias(ctx context.Context, c *Call, a fsm.Alias) error {
+	for {
+		state := cs.stateOfAlias(a)
+		if state == fsm.AliasReady {
+			return nil
+		}
+		if state == fsm.AliasOverdue {
+			return errRelayNeeded(c, a)
+		}
+		if !wait.Sleep(ctx, aliasPoll) { // a busy relay may be in time for the next attempt
+			return &AttemptError{NotApplied: true, Cause: errRelayNeeded(c, a)}
+		}
+	}
+}
+
+func errRelayNeeded(c *Call, a fsm.Alias) error {
+	name := a.Project.String()
+	if p, exists := c.Caller.Organisation.ProjectByID(a.Project); exists {
+		name = p.Name
+	}
+	return problem.RelayNeeded.With(name, a.From, a.To)
 }
 
 func (cs *Writer) announce(ctx context.Context, a fsm.Alias) error {

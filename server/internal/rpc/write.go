@@ -72,11 +72,7 @@ func (cs *Writer) Write(ctx context.Context, c *Call, body fsm.Body) (result *fs
 	if err != nil {
 		return nil, "", err
 	}
-	err = cs.awaitAliases(ctx, c, trial.Aliases())
-	if problem.RelayNeeded.Is(err) { // a busy relay may be in time for the next attempt
-		err = &AttemptError{NotApplied: true, Cause: err}
-	}
-	if err != nil {
+	if err := cs.awaitAliases(ctx, c, trial.Aliases()); err != nil {
 		return nil, "", err
 	}
 	command.Envelope.Redundant = undo.IsRedundant(trial, c.Caller.Organisation, &command.Envelope)

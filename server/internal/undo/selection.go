@@ -98,6 +98,9 @@ func (p *Plan) requireEvents() error {
 // subjectOf returns what an entry has decided about beside its changes: one record or resource, or else the whole project.
 func (p *Plan) subjectOf(e *entry) *trail {
 	noOps := slices.Collect(e.NoOps())
+	if p.Project.HasMappings() && (e.Call == fsm.KindRemoveResource || e.Call == fsm.KindMoveResource) {
+		noOps = nil // they note the claims of restrictions on its own paths
+	}
 	switch isOneCommand := e.Call != fsm.KindTransaction && e.Call != fsm.KindChangeGrants; {
 	case len(noOps) > 0 && (len(noOps) == 1 || isOneCommand) && len(e.Causes)+len(e.Undoes) == 0 && p.trails[noOps[0]] != nil:
 		return p.trails[noOps[0]]

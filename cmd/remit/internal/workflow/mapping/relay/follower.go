@@ -96,7 +96,9 @@ func (f *follower) register(ctx context.Context) error {
 
 // acknowledge lets the commands go on that wait for their aliases. If that fails, only they wait longer.
 func (f *follower) acknowledge(ctx context.Context) error {
-	if !f.owesAcknowledgement || !f.format.TracksUsers() {
+	// Format 1 has no aliases. Commands wait all the same if the tables once had a later format.
+	isAwaited := f.format.TracksUsers() || f.redirects.HasAnnouncementSince(time.Time{})
+	if !f.owesAcknowledgement || !isAwaited {
 		return nil
 	}
 	err := f.project.AcknowledgeRedirects(ctx, f.mapping.Name, f.latestAlias, f.sender.Cursor())

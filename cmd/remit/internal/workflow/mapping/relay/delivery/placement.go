@@ -64,7 +64,7 @@ func NewPlacement(m *mapping.Mapping, records []*ledger.Dirty, redirects *ledger
 			next.OnlyUpdates = d.Record.Kind == planner.Role && !yields(place.Record).Exists()
 			takesStandIn := next.Value.Until < support.Allowed.Until && !next.Pending.IsZero()
 			skipsContent := d.Record.HasContent() && next.Value.Exists() && !place.IsHome
-			p.NeedsAudit = p.NeedsAudit || takesStandIn || skipsContent
+			p.NeedsAudit = p.NeedsAudit || takesStandIn || (skipsContent && d.Attempts == 0)
 			if first := byID[next.ID]; first != nil {
 				join(first, next)
 			} else {

@@ -70,14 +70,17 @@ func (j *Journal) latest() *journalRound { return &j.rounds[len(j.rounds)-1] }
 
 // prune drops the rounds from which a database would have lost too much. It counts from the latest round, so an outage changes nothing.
 func (j *Journal) prune() {
-	for len(j.rounds) > 1 {
-		oldest := j.rounds[0]
-		lostTime := j.latest().at.Sub(j.rounds[1].at)
-		if lostTime < MaxLostTime && j.records-len(oldest.sent) <= MaxLostRecords {
+	for {
+		// The oldest round is never among the lost ones. In a load, it could collect any number of records.
+		j.records -= len(j.rounds[0].sent)
+		j.rounds[0].sent = nil
+		if len(j.rounds) == 1 {
 			return
 		}
-		j.records -= len(oldest.sent)
-		j.rounds[0] = journalRound{} // which frees its records
+		lostTime := j.latest().at.Sub(j.rounds[1].at)
+		if lostTime < MaxLostTime && j.records <= MaxLostRecords {
+			return
+		}
 		j.rounds = j.rounds[1:]
 	}
 }

@@ -90,3 +90,16 @@ func describe(s ledger.Sent) string {
 		return s.Record.Principal + " revoked"
 	}
 }
+
+func TestJournalIsBoundedWithinARound(t *testing.T) {
+	var j Journal
+	j.BeginTerm("", "00000001")
+	j.NoteRound(1, "a", time.Now())
+	j.NoteRound(2, "a", time.Now())
+	for range 3 {
+		j.NoteSent(make([]ledger.Sent, MaxLostRecords/2))
+	}
+	if kept := len(j.latest().sent); kept > MaxLostRecords {
+		t.Errorf("it keeps %d records", kept)
+	}
+}

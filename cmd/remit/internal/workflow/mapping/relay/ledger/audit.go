@@ -93,6 +93,9 @@ func (a *Audit) NoteUsed(redirects []*fsm.Redirect) {
 
 // UnusedRedirects returns those that a finished audit has shown to be needless.
 func (a *Audit) UnusedRedirects() (numbers []uint64) {
+	if a.IsOvertaken() {
+		return nil
+	}
 	for _, x := range a.redirects.All() {
 		if x.Number <= a.knownRedirect && !x.Extends && !a.used[x.Number] {
 			numbers = append(numbers, x.Number)
@@ -204,7 +207,10 @@ func (a *Audit) HasReliedOn(redirects []uint64) bool {
 }
 
 // IsOvertaken reports whether a redirect has arrived since it began. A record can then be in none of its pages.
-func (a *Audit) IsOvertaken() bool { return a.redirects.Latest() > a.knownRedirect }
+func (a *Audit) IsOvertaken() bool {
+	all := a.redirects.All()
+	return len(all) > 0 && all[len(all)-1].Number > a.knownRedirect
+}
 
 // WithSources returns a page with the further records that Redirects.SupportOf needs.
 func (o Observed) WithSources(redirects *Redirects) Observed {

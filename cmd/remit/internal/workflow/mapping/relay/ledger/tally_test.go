@@ -61,7 +61,7 @@ func TestDirty(t *testing.T) {
 				got = append(got, *d)
 			}
 			if !c.pending.IsZero() {
-				want = []Dirty{{ID: id, Record: c.record, Value: c.value, Pending: c.pending, Tenant: "/ws/1", IsDeletion: c.isDeletion}}
+				want = []Dirty{{ID: id, Record: c.record, Value: c.value, Pending: c.pending, Tenant: "/ws/1", IsDeletion: c.isDeletion, IsNew: c.isNew && len(rows) > 0}}
 			}
 			if !slices.Equal(got, want) {
 				t.Errorf("got %+v, want %+v", got, want)

@@ -3,6 +3,7 @@ package ledger
 import (
 	"github.com/google/uuid"
 
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 )
 
@@ -68,10 +69,19 @@ func (w *Withholding) Blocks(id uuid.UUID, desired mapping.Value) bool {
 
 // Limit returns what may be delivered of a value.
 func (w *Withholding) Limit(id uuid.UUID, desired mapping.Value) mapping.Value {
-	if w.Blocks(id, desired) {
-		return w.records[id].Limit
+	if !w.Blocks(id, desired) {
+		return desired
 	}
-	return desired
+	withheld := w.records[id]
+	if withheld.Record.Kind != planner.Role {
+		return withheld.Limit
+	}
+	// A role can exceed its limit in one permission, and lack another.
+	first := RoleDifferences(withheld.Record, withheld.Limit, desired)[0]
+	if first.Action == planner.Narrow {
+		return mapping.RoleValue(first.Definition)
+	}
+	return withheld.Limit
 }
 
 // Explains reports whether a mismatch has no other cause, and so is not drift.

@@ -52,3 +52,14 @@ func TestWithholding(t *testing.T) {
 		}
 	}
 }
+
+func TestWithheldRoleStillNarrows(t *testing.T) {
+	role := Record{planner.Record{Kind: planner.Role, Name: "editor@/ws/1"}}
+	with := func(permissions ...string) mapping.Value {
+		return mapping.RoleValue(&planner.Definition{Permissions: planner.SetOf(permissions)})
+	}
+	w := NewWithholding(map[uuid.UUID]Withheld{role.ID(): {Record: role, Limit: with("read", "delete")}})
+	if got := w.Limit(role.ID(), with("read", "write")); !EffectOf(role, got, with("read")).IsZero() {
+		t.Errorf("got %s, want only what both the limit and the rows have", got.Content)
+	}
+}

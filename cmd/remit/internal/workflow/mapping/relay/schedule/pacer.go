@@ -8,7 +8,7 @@ const (
 	// Tick is the interval of retries, and of rounds without markers, which notice changes of the catalog.
 	Tick = 500 * time.Millisecond
 	// RoundTime is what a round with bulk work should take, because the next revocation waits for it to end.
-	RoundTime     = 40 * time.Millisecond
+	RoundTime     = 60 * time.Millisecond
 	loadRoundTime = 500 * time.Millisecond
 	// repairPatience is how long a repair gives way to other bulk work.
 	repairPatience = 4 * Tick
@@ -19,7 +19,9 @@ const (
 	MinBudget = 100
 	// usualBudget is the limit outside a load, because a short round without much work says little about the next one.
 	usualBudget = 500
-	MaxBudget   = 5000
+	// changeBudget is the limit for a bulk change, in which each row can need both a revocation and an addition.
+	changeBudget = 300
+	MaxBudget    = 5000
 	// fewRetries is the budget for retries while they fail one by one, since each rejection takes a call.
 	fewRetries = 25
 )
@@ -194,6 +196,8 @@ func (p *Pacer) Finish(r *Round, now time.Time, isRepairing bool) {
 		target, limit = loadRoundTime, MaxBudget
 	} else if r.yield != ChangedRecords && r.hasMore {
 		limit = RoundMarkers
+	} else if r.hasMore {
+		limit = changeBudget
 	}
 	usedBudget := r.hasMore || r.Kind == Repair && isRepairing
 	if usedBudget {

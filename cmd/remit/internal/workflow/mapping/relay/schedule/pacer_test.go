@@ -52,7 +52,7 @@ func TestBudget(t *testing.T) {
 		{"slow", Round{Kind: Bulk, Budget: 400, hasMore: true}, 2 * RoundTime, 200, busy},
 		{"very slow", Round{Kind: Bulk, Budget: 400, hasMore: true}, time.Minute, MinBudget, busy},
 		{"quick", Round{Kind: Bulk, Budget: 150, hasMore: true}, 0, 300, busy},
-		{"at the limit", Round{Kind: Bulk, Budget: 400, hasMore: true}, 0, usualBudget, busy},
+		{"at the limit", Round{Kind: Bulk, Budget: 400, hasMore: true}, 0, changeBudget, busy},
 		{"a load", Round{Kind: Bulk, Budget: 4000, hasMore: true, hasLoad: true}, 2 * RoundTime, MaxBudget, busyLoading},
 		{"after a load", Round{Kind: Bulk, Budget: 4000}, 0, usualBudget, idle},
 		{"without bulk work", Round{Kind: Bulk, Budget: 400}, time.Minute, 400, idle},

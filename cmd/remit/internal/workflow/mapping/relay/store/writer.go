@@ -85,7 +85,7 @@ func (o *Outcome) IsEmpty() bool {
 // Leftovers are what earlier rounds have left to deliver.
 type Leftovers struct{ HasDirty, HasRetries bool }
 
-// Verify fails where Commit would, but writes nothing. While a delivery has more to follow, it saves the search for dirty records.
+// Verify fails where Commit would, but writes nothing. While a delivery has more to follow, it skips the search for dirty records.
 func (w *Writer) Verify(ctx context.Context, p *schedule.Progress) (left Leftovers, err error) {
 	s := &statement{format: w.format}
 	sql := `
