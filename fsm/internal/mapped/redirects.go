@@ -113,6 +113,11 @@ func (all *Redirects) Add(x *Redirect) {
 	all.byTarget[target] = append(all.byTarget[target], x)
 }
 
+// MovesFrom returns those whose source is exactly a path. The caller must not change the result.
+func (all *Redirects) MovesFrom(path string) []*Redirect {
+	return all.bySource[name{ResourceMoved, path}]
+}
+
 // A Step is a record that some redirects lead to, or come from.
 type Step struct {
 	Record Record

@@ -129,6 +129,24 @@ func (s *mappingRig) testMoves() {
 	s.has(benViews, moved[1], "stop user:1 /ws/9", "grant user:4 /ws/9/root viewer", "grant user:5 /ws/1/root viewer", "stop user:5 /ws/1")
 }
 
+func (s *mappingRig) testRevertedMoves() {
+	s.redirected()
+	s.prints("tied to their rows", "resource move /ws/1 /ws/9 --yes")
+	s.prints("redirected to grant role viewer to user:1 on /ws/9/root", "sync why user:1")
+	revision := strings.Fields(s.prints("", "history --revisions --limit 1 --on /ws/9"))[0]
+	s.prints("", "undo --yes "+revision)
+	s.audits()
+	s.has(annaViews, benViews)
+
+	s.exec(`UPDATE members SET suspended = true WHERE id = 1`)
+	s.has(annaViews, benViews, "stop user:1 /ws/1")
+	s.prints("", "resource move /ws/1 /ws/8 --yes")
+	s.gets("grant user:1 /ws/8/root viewer", benViews, "stop user:1 /ws/1", "stop user:1 /ws/8")
+	s.prints("", "resource move /ws/8 /ws/1 --yes")
+	s.audits()
+	s.gets(annaViews, benViews, "stop user:1 /ws/1")
+}
+
 // testMoveWithoutRelay would leave a revoked grant at a path for which no request waits.
 func (s *mappingRig) testMoveWithoutRelay() {
 	r := s.redirected()
@@ -168,7 +186,8 @@ func (s *mappingRig) testChangesByOthers() {
 func (s *mappingRig) testReport() {
 	s.workspace()
 	s.exec(`INSERT INTO members VALUES (1, 1, 'viewer'), (2, 2, 'chief')`)
-	s.relay(noRepairs)
+	s.prints("the relay is behind", "sync why user:1")
+	r := s.relay(noRepairs)
 	s.eventually(func() error {
 		if listed := s.prints("", "sync list -o json"); !strings.Contains(listed, `"tenant": "/ws/2"`) || !strings.Contains(listed, "chief") {
 			return fmt.Errorf("the report lacks the bad row: %s", listed)
@@ -179,6 +198,9 @@ func (s *mappingRig) testReport() {
 	s.prints("of members", "sync why user:1")
 	s.prints("no row names", "sync why group:7@/ws/1")
 	s.fails("expected a principal", "sync why user:1 read")
+	s.prints("has bad rows", "sync why user:2")
+	must(s.t, r.Stop())
+	s.prints("has shut down", "sync list")
 }
 
 func (s *mappingRig) testRemoval() {
@@ -190,6 +212,8 @@ func (s *mappingRig) testRemoval() {
 	}
 	s.fails("either --keep or --delete", "sync remove --yes")
 	s.fails("no mapping", "sync remove --delete --name other --yes")
+	s.exec(fmt.Sprintf(`CREATE ROLE %[1]s; GRANT USAGE ON SCHEMA remit_sync TO %[1]s; GRANT ALL ON ALL TABLES IN SCHEMA remit_sync TO %[1]s`, s.name))
+	s.fails("nothing was removed: connect as postgres", "sync remove --delete --yes --database "+s.url+"&role="+s.name)
 	s.fails("with 5 records", "sync remove --delete")
 	s.prints("deleted 5 records", "sync remove --delete --yes")
 	left := []string{"stop user:2 /ws/2", "grant support /ws/1/root reader"}

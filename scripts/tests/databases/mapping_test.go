@@ -47,6 +47,7 @@ func TestMapping(t *testing.T) {
 		"renames": (*mappingRig).testRenames, "splits": (*mappingRig).testSplits, "move without relay": (*mappingRig).testMoveWithoutRelay,
 		"swapped columns":         (*mappingRig).testSwappedColumns,
 		"load meets dirty record": (*mappingRig).testLoadMeetsDirtyRecord,
+		"reverted moves":          (*mappingRig).testRevertedMoves,
 		"moves":                   (*mappingRig).testMoves,
 		"changes by others":       (*mappingRig).testChangesByOthers, "report": (*mappingRig).testReport, "removal": (*mappingRig).testRemoval,
 	} {

@@ -108,20 +108,37 @@ func (f *follower) addEntry(stored fsm.StoredEntry) (steps int) {
 		return rpc.ReadEntrySteps
 	}
 	e := stored.Read()
+	// An undo does not say which of its removals take moved records back. An audit restores the others.
+	movesBack := slices.ContainsFunc(e.Undoes, f.hasMove)
+	f.resp.Incomplete = f.resp.Incomplete || movesBack
 	for i := range e.Changes {
 		c := &e.Changes[i]
-		if c.Scope == f.scope && !hasMovedAway(c, e.CauseOf(i)) {
+		hasMovedAway := isRemoval(c) && (movesBack || isMoveOrRename(e.CauseOf(i)))
+		if c.Scope == f.scope && !hasMovedAway {
 			f.addChange(c)
 		}
 	}
-	return rpc.StepsToRead(stored, 1)
+	return rpc.StepsToRead(stored, 1) + len(e.Undoes)*rpc.ReadEntrySteps
 }
 
-// hasMovedAway is true for the half of a move or a rename that takes something from the source. A restriction must also be there.
-func hasMovedAway(c *fsm.Change, cause *fsm.Cause) bool {
-	isMove := cause != nil && (cause.Kind == fsm.ResourceMoved || cause.Kind == fsm.PrincipalRenamed)
-	return isMove && (c.Action == fsm.Revoked || c.Action == fsm.Deleted)
+// hasMove reports whether the entry at a revision has moved a resource.
+func (f *follower) hasMove(revision uint64) bool {
+	entries, isComplete := f.state.HistoryAfter(f.state.Epoch, revision-1)
+	if !isComplete {
+		return false
+	}
+	for stored := range entries {
+		return slices.ContainsFunc(stored.Header().Causes, func(c fsm.Cause) bool { return c.Kind == fsm.ResourceMoved })
+	}
+	return false
 }
+
+func isMoveOrRename(cause *fsm.Cause) bool {
+	return cause != nil && (cause.Kind == fsm.ResourceMoved || cause.Kind == fsm.PrincipalRenamed)
+}
+
+// isRemoval is false for lifting a restriction, which must stay at the source of a move too.
+func isRemoval(c *fsm.Change) bool { return c.Action == fsm.Revoked || c.Action == fsm.Deleted }
 
 func (f *follower) addChange(c *fsm.Change) {
 	isNamed := c.Type == fsm.TypeRole || c.Type == fsm.TypePermission

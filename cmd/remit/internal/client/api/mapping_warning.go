@@ -35,7 +35,7 @@ func RequireLifted(response mappedResponse) error {
 	}
 	return &cli.Failure{
 		Message: "a mapping keeps the restriction, and this command lifts only an operator's",
-		Hint:    "find the row with remit sync why, and change it",
+		Hint:    "any restriction of an operator is gone now, so it ends with its row: find the row with remit sync why, and change it",
 	}
 }
 

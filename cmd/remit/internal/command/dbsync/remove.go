@@ -33,7 +33,8 @@ func (e *endpoints) newRemoveCommand() *cobra.Command {
 		Use:   "remove",
 		Short: "Retire a mapping, and keep or delete what it has written",
 		Long: `Stops the mapping's relays from delivering, drops its triggers and tables, and deletes its record in remit.
-Authorizers fail from then on, so take them out of the application first.
+Authorizers fail from then on, so take them out of the application first. Connect as the database user who
+has installed the mapping.
 
 With --keep, its records stay as if somebody had written them by hand. With --delete, all records that it
 owns are deleted, and then its restrictions are lifted. An operator's restrictions stay.

@@ -2,6 +2,7 @@ package dbsync
 
 import (
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -23,6 +24,9 @@ restriction that denies it. Otherwise it lists the grants, memberships and stops
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 && len(args) != 3 || args[0] == "" {
 				return cli.Usagef("expected a principal, and optionally a permission and a resource")
+			}
+			if !utf8.ValidString(args[0]) {
+				return cli.Usagef("invalid principal %q: expected UTF-8", args[0])
 			}
 			return nil
 		},
@@ -76,10 +80,16 @@ func describeProvenance(p *relay.Provenance, principal string) (lines []string) 
 				words = append(words, "(as "+row.Yields+")")
 			}
 			lines = append(lines, cli.Printable(strings.Join(words, " ")))
+			for _, place := range row.Redirected {
+				lines = append(lines, cli.Printable("    redirected to "+place))
+			}
 		}
 	}
 	if p.IsIncomplete {
 		lines = append(lines, "and more")
+	}
+	for _, warning := range p.Warnings {
+		lines = append(lines, "warning: "+warning)
 	}
 	return lines
 }

@@ -52,6 +52,9 @@ func CancelHandover(ctx context.Context, db *store.Database, project *remote.Pro
 		wasHandedOver = true
 		return interrupt(ctx, db, project, state, nil)
 	})
+	if divergence, hasDiverged := errors.AsType[*fencing.Divergence](err); hasDiverged { // whose advice would bring stale tables back
+		return wasHandedOver, errors.New("the handover cannot be cancelled once a copy has continued: " + divergence.Why)
+	}
 	return wasHandedOver, err
 }
 

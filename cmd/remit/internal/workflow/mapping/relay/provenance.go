@@ -28,6 +28,8 @@ type Provenance struct {
 	Records []TracedRecord `json:"records"`
 	// IsIncomplete means that further records or rows were omitted.
 	IsIncomplete bool `json:"incomplete,omitempty"`
+	// Warnings say why the rows can differ from what remit has.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // A TracedRecord has no rows if the mapping does not yield it.
@@ -43,6 +45,8 @@ type TracedRow struct {
 	Key string `json:"key"`
 	// Yields is set if the row spells the record differently, as after a rename.
 	Yields string `json:"yields,omitempty"`
+	// Redirected is the reverse: where renames, splits and moves can have taken what the row yields.
+	Redirected []string `json:"redirected,omitempty"`
 }
 
 // A Tracer finds rows through the ledger.
@@ -81,14 +85,49 @@ func (t *Tracer) OfPrincipal(ctx context.Context, principal string) (*Provenance
 		}
 		p.IsIncomplete = p.IsIncomplete || len(origins) > maxRowsOfPrincipal
 		for _, o := range origins[:min(len(origins), maxRowsOfPrincipal)] {
-			rows[o.Record.String()] = append(rows[o.Record.String()], TracedRow{Table: o.Table, Key: o.Key})
+			record := describeTraced(o.Record)
+			rows[record] = append(rows[record], TracedRow{Table: o.Table, Key: o.Key, Redirected: t.otherPlaces(o.Record)})
 		}
 	}
 	for record, its := range rows {
 		p.Records = append(p.Records, TracedRecord{record, sortedRows(its)})
 	}
 	slices.SortFunc(p.Records, func(a, b TracedRecord) int { return cmp.Compare(a.Record, b.Record) })
-	return p, nil
+	return p, t.addWarnings(ctx, p)
+}
+
+func (t *Tracer) otherPlaces(record ledger.Record) (all []string) {
+	for _, place := range t.redirects.Places(record) {
+		if place.Record != record && place.IsCarried {
+			all = append(all, describeTraced(place.Record))
+		}
+	}
+	return all
+}
+
+func describeTraced(r ledger.Record) string {
+	switch r.Kind {
+	case planner.Closed:
+		return "closed " + r.String()
+	case planner.Stopped:
+		return "stopped " + r.String()
+	default:
+		return r.String()
+	}
+}
+
+func (t *Tracer) addWarnings(ctx context.Context, p *Provenance) error {
+	s, err := ReadStatus(ctx, t.db)
+	if err != nil {
+		return err
+	}
+	if !s.IsFollowing() || s.LagSeconds > 1 {
+		p.Warnings = append(p.Warnings, "the relay is behind, so these are the rows as it has last read them: run remit sync status")
+	}
+	if s.Bad > 0 {
+		p.Warnings = append(p.Warnings, "the mapping has bad rows, which give no access even if they are listed here: remit sync status shows them")
+	}
+	return nil
 }
 
 // OfCheck returns the records that decide a check: those that give the permission, or the restrictions that block it.
@@ -107,11 +146,11 @@ func (t *Tracer) OfCheck(ctx context.Context, principal, permission, resource st
 			return nil, err
 		}
 		p.IsIncomplete = p.IsIncomplete || len(origins) > maxRowsOfRecord
-		traced := TracedRecord{Record: record.String(), Rows: []TracedRow{}}
+		traced := TracedRecord{Record: describeTraced(record), Rows: []TracedRow{}}
 		for _, o := range origins[:min(len(origins), maxRowsOfRecord)] {
 			row := TracedRow{Table: o.Table, Key: o.Key}
 			if o.Record != record {
-				row.Yields = o.Record.String()
+				row.Yields = describeTraced(o.Record)
 			}
 			traced.Rows = append(traced.Rows, row)
 		}
@@ -120,7 +159,7 @@ func (t *Tracer) OfCheck(ctx context.Context, principal, permission, resource st
 			p.Records = append(p.Records, traced)
 		}
 	}
-	return p, nil
+	return p, t.addWarnings(ctx, p)
 }
 
 func sortedRows(rows []TracedRow) []TracedRow {

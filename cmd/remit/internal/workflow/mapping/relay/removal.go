@@ -69,6 +69,9 @@ func NewRemovalOf(ctx context.Context, project *remote.Project, db *store.Databa
 	if err != nil {
 		return nil, err
 	}
+	if err := db.RequireOwner(ctx); err != nil {
+		return nil, err
+	}
 	p, err := readPairing(ctx, db, project, state)
 	if err != nil {
 		return nil, err

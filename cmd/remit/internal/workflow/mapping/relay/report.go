@@ -22,6 +22,8 @@ const (
 	maxReportAge   = time.Minute
 	// reportPauseFactor makes the pause that many times as long as reading the status has taken, which counts all that is pending.
 	reportPauseFactor = 100
+	// stopReportTimeout is short, because the next relay waits meanwhile.
+	stopReportTimeout = 500 * time.Millisecond
 
 	maxReportedTenants  = 200
 	maxReportedProblems = 10
@@ -78,6 +80,20 @@ func (p *publisher) publishFailure(ctx context.Context) {
 	report := &mappingsv1.MappingReport{Relay: p.relay.config.Name, Blocked: true, Problems: []string{shorten("the relay has failed: " + (*result).Error())}}
 	p.send(ctx, p.at.mapping, report)
 	p.at = nil
+}
+
+// publishStop keeps the last report of a relay that has shut down from passing for the current state.
+func (p *publisher) publishStop(ctx context.Context) {
+	if p.at == nil || p.relay.position.Load() == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopReportTimeout)
+	defer cancel()
+	problem := "the relay has shut down, and no other has reported since: run remit sync"
+	report := proto.CloneOf(p.sent)
+	report.Blocked = true
+	report.Problems = append(report.Problems, problem)
+	p.send(ctx, p.at.mapping, report)
 }
 
 func (p *publisher) send(ctx context.Context, name string, report *mappingsv1.MappingReport) (isSent bool) {

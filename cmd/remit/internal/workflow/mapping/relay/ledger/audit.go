@@ -201,8 +201,14 @@ func (a *Audit) noteExcusing(places []Place) {
 	}
 }
 
-// HasReliedOn reports whether it would have missed a record without one of some redirects. That is so if a stand-in has a row of its own.
+// HasReliedOn reports whether it would have found more without one of some redirects: a missing record whose stand-in has a row of its own,
+// or a restriction at the target of a move that was taken back.
 func (a *Audit) HasReliedOn(redirects []uint64) bool {
+	for x := range a.redirects.reversed {
+		if slices.Contains(redirects, x.Number) {
+			return true
+		}
+	}
 	return slices.ContainsFunc(redirects, func(number uint64) bool { return a.excusing[number] })
 }
 

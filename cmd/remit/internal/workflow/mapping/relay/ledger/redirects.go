@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
@@ -41,12 +42,14 @@ type Redirects struct {
 	isUnrelated map[Name]bool
 	// successors caches successorsOf.
 	successors map[Name]map[string]bool
-	reuses     int
+	// reversed has the moves that a later one has taken back.
+	reversed map[*fsm.Redirect]bool
+	reuses   int
 }
 
 // NewRedirects has none yet.
 func NewRedirects(m *mapping.Mapping) *Redirects {
-	return &Redirects{mapping: m, successors: map[Name]map[string]bool{}}
+	return &Redirects{mapping: m, successors: map[Name]map[string]bool{}, reversed: map[*fsm.Redirect]bool{}}
 }
 
 // Add takes them in the order of their numbers.
@@ -61,6 +64,24 @@ func (r *Redirects) Add(x *fsm.Redirect) {
 	if x.IsOfName() {
 		clear(r.successors)
 	}
+	if x.Kind == fsm.RedirectOfResource {
+		r.noteReversed(x)
+	}
+}
+
+func (r *Redirects) noteReversed(back *fsm.Redirect) {
+	for _, earlier := range r.index.MovesFrom(back.To) {
+		if earlier.To == back.From {
+			r.reversed[earlier] = true
+			r.reuses++
+		}
+	}
+}
+
+// isLeftBehind reports whether a source's way ends with a move that was taken back. A restriction there does not keep the redirect in use.
+func (r *Redirects) isLeftBehind(source fsm.RedirectStep) bool {
+	latest := slices.IndexFunc(source.Via, func(x *fsm.Redirect) bool { return x.Kind == fsm.RedirectOfResource })
+	return source.Record.IsRestriction() && latest >= 0 && r.reversed[source.Via[latest]]
 }
 
 // Drop forgets those of some numbers.
@@ -68,6 +89,7 @@ func (r *Redirects) Drop(numbers map[uint64]bool) {
 	isDropped := func(x *fsm.Redirect) bool { return numbers[x.Number] }
 	r.all = slices.DeleteFunc(r.all, isDropped)
 	r.announcements = slices.DeleteFunc(r.announcements, isDropped)
+	maps.DeleteFunc(r.reversed, func(x *fsm.Redirect, _ bool) bool { return isDropped(x) })
 	clear(r.successors)
 	r.index = fsm.Redirects{}
 	for _, x := range r.all {
@@ -87,7 +109,7 @@ func (r *Redirects) SetMeanings(all map[Name][]string, isUnrelated map[Name]bool
 	r.isUnrelated = isUnrelated
 }
 
-// Reuses counts the times that a name has come back after a rename, which gives records new homes.
+// Reuses counts the times that a name or path has come back after a rename or move, which changes the homes of records.
 func (r *Redirects) Reuses() int { return r.reuses }
 
 // All returns them in order.
@@ -290,7 +312,7 @@ func (r *Redirects) SupportOf(place Record, yields Yields) (support Support) {
 		if slices.ContainsFunc(r.Places(source), func(p Place) bool { return p.IsHome && p.Record == place }) {
 			support.Required = support.Required.Merge(place.Kind, value)
 		}
-		if value.Until > own.Until {
+		if value.Until > own.Until && !r.isLeftBehind(s) {
 			support.Via = append(support.Via, s.Via...)
 		}
 	}

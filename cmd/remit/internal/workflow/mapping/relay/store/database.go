@@ -122,7 +122,7 @@ func (d *Database) explain(err error) error {
 	case err == nil:
 		return nil
 	case code(err) == undefinedTable:
-		return fmt.Errorf("database: %w: run remit sync init --mapping, and grant this user USAGE on the schema %s", err, d.schema)
+		return fmt.Errorf("database: %w: check --database, or run remit sync init --mapping, and grant this user USAGE on the schema %s", err, d.schema)
 	case code(err) == readOnly:
 		d.pool.Reset()
 	}

@@ -26,6 +26,20 @@ func functionNames() string {
 	return strings.Join(names, ",")
 }
 
+// RequireOwner fails unless this user may call Uninstall.
+func (d *Database) RequireOwner(ctx context.Context) error {
+	var owner string
+	err := d.query(ctx, into(&owner), `
+		SELECT relowner::regrole::text
+		FROM pg_class c
+		JOIN pg_namespace s ON s.oid = c.relnamespace
+		WHERE c.oid = 'mapping_file'::regclass AND NOT pg_has_role(relowner, 'USAGE') AND NOT pg_has_role(nspowner, 'USAGE')`)
+	if owner != "" {
+		return fmt.Errorf("this database user cannot drop the mapping's tables, so nothing was removed: connect as %s", owner)
+	}
+	return err
+}
+
 // Uninstall drops the mapping's triggers, functions and tables.
 func (d *Database) Uninstall(ctx context.Context) error {
 	const attempts, deadlock = 10, "40P01"
