@@ -204,9 +204,9 @@ func (c *MoveResource) apply(b *batch) Result {
 	if !stops.step.IsLast {
 		found, named, more = nil, nil, true
 	}
-	redirect := mapped.Redirect{Kind: mapped.ResourceMoved, From: from, To: to}
+	redirect := mapped.Redirect{Kind: mapped.ResourceMoved, From: from, To: to, IsPartial: more || stops.more}
 	redirected, err := b.planMoveRedirect(o, p, redirect, found, named, stops)
-	if err == nil && (more || stops.more) {
+	if err == nil && redirect.IsPartial {
 		err = b.requireMoveStaysMapped(p, redirect)
 	}
 	if err != nil {

@@ -33,6 +33,8 @@ type Redirect struct {
 	// Extends means that the mapping owns records at the target only through this redirect. So it must stay even if it is unused, because
 	// an undo or a restore can bring such records back.
 	Extends bool `msgpack:"extends,omitempty"`
+	// IsPartial means that further commands of the move must follow.
+	IsPartial bool `msgpack:"partial,omitempty"`
 	// AnnouncedAt is set, in Unix milliseconds, if it only announces a command. No record has followed it.
 	AnnouncedAt int64 `msgpack:"announced_at,omitempty"`
 }

@@ -146,7 +146,7 @@ func digestProject(d base.Digest, p *Project, level uint32) {
 			if x.IsAnnouncement() {
 				d.Add("announcement", fmt.Append(nil, x.AnnouncedAt))
 			}
-			d.Add("redirect", []byte(x.Kind), []byte(x.From), []byte(x.To), x.Source[:], x.Target[:], fmt.Append(nil, x.Number, x.Extends))
+			d.Add("redirect", []byte(x.Kind), []byte(x.From), []byte(x.To), x.Source[:], x.Target[:], fmt.Append(nil, x.Number, x.Extends, x.IsPartial))
 		}
 	}
 	for g := range p.Groups("") {

@@ -1220,7 +1220,9 @@ type Redirect struct {
 	// Whether the mapping owns records there only through this redirect.
 	Extends bool `protobuf:"varint,5,opt,name=extends,proto3" json:"extends,omitempty"`
 	// Whether it only announces a command, so that no record has followed it.
-	Announcement  bool `protobuf:"varint,6,opt,name=announcement,proto3" json:"announcement,omitempty"`
+	Announcement bool `protobuf:"varint,6,opt,name=announcement,proto3" json:"announcement,omitempty"`
+	// Whether further parts of the move must follow.
+	Partial       bool `protobuf:"varint,7,opt,name=partial,proto3" json:"partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1293,6 +1295,13 @@ func (x *Redirect) GetExtends() bool {
 func (x *Redirect) GetAnnouncement() bool {
 	if x != nil {
 		return x.Announcement
+	}
+	return false
+}
+
+func (x *Redirect) GetPartial() bool {
+	if x != nil {
+		return x.Partial
 	}
 	return false
 }
@@ -1467,14 +1476,15 @@ const file_proto_mappings_v1_mappings_service_proto_rawDesc = "" +
 	"\ais_role\x18\x06 \x01(\bR\x06isRole\x12\x16\n" +
 	"\x06exists\x18\a \x01(\bR\x06exists\x120\n" +
 	"\x05until\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12!\n" +
-	"\fdisplay_name\x18\t \x01(\tR\vdisplayName\"\x98\x01\n" +
+	"\fdisplay_name\x18\t \x01(\tR\vdisplayName\"\xb2\x01\n" +
 	"\bRedirect\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04from\x18\x03 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x04 \x01(\tR\x02to\x12\x18\n" +
 	"\aextends\x18\x05 \x01(\bR\aextends\x12\"\n" +
-	"\fannouncement\x18\x06 \x01(\bR\fannouncement\"y\n" +
+	"\fannouncement\x18\x06 \x01(\bR\fannouncement\x12\x18\n" +
+	"\apartial\x18\a \x01(\bR\apartial\"y\n" +
 	"\aMeaning\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\ais_role\x18\x02 \x01(\bR\x06isRole\x12#\n" +

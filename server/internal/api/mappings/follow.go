@@ -58,7 +58,7 @@ func addRedirects(resp *mappingsv1.FollowMappingResponse, m *fsm.Mapping, after 
 		}
 		bytes += messageBytes + len(x.From) + len(x.To)
 		resp.Redirects = append(resp.Redirects, &mappingsv1.Redirect{
-			Number: x.Number, Kind: string(x.Kind), From: x.From, To: x.To, Extends: x.Extends, Announcement: x.IsAnnouncement(),
+			Number: x.Number, Kind: string(x.Kind), From: x.From, To: x.To, Extends: x.Extends, Announcement: x.IsAnnouncement(), Partial: x.IsPartial,
 		})
 	}
 }

@@ -93,11 +93,12 @@ func (a *Audit) NoteUsed(redirects []*fsm.Redirect) {
 
 // UnusedRedirects returns those that a finished audit has shown to be needless.
 func (a *Audit) UnusedRedirects() (numbers []uint64) {
-	if a.IsOvertaken() {
-		return nil
+	isNeeded := maps.Clone(a.used)
+	for move, back := range a.redirects.reversed { // the next term must know that the move was taken back
+		isNeeded[back.Number] = isNeeded[back.Number] || a.used[move.Number]
 	}
 	for _, x := range a.redirects.All() {
-		if x.Number <= a.knownRedirect && !x.Extends && !a.used[x.Number] {
+		if x.Number <= a.knownRedirect && !x.Extends && !isNeeded[x.Number] {
 			numbers = append(numbers, x.Number)
 		}
 	}
@@ -177,11 +178,14 @@ func (a *Audit) ObserveLedger(page map[uuid.UUID]Record, isLast bool) Observed {
 
 // observeHomes adds those of a record that the export has lacked. One that was moved during the export can be in neither of its pages.
 func (a *Audit) observeHomes(record Record, observed Observed) {
+	places := a.redirects.Places(record)
 	if a.redirects.HaveTakenSince(a.knownRedirect, record) {
+		for _, place := range places {
+			a.NoteUsed(place.Via)
+		}
 		return
 	}
 	isExported := func(r Record) bool { return a.exported[r.ID()] }
-	places := a.redirects.Places(record)
 	for _, home := range places {
 		switch {
 		case !home.IsHome || isExported(home.Record):

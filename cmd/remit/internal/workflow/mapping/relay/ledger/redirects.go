@@ -42,14 +42,14 @@ type Redirects struct {
 	isUnrelated map[Name]bool
 	// successors caches successorsOf.
 	successors map[Name]map[string]bool
-	// reversed has the moves that a later one has taken back.
-	reversed map[*fsm.Redirect]bool
+	// reversed has the moves that were taken back, each with the move back.
+	reversed map[*fsm.Redirect]*fsm.Redirect
 	reuses   int
 }
 
 // NewRedirects has none yet.
 func NewRedirects(m *mapping.Mapping) *Redirects {
-	return &Redirects{mapping: m, successors: map[Name]map[string]bool{}, reversed: map[*fsm.Redirect]bool{}}
+	return &Redirects{mapping: m, successors: map[Name]map[string]bool{}, reversed: map[*fsm.Redirect]*fsm.Redirect{}}
 }
 
 // Add takes them in the order of their numbers.
@@ -64,7 +64,7 @@ func (r *Redirects) Add(x *fsm.Redirect) {
 	if x.IsOfName() {
 		clear(r.successors)
 	}
-	if x.Kind == fsm.RedirectOfResource {
+	if x.Kind == fsm.RedirectOfResource && !x.IsPartial {
 		r.noteReversed(x)
 	}
 }
@@ -72,7 +72,7 @@ func (r *Redirects) Add(x *fsm.Redirect) {
 func (r *Redirects) noteReversed(back *fsm.Redirect) {
 	for _, earlier := range r.index.MovesFrom(back.To) {
 		if earlier.To == back.From {
-			r.reversed[earlier] = true
+			r.reversed[earlier] = back
 			r.reuses++
 		}
 	}
@@ -81,7 +81,7 @@ func (r *Redirects) noteReversed(back *fsm.Redirect) {
 // isLeftBehind reports whether a source's way ends with a move that was taken back. A restriction there does not keep the redirect in use.
 func (r *Redirects) isLeftBehind(source fsm.RedirectStep) bool {
 	latest := slices.IndexFunc(source.Via, func(x *fsm.Redirect) bool { return x.Kind == fsm.RedirectOfResource })
-	return source.Record.IsRestriction() && latest >= 0 && r.reversed[source.Via[latest]]
+	return source.Record.IsRestriction() && latest >= 0 && r.reversed[source.Via[latest]] != nil
 }
 
 // Drop forgets those of some numbers.
@@ -89,7 +89,7 @@ func (r *Redirects) Drop(numbers map[uint64]bool) {
 	isDropped := func(x *fsm.Redirect) bool { return numbers[x.Number] }
 	r.all = slices.DeleteFunc(r.all, isDropped)
 	r.announcements = slices.DeleteFunc(r.announcements, isDropped)
-	maps.DeleteFunc(r.reversed, func(x *fsm.Redirect, _ bool) bool { return isDropped(x) })
+	maps.DeleteFunc(r.reversed, func(x, _ *fsm.Redirect) bool { return isDropped(x) })
 	clear(r.successors)
 	r.index = fsm.Redirects{}
 	for _, x := range r.all {

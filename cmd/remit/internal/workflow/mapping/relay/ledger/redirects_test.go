@@ -122,3 +122,17 @@ func TestAnnouncements(t *testing.T) {
 		t.Errorf("%v are left", left)
 	}
 }
+
+func TestMoveBack(t *testing.T) {
+	source, target := recordIn(planner.StoppedOn, "u /ws/1 a"), recordIn(planner.StoppedOn, "u /ws/2 a")
+	yields := func(r Record) mapping.Value { return map[Record]mapping.Value{source: {Until: planner.Never}}[r] }
+	for isPartial, want := range map[bool][]uint64{true: {2}, false: {1, 2}} {
+		redirects := redirectsOf(t, []string{"resource /ws/1 /ws/2"}, nil)
+		redirects.Add(&fsm.Redirect{Number: 2, Kind: fsm.RedirectOfResource, From: "/ws/2", To: "/ws/1", IsPartial: isPartial})
+		audit := NewAudit(redirects, AuditOwned)
+		audit.NoteUsed(redirects.SupportOf(target, yields).Via)
+		if got := audit.UnusedRedirects(); !slices.Equal(got, want) {
+			t.Errorf("if the move back is partial: %t, then %v are unused, want %v", isPartial, got, want)
+		}
+	}
+}

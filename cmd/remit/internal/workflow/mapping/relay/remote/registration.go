@@ -108,7 +108,7 @@ func (p *Project) ReadRedirects(ctx context.Context, m *mapping.Mapping) (*ledge
 
 func addRedirects(redirects *ledger.Redirects, resp *mappingsv1.FollowMappingResponse) {
 	for _, x := range resp.Redirects {
-		redirect := &fsm.Redirect{Number: x.Number, Kind: fsm.RedirectKind(x.Kind), From: x.From, To: x.To, Extends: x.Extends}
+		redirect := &fsm.Redirect{Number: x.Number, Kind: fsm.RedirectKind(x.Kind), From: x.From, To: x.To, Extends: x.Extends, IsPartial: x.Partial}
 		if x.Announcement {
 			redirect.AnnouncedAt = time.Now().UnixMilli() // which is late enough whatever the leader's clock says
 		}
