@@ -48,9 +48,11 @@ type Config struct {
 	// GossipAddr is the host:port to gossip on, over UDP and TCP; empty for a node
 	// that stays alone.
 	GossipAddr string
-	// GossipKey encrypts gossip: 16, 24 or 32 bytes, the same on all nodes; nil
+	// GossipKey encrypts gossip: 16, 24 or 32 bytes that all nodes accept; nil
 	// leaves it open.
 	GossipKey []byte
+	// SecondaryGossipKeys only decrypt gossip, so that nodes can change GossipKey one at a time.
+	SecondaryGossipKeys [][]byte
 	// Seeds are gossip addresses of other nodes, to find the cluster by.
 	Seeds []string
 	// Expect is the Formation.Expect of a node that joins by itself, too. Others have to know it from the first

@@ -15,7 +15,8 @@ func (n *Node) newGossip(opts options) *gossip.Gossip {
 	}
 	cfg := gossip.Config{
 		ID: n.id, Addr: n.cfg.GossipAddr, AdvertiseAddr: n.cfg.AdvertiseAddr, AdvertisePort: n.cfg.AdvertiseGossipPort,
-		Key: n.cfg.GossipKey, Insecure: n.cfg.Insecure, Seeds: n.cfg.Seeds, Addresses: n.addresses, Logger: n.log,
+		Key: n.cfg.GossipKey, SecondaryKeys: n.cfg.SecondaryGossipKeys, Insecure: n.cfg.Insecure,
+		Seeds: n.cfg.Seeds, Addresses: n.addresses, Logger: n.log,
 		Self: n.describeToOthers, Cluster: n.cluster.Load, Members: n.members, Network: n.cfg.Network, Silent: opts.silent,
 	}
 	if opts.hidden != nil {

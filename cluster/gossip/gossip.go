@@ -50,10 +50,12 @@ type Config struct {
 	AdvertiseAddr string
 	// AdvertisePort is the port at which others reach the node, if it is not that of Addr.
 	AdvertisePort int
-	// Key encrypts what is sent: 16, 24 or 32 bytes, the same on all nodes. Without a key the
+	// Key encrypts what is sent: 16, 24 or 32 bytes that all nodes accept. Without a key the
 	// node gossips with this machine alone, unless Insecure is set.
 	Key      []byte
 	Insecure bool
+	// SecondaryKeys only decrypt, so that nodes can change Key one at a time.
+	SecondaryKeys [][]byte
 	// Seeds are addresses of other nodes, to find the cluster by.
 	Seeds []string
 	// Addresses is the node's address book.
@@ -123,6 +125,10 @@ func (g *Gossip) memberlistConfig(ctx context.Context, here *presence) (*memberl
 	if err != nil {
 		return nil, err
 	}
+	keyring, err := memberlist.NewKeyring(g.cfg.SecondaryKeys, g.cfg.Key) // an empty one turns encryption off
+	if err != nil {
+		return nil, err
+	}
 	bind.Port = cmp.Or(bind.Port, g.port)
 	events := events{g, here}
 	logger := log.New(memberlistLog{events}, "", 0)
@@ -154,7 +160,7 @@ func (g *Gossip) memberlistConfig(ctx context.Context, here *presence) (*memberl
 	c.GossipToTheDeadTime = gossipToTheDead
 	c.DeadNodeReclaimTime = time.Nanosecond // a node that died may come back at once at another address
 	c.EnableCompression = false
-	c.SecretKey = g.cfg.Key
+	c.Keyring = keyring
 	c.Delegate, c.Events, c.Alive, c.Merge, c.Conflict = events, events, events, events, events
 	c.Logger = logger
 	return c, nil

@@ -38,6 +38,9 @@ func (g *Gossip) Start() error {
 	if g == nil {
 		return nil
 	}
+	if len(g.cfg.Key) > 0 {
+		g.log.Info("gossip keys loaded", "fingerprints", g.cfg.fingerprints())
+	}
 	address, err := g.lookUp(nil)
 	if err == nil {
 		err = g.appear(address)

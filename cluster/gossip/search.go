@@ -219,7 +219,8 @@ func (g *Gossip) warnOfKeys(words string) bool {
 		g.otherKey.Store(time.Now().UnixNano())
 	}
 	if differ && g.quiet.Allow("keys") {
-		g.log.Warn("cannot decrypt gossip: the nodes have different gossip keys, or one has none", "component", "gossip", "error", words)
+		g.log.Warn("cannot decrypt gossip: the nodes have different gossip keys, or one has none", "component", "gossip", "error", words,
+			"fingerprints", g.cfg.fingerprints(), "hint", "the first --gossip-key of each node must be among the keys of all others")
 	}
 	return differ
 }

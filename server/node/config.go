@@ -42,8 +42,10 @@ type Config struct {
 	// These are the ports at which others reach the node, where they are not the ones that it listens on.
 	AdvertiseHTTPPort, AdvertiseGRPCPort, AdvertiseRaftPort, AdvertiseGossipPort int
 	// Seeds are gossip addresses of other nodes.
-	Seeds     []string
-	GossipKey []byte
+	Seeds []string
+	// GossipKey encrypts gossip and console sessions. SecondaryGossipKeys only decrypt them, during a rotation.
+	GossipKey           []byte
+	SecondaryGossipKeys [][]byte
 	// TLS is for all connections but gossip; nil for none.
 	TLS *wire.TLS
 	// Insecure allows connections to other machines without encryption.

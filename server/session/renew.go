@@ -85,6 +85,11 @@ func (h *handler) outcomeOf(ctx context.Context, c cookies, old renewal) outcome
 	case old.RefreshToken == "":
 		return runningOut(person, old)
 	}
+	if !h.Verifier.SealedWithPrimary(renewalCookie.name, c.renewal) {
+		// The other key may be about to be retired because it has leaked. Only what the provider confirms moves to the primary key.
+		old.TokenEnd = 0
+		old.End = min(old.End, now+maxAge.Milliseconds())
+	}
 	return h.renewals.once(c.renewal, h.now, func() outcome { return h.refresh(p, c, person, old) })
 }
 

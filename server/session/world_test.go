@@ -62,8 +62,10 @@ func newWorld(t *testing.T) *world {
 }
 
 // restart replaces the node by one that has nothing in common with it but the key.
-func (w *world) restart() {
-	verifier := signin.New(signin.Config{PrivateIssuers: signintest.Loopback, SessionKey: [32]byte{1}})
+func (w *world) restart() { w.restartWithKeys([32]byte{1}) }
+
+func (w *world) restartWithKeys(primary [32]byte, secondary ...[32]byte) {
+	verifier := signin.New(signin.Config{PrivateIssuers: signintest.Loopback, SessionKey: primary, SecondarySessionKeys: secondary})
 	w.t.Cleanup(verifier.Close)
 	w.node = Handler(Config{
 		Verifier:    verifier,

@@ -34,13 +34,31 @@ func (v *Verifier) Seal(purpose string, data []byte) string {
 	return base64.RawURLEncoding.EncodeToString(v.aead.Seal(nonce, nonce, data, []byte(purpose)))
 }
 
-// Open returns what was sealed for the same purpose.
+// Open returns what was sealed for the same purpose, with the primary key or a secondary one.
 func (v *Verifier) Open(purpose, text string) ([]byte, bool) {
+	if data, ok := unseal(v.aead, purpose, text); ok {
+		return data, true
+	}
+	for _, aead := range v.secondary {
+		if data, ok := unseal(aead, purpose, text); ok {
+			return data, true
+		}
+	}
+	return nil, false
+}
+
+// SealedWithPrimary reports whether a text was sealed with the key that Seal uses.
+func (v *Verifier) SealedWithPrimary(purpose, text string) bool {
+	_, ok := unseal(v.aead, purpose, text)
+	return ok
+}
+
+func unseal(aead cipher.AEAD, purpose, text string) ([]byte, bool) {
 	sealed, err := base64.RawURLEncoding.Strict().DecodeString(text)
-	if err != nil || len(sealed) < v.aead.NonceSize() {
+	if err != nil || len(sealed) < aead.NonceSize() {
 		return nil, false
 	}
-	data, err := v.aead.Open(nil, sealed[:v.aead.NonceSize()], sealed[v.aead.NonceSize():], []byte(purpose))
+	data, err := aead.Open(nil, sealed[:aead.NonceSize()], sealed[aead.NonceSize():], []byte(purpose))
 	return data, err == nil
 }
 

@@ -34,13 +34,16 @@ type Config struct {
 	Proxy *url.URL
 	// SessionKey seals sessions. If it is zero, the Verifier draws one that no other has.
 	SessionKey [32]byte
+	// SecondarySessionKeys only open sessions, during a rotation. A zero key opens none.
+	SecondarySessionKeys [][32]byte
 }
 
 // A Verifier reads the tokens of identity providers, and sessions. Many goroutines can use it at a time.
 type Verifier struct {
-	client *http.Client
-	aead   cipher.AEAD
-	now    func() time.Time
+	client    *http.Client
+	aead      cipher.AEAD
+	secondary []cipher.AEAD // these only open
+	now       func() time.Time
 
 	seed  maphash.Seed
 	known *cache[uint64, knownToken]
@@ -57,6 +60,9 @@ func New(cfg Config) *Verifier {
 	v := &Verifier{
 		client: newClient(cfg), aead: newAEAD(cfg.SessionKey), now: time.Now, seed: maphash.MakeSeed(),
 		known: newCache[uint64, knownToken](maxKnownBytes), issuers: newCache[string, *issuer](maxIssuerBytes),
+	}
+	for _, key := range cfg.SecondarySessionKeys {
+		v.secondary = append(v.secondary, newAEAD(key))
 	}
 	v.open, v.close = context.WithCancel(context.Background())
 	return v

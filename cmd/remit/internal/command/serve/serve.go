@@ -112,7 +112,7 @@ own certificate.`,
 	flags.StringVar(&o.tls.CAFile, "tls-ca", "", "PEM `file` with the CA that signed all node certificates")
 	flags.StringVar(&o.tls.CAKeyFile, "tls-ca-key", "", "PEM `file` with the CA's private key; the node then issues its own certificate instead of using --tls-cert and --tls-key")
 	flags.StringSliceVar(&o.tls.Hosts, "tls-hosts", nil, "comma-separated extra host `names` and addresses that clients use, for the certificate that the node issues itself")
-	flags.StringVar(&o.gossipKey, "gossip-key", "", "gossip encryption `key`, the same on all nodes: 32 bytes in base64 (openssl rand -base64 32)")
+	flags.StringVar(&o.gossipKey, "gossip-key", "", "gossip encryption `key`, the same on all nodes: 32 bytes in base64 (openssl rand -base64 32); to rotate it, list several, separated by commas: the first encrypts, and all decrypt")
 	flags.BoolVar(&o.node.Insecure, "insecure", false, "allow unencrypted connections to and from other machines")
 	flags.DurationVar(&o.node.StalenessBound, "staleness-bound", server.DefaultStalenessBound, "maximum staleness of the data that a read is served from")
 	flags.BoolVar(&o.node.Hold, "hold", false, "reject checks, lists of access and local replicas as unavailable, while you repair revocations after a recovery")

@@ -2,10 +2,8 @@ package serve
 
 import (
 	"cmp"
-	"encoding/base64"
 	"net"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -153,7 +151,7 @@ func (o *serveOptions) validateForming() error {
 // validateDisposable checks the flags of disposable replicas.
 func (o *serveOptions) validateDisposable() error {
 	if o.replicaKey != "" {
-		o.node.ReplicaKeys = cli.Map(strings.Split(o.replicaKey, ","), strings.TrimSpace)
+		o.node.ReplicaKeys = splitKeys(o.replicaKey)
 	}
 	switch {
 	case slices.ContainsFunc(o.node.ReplicaKeys, func(key string) bool { return len(key) < minReplicaKey || !nodeconfig.IsSendable(key) }):
@@ -185,7 +183,7 @@ func (o *serveOptions) validateJoinKey() error {
 	return nil
 }
 
-// validateSecurity checks the certificates and the gossip key.
+// validateSecurity checks the certificates and the gossip keys.
 func (o *serveOptions) validateSecurity() error {
 	if err := o.validateOwnCertificate(); err != nil {
 		return err
@@ -198,14 +196,7 @@ func (o *serveOptions) validateSecurity() error {
 	case given: // an authority alone is that of the user commands, in the same environment
 		o.node.TLS = &o.tls
 	}
-	if o.gossipKey != "" {
-		key, err := base64.StdEncoding.DecodeString(o.gossipKey)
-		if err != nil || len(key) != 32 {
-			return cli.Usagef("invalid --gossip-key: expected 32 bytes in base64; generate one with openssl rand -base64 32")
-		}
-		o.node.GossipKey = key
-	}
-	return nil
+	return o.validateGossipKeys()
 }
 
 // validateOwnCertificate checks the flags of a node that makes its certificate itself.
