@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -33,12 +34,12 @@ const (
 // A cluster is the machines of a run, members or not, with its clients.
 type cluster struct {
 	run
-	nodes          []*node
-	network        *network // nil if the nodes share this machine's
-	replicas       []replica
-	clients        *workload.Workload
-	key, gossipKey string
-	fail           context.CancelCauseFunc // ends the run, which is at fault itself
+	nodes    []*node
+	network  *network // nil if the nodes share this machine's
+	replicas []replica
+	clients  *workload.Workload
+	key      string
+	fail     context.CancelCauseFunc // ends the run, which is at fault itself
 
 	storage     *storage // nil without a continuous backup
 	publicKey   string
@@ -46,7 +47,11 @@ type cluster struct {
 	wrongClocks []wrongClock
 	fullDisks   []checker.Span
 
+	usedGossipKeys []string // the newest is last
+	rotating       atomic.Bool
+
 	mu         sync.Mutex
+	gossipKeys string  // with which nodes start. They are the replica keys too, as in the Helm chart
 	id         string  // "" until it has formed
 	members    []*node // or those that are to become one
 	disposable []*node // those that have been started
@@ -58,7 +63,8 @@ type cluster struct {
 
 // newCluster makes what is allowed here of networks and disks. The first nodes are the members.
 func newCluster(ctx context.Context, r run, fail context.CancelCauseFunc) (*cluster, error) {
-	c := &cluster{run: r, key: harness.NewKey(), gossipKey: harness.NewGossipKey(), fail: fail, done: map[string]int{}}
+	c := &cluster{run: r, key: harness.NewKey(), gossipKeys: harness.NewGossipKey(), fail: fail, done: map[string]int{}}
+	c.usedGossipKeys = []string{c.gossipKeys}
 	if r.Isolated {
 		var err error
 		if c.network, err = newNetwork(); err != nil {
@@ -133,7 +139,7 @@ func (c *cluster) settings() []string {
 		seeds = append(seeds, n.serve.Gossip)
 	}
 	all := []string{
-		"REMIT_JOIN=" + strings.Join(seeds, ","), "REMIT_GOSSIP_KEY=" + c.gossipKey, "REMIT_REPLICA_KEY=" + c.gossipKey,
+		"REMIT_JOIN=" + strings.Join(seeds, ","), "REMIT_GOSSIP_KEY=" + c.gossipKeys, "REMIT_REPLICA_KEY=" + c.gossipKeys,
 		"REMIT_STALENESS_BOUND=" + stalenessBound.String(), mistakeVariable + "=" + c.Broken,
 	}
 	all = append(all, c.backupSettings()...)

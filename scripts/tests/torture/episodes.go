@@ -40,6 +40,7 @@ func (c *cluster) torment(ctx context.Context, faults []fault) error {
 		if err := e.play(faults); err != nil {
 			return err
 		}
+		c.startDisposable()
 		if number%calmEvery == 0 && time.Until(end) > settling+calmTime {
 			if err := c.calm(ctx, settling); err != nil {
 				return err
@@ -94,6 +95,11 @@ func (e *episode) play(faults []fault) error {
 	if i := slices.IndexFunc(faults, func(f fault) bool { return f.name == "upgrade" }); i >= 0 {
 		chosen, seeds = append(chosen, faults[i]), append(seeds, e.random.Uint64())
 	}
+	// So does the first rotation, so that no run depends on luck for one.
+	if i := slices.IndexFunc(faults, func(f fault) bool { return f.name == "gossip-key" }); i >= 0 && !e.hasRotated() {
+		chosen = append(chosen, faults[i])
+		seeds = append(seeds, e.random.Uint64())
+	}
 	for i, f := range chosen {
 		e.random = rand.New(rand.NewPCG(seeds[i], 0))
 		what, err := f.cause(e)
@@ -133,9 +139,11 @@ func (e *episode) between(least, most time.Duration) time.Duration {
 	return least + time.Duration(e.random.Int64N(int64(most-least))).Truncate(time.Millisecond)
 }
 
-// victims returns all members in the order in which faults take them. Half of the time, the leader is the first.
+// victims returns all members and disposable replicas in the order in which faults take them. Half of the time, the leader is the first.
 func (e *episode) victims() []*node {
-	members, order, leaderFirst := e.currentMembers(), e.random.Perm(maxNodes), e.random.IntN(2) == 0
+	members := slices.Concat(e.currentMembers(), e.disposable)
+	order := e.random.Perm(machines)
+	leaderFirst := e.random.IntN(2) == 0
 	slices.SortFunc(members, func(a, b *node) int { return order[a.host] - order[b.host] })
 	if leaderFirst {
 		if i := slices.Index(members, e.leader(e.ctx)); i > 0 {
@@ -143,6 +151,10 @@ func (e *episode) victims() []*node {
 		}
 	}
 	return members
+}
+
+func (e *episode) permanentVictims() []*node {
+	return slices.DeleteFunc(e.victims(), (*node).isDisposable)
 }
 
 // some returns one member mostly, and else any number of them, up to all.

@@ -33,7 +33,8 @@ var faults = []fault{
 	{"wipe", (*episode).wipe, nil},
 	{"clock", (*episode).clock, func(c *cluster) bool { return c.Program.Clock }},
 	{"members", (*episode).changeMembers, nil},
-	{"disposable", (*episode).dispose, func(c *cluster) bool { return c.Program.Earlier == "" }},
+	{"disposable", (*episode).dispose, func(c *cluster) bool { return c.Program.Disposable[c.Program.Current] }},
+	{"gossip-key", (*episode).rotateGossipKey, nil},
 	{"handover", (*episode).handover, nil},
 	{"restore", (*episode).restore, nil},
 	{"storage-down", (*episode).storageDown, hasStorage},
@@ -107,7 +108,7 @@ func (e *episode) clock() (string, error) {
 
 // upgrade restarts one of the nodes that have the earlier release.
 func (e *episode) upgrade() (string, error) {
-	victims := e.victims()
+	victims := e.permanentVictims()
 	i := slices.IndexFunc(victims, e.isEarlier)
 	if i < 0 || e.random.IntN(2) == 0 {
 		return "", nil

@@ -5,9 +5,10 @@ import (
 	"syscall"
 )
 
-// startDisposable starts the disposable replicas of a run that has their fault.
+// startDisposable starts the disposable replicas, once all members run a release that admits them. They run the current one.
 func (c *cluster) startDisposable() {
-	if c.Program.Earlier != "" || len(c.Faults) > 0 && !slices.Contains(c.Faults, "disposable") {
+	isTooOld := func(n *node) bool { return !c.Program.Disposable[n.runs()] }
+	if len(c.disposable) > 0 || slices.ContainsFunc(c.currentMembers(), isTooOld) {
 		return
 	}
 	c.disposable = c.nodes[maxNodes:]
@@ -18,6 +19,9 @@ func (c *cluster) startDisposable() {
 
 // dispose takes a disposable replica away for the episode. It has to come back without an operator.
 func (e *episode) dispose() (string, error) {
+	if len(e.disposable) == 0 {
+		return "", nil
+	}
 	n, how := pick(e.random, e.disposable), e.random.IntN(5)
 	switch {
 	case !e.take(n):
@@ -32,7 +36,8 @@ func (e *episode) dispose() (string, error) {
 	}
 	signal := pick(e.random, []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL})
 	n.stop(signal)
-	if e.afterwards(n.release); how == 3 {
+	e.afterwards(n.release)
+	if how == 3 || !e.take(n.folder) {
 		return n.Name + " is " + signal.String(), nil
 	}
 	return n.Name + " is " + signal.String() + ", and loses its data", n.wipe()

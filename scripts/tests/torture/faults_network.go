@@ -21,7 +21,7 @@ func cut(nodes []*node, isCut func(from, to int) bool) *weather {
 
 // partition has one of the shapes that are known to confuse elections, or any other.
 func (e *episode) partition() (string, error) {
-	nodes := e.victims()
+	nodes := e.permanentVictims()
 	count := len(nodes)
 	shapes := []struct {
 		name  string
@@ -38,9 +38,23 @@ func (e *episode) partition() (string, error) {
 	for {
 		shape := pick(e.random, shapes)
 		if w := cut(nodes, shape.isCut); *w != (weather{}) { // a ring of three is whole
+			what := fmt.Sprintf("%s: %s", shape.name, names(nodes))
+			for _, replica := range e.disposable { // they are no part of the shape, which is about votes
+				neighbour := pick(e.random, nodes)
+				w.placeBeside(replica, neighbour)
+				what += fmt.Sprintf("; %s is with %s", replica.Name, neighbour.Name)
+			}
 			e.afterwards(e.network.impose(w))
-			return fmt.Sprintf("%s: %s", shape.name, names(nodes)), nil
+			return what, nil
 		}
+	}
+}
+
+// placeBeside gives a node the links of another.
+func (w *weather) placeBeside(n, other *node) {
+	w[n.host] = w[other.host]
+	for from := range w {
+		w[from][n.host] = w[from][other.host]
 	}
 }
 

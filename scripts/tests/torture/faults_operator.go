@@ -9,7 +9,7 @@ import (
 	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
-// wipe gives a member an empty disk. It joins again.
+// wipe gives a member an empty disk. It joins again: a disposable replica by itself, and any other through the operator.
 func (e *episode) wipe() (string, error) {
 	n := e.victims()[0]
 	if e.openChange() != "" || !e.take(n.folder) {
@@ -17,13 +17,15 @@ func (e *episode) wipe() (string, error) {
 	}
 	n.stop(syscall.SIGKILL)
 	e.afterwards(n.release)
-	e.change(e.ctx, n.Name+" joins again", e.join(n))
+	if !n.isDisposable() {
+		e.change(e.ctx, n.Name+" joins again", e.join(n))
+	}
 	return n.Name, n.wipe()
 }
 
 // changeMembers adds a node, removes one, or takes its vote for a while. Three voters always stay.
 func (e *episode) changeMembers() (string, error) {
-	members, choice := e.victims(), e.random.IntN(4)
+	members, choice := e.permanentVictims(), e.random.IntN(4)
 	if e.openChange() != "" {
 		return "", nil
 	}
@@ -73,7 +75,9 @@ func (e *episode) meanwhile(counted string, do func(context.Context) error) {
 
 func (e *episode) handover() (string, error) {
 	members := e.victims()
-	through, to := members[0], pick(e.random, []string{"", members[1].Name})
+	through := members[0]
+	candidates := slices.DeleteFunc(members[1:], (*node).isDisposable)
+	to := pick(e.random, []string{"", candidates[0].Name})
 	e.meanwhile("handovers that worked", func(ctx context.Context) error {
 		return e.operate(ctx, through, commandTime, func(ctx context.Context, api clusterv1.ClusterServiceClient) error {
 			_, err := api.TransferLeadership(ctx, &clusterv1.TransferLeadershipRequest{Node: to})

@@ -91,6 +91,9 @@ var mistakes = []mistake{
 	{checker.Errors, "a node that is behind calls a good token wrong", "isolation,delay", []mutant.Edit{
 		edit("server/internal/rpc/consistency.go", "if t.Cluster != state.Cluster {", "if t.Cluster != state.Cluster || MISTAKE && t.Revision > state.Revision {"),
 	}},
+	{rotation, "gossip is decrypted only with the primary key", "gossip-key", []mutant.Edit{
+		edit("cluster/gossip/gossip.go", "keyring, err := memberlist.NewKeyring(", "if MISTAKE {\ng.cfg.SecondaryKeys = nil\n}\nOLD"),
+	}},
 	{running, "a leader crashes if it loses the lead during a read", "isolation", []mutant.Edit{
 		edit("cluster/readindex.go", "if now, leads := r.leaderTerm(); !leads || now != term {", "OLD\nif MISTAKE {\npanic(\"no leader\")\n}"),
 	}},

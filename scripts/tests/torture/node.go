@@ -43,12 +43,13 @@ type node struct {
 
 func (n *node) file(kind string) string { return filepath.Join(n.cluster.Dir, n.Name+"."+kind) }
 func (n *node) auditLog() string        { return filepath.Join(n.folder, "audit.jsonl") }
+func (n *node) isDisposable() bool      { return n.host >= maxNodes }
 
 // settings are variables, since an earlier release passes over those that it does not know. Snapshots are many and the log behind
 // them is short, so that nodes which were away need one.
 func (n *node) settings() []string {
 	return append(n.cluster.settings(),
-		fmt.Sprint("REMIT_DISPOSABLE=", n.host >= maxNodes), "REMIT_DISPOSABLE_TIMEOUT=2s", // shorter than the staleness bound
+		fmt.Sprint("REMIT_DISPOSABLE=", n.isDisposable()), "REMIT_DISPOSABLE_TIMEOUT=2s", // shorter than the staleness bound
 		"REMIT_AUDIT_LOG="+n.auditLog(), clockFile+"="+n.file("clock"),
 		"REMIT_SNAPSHOT_INTERVAL=2s", "REMIT_SNAPSHOT_THRESHOLD=400", "REMIT_TRAILING_LOGS=100", "REMIT_MIN_FREE_DISK=32", "REMIT_DRAIN=200ms")
 }

@@ -180,6 +180,9 @@ func (c *cluster) isWell(ctx context.Context, api clusterv1.ClusterServiceClient
 	if open := c.openChange(); open != "" {
 		return errors.New(open)
 	}
+	if c.rotating.Load() {
+		return errors.New("the gossip key is being rotated")
+	}
 	list, err := api.ListMembers(ctx, &clusterv1.ListMembersRequest{})
 	if err != nil {
 		return err

@@ -85,6 +85,9 @@ func (c *cluster) record(ctx context.Context, faults []fault) (*result, error) {
 			}
 		}
 	}
+	if err := c.checkRotation(); err != nil {
+		return nil, err
+	}
 	record.Upgraded = c.Program.Earlier != ""
 	c.mu.Lock()
 	defer c.mu.Unlock()
