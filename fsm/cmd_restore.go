@@ -73,10 +73,11 @@ func (s *State) Parsed(id ID) <-chan struct{} {
 }
 
 // Backup returns the state without the parts that a restore ignores: idempotency records, the
-// running sum and an upload.
+// running sum, an upload and a hold.
 func (s *State) Backup() *State {
 	backup := *s
 	backup.requests, backup.upload, backup.sum = idempotencyRecords{}, nil, 0
+	backup.heldSince = 0
 	return &backup
 }
 
@@ -198,11 +199,12 @@ func (b *batch) abortRestore(why *Error) Result {
 }
 
 // replace takes the backup's content as that of the state. The cluster keeps its id, level,
-// limits and idempotency records.
+// limits, hold and idempotency records.
 func (b *batch) replace(backup *State, epoch Epoch) {
 	state := *backup
 	state.Cluster, state.Level, state.Epoch = b.state.Cluster, b.state.Level, epoch
 	state.ancestors = backup.lineage(state.Level)
+	state.heldSince = b.state.heldSince
 	state.recount(backup.Level)
 	state.requests, state.upload, state.sum, state.retention = b.state.requests, nil, 0, retention{}
 	state.history, state.historyLimits, state.rateLimits = b.state.history.Behind(backup.history), b.state.historyLimits, b.state.rateLimits

@@ -19,6 +19,7 @@ type NewCluster struct {
 	NoRateLimits bool
 	Time         int64  // in Unix milliseconds
 	Level        uint32 // not below the backup's; MaxLevel if zero
+	Hold         bool   // whether the cluster starts on hold
 }
 
 // StartCluster returns the first state of a new cluster, with the content of this backup. It is what creating a cluster
@@ -65,6 +66,9 @@ func (s *State) StartCluster(c NewCluster) (*State, error) {
 			commands = append(commands, room)
 		}
 		commands = append(commands, create)
+	}
+	if c.Hold {
+		commands = append(commands, &HoldCluster{})
 	}
 	b = newBatch(state)
 	revision := state.Revision

@@ -73,6 +73,8 @@ const (
 	KindChangeDeletedInRole
 	KindSetMapping
 	KindDeleteMapping
+	KindHoldCluster
+	KindReleaseCluster
 )
 
 // A commandTrait is a rule that apply follows for some kinds of commands.
@@ -156,6 +158,8 @@ var commandTypes = [...]struct {
 	KindChangeDeletedInRole: {new(ChangeDeletedInRole), inTransaction},
 	KindSetMapping:          {new(SetMapping), 0},
 	KindDeleteMapping:       {new(DeleteMapping), 0},
+	KindHoldCluster:         {new(HoldCluster), 0},
+	KindReleaseCluster:      {new(ReleaseCluster), 0},
 }
 
 var kindsByType = func() map[reflect.Type]Kind {

@@ -32,7 +32,8 @@ type clusterRecord struct {
 	Sum       uint64   `msgpack:"sum,omitempty"` // from level 4 on
 	// RateLimits are set from level 6 on, like those of keys and organisations, if there are any.
 	RateLimits *RateLimits `msgpack:"rate_limits,omitempty"`
-	Ancestors  []Ancestor  `msgpack:"ancestors,omitempty"` // from level 31 on
+	Ancestors  []Ancestor  `msgpack:"ancestors,omitempty"`  // from level 31 on
+	HeldSince  int64       `msgpack:"held_since,omitempty"` // from level 33 on
 }
 
 type keyRecord struct {
@@ -62,7 +63,9 @@ func (s *State) WriteSnapshot(w io.Writer) error {
 	out.Out = bufio.NewWriterSize(io.MultiWriter(w, out.Sum), codec.BlockBytes)
 	out.Encoder = msgpack.NewEncoder(&out.Buffer)
 	writeHeader(out, s)
-	out.Record(codec.RecordCluster, &clusterRecord{s.Cluster, s.Secret, s.operators, s.keySweep, s.sum, project.RateLimitsRecord(s.rateLimits), s.ancestors})
+	out.Record(codec.RecordCluster, &clusterRecord{
+		s.Cluster, s.Secret, s.operators, s.keySweep, s.sum, project.RateLimitsRecord(s.rateLimits), s.ancestors, s.heldSince,
+	})
 	for k := range s.keys.ids.From("") {
 		limits := project.RateLimitsRecord(k.RateLimits)
 		out.Record(codec.RecordKey, &keyRecord{

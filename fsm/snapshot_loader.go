@@ -49,6 +49,10 @@ func (b *snapshotLoader) addCluster(r *clusterRecord) error {
 	if b.state.ancestors = r.Ancestors; len(r.Ancestors) > maxAncestors || len(r.Ancestors) > 0 && b.state.Level < base.LevelOfAncestors {
 		return fmt.Errorf("level %d does not support %d ancestors", b.state.Level, len(r.Ancestors))
 	}
+	if r.HeldSince != 0 && b.state.Level < base.LevelOfHolds {
+		return fmt.Errorf("level %d does not support holds", b.state.Level)
+	}
+	b.state.heldSince = r.HeldSince
 	b.state.Cluster, b.state.Secret, b.state.operators, b.state.keySweep, b.state.sum = r.Cluster, r.Secret, r.Operators, r.KeySweep, r.Sum
 	var err error
 	if b.state.rateLimits, err = project.LoadRateLimits(b.state.Level, r.RateLimits); err != nil {

@@ -39,6 +39,7 @@ type State struct {
 	retention     retention     // from level 17 on
 	rateLimits    RateLimits    // of keys without others
 	ancestors     []Ancestor    // from level 31 on
+	heldSince     int64         // from level 33 on; 0 unless the cluster is on hold
 
 	ignores func(*Entry) bool // which writes conflict with nothing in one read; nil in a published state
 }

@@ -57,6 +57,9 @@ func digestRest(d base.Digest, s *State) {
 	for _, a := range s.ancestors {
 		d.Add("ancestor", a.Cluster[:], a.Epoch[:], base.Number64(int64(a.Revision)), base.Number64(a.Time))
 	}
+	if s.IsHeld() {
+		d.Add("held since", base.Number64(s.heldSince))
+	}
 	digestRateLimits(d, s.rateLimits)
 	for o := range s.organisations.From("") {
 		digestRateLimits(d, project.OwnRateLimits(o))

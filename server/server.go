@@ -45,6 +45,10 @@ import (
 	"github.com/remit-io/remit/server/relay"
 )
 
+// LocalHoldProblem is among the problems of a member that runs with Config.Hold. Nodes of earlier releases report a hold only by this
+// text, so it must not change.
+const LocalHoldProblem = "it serves no checks until it is restarted without --hold"
+
 // A Server puts the pipeline, the services and the leader's jobs together.
 type Server struct {
 	pipeline *rpc.Pipeline
@@ -98,6 +102,7 @@ func (s *Server) addServices() {
 	add(identity.New(p), &identityv1.IdentityService_ServiceDesc)
 	if p.Peers.Cluster != nil {
 		add(cluster.New(p, s.jobs.Levels), &clusterv1.ClusterService_ServiceDesc)
+		add(cluster.NewHolds(p), &clusterv1.HoldService_ServiceDesc)
 	}
 	p.Operations.Add(&healthpb.Health_ServiceDesc, rpc.Operations{"Check": {Public: true}, "List": {Public: true}, "Watch": {Public: true}})
 	transactions.UseOperations(p.Operations)

@@ -7,6 +7,7 @@ import (
 // Figures are the stats of this node at one moment, for metrics.
 type Figures struct {
 	Ready         bool
+	Held          bool          // by the cluster's hold or the node's own
 	Age           time.Duration // of the state; -1 before the first response of the leader
 	WaitingReads  int64         // for a newer state
 	WaitingTurns  int           // expensive calls that wait for a turn
@@ -30,6 +31,6 @@ func (s *Server) Figures() Figures {
 		Ready: s.Ready() == nil, Age: p.States.Age(), WaitingReads: p.States.Waiters.Load(), WaitingTurns: p.Reader.Turns.Waits(),
 		Watchers: s.history.Watchers.Len(), LocalReplicas: s.replicas.Streams.Len(), MemoryLimit: p.Memory.Mark(), ReadSteps: p.Reader.Steps.Load(),
 		EndingSoon: p.States.Store.State().CountEndings(time.Now().Add(24*time.Hour).UnixMilli(), maxExpiringSoon), ClockAhead: p.Clock.IsAhead(),
-		TypeErrors: p.Reader.TypeErrors.Total.Load(), RejectedTypeErrors: p.Reader.TypeErrors.Rejected.Load(),
+		TypeErrors: p.Reader.TypeErrors.Total.Load(), RejectedTypeErrors: p.Reader.TypeErrors.Rejected.Load(), Held: p.IsHeld(),
 	}
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"log/slog"
+	"time"
 
 	"github.com/remit-io/remit/cluster"
 	"github.com/remit-io/remit/fsm"
@@ -12,11 +13,18 @@ import (
 // which is in a new epoch. No process may run on the folder. Halt ends the process if the state
 // cannot be read; it must not return.
 func Recover(dataDir string, logger *slog.Logger, halt func(error)) (*fsm.State, error) {
-	store, epoch := fsm.NewStore(halt), seed.NewID()
-	if err := cluster.Recover(cluster.RecoverConfig{DataDir: dataDir, FSM: recovering{stateMachine{store}, epoch}, Logger: logger}); err != nil {
+	return recovering{stateMachine: stateMachine{fsm.NewStore(halt)}, epoch: seed.NewID()}.run(dataDir, logger)
+}
+
+// RecoverOnHold is Recover for a cluster that starts on hold. If the cluster's level is too low for that, it fails, and the node does
+// not start until Recover has been run.
+func RecoverOnHold(dataDir string, logger *slog.Logger, halt func(error)) (*fsm.State, error) {
+	return recovering{stateMachine: stateMachine{fsm.NewStore(halt)}, epoch: seed.NewID(), heldSince: time.Now()}.run(dataDir, logger)
+}
+
+func (r recovering) run(dataDir string, logger *slog.Logger) (*fsm.State, error) {
+	if err := cluster.Recover(cluster.RecoverConfig{DataDir: dataDir, FSM: r, Logger: logger}); err != nil {
 		return nil, err
 	}
-	state := *store.State()
-	state.Epoch = epoch
-	return &state, nil
+	return r.recovered()
 }

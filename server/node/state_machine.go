@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -55,13 +56,26 @@ func (stateMachine) VerifiesSnapshots() {}
 // A recovering state machine takes snapshots in a new epoch.
 type recovering struct {
 	stateMachine
-	epoch fsm.Epoch
+	epoch     fsm.Epoch
+	heldSince time.Time // zero unless the recovery places a hold
 }
 
 // Snapshot returns the newest state in the new epoch.
 func (r recovering) Snapshot() (raft.FSMSnapshot, error) {
-	state, err := r.State().InEpoch(r.epoch)
+	state, err := r.recovered()
 	return snapshot{state}, err
+}
+
+func (r recovering) recovered() (*fsm.State, error) {
+	state, err := r.State().InEpoch(r.epoch)
+	if err != nil || r.heldSince.IsZero() {
+		return state, err
+	}
+	state, err = state.WithHold(r.heldSince.UnixMilli())
+	if err != nil {
+		return nil, fmt.Errorf("level %d does not support holds: recover again without --hold, and use remit serve --hold", r.State().Level)
+	}
+	return state, nil
 }
 
 type snapshot struct{ state *fsm.State }

@@ -35,7 +35,7 @@ func (s *sink) Cancel() error { s.cancelled = true; return nil }
 func TestSnapshots(t *testing.T) {
 	halt := func(err error) { t.Error(err) }
 	machine := stateMachine{fsm.NewStore(halt)}
-	recovered := recovering{machine, seed.NewID()}
+	recovered := recovering{stateMachine: machine, epoch: seed.NewID()}
 	if _, err := recovered.Snapshot(); err == nil {
 		t.Error("an empty node was recovered")
 	}

@@ -64,6 +64,8 @@ const (
 	// LevelOfMappings adds SetMapping and DeleteMapping. In a project with a mapping, renames, splits and moves leave redirects, a
 	// restriction can have two placers, a deleted user is stopped, and the history names the mapping of each delivery.
 	LevelOfMappings = 33
+
+	LevelOfHolds = 33 // HoldCluster, ReleaseCluster
 )
 
 // RequireLevel fails if the current level is below the required one.

@@ -502,7 +502,9 @@ type ListMembersResponse struct {
 	// The members.
 	Members []*Member `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
 	// The cluster's ID.
-	ClusterId     string `protobuf:"bytes,2,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	ClusterId string `protobuf:"bytes,2,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// When the cluster was put on hold. Unset if it is not on hold.
+	HeldSince     *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=held_since,json=heldSince,proto3,oneof" json:"held_since,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -549,6 +551,13 @@ func (x *ListMembersResponse) GetClusterId() string {
 		return x.ClusterId
 	}
 	return ""
+}
+
+func (x *ListMembersResponse) GetHeldSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.HeldSince
+	}
+	return nil
 }
 
 // GetStatusRequest requests the status of a node.
@@ -602,7 +611,9 @@ type GetStatusResponse struct {
 	// The number of voters in the cluster.
 	Voters int32 `protobuf:"varint,5,opt,name=voters,proto3" json:"voters,omitempty"`
 	// The number of replicas in the cluster.
-	Nonvoters     int32 `protobuf:"varint,6,opt,name=nonvoters,proto3" json:"nonvoters,omitempty"`
+	Nonvoters int32 `protobuf:"varint,6,opt,name=nonvoters,proto3" json:"nonvoters,omitempty"`
+	// When the cluster was put on hold. Unset if it is not on hold.
+	HeldSince     *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=held_since,json=heldSince,proto3,oneof" json:"held_since,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -677,6 +688,13 @@ func (x *GetStatusResponse) GetNonvoters() int32 {
 		return x.Nonvoters
 	}
 	return 0
+}
+
+func (x *GetStatusResponse) GetHeldSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.HeldSince
+	}
+	return nil
 }
 
 // JoinRequest identifies the cluster to join.
@@ -2693,12 +2711,16 @@ const file_proto_cluster_v1_cluster_service_proto_rawDesc = "" +
 	"\aproblem\x18\a \x01(\tR\aproblem\x12\x1a\n" +
 	"\bfailures\x18\b \x01(\x04R\bfailures\x12\x12\n" +
 	"\x04gaps\x18\t \x01(\x04R\x04gaps\"\x14\n" +
-	"\x12ListMembersRequest\"b\n" +
+	"\x12ListMembersRequest\"\xb1\x01\n" +
 	"\x13ListMembersResponse\x12,\n" +
 	"\amembers\x18\x01 \x03(\v2\x12.cluster.v1.MemberR\amembers\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x02 \x01(\tR\tclusterId\"\x12\n" +
-	"\x10GetStatusRequest\"\xc3\x01\n" +
+	"cluster_id\x18\x02 \x01(\tR\tclusterId\x12>\n" +
+	"\n" +
+	"held_since\x18\n" +
+	" \x01(\v2\x1a.google.protobuf.TimestampH\x00R\theldSince\x88\x01\x01B\r\n" +
+	"\v_held_since\"\x12\n" +
+	"\x10GetStatusRequest\"\x92\x02\n" +
 	"\x11GetStatusResponse\x12&\n" +
 	"\x04node\x18\x01 \x01(\v2\x12.cluster.v1.MemberR\x04node\x12\x1d\n" +
 	"\n" +
@@ -2706,7 +2728,11 @@ const file_proto_cluster_v1_cluster_service_proto_rawDesc = "" +
 	"\x05epoch\x18\x03 \x01(\tR\x05epoch\x12\x1b\n" +
 	"\tleader_id\x18\x04 \x01(\tR\bleaderId\x12\x16\n" +
 	"\x06voters\x18\x05 \x01(\x05R\x06voters\x12\x1c\n" +
-	"\tnonvoters\x18\x06 \x01(\x05R\tnonvoters\"'\n" +
+	"\tnonvoters\x18\x06 \x01(\x05R\tnonvoters\x12>\n" +
+	"\n" +
+	"held_since\x18\n" +
+	" \x01(\v2\x1a.google.protobuf.TimestampH\x00R\theldSince\x88\x01\x01B\r\n" +
+	"\v_held_since\"'\n" +
 	"\vJoinRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\"v\n" +
 	"\fJoinResponse\x12\x12\n" +
@@ -2913,58 +2939,60 @@ var file_proto_cluster_v1_cluster_service_proto_depIdxs = []int32{
 	41, // 2: cluster.v1.BackupStatus.snapshot_time:type_name -> google.protobuf.Timestamp
 	41, // 3: cluster.v1.BackupStatus.gap_time:type_name -> google.protobuf.Timestamp
 	0,  // 4: cluster.v1.ListMembersResponse.members:type_name -> cluster.v1.Member
-	0,  // 5: cluster.v1.GetStatusResponse.node:type_name -> cluster.v1.Member
-	28, // 6: cluster.v1.CommitRestoreResponse.lifted:type_name -> cluster.v1.LiftedRestrictions
-	29, // 7: cluster.v1.LiftedRestrictions.restrictions:type_name -> cluster.v1.LiftedRestriction
-	40, // 8: cluster.v1.LiftedRestrictions.totals:type_name -> cluster.v1.LiftedRestrictions.TotalsEntry
-	32, // 9: cluster.v1.VerifyResponse.members:type_name -> cluster.v1.MemberDigest
-	42, // 10: cluster.v1.HistoryLimits.max_age:type_name -> google.protobuf.Duration
-	33, // 11: cluster.v1.GetHistoryLimitsResponse.limits:type_name -> cluster.v1.HistoryLimits
-	41, // 12: cluster.v1.GetHistoryLimitsResponse.oldest:type_name -> google.protobuf.Timestamp
-	36, // 13: cluster.v1.GetHistoryLimitsResponse.forecast:type_name -> cluster.v1.HistoryForecast
-	37, // 14: cluster.v1.HistoryForecast.estimates:type_name -> cluster.v1.HistoryEstimate
-	42, // 15: cluster.v1.HistoryEstimate.window:type_name -> google.protobuf.Duration
-	42, // 16: cluster.v1.HistoryEstimate.retention:type_name -> google.protobuf.Duration
-	42, // 17: cluster.v1.HistoryEstimate.full_in:type_name -> google.protobuf.Duration
-	33, // 18: cluster.v1.UpdateHistoryLimitsRequest.limits:type_name -> cluster.v1.HistoryLimits
-	33, // 19: cluster.v1.UpdateHistoryLimitsResponse.limits:type_name -> cluster.v1.HistoryLimits
-	2,  // 20: cluster.v1.ClusterService.ListMembers:input_type -> cluster.v1.ListMembersRequest
-	4,  // 21: cluster.v1.ClusterService.GetStatus:input_type -> cluster.v1.GetStatusRequest
-	6,  // 22: cluster.v1.ClusterService.Join:input_type -> cluster.v1.JoinRequest
-	8,  // 23: cluster.v1.ClusterService.AddMember:input_type -> cluster.v1.AddMemberRequest
-	10, // 24: cluster.v1.ClusterService.Leave:input_type -> cluster.v1.LeaveRequest
-	12, // 25: cluster.v1.ClusterService.RemoveMember:input_type -> cluster.v1.RemoveMemberRequest
-	14, // 26: cluster.v1.ClusterService.TransferLeadership:input_type -> cluster.v1.TransferLeadershipRequest
-	16, // 27: cluster.v1.ClusterService.Promote:input_type -> cluster.v1.PromoteRequest
-	18, // 28: cluster.v1.ClusterService.Demote:input_type -> cluster.v1.DemoteRequest
-	20, // 29: cluster.v1.ClusterService.SaveSnapshot:input_type -> cluster.v1.SaveSnapshotRequest
-	22, // 30: cluster.v1.ClusterService.BeginRestore:input_type -> cluster.v1.BeginRestoreRequest
-	24, // 31: cluster.v1.ClusterService.RestoreChunk:input_type -> cluster.v1.RestoreChunkRequest
-	26, // 32: cluster.v1.ClusterService.CommitRestore:input_type -> cluster.v1.CommitRestoreRequest
-	30, // 33: cluster.v1.ClusterService.Verify:input_type -> cluster.v1.VerifyRequest
-	34, // 34: cluster.v1.ClusterService.GetHistoryLimits:input_type -> cluster.v1.GetHistoryLimitsRequest
-	38, // 35: cluster.v1.ClusterService.UpdateHistoryLimits:input_type -> cluster.v1.UpdateHistoryLimitsRequest
-	3,  // 36: cluster.v1.ClusterService.ListMembers:output_type -> cluster.v1.ListMembersResponse
-	5,  // 37: cluster.v1.ClusterService.GetStatus:output_type -> cluster.v1.GetStatusResponse
-	7,  // 38: cluster.v1.ClusterService.Join:output_type -> cluster.v1.JoinResponse
-	9,  // 39: cluster.v1.ClusterService.AddMember:output_type -> cluster.v1.AddMemberResponse
-	11, // 40: cluster.v1.ClusterService.Leave:output_type -> cluster.v1.LeaveResponse
-	13, // 41: cluster.v1.ClusterService.RemoveMember:output_type -> cluster.v1.RemoveMemberResponse
-	15, // 42: cluster.v1.ClusterService.TransferLeadership:output_type -> cluster.v1.TransferLeadershipResponse
-	17, // 43: cluster.v1.ClusterService.Promote:output_type -> cluster.v1.PromoteResponse
-	19, // 44: cluster.v1.ClusterService.Demote:output_type -> cluster.v1.DemoteResponse
-	21, // 45: cluster.v1.ClusterService.SaveSnapshot:output_type -> cluster.v1.SaveSnapshotResponse
-	23, // 46: cluster.v1.ClusterService.BeginRestore:output_type -> cluster.v1.BeginRestoreResponse
-	25, // 47: cluster.v1.ClusterService.RestoreChunk:output_type -> cluster.v1.RestoreChunkResponse
-	27, // 48: cluster.v1.ClusterService.CommitRestore:output_type -> cluster.v1.CommitRestoreResponse
-	31, // 49: cluster.v1.ClusterService.Verify:output_type -> cluster.v1.VerifyResponse
-	35, // 50: cluster.v1.ClusterService.GetHistoryLimits:output_type -> cluster.v1.GetHistoryLimitsResponse
-	39, // 51: cluster.v1.ClusterService.UpdateHistoryLimits:output_type -> cluster.v1.UpdateHistoryLimitsResponse
-	36, // [36:52] is the sub-list for method output_type
-	20, // [20:36] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	41, // 5: cluster.v1.ListMembersResponse.held_since:type_name -> google.protobuf.Timestamp
+	0,  // 6: cluster.v1.GetStatusResponse.node:type_name -> cluster.v1.Member
+	41, // 7: cluster.v1.GetStatusResponse.held_since:type_name -> google.protobuf.Timestamp
+	28, // 8: cluster.v1.CommitRestoreResponse.lifted:type_name -> cluster.v1.LiftedRestrictions
+	29, // 9: cluster.v1.LiftedRestrictions.restrictions:type_name -> cluster.v1.LiftedRestriction
+	40, // 10: cluster.v1.LiftedRestrictions.totals:type_name -> cluster.v1.LiftedRestrictions.TotalsEntry
+	32, // 11: cluster.v1.VerifyResponse.members:type_name -> cluster.v1.MemberDigest
+	42, // 12: cluster.v1.HistoryLimits.max_age:type_name -> google.protobuf.Duration
+	33, // 13: cluster.v1.GetHistoryLimitsResponse.limits:type_name -> cluster.v1.HistoryLimits
+	41, // 14: cluster.v1.GetHistoryLimitsResponse.oldest:type_name -> google.protobuf.Timestamp
+	36, // 15: cluster.v1.GetHistoryLimitsResponse.forecast:type_name -> cluster.v1.HistoryForecast
+	37, // 16: cluster.v1.HistoryForecast.estimates:type_name -> cluster.v1.HistoryEstimate
+	42, // 17: cluster.v1.HistoryEstimate.window:type_name -> google.protobuf.Duration
+	42, // 18: cluster.v1.HistoryEstimate.retention:type_name -> google.protobuf.Duration
+	42, // 19: cluster.v1.HistoryEstimate.full_in:type_name -> google.protobuf.Duration
+	33, // 20: cluster.v1.UpdateHistoryLimitsRequest.limits:type_name -> cluster.v1.HistoryLimits
+	33, // 21: cluster.v1.UpdateHistoryLimitsResponse.limits:type_name -> cluster.v1.HistoryLimits
+	2,  // 22: cluster.v1.ClusterService.ListMembers:input_type -> cluster.v1.ListMembersRequest
+	4,  // 23: cluster.v1.ClusterService.GetStatus:input_type -> cluster.v1.GetStatusRequest
+	6,  // 24: cluster.v1.ClusterService.Join:input_type -> cluster.v1.JoinRequest
+	8,  // 25: cluster.v1.ClusterService.AddMember:input_type -> cluster.v1.AddMemberRequest
+	10, // 26: cluster.v1.ClusterService.Leave:input_type -> cluster.v1.LeaveRequest
+	12, // 27: cluster.v1.ClusterService.RemoveMember:input_type -> cluster.v1.RemoveMemberRequest
+	14, // 28: cluster.v1.ClusterService.TransferLeadership:input_type -> cluster.v1.TransferLeadershipRequest
+	16, // 29: cluster.v1.ClusterService.Promote:input_type -> cluster.v1.PromoteRequest
+	18, // 30: cluster.v1.ClusterService.Demote:input_type -> cluster.v1.DemoteRequest
+	20, // 31: cluster.v1.ClusterService.SaveSnapshot:input_type -> cluster.v1.SaveSnapshotRequest
+	22, // 32: cluster.v1.ClusterService.BeginRestore:input_type -> cluster.v1.BeginRestoreRequest
+	24, // 33: cluster.v1.ClusterService.RestoreChunk:input_type -> cluster.v1.RestoreChunkRequest
+	26, // 34: cluster.v1.ClusterService.CommitRestore:input_type -> cluster.v1.CommitRestoreRequest
+	30, // 35: cluster.v1.ClusterService.Verify:input_type -> cluster.v1.VerifyRequest
+	34, // 36: cluster.v1.ClusterService.GetHistoryLimits:input_type -> cluster.v1.GetHistoryLimitsRequest
+	38, // 37: cluster.v1.ClusterService.UpdateHistoryLimits:input_type -> cluster.v1.UpdateHistoryLimitsRequest
+	3,  // 38: cluster.v1.ClusterService.ListMembers:output_type -> cluster.v1.ListMembersResponse
+	5,  // 39: cluster.v1.ClusterService.GetStatus:output_type -> cluster.v1.GetStatusResponse
+	7,  // 40: cluster.v1.ClusterService.Join:output_type -> cluster.v1.JoinResponse
+	9,  // 41: cluster.v1.ClusterService.AddMember:output_type -> cluster.v1.AddMemberResponse
+	11, // 42: cluster.v1.ClusterService.Leave:output_type -> cluster.v1.LeaveResponse
+	13, // 43: cluster.v1.ClusterService.RemoveMember:output_type -> cluster.v1.RemoveMemberResponse
+	15, // 44: cluster.v1.ClusterService.TransferLeadership:output_type -> cluster.v1.TransferLeadershipResponse
+	17, // 45: cluster.v1.ClusterService.Promote:output_type -> cluster.v1.PromoteResponse
+	19, // 46: cluster.v1.ClusterService.Demote:output_type -> cluster.v1.DemoteResponse
+	21, // 47: cluster.v1.ClusterService.SaveSnapshot:output_type -> cluster.v1.SaveSnapshotResponse
+	23, // 48: cluster.v1.ClusterService.BeginRestore:output_type -> cluster.v1.BeginRestoreResponse
+	25, // 49: cluster.v1.ClusterService.RestoreChunk:output_type -> cluster.v1.RestoreChunkResponse
+	27, // 50: cluster.v1.ClusterService.CommitRestore:output_type -> cluster.v1.CommitRestoreResponse
+	31, // 51: cluster.v1.ClusterService.Verify:output_type -> cluster.v1.VerifyResponse
+	35, // 52: cluster.v1.ClusterService.GetHistoryLimits:output_type -> cluster.v1.GetHistoryLimitsResponse
+	39, // 53: cluster.v1.ClusterService.UpdateHistoryLimits:output_type -> cluster.v1.UpdateHistoryLimitsResponse
+	38, // [38:54] is the sub-list for method output_type
+	22, // [22:38] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_proto_cluster_v1_cluster_service_proto_init() }
@@ -2973,6 +3001,8 @@ func file_proto_cluster_v1_cluster_service_proto_init() {
 		return
 	}
 	file_proto_cluster_v1_cluster_service_proto_msgTypes[0].OneofWrappers = []any{}
+	file_proto_cluster_v1_cluster_service_proto_msgTypes[3].OneofWrappers = []any{}
+	file_proto_cluster_v1_cluster_service_proto_msgTypes[5].OneofWrappers = []any{}
 	file_proto_cluster_v1_cluster_service_proto_msgTypes[35].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -3165,6 +3165,9 @@ type GetUserPermissionsAndRolesOnResourceRequest struct {
 	IncludeInherited bool `protobuf:"varint,100,opt,name=include_inherited,json=includeInherited,proto3" json:"include_inherited,omitempty"`
 	// Whether to also return other resources whose paths look like this one.
 	IncludeLookAlikes bool `protobuf:"varint,101,opt,name=include_look_alikes,json=includeLookAlikes,proto3" json:"include_look_alikes,omitempty"`
+	// Whether the caller only inspects the stored grants, and bases no access decision on them. The
+	// response is the same, but a hold does not reject the request.
+	Stored *bool `protobuf:"varint,102,opt,name=stored,proto3,oneof" json:"stored,omitempty"`
 	// The consistency level of the read.
 	Consistency Consistency `protobuf:"varint,110,opt,name=consistency,proto3,enum=permissions.v1.Consistency" json:"consistency,omitempty"`
 	// With AT_LEAST_AS_FRESH, the revision token from an earlier response.
@@ -3236,6 +3239,13 @@ func (x *GetUserPermissionsAndRolesOnResourceRequest) GetIncludeInherited() bool
 func (x *GetUserPermissionsAndRolesOnResourceRequest) GetIncludeLookAlikes() bool {
 	if x != nil {
 		return x.IncludeLookAlikes
+	}
+	return false
+}
+
+func (x *GetUserPermissionsAndRolesOnResourceRequest) GetStored() bool {
+	if x != nil && x.Stored != nil {
+		return *x.Stored
 	}
 	return false
 }
@@ -4435,16 +4445,18 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\n" +
 	"\b_changedB\b\n" +
 	"\x06_untilB\x12\n" +
-	"\x10_mapping_warning\"\xda\x02\n" +
+	"\x10_mapping_warning\"\x82\x03\n" +
 	"+GetUserPermissionsAndRolesOnResourceRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x17\n" +
 	"\auser_id\x18\x02 \x01(\tR\x06userId\x12!\n" +
 	"\fresource_uri\x18\x03 \x01(\tR\vresourceUri\x12+\n" +
 	"\x11include_inherited\x18d \x01(\bR\x10includeInherited\x12.\n" +
-	"\x13include_look_alikes\x18e \x01(\bR\x11includeLookAlikes\x12=\n" +
+	"\x13include_look_alikes\x18e \x01(\bR\x11includeLookAlikes\x12\x1b\n" +
+	"\x06stored\x18f \x01(\bH\x00R\x06stored\x88\x01\x01\x12=\n" +
 	"\vconsistency\x18n \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
 	"\x05token\x18o \x01(\tR\x05token\x12\x1a\n" +
-	"\beveryone\x18p \x01(\bR\beveryone\"\xd3\x04\n" +
+	"\beveryone\x18p \x01(\bR\beveryoneB\t\n" +
+	"\a_stored\"\xd3\x04\n" +
 	",GetUserPermissionsAndRolesOnResourceResponse\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x17\n" +
 	"\auser_id\x18\x02 \x01(\tR\x06userId\x12!\n" +
@@ -4742,6 +4754,7 @@ func file_proto_permissions_v1_permissions_service_proto_init() {
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[28].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[31].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[33].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[34].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[36].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[38].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[41].OneofWrappers = []any{}

@@ -239,6 +239,10 @@ var (
 	NodeNotReady = reason.New(codes.Unavailable, "NODE_NOT_READY", "this node is not ready: %s", "")
 	NodeOnHold   = reason.New(codes.Unavailable, "NODE_ON_HOLD",
 		"this node serves no checks while lost revocations are repaired: retry after its operator has restarted it without --hold")
+	ClusterOnHold = reason.New(codes.Unavailable, "NODE_ON_HOLD",
+		"the cluster is on hold, and serves no checks while its data is repaired: retry after its operator has run remit release")
+	ReleasedAgain = reason.New(codes.FailedPrecondition, "RELEASED_AGAIN",
+		"the cluster was put on hold at revision %s, but has since been released: see remit history, and repeat the hold if you need it", "revision")
 	RelayNeeded = reason.New(codes.FailedPrecondition, "RELAY_NEEDED",
 		"no relay has told the mapped database that %q becomes %q, so requests there could miss a revocation: "+
 			"start remit sync, or change the rows instead", "from", "to")

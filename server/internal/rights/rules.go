@@ -303,6 +303,9 @@ var Rules = map[string]Rule{
 	"ClusterService/GetHistoryLimits":    {Reach: InCluster},
 	"ClusterService/UpdateHistoryLimits": {Reach: InCluster},
 
+	"HoldService/HoldCluster":    {Reach: InCluster},
+	"HoldService/ReleaseCluster": {Reach: InCluster},
+
 	Reflection: {Backup: true},
 }
 

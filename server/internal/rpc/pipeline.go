@@ -160,7 +160,5 @@ func (p *Pipeline) Maintain(ctx context.Context, onRound func()) {
 // Ready says why the node may not answer default reads, or nil if it may.
 func (p *Pipeline) Ready() error { return cmp.Or(p.Peers.stateMismatch(), p.States.Fresh.check()) }
 
-func (p *Pipeline) holds(op *Operation) bool { return p.isHolding && (op.Decides || op.Pairs != nil) }
-
 // ForClients returns a registrar whose handlers authenticate a call before they read its message.
 func (p *Pipeline) ForClients(r grpc.ServiceRegistrar) grpc.ServiceRegistrar { return admitting{r, p} }

@@ -47,14 +47,12 @@ func (p *Pipeline) serve(ctx context.Context, req any, info *grpc.UnaryServerInf
 	if err != nil {
 		return response{}, err
 	}
-	if err := cmp.Or(p.rates.take(ctx, c), c.nameOrigin(ctx)); err != nil {
+	if err := cmp.Or(p.rates.take(ctx, c), c.nameOrigin(ctx), p.checkLocalHold(c)); err != nil {
 		return response{call: c}, err
 	}
 	switch {
 	case op == undeclared:
 		return response{call: c}, rights.NotAllowed.With(c.Method)
-	case p.holds(op):
-		return response{call: c}, problem.NodeOnHold.With()
 	case op.Runs != AnyNode:
 		a, err := p.lead(ctx, c, handler)
 		if err == nil && op.Finish != nil {
@@ -107,6 +105,9 @@ func (p *Pipeline) authenticate(ctx context.Context, method string, op *Operatio
 func (p *Pipeline) run(ctx context.Context, c *Call, handler grpc.UnaryHandler) (resp any, err error) {
 	defer p.Boundary.rescue(c.Method, &err)
 	if err := p.Peers.requireSoundState(c.Op); err != nil { // since the call came, or another node forwarded it
+		return nil, err
+	}
+	if err := c.checkClusterHold(); err != nil {
 		return nil, err
 	}
 	if c.Requires, err = p.authorize(ctx, c); err != nil {

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -42,10 +43,10 @@ func (p *Pipeline) authorized(ctx context.Context, stream grpc.ServerStream, inf
 	if err != nil {
 		return nil, p.Peers.explainLostQuorum(ctx, c, op, err)
 	}
-	if p.holds(op) {
-		return nil, problem.NodeOnHold.With()
-	}
 	c.Method, c.Op = info.FullMethod, op
+	if err := cmp.Or(p.checkLocalHold(c), c.checkClusterHold()); err != nil {
+		return nil, err
+	}
 	authorized := &authorizedStream{ServerStream: stream, pipeline: p, call: c, ctx: WithCall(ctx, c)}
 	if rights.Method(c.Method) == rights.Reflection {
 		select {

@@ -1,4 +1,4 @@
-// Package cluster implements ClusterService: membership, snapshots, restores and verification.
+// Package cluster implements ClusterService and HoldService: membership, snapshots, restores, verification and holds.
 package cluster
 
 import (

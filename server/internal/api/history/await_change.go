@@ -69,6 +69,9 @@ func (s *Service) hasChanged(ctx context.Context, c *rpc.Call, state *fsm.State,
 	if _, err := c.Project(project); err != nil {
 		return false, err
 	}
+	if state.IsHeld() { // a cache would keep its decisions after an UNAVAILABLE
+		return true, nil
+	}
 	entries, complete := state.HistoryAfter(since.Epoch, since.Revision)
 	if since.Cluster != state.Cluster || since.Epoch != state.Epoch || !complete {
 		return true, nil

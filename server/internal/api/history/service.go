@@ -28,7 +28,7 @@ func (s *Service) Operations() rpc.Operations {
 		"ListEvents":   {},
 		"WatchEvents":  {},
 		"PollEvents":   {},
-		"AwaitChange":  {Pairs: rpc.OnePair}, // which a cache calls in place of checks
+		"AwaitChange":  {Pairs: rpc.OnePair, DuringHold: true}, // which a cache calls in place of checks
 		"ListRefusals": {},
 
 		"ListTenantEvents":  {},

@@ -148,6 +148,10 @@ func (f *feed) delta(ctx context.Context, c *rpc.Call) (*fsm.Delta, error) {
 		return nil, err
 	case c.State.Level > f.request.MaxLevel:
 		return nil, problem.ReplicaTooOld.With(c.State.Level, f.request.MaxLevel)
+	case c.State.IsHeld() && f.position != fsm.Since{}: // a replica keeps serving from its data after an UNAVAILABLE
+		return nil, problem.ReplicaReload.With()
+	case c.State.IsHeld():
+		return nil, problem.ClusterOnHold.With()
 	case f.position == fsm.Since{}:
 		return c.State.WholeDelta(v.Project), nil
 	}
@@ -195,6 +199,9 @@ func (t *transfer) flush(ctx context.Context, chunk []byte) (err error) {
 	}
 	if err := cmp.Or(f.ready(), f.call.AllowedAt(f.Store.State())); err != nil { // a transfer can take minutes
 		return err
+	}
+	if f.Store.State().IsHeld() {
+		return problem.ReplicaReload.With()
 	}
 	if err := f.send(&replicav1.FollowResponse{Data: chunk}); err != nil {
 		return err

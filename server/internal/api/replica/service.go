@@ -39,8 +39,8 @@ func New(p *rpc.Pipeline, ready func() error) *Service {
 // Operations declares the methods of the service.
 func (s *Service) Operations() rpc.Operations {
 	return rpc.Operations{
-		"Follow":    {Class: classOfFollow, Decides: true},
-		"ReportUse": {Needs: rpc.ProjectWork, Pairs: rpc.OnePair},
+		"Follow":    {Class: classOfFollow, Decides: true, DuringHold: true},
+		"ReportUse": {Needs: rpc.ProjectWork, Pairs: rpc.OnePair, DuringHold: true},
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
@@ -33,6 +34,8 @@ func featureOf(request any) string {
 		return names
 	case *accessv1.CreateScopedRoleRequest, *accessv1.CreateScopedGroupRequest, *accessv1.ListScopedRolesRequest, *accessv1.ListScopedGroupsRequest:
 		return scopes
+	case *clusterv1.HoldClusterRequest, *clusterv1.ReleaseClusterRequest:
+		return "cluster-wide holds"
 	case *accessv1.SplitPermissionRequest:
 		return "splits of permissions"
 	case *accessv1.UpdatePermissionRulesRequest:

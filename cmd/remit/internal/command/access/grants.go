@@ -146,6 +146,7 @@ func grantsOn(c *api.Connection, cmd *cobra.Command, client permissionsv1.Permis
 		Everyone:         who.everyone,
 		ResourceUri:      uri,
 		IncludeInherited: inherited,
+		Stored:           new(true),
 		Consistency:      fresh.Consistency,
 		Token:            fresh.Token,
 	})

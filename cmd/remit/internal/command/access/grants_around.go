@@ -38,7 +38,7 @@ func readGrantsAround(c *api.Connection, cmd *cobra.Command, client permissionsv
 	found.on, _ = index.ParsePattern(uri) // the node took it
 	inherited, err := client.GetUserPermissionsAndRolesOnResource(cmd.Context(), &permissionsv1.GetUserPermissionsAndRolesOnResourceRequest{
 		ProjectName: c.Project, UserId: who.principal, Everyone: who.everyone, ResourceUri: found.on, IncludeInherited: true,
-		Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
+		Consistency: permissionsv1.Consistency_FULLY_CONSISTENT, Stored: new(true),
 	})
 	switch status.Code(err) {
 	case codes.OK:

@@ -16,10 +16,13 @@ import (
 	"github.com/remit-io/remit/server/node"
 )
 
+const startOnHoldUsage = "start the cluster on hold, so that no node serves checks until you run remit release"
+
 func NewRecoverCommand() *cobra.Command {
 	var (
 		dataDir string
 		dryRun  bool
+		hold    bool
 		output  cli.Format
 		source  backupsource.Source
 	)
@@ -33,8 +36,8 @@ permanently lost, so that the cluster cannot accept writes or repair itself.
 1. Stop all remaining nodes.
 2. Run this command with --dry-run on each of them, which changes nothing. Choose the node with the
    highest term and, if there is a tie, the highest index.
-3. Run this command without --dry-run on that node, then start the node with --hold. Run remit
-   recover revocations, and restart it without --hold.
+3. Run this command with --hold on that node, and start the node. Run remit recover revocations, and
+   then remit release.
 4. Delete the data directories of all other nodes, start them, and add them with remit join.
 
 If the node had a --backup-url, the command warns when the backup has a higher revision. With
@@ -45,7 +48,7 @@ revocations. API keys continue to work, but earlier revision tokens become inval
 for confirmation; use --yes in scripts.`,
 		Example: `  remit recover --data-dir /var/lib/remit --dry-run
   remit recover --data-dir /var/lib/remit
-  remit recover --data-dir /var/lib/remit --yes`,
+  remit recover --data-dir /var/lib/remit --hold --yes`,
 		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if dataDir == "" {
@@ -63,11 +66,12 @@ for confirmation; use --yes in scripts.`,
 				"this makes the node in "+cli.Name(dataDir)+" the only member of its cluster"+deed); err != nil {
 				return err
 			}
-			state, err := recoverNode(cmd, dataDir)
+			state, err := recoverNode(cmd, dataDir, hold)
 			if err != nil {
 				return err
 			}
-			if printLostTime(cmd, state); output == cli.AsJSON {
+			printLostTime(cmd, state, state.IsHeld())
+			if output == cli.AsJSON {
 				return cli.WriteIndented(cmd.OutOrStdout(), struct {
 					DataDir   string `json:"data_dir"`
 					ClusterID string `json:"cluster_id"`
@@ -82,6 +86,7 @@ for confirmation; use --yes in scripts.`,
 	}
 	cmd.Flags().StringVar(&dataDir, "data-dir", "", "data `directory` of the node")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the position of this node's log, without changing anything")
+	cmd.Flags().BoolVar(&hold, "hold", false, startOnHoldUsage)
 	confirm.AddFlag(cmd)
 	source.AddPrivateKeyFlag(cmd)
 	cli.AddOutputFlag(cmd, &output)
@@ -116,9 +121,13 @@ func lookAtSurvivor(cmd *cobra.Command, dataDir string, output cli.Format) error
 }
 
 // recoverNode makes the node of a data folder the only member, and returns its state.
-func recoverNode(cmd *cobra.Command, dataDir string) (*fsm.State, error) {
+func recoverNode(cmd *cobra.Command, dataDir string, hold bool) (*fsm.State, error) {
 	logger := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	return node.Recover(dataDir, logger, func(err error) {
+	run := node.Recover
+	if hold {
+		run = node.RecoverOnHold
+	}
+	return run(dataDir, logger, func(err error) {
 		fmt.Fprintf(cmd.ErrOrStderr(), "remit: cannot recover from this data directory: %v\n", err)
 		os.Exit(cli.ExitError)
 	})

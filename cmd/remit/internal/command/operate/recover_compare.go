@@ -87,7 +87,7 @@ func (r *restoring) compareRestored(cmd *cobra.Command, location string, state *
 			return err
 		})
 	}
-	printLostTime(cmd, state)
+	printLostTime(cmd, state, r.node.Hold)
 	return regained
 }
 
@@ -117,11 +117,15 @@ func printRegained(cmd *cobra.Command, line *backupsource.Timeline, state *fsm.S
 	return regained, nil
 }
 
-func printLostTime(cmd *cobra.Command, state *fsm.State) {
+func printLostTime(cmd *cobra.Command, state *fsm.State, isHeld bool) {
 	since := fmt.Sprint("revision ", state.Revision)
 	if changed := state.LastChanged(); changed != 0 {
 		since = continuous.Point{Revision: state.Revision, Time: time.UnixMilli(changed)}.String()
 	}
 	cmd.PrintErrf("Any writes after %s are lost, including revocations and stops.\n", since)
+	if isHeld {
+		cmd.PrintErrln("The cluster starts on hold. Repeat those with remit recover revocations, and then run remit release.")
+		return
+	}
 	cmd.PrintErrln("To repeat those before applications return, start the node with --hold, and see remit recover revocations --help")
 }

@@ -46,8 +46,8 @@ restore, it has no size limit, and needs only as much memory as the node will. I
 snapshot is read from standard input. FILE can also be the URL or directory of a continuous backup,
 which is restored to its newest state, or to the time or revision in --at.
 
-1. Run this command on the new node's machine, with an empty data directory.
-2. Start the node with remit serve --hold, run remit recover revocations, and restart it without --hold.
+1. Run this command with --hold on the new node's machine, with an empty data directory.
+2. Start the node. Run remit recover revocations, and then remit release.
 3. Start the other nodes with empty data directories, and add them with remit join.
 
 The cluster gets a new ID, so earlier revision tokens are invalid. The API keys in the snapshot
@@ -59,7 +59,7 @@ The command first says from when on writes are lost. If the continuous backup ha
 the access that returns. remit recover revocations takes that away again.
 
 If the snapshot is corrupt or does not fit in memory, nothing is written.`,
-		Example: `  remit recover snapshot backup.remit --data-dir /var/lib/remit
+		Example: `  remit recover snapshot backup.remit --data-dir /var/lib/remit --hold
   remit recover snapshot backup.remit --data-dir /var/lib/remit --tls-cert /etc/remit/node1.pem
   remit recover snapshot s3://bucket/remit --private-key backup.key --data-dir /var/lib/remit
   gunzip < backup.remit.gz | remit recover snapshot - --data-dir /var/lib/remit`,
@@ -75,6 +75,7 @@ If the snapshot is corrupt or does not fit in memory, nothing is written.`,
 	flags.Var((*nodeconfig.MaxLevel)(&r.node.MaxLevel), "max-level", "start the cluster at this `level` instead of the highest; set it for remit serve too")
 	flags.StringVar(&r.backupURL, "backup-url", "", "compare a snapshot file with the continuous backup at this `URL` or directory")
 	flags.BoolVar(&r.dryRun, "dry-run", false, "show who would regain access, without writing anything")
+	flags.BoolVar(&r.node.Hold, "hold", false, startOnHoldUsage)
 	cli.OfferEnv(flags, "backup-url", "tls-cert", "root-key", "no-rate-limits", "memory-limit", "max-level")
 	cli.MarkFiles(flags, "tls-cert")
 	r.source.AddFlags(cmd)
@@ -243,10 +244,14 @@ func printOutboxes(cmd *cobra.Command, state *fsm.State, outboxes *clusterv1.Lif
 
 func (r *restoring) explain(name string, err error) error {
 	failed := &cli.Failure{Message: fmt.Sprintf("%s was not restored: %v", name, err), Cause: err}
+	rejected, isRejected := errors.AsType[*fsm.Error](err)
 	switch {
 	case errors.Is(err, fsm.ErrNoRoom):
 		failed.Message = fmt.Sprintf("%s was not restored: its data does not fit in %d MiB of memory", name, r.node.MemoryLimit>>20)
 		failed.Hint = "use a machine with more memory, or raise --memory-limit"
+	case r.node.Hold && isRejected && rejected.Reason() == "LEVEL_TOO_LOW":
+		failed.Message = fmt.Sprintf("%s was not restored: --max-level %d is too low for --hold", name, r.node.MaxLevel)
+		failed.Hint = "leave out --max-level, or leave out --hold and start the node with remit serve --hold"
 	case errors.Is(err, fsm.ErrUpgrade):
 		failed.Hint = "use the version of remit that wrote the snapshot, or a newer one; remit snapshot inspect tells whether it is corrupt"
 	}

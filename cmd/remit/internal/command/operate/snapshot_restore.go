@@ -2,6 +2,7 @@ package operate
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -39,7 +40,7 @@ const (
 
 func newSnapshotRestoreCommand(c *api.Connection) *cobra.Command {
 	confirm := cli.Confirmation{Verb: "restore"}
-	var dryRun bool
+	var dryRun, hold bool
 	var source backupsource.Source
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
@@ -57,6 +58,10 @@ such as invalidated keys and closed resources, and the grants, memberships, link
 roles that return. It also names the outboxes of remit sync whose relays stop until you run remit sync
 reset. --dry-run prints the same list and changes nothing.
 
+With --hold, the cluster is put on hold before the final step, as by remit hold, so no node allows
+the restored access until you run remit release. An existing hold stays. If only some nodes run with
+remit serve --hold, a warning names the others.
+
 If FILE is -, the snapshot is read from standard input. A snapshot of more than 4 GiB, or one that
 does not fit in the nodes' memory beside the current data, needs remit recover snapshot instead.
 
@@ -66,7 +71,7 @@ revision in --at. To restore only one tenant, use remit restore.
 The command asks for confirmation; use --yes in scripts. Requires a cluster key.`,
 		Example: `  remit snapshot restore backup.remit --dry-run
   remit snapshot restore backup.remit
-  remit snapshot restore backup.remit --yes
+  remit snapshot restore backup.remit --hold --yes
   remit snapshot restore s3://bucket/remit --at '2026-12-28 14:03' --private-key backup.key`,
 		Args: cli.ExactArgs("FILE"),
 		RunE: c.RunCluster(func(cmd *cobra.Command, client clusterv1.ClusterServiceClient, args []string) error {
@@ -107,6 +112,11 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 				shown = server.DescribeLifted(&fsm.State{}, b.state) // any of the snapshot's outboxes may stop
 			}
 			printLifted(cmd.ErrOrStderr(), "The restore lifts these restrictions:", shown, organisations)
+			if hold {
+				cmd.PrintErrln("With --hold, all nodes reject checks until you run remit release.")
+			} else {
+				warnOfPartialHold(cmd, client)
+			}
 			if dryRun {
 				return c.Say(cmd, &clusterv1.CommitRestoreResponse{Lifted: preview}, "dry run: nothing changed")
 			}
@@ -122,12 +132,22 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 				}
 				defer os.Remove(b.File)
 			}
-			restored, err := sendBackup(cmd, client, b)
+			isHeld := false
+			restored, err := sendBackup(cmd, client, b, func() (err error) {
+				if hold {
+					_, err = holdCluster(cmd.Context(), c)
+					isHeld = err == nil
+				}
+				return err
+			})
+			if err != nil && isHeld {
+				cmd.PrintErrln(heldNotice)
+			}
 			if err != nil {
 				return err
 			}
 			restored.Lifted = completeLifted(restored.Lifted, preview)
-			return c.Print(cmd, restored, func() error {
+			err = c.Print(cmd, restored, func() error {
 				printLifted(cmd.ErrOrStderr(), "The restore lifted these restrictions. Reapply any that you still need:", restored.Lifted, organisations)
 				if len(restored.Lifted.GetRestrictions()) > 0 {
 					cmd.PrintErrln("To repeat the revocations since the snapshot, see remit recover revocations --help")
@@ -136,11 +156,13 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 				return cli.Printf(cmd, "restored %s at revision %d, in epoch %s\n",
 					file, restored.GetRevision(), restored.GetEpoch())
 			})
+			return cmp.Or(reportHold(cmd, client, isHeld), err)
 		}),
 	}
 	c.AddNodeFlags(cmd)
 	confirm.AddFlag(cmd)
 	source.AddFlags(cmd)
+	cmd.Flags().BoolVar(&hold, "hold", false, "put the cluster on hold before the data is replaced, until you run remit release")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list the restrictions that the restore would lift and the outboxes that it would stop, without changing anything")
 	return cmd
 }
@@ -253,8 +275,10 @@ func ownCommand(body fsm.Body) *fsm.Command {
 	return &fsm.Command{Envelope: fsm.Envelope{Time: time.Now().UnixMilli()}, Body: body}
 }
 
-// sendBackup sends a snapshot to the cluster, and replaces the data with it.
-func sendBackup(cmd *cobra.Command, client clusterv1.ClusterServiceClient, b *backup) (*clusterv1.CommitRestoreResponse, error) {
+// sendBackup sends a snapshot to the cluster, and replaces the data with it unless beforeCommit fails.
+func sendBackup(
+	cmd *cobra.Command, client clusterv1.ClusterServiceClient, b *backup, beforeCommit func() error,
+) (*clusterv1.CommitRestoreResponse, error) {
 	sum, err := hex.DecodeString(b.SHA256)
 	if err != nil {
 		return nil, err
@@ -272,6 +296,9 @@ func sendBackup(cmd *cobra.Command, client clusterv1.ClusterServiceClient, b *ba
 	}
 	if err := sendPieces(cmd, tell, client, begun, file, b); err != nil {
 		return nil, brokenOff(err, "nothing changed; ")
+	}
+	if err := beforeCommit(); err != nil {
+		return nil, cli.Hinted(err, "the snapshot was not restored")
 	}
 	tell.Step("the nodes are replacing their data")
 	restored, unknown, err := repeatedCall(ctx, tell, func(ctx context.Context) (*clusterv1.CommitRestoreResponse, error) {

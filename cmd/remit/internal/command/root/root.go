@@ -81,6 +81,7 @@ func sections() []section {
 			"transfer-leadership": patient(operate.NewTransferCommand), "promote": patient(operate.NewPromoteCommand),
 			"demote": patient(operate.NewDemoteCommand), "snapshot": patient(operate.NewSnapshotCommand),
 			"verify": patient(operate.NewVerifyCommand), "backup": patient(operate.NewBackupCommand), "recover": with(newRecoverCommand),
+			"hold": patient(operate.NewHoldCommand), "release": patient(operate.NewReleaseCommand),
 		}},
 		{"", commands{"version": newVersionCommand}},
 	}

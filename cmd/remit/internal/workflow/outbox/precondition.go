@@ -289,6 +289,7 @@ func (o *Outbox) readGrant(ctx context.Context, g grantKey) (items []*item, err 
 	client := permissionsv1.NewPermissionsServiceClient(o.Conn)
 	grant, err := client.GetUserPermissionsAndRolesOnResource(ctx, &permissionsv1.GetUserPermissionsAndRolesOnResourceRequest{
 		ProjectName: o.Project, UserId: g.Principal, ResourceUri: g.URI, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
+		Stored: new(true),
 	})
 	for _, name := range grant.GetPermissions() {
 		items = append(items, &item{Names: []string{name}})
