@@ -40,6 +40,8 @@ var calls = map[fsm.Kind]string{
 	fsm.KindRaiseLevel:          "RaiseLevel",
 	fsm.KindBeginRestore:        "BeginRestore",
 	fsm.KindCommitRestore:       "CommitRestore",
+	fsm.KindHoldCluster:         "HoldCluster",
+	fsm.KindReleaseCluster:      "ReleaseCluster",
 	fsm.KindSetQuotas:           "UpdateQuotas",
 	fsm.KindSetHistoryLimits:    "UpdateHistoryLimits",
 	fsm.KindSetRateLimits:       "UpdateRateLimits",

@@ -11,6 +11,7 @@ import (
 	"github.com/remit-io/remit/cluster"
 	"github.com/remit-io/remit/cluster/mismatch"
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server"
 )
 
 // This file is what the cluster asks the node about its state, which it does not know itself.
@@ -35,7 +36,7 @@ func (n *Node) describe() cluster.Description {
 		d.Problem = fmt.Sprintf("its decision log is stalled: %v", n.decisions.Err())
 	}
 	if n.cfg.Hold {
-		d.Problem = "it serves no checks until it is restarted without --hold"
+		d.Problem = server.LocalHoldProblem
 	}
 	d.Problem = cmp.Or(d.Problem, backupProblem(d.Backup))
 	return d

@@ -38,7 +38,10 @@ func (s *Service) ListMembers(ctx context.Context, _ *clusterv1.ListMembersReque
 	if err != nil {
 		return nil, err
 	}
-	return &clusterv1.ListMembersResponse{Members: Assess(members), ClusterId: s.Store.State().Cluster.String()}, nil
+	state := s.Store.State()
+	members = Assess(members)
+	noteClusterHold(state, members...)
+	return &clusterv1.ListMembersResponse{Members: members, ClusterId: state.Cluster.String(), HeldSince: heldSince(state)}, nil
 }
 
 // GetStatus returns what this node knows of itself and of the cluster.
@@ -48,7 +51,7 @@ func (s *Service) GetStatus(ctx context.Context, _ *clusterv1.GetStatusRequest) 
 		return nil, err
 	}
 	state := s.Store.State()
-	resp := &clusterv1.GetStatusResponse{ClusterId: state.Cluster.String(), Epoch: state.Epoch.String()}
+	resp := &clusterv1.GetStatusResponse{ClusterId: state.Cluster.String(), Epoch: state.Epoch.String(), HeldSince: heldSince(state)}
 	for _, m := range Assess(members) {
 		if m.Id == s.cluster.ID() {
 			resp.Node = m
@@ -66,6 +69,7 @@ func (s *Service) GetStatus(ctx context.Context, _ *clusterv1.GetStatusRequest) 
 		return nil, problem.NodeRemoved.With(s.cluster.ID())
 	}
 	resp.Node.Notes = slices.Concat(resp.Node.Notes, otherHoldsNotes(resp.Node, members), otherBackupNotes(resp.Node, members))
+	noteClusterHold(state, resp.Node)
 	return resp, nil
 }
 

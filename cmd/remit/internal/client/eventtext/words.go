@@ -198,6 +198,10 @@ func whatChanged(c *historyv1.Change) string {
 		return typeWords(c)
 	case c.GetType() == historyv1.RecordType_RESOURCE_STOP:
 		return resourceStopWords(c)
+	case c.GetType() == historyv1.RecordType_CLUSTER && c.GetAction() == historyv1.Action_STOPPED:
+		return "put the cluster on hold"
+	case c.GetType() == historyv1.RecordType_CLUSTER && c.GetAction() == historyv1.Action_STARTED:
+		return "released the cluster from its hold"
 	}
 	isGrant, isMembership := c.GetType() == historyv1.RecordType_GRANT, c.GetType() == historyv1.RecordType_MEMBERSHIP
 	if c.GetAction() == historyv1.Action_UPDATED && (isGrant || isMembership) {

@@ -219,7 +219,9 @@ The exit code is 0 on success and 2 on error. With --exit-code, it is 1 if the n
 					LeaderID  string `json:"leader_id"`
 					Voters    int32  `json:"voters"`
 					Nonvoters int32  `json:"nonvoters"`
-				}{memberJSON(m), answer.GetClusterId(), answer.GetEpoch(), answer.GetLeaderId(), answer.GetVoters(), answer.GetNonvoters()})
+
+					HeldSince *time.Time `json:"held_since,omitempty"`
+				}{memberJSON(m), answer.GetClusterId(), answer.GetEpoch(), answer.GetLeaderId(), answer.GetVoters(), answer.GetNonvoters(), heldSince(answer)})
 			} else {
 				err = writeStatus(cmd.OutOrStdout(), answer)
 			}
@@ -246,6 +248,7 @@ func writeStatus(w io.Writer, answer *clusterv1.GetStatusResponse) error {
 	return cli.WriteFields(w,
 		cli.Line("Node", fmt.Sprintf("%s (%s)", cli.Name(m.GetName()), m.GetId())),
 		cli.Line("Health", strings.Split(health(m), "; ")...),
+		cli.Optional("Hold", holdLine(answer)),
 		cli.Line("Role", role(m)),
 		cli.Line("Version", m.GetVersion()),
 		cli.Line("Level", level(m)),
