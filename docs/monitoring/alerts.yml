@@ -19,6 +19,11 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} is not ready to serve reads"}
+      - alert: RemitOnHold
+        expr: count by (job) (remit_on_hold == 1)
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "A hold makes {{ $value }} of the nodes reject all checks"}
       - alert: RemitNodeLags
         expr: max by (job) (remit_raft_applied_revision) - on (job) group_right remit_raft_applied_revision > 10000
         for: 1m
@@ -101,7 +106,7 @@ groups:
         annotations: {summary: "The data exceeds 90 % of the limit set by the smallest node's memory"}
       # A replica that cannot follow retries at least every ten seconds. A single failure does not last long enough to fire.
       - alert: RemitLocalReplicasFail
-        expr: sum by (job, reason) (rate(remit_calls_total{method="ReplicaService/Follow", reason!~"OK|CANCELLED"}[2m])) > 0
+        expr: sum by (job, reason) (rate(remit_calls_total{method="ReplicaService/Follow", reason!~"OK|CANCELLED|NODE_ON_HOLD"}[2m])) > 0
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "Local replicas cannot follow the cluster: {{ $labels.reason }}"}

@@ -79,6 +79,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="RemitNodeNotReady", job="remit"}', value: 1}
 
+  - name: a hold is one alert, which ends with the release
+    interval: 1m
+    input_series:
+      - {series: 'remit_on_hold{job="remit", instance="1"}', values: 1x15 0x15}
+      - {series: 'remit_on_hold{job="remit", instance="2"}', values: 1x15 0x15}
+      - {series: 'remit_calls_total{job="remit", method="ReplicaService/Follow", reason="NODE_ON_HOLD"}', values: 0+60x15}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="RemitOnHold", job="remit"}', value: 1}
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: []
+
   - name: a healthy relay is not a cluster without a leader
     interval: 1m
     input_series:

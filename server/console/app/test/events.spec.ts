@@ -14,6 +14,8 @@ const words: Record<string, string> = {
   restore: 'Restored a backup, replacing all data',
   'create the cluster': 'Created the cluster',
   'raise the level': 'Updated the cluster',
+  'hold the cluster': 'Put the cluster on hold',
+  'release the cluster': 'Released the cluster from its hold',
   'limit the history': 'Updated the cluster escalation',
   'limit the rates of the cluster': 'Updated the cluster',
   grant: 'Granted role reader to anna on /docs',

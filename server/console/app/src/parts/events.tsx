@@ -377,6 +377,8 @@ function deed(change: Change, hasEnded: boolean): ComponentChildren {
       <>Restored inheritance at {where} (opened)</>
     );
   }
+  if (change.type === 'CLUSTER' && change.action === 'STOPPED') return <>Put the cluster on hold</>;
+  if (change.type === 'CLUSTER' && change.action === 'STARTED') return <>Released the cluster from its hold</>;
   if (change.type === 'PRINCIPAL' && isWithdrawn) return <>Withdrew from the stop of {who}, which a mapping keeps</>;
   if (change.type === 'PRINCIPAL')
     return change.action === 'STOPPED' ? (

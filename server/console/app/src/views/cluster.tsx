@@ -5,7 +5,7 @@ import { Name } from '../parts/names';
 import { Empty, Shown } from '../parts/states';
 import { useRead } from '../reading';
 import { useSession } from '../session';
-import { bytes, command, count, number } from '../words';
+import { bytes, command, count, fullTime, number } from '../words';
 
 const clusterPause = 2000;
 
@@ -15,9 +15,13 @@ export function useMembers() {
     'members',
     async (signal) => {
       if (!me.operator) return null;
-      const { members } = await api.get<{ members: Member[] }>('/cluster-service/v1/members', {}, signal);
-      kept.set('members', members); // for when this node does not answer any more
-      return members;
+      const cluster = await api.get<{ members: Member[]; held_since?: string }>(
+        '/cluster-service/v1/members',
+        {},
+        signal,
+      );
+      kept.set('members', cluster.members); // for when this node does not answer any more
+      return cluster;
     },
     { every: clusterPause },
   );
@@ -46,10 +50,22 @@ export function ClusterView() {
   return (
     <>
       <Head title="Cluster" hint="Live status of every node." />
+      <Hold since={members.data?.held_since} />
       <Shown reading={members}>
-        {(all) => (all ? <Nodes members={all} /> : <Empty title="Cluster status requires a cluster key" />)}
+        {(all) => (all ? <Nodes members={all.members} /> : <Empty title="Cluster status requires a cluster key" />)}
       </Shown>
     </>
+  );
+}
+
+/** Hold is the banner of a cluster that is on hold. */
+export function Hold({ since }: { since: string | undefined }) {
+  if (!since) return null;
+  return (
+    <p class="banner bad" role="status">
+      The cluster has been on hold since {fullTime(since)}, so every node rejects checks. Changes still work. When the
+      data is repaired, run <code>remit release</code>.
+    </p>
   );
 }
 

@@ -11,7 +11,7 @@ import { Loading } from '../parts/states';
 import { chained, listOf, some, useRead, type ReadPage } from '../reading';
 import { scopedList } from '../scopes';
 import { useAddress, useSession } from '../session';
-import { useMembers } from './cluster';
+import { Hold, useMembers } from './cluster';
 import { Endings } from './endings';
 import { Mappings } from './mappings';
 import { EditPermission } from './permissions';
@@ -102,9 +102,10 @@ function State() {
       latest,
     ),
   );
-  const troubled = members.data?.filter((member) => !member.healthy) ?? [];
+  const troubled = members.data?.members.filter((member) => !member.healthy) ?? [];
   return (
     <>
+      <Hold since={members.data?.held_since} />
       {troubled.length > 0 && (
         <p class="banner warn">
           <Names all={troubled.map((member) => member.name || member.id)} /> {troubled.length === 1 ? 'is' : 'are'}{' '}
