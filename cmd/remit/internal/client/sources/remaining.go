@@ -16,6 +16,7 @@ import (
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/proto/reason"
 )
 
 const (
@@ -98,7 +99,8 @@ func (r *accessNotes) holdings(who cli.Holder, below string) []*accessv1.Holder 
 		IncludeSources: true, IncludeConditional: true, AcceptClosedResources: true,
 		Pagination: api.Page(notedResources), Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
 	})
-	if answer.GetPagination().GetNextCursor() != "" || err != nil && r.ctx.Err() != nil {
+	isUnknown := err != nil && (r.ctx.Err() != nil || reason.Of(err) == "NODE_ON_HOLD")
+	if answer.GetPagination().GetNextCursor() != "" || isUnknown {
 		r.partial = true
 	}
 	return answer.GetHolders()

@@ -300,7 +300,7 @@ All other keys that are not in the snapshot stop working.
 	clitest.Fails(t, fmt.Sprintf(keys+`remit: not confirmed, so nothing changed: this replaces all of the cluster's data with %s (revision 40 of cluster 01000000-0000-0000-0000-000000000001, 1 organisations, 1 keys)
 hint: --yes restores without asking
 `, path), "snapshot", "restore", path)
-	if !onlySavedSnapshots(f) {
+	if !onlyPreviewed(f) {
 		t.Errorf("sent %v", f.Requests)
 	}
 	size := cli.ByteSize(uint64(len(sample)))

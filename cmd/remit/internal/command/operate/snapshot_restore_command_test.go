@@ -77,11 +77,12 @@ func TestRestoreBrokenOff(t *testing.T) {
 	}
 }
 
-// onlySavedSnapshots reports whether the node got no other request than the read with which a restore is previewed.
-func onlySavedSnapshots(f *clitest.Proxy) bool {
+// onlyPreviewed reports whether the node got no other request than the reads with which a restore is previewed.
+func onlyPreviewed(f *clitest.Proxy) bool {
 	return !slices.ContainsFunc(f.Requests, func(request any) bool {
 		_, isSave := request.(*clusterv1.SaveSnapshotRequest)
-		return !isSave
+		_, isList := request.(*clusterv1.ListMembersRequest)
+		return !isSave && !isList
 	})
 }
 
@@ -102,7 +103,7 @@ func TestRestoreNamesWhatItLifts(t *testing.T) {
 		return nil
 	}
 	named := "  invalidated or deleted keys work again (1):\n    leaked (" + key + ") in project production of organisation default\n"
-	if got := clitest.Remit(t, "snapshot", "restore", path); got.Code != cli.ExitError || !strings.Contains(got.Stderr, named) || !onlySavedSnapshots(f) {
+	if got := clitest.Remit(t, "snapshot", "restore", path); got.Code != cli.ExitError || !strings.Contains(got.Stderr, named) || !onlyPreviewed(f) {
 		t.Errorf("not confirmed: %+v", got)
 	}
 	if got := clitest.Remit(t, "snapshot", "restore", path, "--yes"); got.Code != cli.ExitOK || strings.Count(got.Stderr, named) != 2 {
