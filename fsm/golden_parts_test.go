@@ -275,7 +275,8 @@ func goldenLogOfParts(t testing.TB, level uint32) (log []*Command) {
 	if level == 32 {
 		return log
 	}
-	return append(log, goldenLogOfMappings()...)
+	log = append(log, goldenLogOfMappings()...)
+	return append(log, goldenLogOfHolds()...)
 }
 
 // goldenLogFile compares a log with the dump in a file and returns the commands of the dump. See goldenCommand.

@@ -113,6 +113,7 @@ func TestDigestCoversSnapshots(t *testing.T) {
 	m.must(&BeginRestore{backupID, 10})
 	m.must(&RestoreChunk{backupID, 0, []byte("abc")})
 	m.must(&RaiseLevel{MaxLevel})
+	m.must(&HoldCluster{})
 	state := new(*m.store.State())
 	state.ancestors = state.lineage(MaxLevel)
 	records, digest := recordsOf(t, state), state.Digest()

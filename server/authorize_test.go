@@ -70,7 +70,7 @@ func TestRightsTable(t *testing.T) {
 		}
 	}
 	others := -1 // GetSignIn, which anybody may call
-	for _, desc := range []grpc.ServiceDesc{clusterv1.ClusterService_ServiceDesc, historyv1.HistoryService_ServiceDesc, usagev1.UsageService_ServiceDesc, accessv1.AccessService_ServiceDesc, changesv1.ChangesService_ServiceDesc, identityv1.IdentityService_ServiceDesc, mappingsv1.MappingsService_ServiceDesc, replicav1.ReplicaService_ServiceDesc} {
+	for _, desc := range []grpc.ServiceDesc{clusterv1.ClusterService_ServiceDesc, clusterv1.HoldService_ServiceDesc, historyv1.HistoryService_ServiceDesc, usagev1.UsageService_ServiceDesc, accessv1.AccessService_ServiceDesc, changesv1.ChangesService_ServiceDesc, identityv1.IdentityService_ServiceDesc, mappingsv1.MappingsService_ServiceDesc, replicav1.ReplicaService_ServiceDesc} {
 		others += len(desc.Methods) + len(desc.Streams)
 	}
 	rows += len(adapters()) // which have only one name

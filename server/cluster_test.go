@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/remit-io/remit/fsm"
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
@@ -251,10 +252,16 @@ func TestOperatorsAlone(t *testing.T) {
 		{"a project's key", w.key(project, "").ctx, "OPERATOR_REQUIRED"},
 		{"another organisation's owner", w.stranger.ctx, "OPERATOR_REQUIRED"},
 	}
-	service := clusterv1.File_proto_cluster_v1_cluster_service_proto.Services().Get(0)
-	for i := range service.Methods().Len() {
-		m := service.Methods().Get(i)
-		name := "ClusterService/" + string(m.Name())
+	var methods []protoreflect.MethodDescriptor
+	for _, file := range []protoreflect.FileDescriptor{clusterv1.File_proto_cluster_v1_cluster_service_proto, clusterv1.File_proto_cluster_v1_hold_service_proto} {
+		all := file.Services().Get(0).Methods()
+		for i := range all.Len() {
+			methods = append(methods, all.Get(i))
+		}
+	}
+	for _, m := range methods {
+		service := m.Parent()
+		name := string(service.Name()) + "/" + string(m.Name())
 		if got := rowOf(rights.Rules[name]); got != "operator" {
 			t.Errorf("%s: the table asks for %q", name, got)
 		}

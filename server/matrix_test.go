@@ -130,7 +130,7 @@ func rowOf(r rights.Rule) string {
 // TestRightsAboutProviders is about.
 func hasOwnTest(method string) bool {
 	service, _, _ := strings.Cut(method, "/")
-	return slices.Contains([]string{"ClusterService", "HistoryService", "UsageService", "AccessService", "ChangesService", "IdentityService", "MappingsService", "ReplicaService"}, service)
+	return slices.Contains([]string{"ClusterService", "HoldService", "HistoryService", "UsageService", "AccessService", "ChangesService", "IdentityService", "MappingsService", "ReplicaService"}, service)
 }
 
 // The table asks for what the documentation does, and each method has a row and a sample call.

@@ -61,7 +61,7 @@ func methodTable() string {
 	for _, desc := range []grpc.ServiceDesc{
 		permissionsv1.PermissionsService_ServiceDesc, organisationv1.OrganisationService_ServiceDesc, historyv1.HistoryService_ServiceDesc, usagev1.UsageService_ServiceDesc, accessv1.AccessService_ServiceDesc,
 		changesv1.ChangesService_ServiceDesc, mappingsv1.MappingsService_ServiceDesc, identityv1.IdentityService_ServiceDesc, replicav1.ReplicaService_ServiceDesc, clusterv1.ClusterService_ServiceDesc,
-		permiov1.PermissionsService_ServiceDesc, permioorganisationv1.OrganisationService_ServiceDesc,
+		clusterv1.HoldService_ServiceDesc, permiov1.PermissionsService_ServiceDesc, permioorganisationv1.OrganisationService_ServiceDesc,
 	} {
 		fmt.Fprintf(&b, "\n`%s`\n\n| Method | Key type | Admin permission → resource |\n|---|---|---|\n", desc.ServiceName)
 		names := make([]string, 0, len(desc.Methods)+len(desc.Streams))

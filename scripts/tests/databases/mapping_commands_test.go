@@ -164,7 +164,7 @@ var harmlessCalls = regexp.MustCompile(`^(Get|List|Describe|Check|BatchCheck|Wat
 	`SignReview|UpdatePermissionRules|SetResourceTypes|ConfigureProvider|SetCursor|SetMapping|DeleteMapping|FollowMapping|UpdateHistoryLimits|` +
 	`CreateOrganisation|UpdateOrganisation|DeleteOrganisation|CreateProject|DeleteProject|UpdateQuotas|UpdateRateLimits|` +
 	`CreateAPIKey|CreateActorKey|CreateBackupKey|InvalidateAPIKey|` +
-	`Join|AddMember|Leave|RemoveMember|TransferLeadership|Promote|Demote|SaveSnapshot|BeginRestore|RestoreChunk|Verify)$`)
+	`Join|AddMember|Leave|RemoveMember|TransferLeadership|Promote|Demote|SaveSnapshot|BeginRestore|RestoreChunk|Verify|HoldCluster|ReleaseCluster)$`)
 
 // apiMethods returns those of the public services by name.
 func apiMethods() map[string]protoreflect.MethodDescriptor {

@@ -425,6 +425,9 @@ func (r *run) lists() error {
 	who, err := client.ListHolders(r.as(rootKey), &accessv1.ListHoldersRequest{
 		ProjectName: "production", Permission: "doc.read", ResourceUri: probed, ExpandGroups: true, AcceptClosedResources: true, AcceptStops: true,
 	})
+	if r.after.IsHeld() {
+		return err
+	}
 	r.check(err)
 	where, err := client.ListResources(r.as(rootKey), &accessv1.ListResourcesRequest{
 		ProjectName: "production", PrincipalId: r.who, Permission: "doc.read", Below: probed, AcceptClosedResources: true,

@@ -254,6 +254,10 @@ var recordTypes = map[fsm.RecordType]recordType{
 			}},
 			{"raise the level", fsm.Updated, same, commands{initAt(fsm.MaxLevel - 1)}, &fsm.RaiseLevel{Level: fsm.MaxLevel}, nil},
 			{"limit the history", fsm.Updated, same, nil, &fsm.SetHistoryLimits{Limits: fsm.HistoryLimits{Bytes: 2 << 20}}, nil},
+			{"hold the cluster", fsm.Stopped, same, nil, &fsm.HoldCluster{}, exceptions{
+				visibility: "only operators see it", lists: "a hold rejects them", usage: "it belongs to no organisation",
+			}},
+			{"release the cluster", fsm.Started, same, commands{&fsm.HoldCluster{}}, &fsm.ReleaseCluster{}, exceptions{visibility: "only operators see it"}},
 			{"limit the rates of the cluster", fsm.Updated, same, nil, &fsm.SetRateLimits{Limits: fsm.DefaultRateLimits},
 				exceptions{visibility: "only operators see it"}},
 		},

@@ -54,6 +54,8 @@ var eventWords = map[string]string{
 	"grant to everyone":                  "granted role reader to everyone on /docs",
 	"grant with an expiry":               "granted role reader to anna on /docs until 2100-01-01T12:00:00Z",
 	"invalidate a key":                   "invalidated key ci",
+	"hold the cluster":                   "put the cluster on hold",
+	"release the cluster":                "released the cluster from its hold",
 	"limit the history":                  "limited the history to 2.0 MiB",
 	"limit the rate of a key":            "set the rate limits of key ci to bulk 7 per minute",
 	"limit the rates of the cluster":     "set the rate limits of the cluster to checks 10000, management 1000, bulk 100 per minute",
