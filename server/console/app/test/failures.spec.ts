@@ -21,6 +21,7 @@ test('the page goes on when nodes die', async ({ page }) => {
 
     await open(page, 'usage');
     await expect(page.getByText('Principals with access')).toBeVisible();
+    await expect(page.getByText('1 node did not respond, or left without handing over counts.')).toBeVisible();
     await first!.kill();
     await expect(page.getByText('This node is not responding')).toBeVisible();
     await expect(page.getByText('Principals with access')).toBeVisible();

@@ -113,7 +113,7 @@ test('a review without the row is incomplete, and what fits no type can be revok
   await expect(page.getByText(/incomplete/i)).toHaveCount(0);
 
   await open(page, at('types'));
-  await expect(page.getByText('1 request did not fit')).toBeVisible();
+  await expect(page.getByText('1 request did not fit')).toContainText('Counts restart when the types change.');
   await expect(page.getByText('1 stored record does not fit.')).toBeVisible();
   await expectAccessible(page, 'the types');
   await press(page, 'Enforce types');

@@ -124,9 +124,16 @@ function Types({ schema, isEnforced }: { schema: Schema; isEnforced: boolean }) 
             <>
               <p class="muted">
                 {count(failed, 'request')} did not fit{failed > 0 && `, ${number(rejected)} rejected`}. Counts restart
-                when the types change or a node starts. The latest start was <Time at={started} />.
+                when the types change. Requests may be missing from before a node last began counting (
+                <Time at={started} />
+                ).
               </p>
-              {missing.length > 0 && <Warning>The counts lack {count(missing.length, 'unreachable node')}.</Warning>}
+              {missing.length > 0 && (
+                <Warning>
+                  These numbers are incomplete: {count(missing.length, 'node')} did not respond, or left without handing
+                  over counts.
+                </Warning>
+              )}
               {groups.length > 0 && (
                 <Table
                   caption="Type errors in requests"

@@ -105,8 +105,8 @@ function Figures({ usage }: { usage: Usage }) {
       </div>
       {usage.missing_nodes.length > 0 && (
         <p class="warning">
-          These numbers are incomplete: {count(usage.missing_nodes.length, 'node')} did not respond.{' '}
-          <Link to="cluster">View cluster status</Link>
+          These numbers are incomplete: {count(usage.missing_nodes.length, 'node')} did not respond, or left without
+          handing over counts. <Link to="cluster">View cluster status</Link>
         </p>
       )}
     </>
