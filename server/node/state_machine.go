@@ -73,7 +73,8 @@ func (r recovering) recovered() (*fsm.State, error) {
 	}
 	state, err = state.WithHold(r.heldSince.UnixMilli())
 	if err != nil {
-		return nil, fmt.Errorf("level %d does not support holds: recover again without --hold, and use remit serve --hold", r.State().Level)
+		return nil, fmt.Errorf("level %d does not support holds: no data is lost, but the node does not start until you recover again "+
+			"without --hold; then start it with remit serve --hold", r.State().Level)
 	}
 	return state, nil
 }

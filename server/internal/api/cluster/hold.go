@@ -51,7 +51,7 @@ func (h *Holds) ReleaseCluster(ctx context.Context, _ *clusterv1.ReleaseClusterR
 	return &clusterv1.ReleaseClusterResponse{Revision: revision, Changed: changed}, err
 }
 
-// write logs the message if the command changes anything. For a retry, that is unknown.
+// write commits the command, and logs the message if it changed anything. For a retry that is unknown, so changed is nil.
 func (h *Holds) write(ctx context.Context, body fsm.Body, message string) (revision uint64, changed *bool, err error) {
 	result, text, err := h.writer.Write(ctx, rpc.CallOf(ctx), body)
 	if err != nil {

@@ -213,6 +213,7 @@ func (r *review) lookAround(use Use) (isNew bool, alike []string) {
 	who := cli.Holder(use.Principal.Name)
 	held, err := r.permissions.GetUserPermissionsAndRolesOnResource(r.ctx, &permissionsv1.GetUserPermissionsAndRolesOnResourceRequest{
 		ProjectName: r.c.Project, UserId: who.GetPrincipalId(), Everyone: who.GetEveryone(), ResourceUri: use.Resource.Name, IncludeLookAlikes: true,
+		Stored: new(true),
 	})
 	return err == nil && len(held.GetRoles())+len(held.GetPermissions()) == 0, held.GetLookAlikes()
 }

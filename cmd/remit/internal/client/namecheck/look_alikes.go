@@ -220,7 +220,9 @@ func isInUse(ctx context.Context, c *api.Connection, principal string) bool {
 // HasLookAlike reports whether a search may find a resource that looks like this one. The node looks only at its siblings for that.
 func HasLookAlike(ctx context.Context, c *api.Connection, uri string) bool {
 	around, err := permissionsv1.NewPermissionsServiceClient(c.Node()).GetUserPermissionsAndRolesOnResource(ctx,
-		&permissionsv1.GetUserPermissionsAndRolesOnResourceRequest{ProjectName: c.Project, Everyone: true, ResourceUri: uri, IncludeLookAlikes: true})
+		&permissionsv1.GetUserPermissionsAndRolesOnResourceRequest{
+			ProjectName: c.Project, Everyone: true, ResourceUri: uri, IncludeLookAlikes: true, Stored: new(true),
+		})
 	return err != nil || len(around.GetLookAlikes()) > 0
 }
 
@@ -268,7 +270,7 @@ func WarnOfGrant(c *api.Connection, cmd *cobra.Command, client permissionsv1.Per
 		WarnOfLookAlikes(c, cmd, "principal", principal, "", principalsNear(c, client, principal, roles))
 	}
 	around, _ := client.GetUserPermissionsAndRolesOnResource(ctx, &permissionsv1.GetUserPermissionsAndRolesOnResourceRequest{
-		ProjectName: c.Project, UserId: principal, ResourceUri: uri, IncludeLookAlikes: true,
+		ProjectName: c.Project, UserId: principal, ResourceUri: uri, IncludeLookAlikes: true, Stored: new(true),
 	})
 	for _, other := range around.GetLookAlikes() {
 		warnOfName(cmd, "resource", FirstSegments(uri, strings.Count(other, "/")), []string{other})

@@ -9,6 +9,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/client/sources"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	"github.com/remit-io/remit/proto/reason"
 )
 
 func warnOfClosedLink(cmd *cobra.Command, uri string) {
@@ -19,10 +20,14 @@ func warnOfClosedLink(cmd *cobra.Command, uri string) {
 func warnOfPublicParent(c *api.Connection, cmd *cobra.Command, child, parent string) {
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
-	public, _ := c.Access().ListResources(ctx, &accessv1.ListResourcesRequest{
+	public, err := c.Access().ListResources(ctx, &accessv1.ListResourcesRequest{
 		ProjectName: c.Project, Everyone: true, Below: parent, AcceptClosedResources: true, AcceptPagedClosedResources: true,
 		IncludeSources: true, Pagination: api.Page(1),
 	})
+	if reason.Of(err) == "NODE_ON_HOLD" {
+		cmd.PrintErrf("warning: cannot tell during a hold whether %s is public; if so, this link makes %s public too\n",
+			cli.Name(parent), cli.Name(child))
+	}
 	if len(public.GetHolders()) == 0 || public.Holders[0].GetResourceUri() != parent {
 		return
 	}

@@ -180,6 +180,14 @@ func TestHoldNeverComesFromABackup_Long(t *testing.T) {
 	clitest.ExpectAccess(t, "anna read /a")
 }
 
+func TestRepairsDuringAHoldStillWarn_Long(t *testing.T) {
+	t.Parallel()
+	clitest.StartEmptyNode(t)
+	clitest.Stage(t, "permission create read", "grant --everyone --permission read --on /handbook", "hold")
+	clitest.Mentions(t, cli.ExitOK, "/handbook", "grant anna --permission read --on /Handbook")
+	clitest.Mentions(t, cli.ExitOK, "makes /payroll public too", "resource link /payroll --to /handbook")
+}
+
 func TestHoldBelowItsLevel_Long(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -190,8 +198,11 @@ func TestHoldBelowItsLevel_Long(t *testing.T) {
 	clitest.Mentions(t, cli.ExitError, advice, "hold")
 	clitest.Mentions(t, cli.ExitError, advice, "snapshot restore --hold --yes "+snapshot)
 	clitest.Mentions(t, cli.ExitError, advice, "recover snapshot --hold --max-level 32 "+snapshot+" --data-dir "+t.TempDir())
+	clitest.Mentions(t, cli.ExitError, advice, "snapshot restore --hold --dry-run "+snapshot)
+	clitest.Mentions(t, cli.ExitError, advice, "recover snapshot --hold --dry-run --max-level 32 "+snapshot)
+	clitest.Stage(t, "recover snapshot --hold --max-level 33 "+snapshot+" --data-dir "+t.TempDir())
 	shutDown(t, n)
-	clitest.Mentions(t, cli.ExitError, advice, "recover --hold --yes --data-dir "+dir)
+	clitest.Says(t, cli.ExitError, []string{"recover", "--hold", "--yes", "--data-dir", dir}, advice, "no data is lost", "does not start")
 	clitest.Stage(t, "recover --yes --data-dir "+dir)
 	clitest.StartEmptyNode(t, inDirectory(dir), atLevel32)
 	clitest.ExpectAccess(t, "!anna read /a")

@@ -89,6 +89,13 @@ func (r *restoring) complete(cmd *cobra.Command) (err error) {
 	if r.node.DataDir == "" && !r.dryRun {
 		return cli.Usagef("--data-dir is required: specify the new node's data directory")
 	}
+	isBelowHolds := r.node.MaxLevel != 0 && r.node.MaxLevel < holdLevel
+	if r.node.Hold && isBelowHolds {
+		return &cli.Failure{
+			Message: fmt.Sprintf("--hold requires level %d, but --max-level is %d", holdLevel, r.node.MaxLevel),
+			Hint:    "leave out --max-level, or leave out --hold and start the node with remit serve --hold",
+		}
+	}
 	if err := nodeconfig.ValidateMemoryLimit(r.memoryLimit); err != nil {
 		return err
 	}
@@ -244,14 +251,10 @@ func printOutboxes(cmd *cobra.Command, state *fsm.State, outboxes *clusterv1.Lif
 
 func (r *restoring) explain(name string, err error) error {
 	failed := &cli.Failure{Message: fmt.Sprintf("%s was not restored: %v", name, err), Cause: err}
-	rejected, isRejected := errors.AsType[*fsm.Error](err)
 	switch {
 	case errors.Is(err, fsm.ErrNoRoom):
 		failed.Message = fmt.Sprintf("%s was not restored: its data does not fit in %d MiB of memory", name, r.node.MemoryLimit>>20)
 		failed.Hint = "use a machine with more memory, or raise --memory-limit"
-	case r.node.Hold && isRejected && rejected.Reason() == "LEVEL_TOO_LOW":
-		failed.Message = fmt.Sprintf("%s was not restored: --max-level %d is too low for --hold", name, r.node.MaxLevel)
-		failed.Hint = "leave out --max-level, or leave out --hold and start the node with remit serve --hold"
 	case errors.Is(err, fsm.ErrUpgrade):
 		failed.Hint = "use the version of remit that wrote the snapshot, or a newer one; remit snapshot inspect tells whether it is corrupt"
 	}
