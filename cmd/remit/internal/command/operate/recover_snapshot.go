@@ -46,8 +46,8 @@ restore, it has no size limit, and needs only as much memory as the node will. I
 snapshot is read from standard input. FILE can also be the URL or directory of a continuous backup,
 which is restored to its newest state, or to the time or revision in --at.
 
-1. Run this command on the new node's machine, with an empty data directory.
-2. Start the node with remit serve --hold, run remit recover revocations, and restart it without --hold.
+1. Run this command with --hold on the new node's machine, with an empty data directory.
+2. Start the node. Run remit recover revocations, and then remit release.
 3. Start the other nodes with empty data directories, and add them with remit join.
 
 The cluster gets a new ID, so earlier revision tokens are invalid. The API keys in the snapshot
@@ -59,7 +59,7 @@ The command first says from when on writes are lost. If the continuous backup ha
 the access that returns. remit recover revocations takes that away again.
 
 If the snapshot is corrupt or does not fit in memory, nothing is written.`,
-		Example: `  remit recover snapshot backup.remit --data-dir /var/lib/remit
+		Example: `  remit recover snapshot backup.remit --data-dir /var/lib/remit --hold
   remit recover snapshot backup.remit --data-dir /var/lib/remit --tls-cert /etc/remit/node1.pem
   remit recover snapshot s3://bucket/remit --private-key backup.key --data-dir /var/lib/remit
   gunzip < backup.remit.gz | remit recover snapshot - --data-dir /var/lib/remit`,
@@ -75,6 +75,7 @@ If the snapshot is corrupt or does not fit in memory, nothing is written.`,
 	flags.Var((*nodeconfig.MaxLevel)(&r.node.MaxLevel), "max-level", "start the cluster at this `level` instead of the highest; set it for remit serve too")
 	flags.StringVar(&r.backupURL, "backup-url", "", "compare a snapshot file with the continuous backup at this `URL` or directory")
 	flags.BoolVar(&r.dryRun, "dry-run", false, "show who would regain access, without writing anything")
+	flags.BoolVar(&r.node.Hold, "hold", false, startOnHoldUsage)
 	cli.OfferEnv(flags, "backup-url", "tls-cert", "root-key", "no-rate-limits", "memory-limit", "max-level")
 	cli.MarkFiles(flags, "tls-cert")
 	r.source.AddFlags(cmd)
@@ -87,6 +88,13 @@ If the snapshot is corrupt or does not fit in memory, nothing is written.`,
 func (r *restoring) complete(cmd *cobra.Command) (err error) {
 	if r.node.DataDir == "" && !r.dryRun {
 		return cli.Usagef("--data-dir is required: specify the new node's data directory")
+	}
+	isBelowHolds := r.node.MaxLevel != 0 && r.node.MaxLevel < holdLevel
+	if r.node.Hold && isBelowHolds {
+		return &cli.Failure{
+			Message: fmt.Sprintf("--hold requires level %d, but --max-level is %d", holdLevel, r.node.MaxLevel),
+			Hint:    "leave out --max-level, or leave out --hold and start the node with remit serve --hold",
+		}
 	}
 	if err := nodeconfig.ValidateMemoryLimit(r.memoryLimit); err != nil {
 		return err
