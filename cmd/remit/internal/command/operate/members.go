@@ -29,6 +29,7 @@ data can be. HEALTH reports problems and upcoming maintenance, such as a certifi
 renewal.
 
 The exit code is 0 on success and 2 on error. With --exit-code, it is 1 if any node is unhealthy.
+An unreachable disposable replica does not count, because the cluster removes it automatically.
 
 Requires a cluster key or a backup key.`,
 		Example: `  remit members
@@ -57,10 +58,11 @@ Requires a cluster key or a backup key.`,
 	return cmd
 }
 
-// expectHealthy fails if one of the members is not healthy.
+// expectHealthy fails if one of the members is not healthy, and needs an operator.
 func expectHealthy(members ...*clusterv1.Member) error {
 	for _, m := range members {
-		if !m.GetHealthy() {
+		hasVanished := m.GetDisposable() && !reached(m)
+		if !m.GetHealthy() && !hasVanished {
 			return cli.ErrUnhealthy
 		}
 	}

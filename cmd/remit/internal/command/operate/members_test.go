@@ -118,6 +118,11 @@ func TestExitCodeOfHealth(t *testing.T) {
 	list.Members = list.Members[:1]
 	list.Members[0].Healthy = true
 	expect(cli.ExitOK, "members", "--exit-code")
+	replica := &clusterv1.Member{Disposable: new(true), Problems: []string{"unreachable"}}
+	list.Members = append(list.Members, replica)
+	expect(cli.ExitOK, "members", "--exit-code")
+	replica.Version, replica.Problems = "1", []string{"its data differs"}
+	expect(cli.ExitDenied, "members", "--exit-code")
 	f.Fail = reason.Error(codes.Unavailable, "NODE_WITHOUT_CLUSTER", "this node belongs to no cluster yet", nil)
 	expect(cli.ExitError, "members", "--exit-code")
 	expect(cli.ExitError, "status", "--exit-code")

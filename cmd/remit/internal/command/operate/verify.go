@@ -1,6 +1,8 @@
 package operate
 
 import (
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
@@ -14,7 +16,8 @@ func NewVerifyCommand(c *api.Connection) *cobra.Command {
 		Use:   "verify",
 		Short: "Verify that all nodes have the same data",
 		Long: `Compares the data on all nodes at the same revision. The exit code is 0 if all nodes match, 1 if a
-node differs or is unreachable, and 2 on error. Requires a cluster key or a backup key.`,
+node differs or is unreachable, and 2 on error. An unreachable disposable replica is listed and
+skipped, because the cluster removes it automatically. Requires a cluster key or a backup key.`,
 		Example: `  remit verify
   remit verify -o json`,
 		Args: cli.ExactArgs(),
@@ -40,6 +43,8 @@ node differs or is unreachable, and 2 on error. Requires a cluster key or a back
 					verdict = "the nodes do not agree"
 				case !compared.GetAgree():
 					verdict = "not all nodes could be compared; the others agree"
+				case slices.ContainsFunc(compared.GetMembers(), func(m *clusterv1.MemberDigest) bool { return m.GetDigest() == "" }):
+					verdict = "all reachable nodes agree"
 				}
 				return cli.Printf(cmd, "%s at revision %d\n", verdict, compared.GetRevision())
 			})
