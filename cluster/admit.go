@@ -128,5 +128,7 @@ func (c *memberChanges) admit(ctx context.Context, id uuid.UUID, request *nodev1
 	}
 	c.log.Info("disposable replica added", "member", id, "name", is.GetName())
 	_ = c.bounds.grant(ctx, id, is.GetStalenessBound()) // it expires during a slow change, and is then unknown until a read index
+
+	_ = c.bounds.sync(ctx) // so that a recovery right after this knows that the replica's evidence is missing
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -36,13 +37,15 @@ type boundsRegister struct {
 	local     *boundsStore
 	own       atomic.Pointer[nodev1.StalenessBound]
 	committed atomic.Pointer[nodev1.BoundsRecord] // the last record that this node stored on a majority
+	lastHeard sync.Map                            // by node ID: when the replica that is being reaped last responded
 
-	lock       chan struct{}        // held during an update; it guards the rest
-	sequence   uint64               // of the last record that was sent
-	endSending context.CancelFunc   // of that record
-	storedFor  []uuid.UUID          // the members and then the voters that committed was sent to; nil after a failed attempt
-	banned     []string             // of the next record
-	removedAt  map[string]time.Time // when this leader first saw that a node is no member
+	lock       chan struct{}         // held during an update; it guards the rest
+	sequence   uint64                // of the last record that was sent
+	endSending context.CancelFunc    // of that record
+	storedFor  []uuid.UUID           // the members and then the voters that committed was sent to; nil after a failed attempt
+	banned     []string              // of the next record
+	gaps       []*nodev1.EvidenceGap // of the next record
+	removedAt  map[string]time.Time  // when this leader first saw that a node is no member
 }
 
 func newBoundsRegister(n *Node) *boundsRegister {
@@ -109,9 +112,15 @@ func mergeBounds(old, reported *nodev1.StalenessBound) *nodev1.StalenessBound {
 	return &nodev1.StalenessBound{BoundNs: reported.GetBoundNs(), DeclaredNs: old.GetDeclaredNs()}
 }
 
-// release forgets a removed node that serves no reads any more.
-func (b *boundsRegister) release(ctx context.Context, node uuid.UUID) error {
-	return b.update(ctx, func(bounds boundsByNode) { delete(bounds, node.String()) })
+// release forgets a removed node that serves no reads any more. handedOver is its process if that has handed over its evidence, or 0.
+func (b *boundsRegister) release(ctx context.Context, node uuid.UUID, handedOver int64) error {
+	return b.update(ctx, func(bounds boundsByNode) {
+		delete(bounds, node.String())
+		endGaps(b.gaps, node.String(), time.Now())
+		if handedOver != 0 {
+			b.gaps = withoutGap(b.gaps, node.String(), handedOver)
+		}
+	})
 }
 
 // maxBanned is how many removed disposable replicas the record remembers.
@@ -163,16 +172,20 @@ func (b *boundsRegister) update(ctx context.Context, change func(boundsByNode)) 
 			bounds[id.String()] = &nodev1.StalenessBound{}
 		}
 	}
+	names := b.namesOf(members, old)
+	b.gaps = b.gapsOf(old, names)
 	b.expire(bounds, members)
 	change(bounds)
 	members = memberIDs(permanentOf(servers)) // the others never vote
 	recipients := slices.Concat(members, voters)
-	if maps.Equal(bounds, old.GetBounds()) && slices.Equal(b.banned, old.GetBanned()) && slices.Equal(recipients, b.storedFor) {
+	isUnchanged := maps.Equal(bounds, old.GetBounds()) && slices.Equal(b.banned, old.GetBanned()) &&
+		maps.Equal(names, old.GetMembers()) && slices.Equal(b.gaps, old.GetGaps())
+	if isUnchanged && slices.Equal(recipients, b.storedFor) {
 		return nil
 	}
 	b.sequence++
 	b.storedFor = nil
-	record := &nodev1.BoundsRecord{Term: term, Sequence: b.sequence, Bounds: bounds, Banned: b.banned}
+	record := &nodev1.BoundsRecord{Term: term, Sequence: b.sequence, Bounds: bounds, Banned: b.banned, Members: names, Gaps: b.gaps}
 	if err := b.store(ctx, record, members, voters); err != nil {
 		return because(errNotLeader, fmt.Errorf("store the staleness bounds: %w", err))
 	}

@@ -95,11 +95,14 @@ func unknownBounds(record *nodev1.BoundsRecord, term uint64) *nodev1.BoundsRecor
 	for id := range record.GetBounds() {
 		bounds[id] = &nodev1.StalenessBound{}
 	}
-	return &nodev1.BoundsRecord{Term: term, Bounds: bounds, Banned: record.GetBanned()}
+	return &nodev1.BoundsRecord{Term: term, Bounds: bounds, Banned: record.GetBanned(), Members: record.GetMembers(), Gaps: record.GetGaps()}
 }
 
 // LoadBounds returns the node's record.
 func (s nodeService) LoadBounds(_ context.Context, request *nodev1.LoadBoundsRequest) (*nodev1.LoadBoundsResponse, error) {
+	if request.GetAnyTerm() {
+		return &nodev1.LoadBoundsResponse{Record: s.node.reads.bounds.local.record.Load()}, nil
+	}
 	record, err := s.node.reads.bounds.local.load(request.GetTerm())
 	return &nodev1.LoadBoundsResponse{Record: record}, err
 }

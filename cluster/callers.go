@@ -140,11 +140,14 @@ func (n *Node) RequireMember(ctx context.Context) error {
 
 // membersOnly rejects calls to the node service unless this node is running and the caller is a member. It checks each call, so a removal
 // also applies to open connections. A removed node may still ask for its own removal, until it learns that this is done, and Admit
-// has a key of its own.
+// has a key of its own. A node that leaves may finish the handover that it has announced.
 func (n *Node) membersOnly() []grpc.ServerOption {
-	judge := func(ctx context.Context) error {
+	judge := func(ctx context.Context, method string) error {
 		if err := n.running(); err != nil {
 			return err
+		}
+		if n.inbox.expects(ctx, method) {
+			return nil
 		}
 		if err := n.RequireMember(ctx); err != nil {
 			return err
@@ -154,15 +157,15 @@ func (n *Node) membersOnly() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.UnaryInterceptor(func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 			if info.FullMethod != nodev1.NodeService_Remove_FullMethodName && info.FullMethod != nodev1.NodeService_Admit_FullMethodName {
-				if err := judge(ctx); err != nil {
+				if err := judge(ctx, info.FullMethod); err != nil {
 					return nil, answerable(err)
 				}
 			}
 			answer, err := handler(ctx, req)
 			return answer, answerable(err)
 		}),
-		grpc.StreamInterceptor(func(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
-			if err := judge(stream.Context()); err != nil {
+		grpc.StreamInterceptor(func(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+			if err := judge(stream.Context(), info.FullMethod); err != nil {
 				return answerable(err)
 			}
 			return answerable(handler(srv, stream))

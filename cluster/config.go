@@ -76,6 +76,8 @@ type Config struct {
 	DisposableTimeout time.Duration
 	// ReplicaKeys are the secrets with which a leader admits disposable replicas. Such a replica sends the first.
 	ReplicaKeys []string
+	// Heir, unless nil, takes over the evidence of nodes that leave.
+	Heir Heir
 	// Admit, unless nil, can reject a disposable replica for its level or its memory limit. The leader calls done once it has decided.
 	Admit func(id string, level uint32, memory uint64) (done func(), err error)
 	// Version is the release the node runs, and Level the newest level of formats

@@ -39,7 +39,7 @@ func (n *Node) markDisposable() error {
 }
 
 // StayJoined makes a disposable replica a member of the cluster at Config.Seeds, and does so again whenever it hears from no leader. It
-// returns when the context ends or the node has left. Call DeclareStalenessBound first.
+// returns when the context ends or the node has left or is Superseded. Call DeclareStalenessBound first.
 func (n *Node) StayJoined(ctx context.Context, step func(string)) {
 	n.leaveCluster() // if a crash ended the first attempt
 	var heard time.Time
@@ -51,6 +51,10 @@ func (n *Node) StayJoined(ctx context.Context, step func(string)) {
 			continue
 		}
 		seed := n.joiner.searchSeeds(ctx)
+		if successor, found := n.findSuccessor(ctx); found && ctx.Err() == nil {
+			n.supersede(successor)
+			return
+		}
 		if seed == "" {
 			continue
 		}

@@ -117,6 +117,7 @@ func TestDisposableReplicasAreCutOff_Long(t *testing.T) {
 	}
 	clustertest.WaitFor(t, "leadership moves", func() bool { _, err := c.leader().Transfer(t.Context(), ""); return err == nil })
 	c.awaitMember(away, false)
+	c.awaitGap(away, true)
 	if lease := c.leaseOn(away); !lease.GetRemoved() || lease.GetRemainingNs() == 0 || len(c.leader().members()) != 3 {
 		t.Errorf("the lease is %v, and the members are %v", lease, c.leader().members())
 	}
@@ -124,6 +125,8 @@ func TestDisposableReplicasAreCutOff_Long(t *testing.T) {
 		c.heal(m)
 	}
 	c.awaitMember(away, true)
+	c.awaitGap(away, false)
+	c.awaitGap(reaped, true)
 	clustertest.WaitFor(t, "the removed replicas end", func() bool { return isClosed(banned.left) && isClosed(reaped.left) })
 	c.awaitMember(banned, false)
 }

@@ -75,6 +75,8 @@ type joiner struct {
 	quiet  limit.Rate               // of lines about attempts that end without success
 	seeds  atomic.Pointer[seedView] // of a node that joins by itself
 	left   <-chan struct{}
+
+	foreign atomic.Pointer[uuid.UUID] // the other cluster for which gossip has last rejected an address
 }
 
 func (j *joiner) join(ctx context.Context, address string, add addFunc, step func(string)) error {
@@ -145,6 +147,7 @@ type logID struct{ cluster, epoch uuid.UUID }
 func (j *joiner) clusterAt(ctx context.Context, address string) ([]gossip.Node, error) {
 	if err := j.gossip.Call(ctx, address); err != nil {
 		if other, ok := errors.AsType[*gossip.OtherClusterError](err); ok {
+			j.foreign.Store(&other.Node.Cluster)
 			return nil, otherCluster.With(other)
 		}
 		return nil, err

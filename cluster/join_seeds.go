@@ -181,6 +181,7 @@ type atSeed struct {
 
 // searchSeeds looks for a cluster at all seeds, and returns a seed that leads to the one to join.
 func (j *joiner) searchSeeds(ctx context.Context) string {
+	j.foreign.Store(nil)
 	found := make([]atSeed, len(j.cfg.Seeds))
 	var looking sync.WaitGroup
 	for i, seed := range j.cfg.Seeds {

@@ -56,5 +56,9 @@ func (r *readIndex) leases(ctx context.Context) (leases []*nodev1.Lease, err err
 // ReleaseLease tells the leader that a removed node is shut down for good, so that Leases no longer lists it. Other nodes than the leader
 // can only say that of themselves.
 func (n *Node) ReleaseLease(ctx context.Context, id string) error {
-	return withReason(n.changes.askForRemoval(ctx, &nodev1.RemoveRequest{Id: id, ShutDown: true}))
+	request := &nodev1.RemoveRequest{Id: id, ShutDown: true}
+	if id == n.ID() && n.handedOver.Load() {
+		request.HandedOverProcess = n.reads.bounds.own.Load().GetDeclaredNs()
+	}
+	return withReason(n.changes.askForRemoval(ctx, request))
 }

@@ -109,6 +109,7 @@ func (n *Node) leave(ctx context.Context, force bool, step func(string)) (err er
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 	defer cancel()
+	n.announceHandover(ctx)
 	if _, leads := n.leaderTerm(); leads {
 		step("transferring leadership before removing the node")
 	} else {

@@ -68,6 +68,10 @@ type Node struct {
 	applying  *semaphore.Weighted // bytes of commands
 	proposals *proposals
 
+	inbox      *evidenceInbox
+	handedOver atomic.Bool // a voter has this node's evidence
+	superseded atomic.Pointer[error]
+
 	leaving  atomic.Bool
 	removed  atomic.Bool // from the cluster, as others say
 	refusals limit.Rate  // of lines about connections of nodes that are no members
@@ -130,6 +134,9 @@ func (n *Node) openFolder(opts options) (err error) {
 		return err
 	}
 	if err = n.folder.RequireRecovered(); err != nil {
+		return err
+	}
+	if err = n.setAsideIfSuperseded(); err != nil {
 		return err
 	}
 	if n.id, err = n.nodeID(); err != nil {
@@ -199,6 +206,7 @@ func (n *Node) connect(opts options) error {
 		peers: n.peers, storage: n.storage, gossip: n.gossip, fsm: n.cfg.FSM, admits: len(n.cfg.ReplicaKeys) > 0,
 		applying: n.applying, lock: make(chan struct{}, 1), missed: map[uuid.UUID]time.Time{},
 	}
+	n.inbox = newEvidenceInbox(n.cfg.MemoryLimit)
 	n.serveNodes()
 	n.transport = newRaftTransport(n)
 	n.changes.network = n.transport.network

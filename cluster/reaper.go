@@ -61,9 +61,13 @@ func (r *reaper) reap(server raft.Server) error {
 	if err != nil || !slices.Contains(servers, server) {
 		return err
 	}
+	// A follower goes on asking for read indexes until it misses the leader's heartbeats.
+	r.bounds.lastHeard.Store(id.String(), time.Now().Add(min(r.scaled(leaderlessTimeout)-r.silent[server.ID], 0)))
+	defer r.bounds.lastHeard.Delete(id.String())
 	if err := r.change(ctx, r.removeServer, id); err != nil {
 		return err
 	}
+	_ = r.bounds.sync(ctx) // otherwise the next update records the gap, with a later end
 	r.silent[server.ID] = 0
 	r.log.Warn("removed an unreachable disposable replica", "member", id, "after", timeoutOf(server).String())
 	return nil

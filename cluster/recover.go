@@ -131,8 +131,11 @@ func (n *Node) recoverAlone(fsm raft.FSM, step func(recoverStep) error) error {
 	if err := step(stepNewHistory); err != nil {
 		return err
 	}
+	if err := n.recordLostMembers(); err != nil {
+		return err
+	}
 	// Where the others were says nothing of where those will be that join again.
-	if err := n.folder.Remove(disk.AddressesFile, disk.FormationFile, disk.MismatchFile, disk.DisposableFile); err != nil {
+	if err := n.folder.Remove(disk.AddressesFile, disk.FormationFile, disk.MismatchFile, disk.SupersededFile, disk.DisposableFile); err != nil {
 		return err
 	}
 	if err := n.folder.Remove(disk.RecoveringFile); err != nil {

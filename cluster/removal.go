@@ -106,7 +106,7 @@ func (c *memberChanges) remove(ctx context.Context, request *nodev1.RemoveReques
 	case request.GetShutDown() && isMember:
 		return fmt.Errorf("node %s is still a member", id)
 	case request.GetShutDown():
-		return c.bounds.release(ctx, id)
+		return c.bounds.release(ctx, id, request.GetHandedOverProcess())
 	case !isMember:
 		c.addresses.Remove(id)
 		return nil
@@ -207,7 +207,7 @@ func (s nodeService) Remove(ctx context.Context, request *nodev1.RemoveRequest) 
 	}
 	// A node of an earlier release exits after it has left, but never reports that, and its lease would never expire.
 	if bound := s.node.reads.bounds.committed.Load().GetBounds()[caller.String()]; bound != nil && bound.GetBoundNs() == 0 && !request.GetVoteOnly() {
-		if err := s.node.reads.bounds.release(ctx, caller); err != nil {
+		if err := s.node.reads.bounds.release(ctx, caller, 0); err != nil {
 			return nil, err
 		}
 	}

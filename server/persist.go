@@ -14,7 +14,7 @@ func (s *Server) SaveUsage(path string) error {
 			s.pipeline.Peers.Usage.Forget(id) // it was deleted
 		}
 	}
-	s.pipeline.Peers.OtherMembers()
+	s.NoteMembers()
 	return s.pipeline.Peers.Usage.Save(path)
 }
 
@@ -42,4 +42,8 @@ func (s *Server) LoadComparisons(path string) error {
 }
 
 // NoteMembers remembers the current members, so that usage stats can say whose counts have left with them.
-func (s *Server) NoteMembers() { s.pipeline.Peers.OtherMembers() }
+func (s *Server) NoteMembers() {
+	if s.pipeline.Ready() == nil { // a node that is catching up has the members and the level of long ago
+		s.pipeline.Peers.OtherMembers()
+	}
+}

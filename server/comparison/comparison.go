@@ -337,11 +337,7 @@ func (s *Summary) Add(more Summary) {
 			s.Mismatches[key] = m
 			continue
 		}
-		known.Count += m.Count
-		known.Last = latest(known.Last, m.Last)
-		if m.First.Before(known.First) {
-			known.First = m.First
-		}
+		known.merge(m)
 	}
 }
 

@@ -102,6 +102,9 @@ func (n *Node) joinByItself(ctx context.Context) {
 	}
 	if n.cfg.Disposable {
 		n.cluster.StayJoined(ctx, tell)
+		if err := n.cluster.Superseded(); err != nil {
+			n.servers.failed <- err
+		}
 	} else if err := n.cluster.JoinSeeds(ctx, server.AskWithKey(n.cfg.JoinKey, tell), tell); err != nil && ctx.Err() == nil {
 		n.logger.Error("the node has stopped trying to join a cluster", "error", err)
 	}

@@ -54,6 +54,7 @@ type Node struct {
 	bootstrap bootstrap
 	formed    atomic.Bool // Form has returned without an error
 	drain     drain
+	evidence  evidenceKeeper
 	skipped   atomic.Pointer[skippedSpan] // for the backup
 	urgent    chan struct{}               // see UrgentSource
 
@@ -65,6 +66,7 @@ type Node struct {
 // and a new one with Config.JoinKey, forms or finds its cluster in Form.
 func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 	n := &Node{cfg: cfg, logger: cfg.Logger, metrics: metrics.New(cmp.Or(cfg.Version, "unknown")), calls: lateHandler{open: make(chan struct{})}}
+	n.evidence.node = n
 	if cfg.ForwardAuthRoutes != "" {
 		if n.routes, err = routes.Open(cfg.ForwardAuthRoutes, cfg.Logger); err != nil {
 			return nil, err
@@ -126,11 +128,9 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 	if n.routes != nil {
 		n.running.Go(func() { n.routes.Watch(background) })
 	}
-	n.loadUsage(s)
-	n.running.Go(func() { n.keepUsage(background) })
-	if len(cfg.ReplicaKeys) > 0 && !cfg.Disposable {
-		n.running.Go(func() { n.noteMembers(background) })
-	}
+	n.evidence.load(s)
+	n.running.Go(func() { n.evidence.run(background) })
+	n.running.Go(func() { n.noteMembers(background) })
 	n.serve(s)
 	if cfg.AuditLog != (auditlog.Target{}) {
 		n.audit.Store(auditlog.Open(auditlog.Config{Target: cfg.AuditLog, Source: s, Folder: cfg.DataDir, Logger: cfg.Logger}))
@@ -164,6 +164,7 @@ func (n *Node) openCluster() (err error) {
 		Describe: n.describe, Digest: n.digest, Await: n.await, Sums: n.sums, ApplyNoop: n.applyNoop, OnLeave: n.onLeave,
 		OnCommit: n.metrics.Committed, OnApply: n.metrics.Applied, RaftMultiplier: cfg.RaftMultiplier,
 		Disposable: cfg.Disposable, DisposableTimeout: cfg.DisposableTimeout, ReplicaKeys: cfg.ReplicaKeys, Admit: n.admit,
+		Heir: &n.evidence,
 	}
 	if cfg.JoinKey != "" {
 		own.Expect = cfg.Expect
@@ -245,7 +246,7 @@ func (n *Node) HasKey(secret string) bool {
 // Left is closed once the node has left its cluster.
 func (n *Node) Left() <-chan struct{} { return n.cluster.Left() }
 
-// Failed receives an error if a port for clients stops serving by itself.
+// Failed receives an error if a port for clients stops serving by itself, or if a disposable replica predates a recovery.
 func (n *Node) Failed() <-chan error { return n.servers.failed }
 
 var notStarted = reason.New(codes.Unavailable, "NODE_NOT_READY", "this node failed to start: see its log for the reason, and use another node")
@@ -260,6 +261,7 @@ func (n *Node) Close() error {
 			n.stepDown() // it may lead again
 		}
 	}
+	handoverDeadline := time.Now().Add(handoverTimeout)
 	errs := []error{n.servers.close()}
 	if audit := n.audit.Load(); audit != nil {
 		audit.Close()
@@ -278,6 +280,7 @@ func (n *Node) Close() error {
 	}
 	n.running.Wait()
 	if n.cluster != nil {
+		n.evidence.close(handoverDeadline)
 		n.withdraw()
 		n.releaseLease()
 		errs = append(errs, n.cluster.Close())
@@ -287,14 +290,21 @@ func (n *Node) Close() error {
 
 // releaseLease reports that a node which has left its cluster serves no more. If that fails, stops wait until its staleness bound has passed.
 func (n *Node) releaseLease() {
-	select {
-	case <-n.cluster.Left():
-	default:
+	if !n.hasLeft() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), withdrawTimeout)
 	defer cancel()
 	if err := n.cluster.ReleaseLease(ctx, n.cluster.ID()); err != nil {
 		n.logger.Info("cannot tell the leader that this node has shut down", "error", err)
+	}
+}
+
+func (n *Node) hasLeft() bool {
+	select {
+	case <-n.cluster.Left():
+		return true
+	default:
+		return false
 	}
 }

@@ -38,12 +38,12 @@ type servers struct {
 	places  *ingress.Places              // of all connections
 
 	running sync.WaitGroup
-	failed  chan error // of servers that ended by themselves
+	failed  chan error // of servers that ended by themselves, and of a superseded replica
 }
 
 // listen opens the ports for clients. Close what it returns, even with an error.
 func listen(cfg *Config) (s *servers, err error) {
-	s = &servers{failed: make(chan error, 3)}
+	s = &servers{failed: make(chan error, 4)}
 	if s.httpListener, err = wire.ListenOn(cfg.Network, cfg.HTTPAddr); err != nil {
 		return s, fmt.Errorf("listen for HTTP: %w", err)
 	}

@@ -23,6 +23,7 @@ type (
 		Since, Missed int32
 		Seed          uint64
 		Members       map[string]int32
+		Seeds         []inheritedSeed
 	}
 	savedGrants struct {
 		Days   map[uint64]int32 // the last day of any activity, which earlier releases take for a use
@@ -62,26 +63,31 @@ func (r *Recorder) Save(path string) error {
 	if err != nil {
 		return err
 	}
-	sum := crc32.NewIEEE()
-	err = r.write(io.MultiWriter(f, sum))
-	if err == nil {
-		err = binary.Write(f, binary.BigEndian, sum.Sum32())
-	}
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+	if err := errors.Join(r.Export(f), f.Sync(), f.Close()); err != nil {
 		return err
 	}
 	return os.Rename(path+".new", path)
 }
 
+// Export writes what Save would, for Merge.
+func (r *Recorder) Export(w io.Writer) error {
+	sum := crc32.NewIEEE()
+	if err := r.write(io.MultiWriter(w, sum)); err != nil {
+		return err
+	}
+	return binary.Write(w, binary.BigEndian, sum.Sum32())
+}
+
 func (r *Recorder) write(w io.Writer) error {
 	now := time.Now()
 	r.makeRoom(now)
+	r.forgetSeeds(DayOf(now) - MaxDays)
 	r.grants.forget(DayOf(now) - MaxDays)
 	// Checks wait for no disk: what they need is encoded into memory while they are kept out, and written after that.
 	var encoded bytes.Buffer
 	encoder := gob.NewEncoder(&encoded)
 	r.mu.RLock()
-	err := encoder.Encode(savedRecorder{r.since, r.missed, r.grants.seed, r.members})
+	err := encoder.Encode(savedRecorder{r.since, r.missed, r.grants.seed, r.members, r.seeds})
 	r.mu.RUnlock()
 	for i := range r.grants.shards {
 		shard := &r.grants.shards[i]
@@ -116,20 +122,20 @@ func (r *Recorder) Load(path string) error {
 		return err
 	}
 	defer f.Close()
-	if err := r.read(f); err != nil {
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if err := r.read(f, info.Size()); err != nil {
 		return fmt.Errorf("read %s: %w", path, err)
 	}
 	return nil
 }
 
-func (r *Recorder) read(f *os.File) error {
-	info, err := f.Stat()
-	if err != nil {
-		return err
-	}
-	content := io.NewSectionReader(f, 0, max(info.Size()-checksumBytes, 0))
+func (r *Recorder) read(f io.ReaderAt, size int64) error {
+	content := io.NewSectionReader(f, 0, max(size-checksumBytes, 0))
 	sum, want := crc32.NewIEEE(), uint32(0)
-	_, err = io.Copy(sum, content)
+	_, err := io.Copy(sum, content)
 	if err := errors.Join(err, binary.Read(io.NewSectionReader(f, content.Size(), checksumBytes), binary.BigEndian, &want)); err != nil {
 		return err
 	}
@@ -144,6 +150,7 @@ func (r *Recorder) read(f *os.File) error {
 		return err
 	}
 	r.since, r.missed, r.grants.seed = min(saved.Since, today), saved.Missed, saved.Seed // the clock may have been wrong
+	r.seeds = saved.Seeds
 	maps.Copy(r.members, saved.Members)
 	for i := range r.grants.shards {
 		var saved savedGrants

@@ -41,7 +41,11 @@ type grantShard struct {
 
 // key tells grants apart. Two have the same one so seldom that nobody will see it.
 func (g *grants) key(project [16]byte, principal, uri string) uint64 {
-	name := binary.LittleEndian.AppendUint64(make([]byte, 0, 256), g.seed)
+	return keyOf(g.seed, project, principal, uri)
+}
+
+func keyOf(seed uint64, project [16]byte, principal, uri string) uint64 {
+	name := binary.LittleEndian.AppendUint64(make([]byte, 0, 256), seed)
 	name = append(append(name, project[:]...), principal...)
 	return xxhash.Sum64(append(append(name, 0), uri...)) // no principal has a zero byte
 }

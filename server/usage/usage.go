@@ -67,6 +67,7 @@ type Recorder struct {
 	since   int32            // the day from which on grants are watched
 	missed  int32            // the last day on which there was no room for all organisations
 	members map[string]int32 // the last day on which other nodes were seen in the cluster
+	seeds   []inheritedSeed  // replaced, never changed
 	grants  grants
 
 	lists [1 << 10]atomic.Uint64 // keys plus their minute, each at a place that follows from the key
@@ -121,6 +122,13 @@ func (r *Recorder) LastUse(project [16]byte, principal, uri string) int32 {
 // Activity returns the day of LastUse, and the last day on which the grant was used or granted.
 func (r *Recorder) Activity(project [16]byte, principal, uri string) (used, active int32) {
 	a := r.grants.activity(r.grants.key(project, principal, uri))
+	r.mu.RLock()
+	seeds := r.seeds
+	r.mu.RUnlock()
+	for _, inherited := range seeds {
+		theirs := r.grants.activity(keyOf(inherited.Seed, project, principal, uri))
+		a = activity{max(a.used, theirs.used), max(a.granted, theirs.granted)}
+	}
 	return a.used, a.last()
 }
 
@@ -149,6 +157,15 @@ func (r *Recorder) SeeMembers(ids iter.Seq[string], now time.Time) {
 		r.members[id] = DayOf(now)
 	}
 	maps.DeleteFunc(r.members, func(_ string, last int32) bool { return last <= DayOf(now)-MaxDays })
+}
+
+// ForgetMembers takes SeeMembers back.
+func (r *Recorder) ForgetMembers(ids iter.Seq[string]) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for id := range ids {
+		delete(r.members, id)
+	}
 }
 
 // Members returns the nodes that were in the cluster since a day.
@@ -346,8 +363,8 @@ func (o *organisation) lastDay() int32 {
 	return o.Days[len(o.Days)-1].Number
 }
 
-// today returns the record of this day, and drops what is too old. It needs the lock.
-func (o *organisation) today(now time.Time) *Day {
+// turnWeek starts new rankings if a week has begun. It needs the lock.
+func (o *organisation) turnWeek(now time.Time) {
 	if week := weekOf(now); week > o.Week {
 		last := counters{}
 		if week == o.Week+1 {
@@ -355,6 +372,11 @@ func (o *organisation) today(now time.Time) *Day {
 		}
 		o.Week, o.This, o.Last = week, counters{}, last
 	}
+}
+
+// today returns the record of this day, and drops what is too old. It needs the lock.
+func (o *organisation) today(now time.Time) *Day {
+	o.turnWeek(now)
 	number := DayOf(now)
 	if o.lastDay() < number { // a clock that went back adds to the newest day
 		day := Day{Number: number}

@@ -1367,9 +1367,11 @@ type RemoveRequest struct {
 	// Whether it has stopped serving for good, so that its staleness bound no longer matters.
 	ShutDown bool `protobuf:"varint,4,opt,name=shut_down,json=shutDown,proto3" json:"shut_down,omitempty"`
 	// Whether a disposable replica may join again with its data.
-	MayReturn     bool `protobuf:"varint,5,opt,name=may_return,json=mayReturn,proto3" json:"may_return,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	MayReturn bool `protobuf:"varint,5,opt,name=may_return,json=mayReturn,proto3" json:"may_return,omitempty"`
+	// With shut_down: the declared_ns of its process, if that has handed over its evidence.
+	HandedOverProcess int64 `protobuf:"varint,6,opt,name=handed_over_process,json=handedOverProcess,proto3" json:"handed_over_process,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *RemoveRequest) Reset() {
@@ -1435,6 +1437,13 @@ func (x *RemoveRequest) GetMayReturn() bool {
 		return x.MayReturn
 	}
 	return false
+}
+
+func (x *RemoveRequest) GetHandedOverProcess() int64 {
+	if x != nil {
+		return x.HandedOverProcess
+	}
+	return 0
 }
 
 // RemoveResponse says that it is done.
@@ -1540,7 +1549,11 @@ type BoundsRecord struct {
 	// The bounds, by node id.
 	Bounds map[string]*StalenessBound `protobuf:"bytes,3,rep,name=bounds,proto3" json:"bounds,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The IDs of the disposable replicas that operators have removed, oldest first.
-	Banned        []string `protobuf:"bytes,4,rep,name=banned,proto3" json:"banned,omitempty"`
+	Banned []string `protobuf:"bytes,4,rep,name=banned,proto3" json:"banned,omitempty"`
+	// The names of the members, by node id. They show the next writer who has been removed.
+	Members map[string]string `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The former members whose evidence is missing, oldest first.
+	Gaps          []*EvidenceGap `protobuf:"bytes,6,rep,name=gaps,proto3" json:"gaps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1603,18 +1616,107 @@ func (x *BoundsRecord) GetBanned() []string {
 	return nil
 }
 
+func (x *BoundsRecord) GetMembers() map[string]string {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *BoundsRecord) GetGaps() []*EvidenceGap {
+	if x != nil {
+		return x.Gaps
+	}
+	return nil
+}
+
+// EvidenceGap is a node that was removed, and has not handed over what it counted.
+type EvidenceGap struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node's id.
+	NodeId string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	// Its name. Empty if that is unknown.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The declared_ns of its staleness bound, which identifies its process. 0 if that is unknown.
+	Process int64 `protobuf:"varint,3,opt,name=process,proto3" json:"process,omitempty"`
+	// Until when it may have served requests, in Unix milliseconds.
+	UntilMs       int64 `protobuf:"varint,4,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EvidenceGap) Reset() {
+	*x = EvidenceGap{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EvidenceGap) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EvidenceGap) ProtoMessage() {}
+
+func (x *EvidenceGap) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EvidenceGap.ProtoReflect.Descriptor instead.
+func (*EvidenceGap) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *EvidenceGap) GetNodeId() string {
+	if x != nil {
+		return x.NodeId
+	}
+	return ""
+}
+
+func (x *EvidenceGap) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *EvidenceGap) GetProcess() int64 {
+	if x != nil {
+		return x.Process
+	}
+	return 0
+}
+
+func (x *EvidenceGap) GetUntilMs() int64 {
+	if x != nil {
+		return x.UntilMs
+	}
+	return 0
+}
+
 // LoadBoundsRequest asks for a node's record.
 type LoadBoundsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The leader's term. A node that is in another one returns UNAVAILABLE.
-	Term          uint64 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	Term uint64 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	// Whether the caller only reads the gaps, so that the term does not matter.
+	AnyTerm       bool `protobuf:"varint,2,opt,name=any_term,json=anyTerm,proto3" json:"any_term,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LoadBoundsRequest) Reset() {
 	*x = LoadBoundsRequest{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[24]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1626,7 +1728,7 @@ func (x *LoadBoundsRequest) String() string {
 func (*LoadBoundsRequest) ProtoMessage() {}
 
 func (x *LoadBoundsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[24]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1639,7 +1741,7 @@ func (x *LoadBoundsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadBoundsRequest.ProtoReflect.Descriptor instead.
 func (*LoadBoundsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{24}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LoadBoundsRequest) GetTerm() uint64 {
@@ -1647,6 +1749,13 @@ func (x *LoadBoundsRequest) GetTerm() uint64 {
 		return x.Term
 	}
 	return 0
+}
+
+func (x *LoadBoundsRequest) GetAnyTerm() bool {
+	if x != nil {
+		return x.AnyTerm
+	}
+	return false
 }
 
 // LoadBoundsResponse has a node's record.
@@ -1660,7 +1769,7 @@ type LoadBoundsResponse struct {
 
 func (x *LoadBoundsResponse) Reset() {
 	*x = LoadBoundsResponse{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[25]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1672,7 +1781,7 @@ func (x *LoadBoundsResponse) String() string {
 func (*LoadBoundsResponse) ProtoMessage() {}
 
 func (x *LoadBoundsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[25]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1685,7 +1794,7 @@ func (x *LoadBoundsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadBoundsResponse.ProtoReflect.Descriptor instead.
 func (*LoadBoundsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{25}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LoadBoundsResponse) GetRecord() *BoundsRecord {
@@ -1706,7 +1815,7 @@ type StoreBoundsRequest struct {
 
 func (x *StoreBoundsRequest) Reset() {
 	*x = StoreBoundsRequest{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[26]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1718,7 +1827,7 @@ func (x *StoreBoundsRequest) String() string {
 func (*StoreBoundsRequest) ProtoMessage() {}
 
 func (x *StoreBoundsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[26]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1731,7 +1840,7 @@ func (x *StoreBoundsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreBoundsRequest.ProtoReflect.Descriptor instead.
 func (*StoreBoundsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{26}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *StoreBoundsRequest) GetRecord() *BoundsRecord {
@@ -1750,7 +1859,7 @@ type StoreBoundsResponse struct {
 
 func (x *StoreBoundsResponse) Reset() {
 	*x = StoreBoundsResponse{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[27]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1762,7 +1871,7 @@ func (x *StoreBoundsResponse) String() string {
 func (*StoreBoundsResponse) ProtoMessage() {}
 
 func (x *StoreBoundsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[27]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1775,7 +1884,7 @@ func (x *StoreBoundsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreBoundsResponse.ProtoReflect.Descriptor instead.
 func (*StoreBoundsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{28}
 }
 
 // LeasesRequest asks which nodes may be serving stale reads.
@@ -1787,7 +1896,7 @@ type LeasesRequest struct {
 
 func (x *LeasesRequest) Reset() {
 	*x = LeasesRequest{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[28]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1799,7 +1908,7 @@ func (x *LeasesRequest) String() string {
 func (*LeasesRequest) ProtoMessage() {}
 
 func (x *LeasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[28]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1812,7 +1921,7 @@ func (x *LeasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesRequest.ProtoReflect.Descriptor instead.
 func (*LeasesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{29}
 }
 
 // LeasesResponse lists all members, and the removed nodes that may still be serving reads.
@@ -1826,7 +1935,7 @@ type LeasesResponse struct {
 
 func (x *LeasesResponse) Reset() {
 	*x = LeasesResponse{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[29]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1838,7 +1947,7 @@ func (x *LeasesResponse) String() string {
 func (*LeasesResponse) ProtoMessage() {}
 
 func (x *LeasesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[29]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1851,7 +1960,7 @@ func (x *LeasesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesResponse.ProtoReflect.Descriptor instead.
 func (*LeasesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *LeasesResponse) GetLeases() []*Lease {
@@ -1878,7 +1987,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[30]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1890,7 +1999,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[30]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1903,7 +2012,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Lease) GetNodeId() string {
@@ -1951,7 +2060,7 @@ type AdmitRequest struct {
 
 func (x *AdmitRequest) Reset() {
 	*x = AdmitRequest{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[31]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1963,7 +2072,7 @@ func (x *AdmitRequest) String() string {
 func (*AdmitRequest) ProtoMessage() {}
 
 func (x *AdmitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[31]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1976,7 +2085,7 @@ func (x *AdmitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitRequest.ProtoReflect.Descriptor instead.
 func (*AdmitRequest) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{31}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AdmitRequest) GetKey() string {
@@ -2018,7 +2127,7 @@ type AdmitResponse struct {
 
 func (x *AdmitResponse) Reset() {
 	*x = AdmitResponse{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[32]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2030,7 +2139,7 @@ func (x *AdmitResponse) String() string {
 func (*AdmitResponse) ProtoMessage() {}
 
 func (x *AdmitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[32]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2043,7 +2152,7 @@ func (x *AdmitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitResponse.ProtoReflect.Descriptor instead.
 func (*AdmitResponse) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AdmitResponse) GetLeaderId() string {
@@ -2051,6 +2160,236 @@ func (x *AdmitResponse) GetLeaderId() string {
 		return x.LeaderId
 	}
 	return ""
+}
+
+// OfferEvidenceRequest announces a handover.
+type OfferEvidenceRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OfferEvidenceRequest) Reset() {
+	*x = OfferEvidenceRequest{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OfferEvidenceRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OfferEvidenceRequest) ProtoMessage() {}
+
+func (x *OfferEvidenceRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OfferEvidenceRequest.ProtoReflect.Descriptor instead.
+func (*OfferEvidenceRequest) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{34}
+}
+
+// OfferEvidenceResponse means yes.
+type OfferEvidenceResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OfferEvidenceResponse) Reset() {
+	*x = OfferEvidenceResponse{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OfferEvidenceResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OfferEvidenceResponse) ProtoMessage() {}
+
+func (x *OfferEvidenceResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OfferEvidenceResponse.ProtoReflect.Descriptor instead.
+func (*OfferEvidenceResponse) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{35}
+}
+
+// HandOverEvidenceRequest is a part of an encoded Evidence.
+type HandOverEvidenceRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The size of all parts, in bytes.
+	Size int64 `protobuf:"varint,1,opt,name=size,proto3" json:"size,omitempty"`
+	// The next part.
+	Data          []byte `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HandOverEvidenceRequest) Reset() {
+	*x = HandOverEvidenceRequest{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HandOverEvidenceRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HandOverEvidenceRequest) ProtoMessage() {}
+
+func (x *HandOverEvidenceRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HandOverEvidenceRequest.ProtoReflect.Descriptor instead.
+func (*HandOverEvidenceRequest) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *HandOverEvidenceRequest) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *HandOverEvidenceRequest) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+// HandOverEvidenceResponse says that the evidence is on the node's disk.
+type HandOverEvidenceResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HandOverEvidenceResponse) Reset() {
+	*x = HandOverEvidenceResponse{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HandOverEvidenceResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HandOverEvidenceResponse) ProtoMessage() {}
+
+func (x *HandOverEvidenceResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HandOverEvidenceResponse.ProtoReflect.Descriptor instead.
+func (*HandOverEvidenceResponse) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{37}
+}
+
+// Evidence is what a node has counted, in the formats of its files.
+type Evidence struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Usage stats, and the grants that were used.
+	Usage []byte `protobuf:"bytes,1,opt,name=usage,proto3" json:"usage,omitempty"`
+	// Comparisons with another system.
+	Comparisons []byte `protobuf:"bytes,2,opt,name=comparisons,proto3" json:"comparisons,omitempty"`
+	// Requests that did not fit the resource types.
+	TypeErrors    []byte `protobuf:"bytes,3,opt,name=type_errors,json=typeErrors,proto3" json:"type_errors,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Evidence) Reset() {
+	*x = Evidence{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Evidence) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Evidence) ProtoMessage() {}
+
+func (x *Evidence) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Evidence.ProtoReflect.Descriptor instead.
+func (*Evidence) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *Evidence) GetUsage() []byte {
+	if x != nil {
+		return x.Usage
+	}
+	return nil
+}
+
+func (x *Evidence) GetComparisons() []byte {
+	if x != nil {
+		return x.Comparisons
+	}
+	return nil
+}
+
+func (x *Evidence) GetTypeErrors() []byte {
+	if x != nil {
+		return x.TypeErrors
+	}
+	return nil
 }
 
 var File_proto_node_v1_node_service_proto protoreflect.FileDescriptor
@@ -2154,29 +2493,41 @@ const file_proto_node_v1_node_service_proto_rawDesc = "" +
 	"\fLeaveRequest\x12\x14\n" +
 	"\x05force\x18\x01 \x01(\bR\x05force\"#\n" +
 	"\rLeaveResponse\x12\x12\n" +
-	"\x04step\x18\x01 \x01(\tR\x04step\"\x8e\x01\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\"\xbe\x01\n" +
 	"\rRemoveRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x1b\n" +
 	"\tvote_only\x18\x03 \x01(\bR\bvoteOnly\x12\x1b\n" +
 	"\tshut_down\x18\x04 \x01(\bR\bshutDown\x12\x1d\n" +
 	"\n" +
-	"may_return\x18\x05 \x01(\bR\tmayReturn\"\x10\n" +
+	"may_return\x18\x05 \x01(\bR\tmayReturn\x12.\n" +
+	"\x13handed_over_process\x18\x06 \x01(\x03R\x11handedOverProcess\"\x10\n" +
 	"\x0eRemoveResponse\"L\n" +
 	"\x0eStalenessBound\x12\x19\n" +
 	"\bbound_ns\x18\x01 \x01(\x03R\aboundNs\x12\x1f\n" +
 	"\vdeclared_ns\x18\x02 \x01(\x03R\n" +
-	"declaredNs\"\xe5\x01\n" +
+	"declaredNs\"\x89\x03\n" +
 	"\fBoundsRecord\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x129\n" +
 	"\x06bounds\x18\x03 \x03(\v2!.node.v1.BoundsRecord.BoundsEntryR\x06bounds\x12\x16\n" +
-	"\x06banned\x18\x04 \x03(\tR\x06banned\x1aR\n" +
+	"\x06banned\x18\x04 \x03(\tR\x06banned\x12<\n" +
+	"\amembers\x18\x05 \x03(\v2\".node.v1.BoundsRecord.MembersEntryR\amembers\x12(\n" +
+	"\x04gaps\x18\x06 \x03(\v2\x14.node.v1.EvidenceGapR\x04gaps\x1aR\n" +
 	"\vBoundsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12-\n" +
-	"\x05value\x18\x02 \x01(\v2\x17.node.v1.StalenessBoundR\x05value:\x028\x01\"'\n" +
+	"\x05value\x18\x02 \x01(\v2\x17.node.v1.StalenessBoundR\x05value:\x028\x01\x1a:\n" +
+	"\fMembersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"o\n" +
+	"\vEvidenceGap\x12\x17\n" +
+	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
+	"\aprocess\x18\x03 \x01(\x03R\aprocess\x12\x19\n" +
+	"\buntil_ms\x18\x04 \x01(\x03R\auntilMs\"B\n" +
 	"\x11LoadBoundsRequest\x12\x12\n" +
-	"\x04term\x18\x01 \x01(\x04R\x04term\"C\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x19\n" +
+	"\bany_term\x18\x02 \x01(\bR\aanyTerm\"C\n" +
 	"\x12LoadBoundsResponse\x12-\n" +
 	"\x06record\x18\x01 \x01(\v2\x15.node.v1.BoundsRecordR\x06record\"C\n" +
 	"\x12StoreBoundsRequest\x12-\n" +
@@ -2197,7 +2548,18 @@ const file_proto_node_v1_node_service_proto_rawDesc = "" +
 	"\n" +
 	"timeout_ns\x18\x04 \x01(\x03R\ttimeoutNs\",\n" +
 	"\rAdmitResponse\x12\x1b\n" +
-	"\tleader_id\x18\x01 \x01(\tR\bleaderId2\xf9\x06\n" +
+	"\tleader_id\x18\x01 \x01(\tR\bleaderId\"\x16\n" +
+	"\x14OfferEvidenceRequest\"\x17\n" +
+	"\x15OfferEvidenceResponse\"A\n" +
+	"\x17HandOverEvidenceRequest\x12\x12\n" +
+	"\x04size\x18\x01 \x01(\x03R\x04size\x12\x12\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\"\x1a\n" +
+	"\x18HandOverEvidenceResponse\"c\n" +
+	"\bEvidence\x12\x14\n" +
+	"\x05usage\x18\x01 \x01(\fR\x05usage\x12 \n" +
+	"\vcomparisons\x18\x02 \x01(\fR\vcomparisons\x12\x1f\n" +
+	"\vtype_errors\x18\x03 \x01(\fR\n" +
+	"typeErrors2\xa4\b\n" +
 	"\vNodeService\x123\n" +
 	"\x04Term\x12\x14.node.v1.TermRequest\x1a\x15.node.v1.TermResponse\x12B\n" +
 	"\tReadIndex\x12\x19.node.v1.ReadIndexRequest\x1a\x1a.node.v1.ReadIndexResponse\x12<\n" +
@@ -2213,7 +2575,9 @@ const file_proto_node_v1_node_service_proto_rawDesc = "" +
 	"LoadBounds\x12\x1a.node.v1.LoadBoundsRequest\x1a\x1b.node.v1.LoadBoundsResponse\x12H\n" +
 	"\vStoreBounds\x12\x1b.node.v1.StoreBoundsRequest\x1a\x1c.node.v1.StoreBoundsResponse\x129\n" +
 	"\x06Leases\x12\x16.node.v1.LeasesRequest\x1a\x17.node.v1.LeasesResponse\x126\n" +
-	"\x05Admit\x12\x15.node.v1.AdmitRequest\x1a\x16.node.v1.AdmitResponseB0Z.github.com/remit-io/remit/proto/node/v1;nodev1b\x06proto3"
+	"\x05Admit\x12\x15.node.v1.AdmitRequest\x1a\x16.node.v1.AdmitResponse\x12N\n" +
+	"\rOfferEvidence\x12\x1d.node.v1.OfferEvidenceRequest\x1a\x1e.node.v1.OfferEvidenceResponse\x12Y\n" +
+	"\x10HandOverEvidence\x12 .node.v1.HandOverEvidenceRequest\x1a!.node.v1.HandOverEvidenceResponse(\x01B0Z.github.com/remit-io/remit/proto/node/v1;nodev1b\x06proto3"
 
 var (
 	file_proto_node_v1_node_service_proto_rawDescOnce sync.Once
@@ -2227,7 +2591,7 @@ func file_proto_node_v1_node_service_proto_rawDescGZIP() []byte {
 	return file_proto_node_v1_node_service_proto_rawDescData
 }
 
-var file_proto_node_v1_node_service_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_proto_node_v1_node_service_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_proto_node_v1_node_service_proto_goTypes = []any{
 	(*TermRequest)(nil),              // 0: node.v1.TermRequest
 	(*TermResponse)(nil),             // 1: node.v1.TermResponse
@@ -2253,63 +2617,76 @@ var file_proto_node_v1_node_service_proto_goTypes = []any{
 	(*RemoveResponse)(nil),           // 21: node.v1.RemoveResponse
 	(*StalenessBound)(nil),           // 22: node.v1.StalenessBound
 	(*BoundsRecord)(nil),             // 23: node.v1.BoundsRecord
-	(*LoadBoundsRequest)(nil),        // 24: node.v1.LoadBoundsRequest
-	(*LoadBoundsResponse)(nil),       // 25: node.v1.LoadBoundsResponse
-	(*StoreBoundsRequest)(nil),       // 26: node.v1.StoreBoundsRequest
-	(*StoreBoundsResponse)(nil),      // 27: node.v1.StoreBoundsResponse
-	(*LeasesRequest)(nil),            // 28: node.v1.LeasesRequest
-	(*LeasesResponse)(nil),           // 29: node.v1.LeasesResponse
-	(*Lease)(nil),                    // 30: node.v1.Lease
-	(*AdmitRequest)(nil),             // 31: node.v1.AdmitRequest
-	(*AdmitResponse)(nil),            // 32: node.v1.AdmitResponse
-	nil,                              // 33: node.v1.BoundsRecord.BoundsEntry
-	(*v1.BackupStatus)(nil),          // 34: cluster.v1.BackupStatus
+	(*EvidenceGap)(nil),              // 24: node.v1.EvidenceGap
+	(*LoadBoundsRequest)(nil),        // 25: node.v1.LoadBoundsRequest
+	(*LoadBoundsResponse)(nil),       // 26: node.v1.LoadBoundsResponse
+	(*StoreBoundsRequest)(nil),       // 27: node.v1.StoreBoundsRequest
+	(*StoreBoundsResponse)(nil),      // 28: node.v1.StoreBoundsResponse
+	(*LeasesRequest)(nil),            // 29: node.v1.LeasesRequest
+	(*LeasesResponse)(nil),           // 30: node.v1.LeasesResponse
+	(*Lease)(nil),                    // 31: node.v1.Lease
+	(*AdmitRequest)(nil),             // 32: node.v1.AdmitRequest
+	(*AdmitResponse)(nil),            // 33: node.v1.AdmitResponse
+	(*OfferEvidenceRequest)(nil),     // 34: node.v1.OfferEvidenceRequest
+	(*OfferEvidenceResponse)(nil),    // 35: node.v1.OfferEvidenceResponse
+	(*HandOverEvidenceRequest)(nil),  // 36: node.v1.HandOverEvidenceRequest
+	(*HandOverEvidenceResponse)(nil), // 37: node.v1.HandOverEvidenceResponse
+	(*Evidence)(nil),                 // 38: node.v1.Evidence
+	nil,                              // 39: node.v1.BoundsRecord.BoundsEntry
+	nil,                              // 40: node.v1.BoundsRecord.MembersEntry
+	(*v1.BackupStatus)(nil),          // 41: cluster.v1.BackupStatus
 }
 var file_proto_node_v1_node_service_proto_depIdxs = []int32{
 	22, // 0: node.v1.ReadIndexRequest.staleness_bound:type_name -> node.v1.StalenessBound
 	22, // 1: node.v1.StatusResponse.staleness_bound:type_name -> node.v1.StalenessBound
-	34, // 2: node.v1.StatusResponse.backup:type_name -> cluster.v1.BackupStatus
+	41, // 2: node.v1.StatusResponse.backup:type_name -> cluster.v1.BackupStatus
 	8,  // 3: node.v1.StatusResponse.level_hold:type_name -> node.v1.LevelHold
 	17, // 4: node.v1.SumsResponse.sums:type_name -> node.v1.Sum
-	33, // 5: node.v1.BoundsRecord.bounds:type_name -> node.v1.BoundsRecord.BoundsEntry
-	23, // 6: node.v1.LoadBoundsResponse.record:type_name -> node.v1.BoundsRecord
-	23, // 7: node.v1.StoreBoundsRequest.record:type_name -> node.v1.BoundsRecord
-	30, // 8: node.v1.LeasesResponse.leases:type_name -> node.v1.Lease
-	7,  // 9: node.v1.AdmitRequest.status:type_name -> node.v1.StatusResponse
-	22, // 10: node.v1.BoundsRecord.BoundsEntry.value:type_name -> node.v1.StalenessBound
-	0,  // 11: node.v1.NodeService.Term:input_type -> node.v1.TermRequest
-	2,  // 12: node.v1.NodeService.ReadIndex:input_type -> node.v1.ReadIndexRequest
-	4,  // 13: node.v1.NodeService.Propose:input_type -> node.v1.ProposeRequest
-	6,  // 14: node.v1.NodeService.Status:input_type -> node.v1.StatusRequest
-	9,  // 15: node.v1.NodeService.ConfirmBootstrap:input_type -> node.v1.ConfirmBootstrapRequest
-	11, // 16: node.v1.NodeService.Digest:input_type -> node.v1.DigestRequest
-	13, // 17: node.v1.NodeService.Await:input_type -> node.v1.AwaitRequest
-	15, // 18: node.v1.NodeService.Sums:input_type -> node.v1.SumsRequest
-	18, // 19: node.v1.NodeService.Leave:input_type -> node.v1.LeaveRequest
-	20, // 20: node.v1.NodeService.Remove:input_type -> node.v1.RemoveRequest
-	24, // 21: node.v1.NodeService.LoadBounds:input_type -> node.v1.LoadBoundsRequest
-	26, // 22: node.v1.NodeService.StoreBounds:input_type -> node.v1.StoreBoundsRequest
-	28, // 23: node.v1.NodeService.Leases:input_type -> node.v1.LeasesRequest
-	31, // 24: node.v1.NodeService.Admit:input_type -> node.v1.AdmitRequest
-	1,  // 25: node.v1.NodeService.Term:output_type -> node.v1.TermResponse
-	3,  // 26: node.v1.NodeService.ReadIndex:output_type -> node.v1.ReadIndexResponse
-	5,  // 27: node.v1.NodeService.Propose:output_type -> node.v1.ProposeResponse
-	7,  // 28: node.v1.NodeService.Status:output_type -> node.v1.StatusResponse
-	10, // 29: node.v1.NodeService.ConfirmBootstrap:output_type -> node.v1.ConfirmBootstrapResponse
-	12, // 30: node.v1.NodeService.Digest:output_type -> node.v1.DigestResponse
-	14, // 31: node.v1.NodeService.Await:output_type -> node.v1.AwaitResponse
-	16, // 32: node.v1.NodeService.Sums:output_type -> node.v1.SumsResponse
-	19, // 33: node.v1.NodeService.Leave:output_type -> node.v1.LeaveResponse
-	21, // 34: node.v1.NodeService.Remove:output_type -> node.v1.RemoveResponse
-	25, // 35: node.v1.NodeService.LoadBounds:output_type -> node.v1.LoadBoundsResponse
-	27, // 36: node.v1.NodeService.StoreBounds:output_type -> node.v1.StoreBoundsResponse
-	29, // 37: node.v1.NodeService.Leases:output_type -> node.v1.LeasesResponse
-	32, // 38: node.v1.NodeService.Admit:output_type -> node.v1.AdmitResponse
-	25, // [25:39] is the sub-list for method output_type
-	11, // [11:25] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	39, // 5: node.v1.BoundsRecord.bounds:type_name -> node.v1.BoundsRecord.BoundsEntry
+	40, // 6: node.v1.BoundsRecord.members:type_name -> node.v1.BoundsRecord.MembersEntry
+	24, // 7: node.v1.BoundsRecord.gaps:type_name -> node.v1.EvidenceGap
+	23, // 8: node.v1.LoadBoundsResponse.record:type_name -> node.v1.BoundsRecord
+	23, // 9: node.v1.StoreBoundsRequest.record:type_name -> node.v1.BoundsRecord
+	31, // 10: node.v1.LeasesResponse.leases:type_name -> node.v1.Lease
+	7,  // 11: node.v1.AdmitRequest.status:type_name -> node.v1.StatusResponse
+	22, // 12: node.v1.BoundsRecord.BoundsEntry.value:type_name -> node.v1.StalenessBound
+	0,  // 13: node.v1.NodeService.Term:input_type -> node.v1.TermRequest
+	2,  // 14: node.v1.NodeService.ReadIndex:input_type -> node.v1.ReadIndexRequest
+	4,  // 15: node.v1.NodeService.Propose:input_type -> node.v1.ProposeRequest
+	6,  // 16: node.v1.NodeService.Status:input_type -> node.v1.StatusRequest
+	9,  // 17: node.v1.NodeService.ConfirmBootstrap:input_type -> node.v1.ConfirmBootstrapRequest
+	11, // 18: node.v1.NodeService.Digest:input_type -> node.v1.DigestRequest
+	13, // 19: node.v1.NodeService.Await:input_type -> node.v1.AwaitRequest
+	15, // 20: node.v1.NodeService.Sums:input_type -> node.v1.SumsRequest
+	18, // 21: node.v1.NodeService.Leave:input_type -> node.v1.LeaveRequest
+	20, // 22: node.v1.NodeService.Remove:input_type -> node.v1.RemoveRequest
+	25, // 23: node.v1.NodeService.LoadBounds:input_type -> node.v1.LoadBoundsRequest
+	27, // 24: node.v1.NodeService.StoreBounds:input_type -> node.v1.StoreBoundsRequest
+	29, // 25: node.v1.NodeService.Leases:input_type -> node.v1.LeasesRequest
+	32, // 26: node.v1.NodeService.Admit:input_type -> node.v1.AdmitRequest
+	34, // 27: node.v1.NodeService.OfferEvidence:input_type -> node.v1.OfferEvidenceRequest
+	36, // 28: node.v1.NodeService.HandOverEvidence:input_type -> node.v1.HandOverEvidenceRequest
+	1,  // 29: node.v1.NodeService.Term:output_type -> node.v1.TermResponse
+	3,  // 30: node.v1.NodeService.ReadIndex:output_type -> node.v1.ReadIndexResponse
+	5,  // 31: node.v1.NodeService.Propose:output_type -> node.v1.ProposeResponse
+	7,  // 32: node.v1.NodeService.Status:output_type -> node.v1.StatusResponse
+	10, // 33: node.v1.NodeService.ConfirmBootstrap:output_type -> node.v1.ConfirmBootstrapResponse
+	12, // 34: node.v1.NodeService.Digest:output_type -> node.v1.DigestResponse
+	14, // 35: node.v1.NodeService.Await:output_type -> node.v1.AwaitResponse
+	16, // 36: node.v1.NodeService.Sums:output_type -> node.v1.SumsResponse
+	19, // 37: node.v1.NodeService.Leave:output_type -> node.v1.LeaveResponse
+	21, // 38: node.v1.NodeService.Remove:output_type -> node.v1.RemoveResponse
+	26, // 39: node.v1.NodeService.LoadBounds:output_type -> node.v1.LoadBoundsResponse
+	28, // 40: node.v1.NodeService.StoreBounds:output_type -> node.v1.StoreBoundsResponse
+	30, // 41: node.v1.NodeService.Leases:output_type -> node.v1.LeasesResponse
+	33, // 42: node.v1.NodeService.Admit:output_type -> node.v1.AdmitResponse
+	35, // 43: node.v1.NodeService.OfferEvidence:output_type -> node.v1.OfferEvidenceResponse
+	37, // 44: node.v1.NodeService.HandOverEvidence:output_type -> node.v1.HandOverEvidenceResponse
+	29, // [29:45] is the sub-list for method output_type
+	13, // [13:29] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_proto_node_v1_node_service_proto_init() }
@@ -2323,7 +2700,7 @@ func file_proto_node_v1_node_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_node_v1_node_service_proto_rawDesc), len(file_proto_node_v1_node_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   34,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -36,6 +36,8 @@ const (
 	NodeService_StoreBounds_FullMethodName      = "/node.v1.NodeService/StoreBounds"
 	NodeService_Leases_FullMethodName           = "/node.v1.NodeService/Leases"
 	NodeService_Admit_FullMethodName            = "/node.v1.NodeService/Admit"
+	NodeService_OfferEvidence_FullMethodName    = "/node.v1.NodeService/OfferEvidence"
+	NodeService_HandOverEvidence_FullMethodName = "/node.v1.NodeService/HandOverEvidence"
 )
 
 // NodeServiceClient is the client API for NodeService service.
@@ -82,6 +84,12 @@ type NodeServiceClient interface {
 	Leases(ctx context.Context, in *LeasesRequest, opts ...grpc.CallOption) (*LeasesResponse, error)
 	// Admit makes the caller a disposable replica. It need not be a member yet.
 	Admit(ctx context.Context, in *AdmitRequest, opts ...grpc.CallOption) (*AdmitResponse, error)
+	// OfferEvidence asks whether the node would take over what the caller has counted. If so, the
+	// caller may call both this and HandOverEvidence for a minute, even after it has left the cluster.
+	OfferEvidence(ctx context.Context, in *OfferEvidenceRequest, opts ...grpc.CallOption) (*OfferEvidenceResponse, error)
+	// HandOverEvidence durably adds what the caller has counted to the node's own counts. It must not
+	// be repeated, unless it has failed with FAILED_PRECONDITION.
+	HandOverEvidence(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[HandOverEvidenceRequest, HandOverEvidenceResponse], error)
 }
 
 type nodeServiceClient struct {
@@ -241,6 +249,29 @@ func (c *nodeServiceClient) Admit(ctx context.Context, in *AdmitRequest, opts ..
 	return out, nil
 }
 
+func (c *nodeServiceClient) OfferEvidence(ctx context.Context, in *OfferEvidenceRequest, opts ...grpc.CallOption) (*OfferEvidenceResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(OfferEvidenceResponse)
+	err := c.cc.Invoke(ctx, NodeService_OfferEvidence_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *nodeServiceClient) HandOverEvidence(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[HandOverEvidenceRequest, HandOverEvidenceResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &NodeService_ServiceDesc.Streams[1], NodeService_HandOverEvidence_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[HandOverEvidenceRequest, HandOverEvidenceResponse]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type NodeService_HandOverEvidenceClient = grpc.ClientStreamingClient[HandOverEvidenceRequest, HandOverEvidenceResponse]
+
 // NodeServiceServer is the server API for NodeService service.
 // All implementations should embed UnimplementedNodeServiceServer
 // for forward compatibility.
@@ -285,6 +316,12 @@ type NodeServiceServer interface {
 	Leases(context.Context, *LeasesRequest) (*LeasesResponse, error)
 	// Admit makes the caller a disposable replica. It need not be a member yet.
 	Admit(context.Context, *AdmitRequest) (*AdmitResponse, error)
+	// OfferEvidence asks whether the node would take over what the caller has counted. If so, the
+	// caller may call both this and HandOverEvidence for a minute, even after it has left the cluster.
+	OfferEvidence(context.Context, *OfferEvidenceRequest) (*OfferEvidenceResponse, error)
+	// HandOverEvidence durably adds what the caller has counted to the node's own counts. It must not
+	// be repeated, unless it has failed with FAILED_PRECONDITION.
+	HandOverEvidence(grpc.ClientStreamingServer[HandOverEvidenceRequest, HandOverEvidenceResponse]) error
 }
 
 // UnimplementedNodeServiceServer should be embedded to have
@@ -335,6 +372,12 @@ func (UnimplementedNodeServiceServer) Leases(context.Context, *LeasesRequest) (*
 }
 func (UnimplementedNodeServiceServer) Admit(context.Context, *AdmitRequest) (*AdmitResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Admit not implemented")
+}
+func (UnimplementedNodeServiceServer) OfferEvidence(context.Context, *OfferEvidenceRequest) (*OfferEvidenceResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method OfferEvidence not implemented")
+}
+func (UnimplementedNodeServiceServer) HandOverEvidence(grpc.ClientStreamingServer[HandOverEvidenceRequest, HandOverEvidenceResponse]) error {
+	return status.Error(codes.Unimplemented, "method HandOverEvidence not implemented")
 }
 func (UnimplementedNodeServiceServer) testEmbeddedByValue() {}
 
@@ -601,6 +644,31 @@ func _NodeService_Admit_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _NodeService_OfferEvidence_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(OfferEvidenceRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NodeServiceServer).OfferEvidence(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: NodeService_OfferEvidence_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NodeServiceServer).OfferEvidence(ctx, req.(*OfferEvidenceRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _NodeService_HandOverEvidence_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(NodeServiceServer).HandOverEvidence(&grpc.GenericServerStream[HandOverEvidenceRequest, HandOverEvidenceResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type NodeService_HandOverEvidenceServer = grpc.ClientStreamingServer[HandOverEvidenceRequest, HandOverEvidenceResponse]
+
 // NodeService_ServiceDesc is the grpc.ServiceDesc for NodeService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -660,12 +728,21 @@ var NodeService_ServiceDesc = grpc.ServiceDesc{
 			MethodName: "Admit",
 			Handler:    _NodeService_Admit_Handler,
 		},
+		{
+			MethodName: "OfferEvidence",
+			Handler:    _NodeService_OfferEvidence_Handler,
+		},
 	},
 	Streams: []grpc.StreamDesc{
 		{
 			StreamName:    "Leave",
 			Handler:       _NodeService_Leave_Handler,
 			ServerStreams: true,
+		},
+		{
+			StreamName:    "HandOverEvidence",
+			Handler:       _NodeService_HandOverEvidence_Handler,
+			ClientStreams: true,
 		},
 	},
 	Metadata: "proto/node/v1/node_service.proto",

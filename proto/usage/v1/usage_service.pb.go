@@ -118,14 +118,16 @@ type ListUnusedGrantsResponse struct {
 	// The date since which no check has used the grants, such as 2026-12-21. It is later than
 	// requested if the nodes have not tracked usage for that long.
 	UnusedSince string `protobuf:"bytes,3,opt,name=unused_since,json=unusedSince,proto3" json:"unused_since,omitempty"`
-	// The IDs of the nodes that did not respond, or that left the cluster during the period. Checks
-	// on those nodes may have used some of the grants.
+	// The IDs of the nodes that did not respond, or that left the cluster during the period without
+	// handing over their counts. Checks on those nodes may have used some of the grants.
 	MissingNodes []string `protobuf:"bytes,4,rep,name=missing_nodes,json=missingNodes,proto3" json:"missing_nodes,omitempty"`
 	// Whether a node was unable to track every grant that was used. If so, some of the listed grants
 	// may have been used.
 	Incomplete bool `protobuf:"varint,5,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
 	// The date since which the nodes have tracked usage, such as 2026-12-21.
-	WatchedSince  string `protobuf:"bytes,6,opt,name=watched_since,json=watchedSince,proto3" json:"watched_since,omitempty"`
+	WatchedSince string `protobuf:"bytes,6,opt,name=watched_since,json=watchedSince,proto3" json:"watched_since,omitempty"`
+	// Details of the missing nodes that have left the cluster, the latest first.
+	Gaps          []*Gap `protobuf:"bytes,7,rep,name=gaps,proto3" json:"gaps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -200,6 +202,13 @@ func (x *ListUnusedGrantsResponse) GetWatchedSince() string {
 		return x.WatchedSince
 	}
 	return ""
+}
+
+func (x *ListUnusedGrantsResponse) GetGaps() []*Gap {
+	if x != nil {
+		return x.Gaps
+	}
+	return nil
 }
 
 // UnusedGrant stands for everything granted to a principal on a resource.
@@ -353,12 +362,14 @@ type GetUsageResponse struct {
 	Resources []*Counted `protobuf:"bytes,4,rep,name=resources,proto3" json:"resources,omitempty"`
 	// The start date of the three rankings, such as 2026-12-21.
 	RankedSince string `protobuf:"bytes,5,opt,name=ranked_since,json=rankedSince,proto3" json:"ranked_since,omitempty"`
-	// The IDs of the nodes that did not respond, or that left the cluster during the period. Their
-	// requests are not counted.
+	// The IDs of the nodes that did not respond, or that left the cluster during the period without
+	// handing over their counts. Their requests are not counted.
 	MissingNodes []string `protobuf:"bytes,6,rep,name=missing_nodes,json=missingNodes,proto3" json:"missing_nodes,omitempty"`
 	// Whether a node lacked the space to count every organisation. If so, further counts may be
 	// missing.
-	Incomplete    bool `protobuf:"varint,7,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
+	Incomplete bool `protobuf:"varint,7,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
+	// Details of the missing nodes that have left the cluster, the latest first.
+	Gaps          []*Gap `protobuf:"bytes,8,rep,name=gaps,proto3" json:"gaps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -440,6 +451,13 @@ func (x *GetUsageResponse) GetIncomplete() bool {
 		return x.Incomplete
 	}
 	return false
+}
+
+func (x *GetUsageResponse) GetGaps() []*Gap {
+	if x != nil {
+		return x.Gaps
+	}
+	return nil
 }
 
 // Day holds the statistics for one day in UTC.
@@ -739,14 +757,16 @@ type GetMismatchesResponse struct {
 	Resolved int64 `protobuf:"varint,6,opt,name=resolved,proto3" json:"resolved,omitempty"`
 	// The hour in which the first check was compared. Unset if none was.
 	Since *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=since,proto3" json:"since,omitempty"`
-	// The IDs of the nodes that did not respond or have since left the cluster. Their comparisons are
-	// not included.
+	// The IDs of the nodes that did not respond, or that left the cluster during the period without
+	// handing over their counts. Their comparisons are not included.
 	MissingNodes []string `protobuf:"bytes,8,rep,name=missing_nodes,json=missingNodes,proto3" json:"missing_nodes,omitempty"`
 	// Some mismatches from before this time were lost, because a node ran out of space or shut down
 	// uncleanly. Unset if none were lost.
 	IncompleteUntil *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=incomplete_until,json=incompleteUntil,proto3" json:"incomplete_until,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Details of the missing nodes that have left the cluster, the latest first.
+	Gaps          []*Gap `protobuf:"bytes,10,rep,name=gaps,proto3" json:"gaps,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetMismatchesResponse) Reset() {
@@ -838,6 +858,13 @@ func (x *GetMismatchesResponse) GetMissingNodes() []string {
 func (x *GetMismatchesResponse) GetIncompleteUntil() *timestamppb.Timestamp {
 	if x != nil {
 		return x.IncompleteUntil
+	}
+	return nil
+}
+
+func (x *GetMismatchesResponse) GetGaps() []*Gap {
+	if x != nil {
+		return x.Gaps
 	}
 	return nil
 }
@@ -1130,7 +1157,10 @@ type GetTypeErrorsRequest struct {
 	// The project name. Optional with a project key.
 	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
 	// Return only what the node that receives this request has counted.
-	ThisNodeOnly  bool `protobuf:"varint,2,opt,name=this_node_only,json=thisNodeOnly,proto3" json:"this_node_only,omitempty"`
+	ThisNodeOnly bool `protobuf:"varint,2,opt,name=this_node_only,json=thisNodeOnly,proto3" json:"this_node_only,omitempty"`
+	// Ignore the nodes that left before this time, and those whose last error is earlier. Other nodes
+	// report all their errors, so also compare the last_time of each group.
+	Since         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=since,proto3" json:"since,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1179,6 +1209,13 @@ func (x *GetTypeErrorsRequest) GetThisNodeOnly() bool {
 	return false
 }
 
+func (x *GetTypeErrorsRequest) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
 // GetTypeErrorsResponse contains the requests that did not fit.
 type GetTypeErrorsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1189,10 +1226,14 @@ type GetTypeErrorsResponse struct {
 	// Up to 100 groups of similar errors, the most frequent first. If there are more, their counts add up
 	// to less than count.
 	Groups []*TypeErrorGroup `protobuf:"bytes,3,rep,name=groups,proto3" json:"groups,omitempty"`
-	// The time at which the node that started last began to count. It has no earlier requests.
+	// The latest time at which a node began to count, or lost counts, as in a crash. Its earlier
+	// requests may be missing.
 	NodesStarted *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=nodes_started,json=nodesStarted,proto3" json:"nodes_started,omitempty"`
-	// The IDs of the nodes that did not respond. Their requests are not included.
-	MissingNodes  []string `protobuf:"bytes,5,rep,name=missing_nodes,json=missingNodes,proto3" json:"missing_nodes,omitempty"`
+	// The IDs of the nodes that did not respond, or that left the cluster during the period without
+	// handing over their counts. Their requests are not included.
+	MissingNodes []string `protobuf:"bytes,5,rep,name=missing_nodes,json=missingNodes,proto3" json:"missing_nodes,omitempty"`
+	// Details of the missing nodes that have left the cluster, the latest first.
+	Gaps          []*Gap `protobuf:"bytes,6,rep,name=gaps,proto3" json:"gaps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1258,6 +1299,13 @@ func (x *GetTypeErrorsResponse) GetNodesStarted() *timestamppb.Timestamp {
 func (x *GetTypeErrorsResponse) GetMissingNodes() []string {
 	if x != nil {
 		return x.MissingNodes
+	}
+	return nil
+}
+
+func (x *GetTypeErrorsResponse) GetGaps() []*Gap {
+	if x != nil {
+		return x.Gaps
 	}
 	return nil
 }
@@ -1335,6 +1383,70 @@ func (x *TypeErrorGroup) GetLastTime() *timestamppb.Timestamp {
 	return nil
 }
 
+// Gap is a node that left the cluster without handing over its counts. A response lists up to 20.
+type Gap struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node's ID.
+	NodeId string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	// The node's name. Empty if it is unknown.
+	NodeName string `protobuf:"bytes,2,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
+	// The time by which it had stopped serving. A period that starts then or later lacks nothing.
+	Until         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=until,proto3" json:"until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Gap) Reset() {
+	*x = Gap{}
+	mi := &file_proto_usage_v1_usage_service_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Gap) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Gap) ProtoMessage() {}
+
+func (x *Gap) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_usage_v1_usage_service_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Gap.ProtoReflect.Descriptor instead.
+func (*Gap) Descriptor() ([]byte, []int) {
+	return file_proto_usage_v1_usage_service_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *Gap) GetNodeId() string {
+	if x != nil {
+		return x.NodeId
+	}
+	return ""
+}
+
+func (x *Gap) GetNodeName() string {
+	if x != nil {
+		return x.NodeName
+	}
+	return ""
+}
+
+func (x *Gap) GetUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Until
+	}
+	return nil
+}
+
 var File_proto_usage_v1_usage_service_proto protoreflect.FileDescriptor
 
 const file_proto_usage_v1_usage_service_proto_rawDesc = "" +
@@ -1349,7 +1461,7 @@ const file_proto_usage_v1_usage_service_proto_rawDesc = "" +
 	"\x05among\x18\x04 \x03(\v2\x15.usage.v1.UnusedGrantR\x05among\x12\x1f\n" +
 	"\vinclude_new\x18\x05 \x01(\bR\n" +
 	"includeNewB\r\n" +
-	"\v_pagination\"\xad\x02\n" +
+	"\v_pagination\"\xd0\x02\n" +
 	"\x18ListUnusedGrantsResponse\x12-\n" +
 	"\x06grants\x18\x01 \x03(\v2\x15.usage.v1.UnusedGrantR\x06grants\x12F\n" +
 	"\n" +
@@ -1360,7 +1472,8 @@ const file_proto_usage_v1_usage_service_proto_rawDesc = "" +
 	"\n" +
 	"incomplete\x18\x05 \x01(\bR\n" +
 	"incomplete\x12#\n" +
-	"\rwatched_since\x18\x06 \x01(\tR\fwatchedSinceB\r\n" +
+	"\rwatched_since\x18\x06 \x01(\tR\fwatchedSince\x12!\n" +
+	"\x04gaps\x18\a \x03(\v2\r.usage.v1.GapR\x04gapsB\r\n" +
 	"\v_pagination\"\x90\x01\n" +
 	"\vUnusedGrant\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12!\n" +
@@ -1371,7 +1484,7 @@ const file_proto_usage_v1_usage_service_proto_rawDesc = "" +
 	"\x0fGetUsageRequest\x12'\n" +
 	"\x0forganisation_id\x18\x01 \x01(\tR\x0eorganisationId\x12\x12\n" +
 	"\x04days\x18\x02 \x01(\x05R\x04days\x12$\n" +
-	"\x0ethis_node_only\x18\x03 \x01(\bR\fthisNodeOnly\"\xb6\x02\n" +
+	"\x0ethis_node_only\x18\x03 \x01(\bR\fthisNodeOnly\"\xd9\x02\n" +
 	"\x10GetUsageResponse\x12!\n" +
 	"\x04days\x18\x01 \x03(\v2\r.usage.v1.DayR\x04days\x121\n" +
 	"\n" +
@@ -1383,7 +1496,8 @@ const file_proto_usage_v1_usage_service_proto_rawDesc = "" +
 	"\rmissing_nodes\x18\x06 \x03(\tR\fmissingNodes\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\a \x01(\bR\n" +
-	"incomplete\"\xde\x02\n" +
+	"incomplete\x12!\n" +
+	"\x04gaps\x18\b \x03(\v2\r.usage.v1.GapR\x04gaps\"\xde\x02\n" +
 	"\x03Day\x12\x12\n" +
 	"\x04date\x18\x01 \x01(\tR\x04date\x12\x18\n" +
 	"\aallowed\x18\x02 \x01(\x03R\aallowed\x12\x16\n" +
@@ -1407,7 +1521,7 @@ const file_proto_usage_v1_usage_service_proto_rawDesc = "" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x120\n" +
 	"\x05since\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x12\n" +
 	"\x04each\x18\x03 \x01(\bR\x04each\x12$\n" +
-	"\x0ethis_node_only\x18\x04 \x01(\bR\fthisNodeOnly\"\x82\x03\n" +
+	"\x0ethis_node_only\x18\x04 \x01(\bR\fthisNodeOnly\"\xa5\x03\n" +
 	"\x15GetMismatchesResponse\x122\n" +
 	"\n" +
 	"mismatches\x18\x01 \x03(\v2\x12.usage.v1.MismatchR\n" +
@@ -1419,7 +1533,9 @@ const file_proto_usage_v1_usage_service_proto_rawDesc = "" +
 	"\bresolved\x18\x06 \x01(\x03R\bresolved\x120\n" +
 	"\x05since\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12#\n" +
 	"\rmissing_nodes\x18\b \x03(\tR\fmissingNodes\x12E\n" +
-	"\x10incomplete_until\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\x0fincompleteUntil\"\xba\x03\n" +
+	"\x10incomplete_until\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\x0fincompleteUntil\x12!\n" +
+	"\x04gaps\x18\n" +
+	" \x03(\v2\r.usage.v1.GapR\x04gaps\"\xba\x03\n" +
 	"\bMismatch\x12\x1e\n" +
 	"\n" +
 	"permission\x18\x01 \x01(\tR\n" +
@@ -1454,21 +1570,27 @@ const file_proto_usage_v1_usage_service_proto_rawDesc = "" +
 	"\aparents\x18\f \x03(\v2\x14.permissions.v1.LinkR\aparents\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"_\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x91\x01\n" +
 	"\x14GetTypeErrorsRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12$\n" +
-	"\x0ethis_node_only\x18\x02 \x01(\bR\fthisNodeOnly\"\xe1\x01\n" +
+	"\x0ethis_node_only\x18\x02 \x01(\bR\fthisNodeOnly\x120\n" +
+	"\x05since\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\"\x84\x02\n" +
 	"\x15GetTypeErrorsResponse\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x03R\x05count\x12\x1a\n" +
 	"\brejected\x18\x02 \x01(\x03R\brejected\x120\n" +
 	"\x06groups\x18\x03 \x03(\v2\x18.usage.v1.TypeErrorGroupR\x06groups\x12?\n" +
 	"\rnodes_started\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\fnodesStarted\x12#\n" +
-	"\rmissing_nodes\x18\x05 \x03(\tR\fmissingNodes\"\xa3\x01\n" +
+	"\rmissing_nodes\x18\x05 \x03(\tR\fmissingNodes\x12!\n" +
+	"\x04gaps\x18\x06 \x03(\v2\r.usage.v1.GapR\x04gaps\"\xa3\x01\n" +
 	"\x0eTypeErrorGroup\x12.\n" +
 	"\aexample\x18\x01 \x01(\v2\x14.access.v1.TypeErrorR\aexample\x12\x12\n" +
 	"\x04call\x18\x02 \x01(\tR\x04call\x12\x14\n" +
 	"\x05count\x18\x03 \x01(\x03R\x05count\x127\n" +
-	"\tlast_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\blastTime2\xd0\x02\n" +
+	"\tlast_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\blastTime\"m\n" +
+	"\x03Gap\x12\x17\n" +
+	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x1b\n" +
+	"\tnode_name\x18\x02 \x01(\tR\bnodeName\x120\n" +
+	"\x05until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05until2\xd0\x02\n" +
 	"\fUsageService\x12A\n" +
 	"\bGetUsage\x12\x19.usage.v1.GetUsageRequest\x1a\x1a.usage.v1.GetUsageResponse\x12Y\n" +
 	"\x10ListUnusedGrants\x12!.usage.v1.ListUnusedGrantsRequest\x1a\".usage.v1.ListUnusedGrantsResponse\x12P\n" +
@@ -1487,7 +1609,7 @@ func file_proto_usage_v1_usage_service_proto_rawDescGZIP() []byte {
 	return file_proto_usage_v1_usage_service_proto_rawDescData
 }
 
-var file_proto_usage_v1_usage_service_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_proto_usage_v1_usage_service_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_proto_usage_v1_usage_service_proto_goTypes = []any{
 	(*ListUnusedGrantsRequest)(nil),  // 0: usage.v1.ListUnusedGrantsRequest
 	(*ListUnusedGrantsResponse)(nil), // 1: usage.v1.ListUnusedGrantsResponse
@@ -1503,54 +1625,61 @@ var file_proto_usage_v1_usage_service_proto_goTypes = []any{
 	(*GetTypeErrorsRequest)(nil),     // 11: usage.v1.GetTypeErrorsRequest
 	(*GetTypeErrorsResponse)(nil),    // 12: usage.v1.GetTypeErrorsResponse
 	(*TypeErrorGroup)(nil),           // 13: usage.v1.TypeErrorGroup
-	nil,                              // 14: usage.v1.ComparedCheck.ValuesEntry
-	(*v1.PaginationRequest)(nil),     // 15: pagination.v1.PaginationRequest
-	(*v1.PaginationResponse)(nil),    // 16: pagination.v1.PaginationResponse
-	(*timestamppb.Timestamp)(nil),    // 17: google.protobuf.Timestamp
-	(v11.DenialReason)(0),            // 18: access.v1.DenialReason
-	(*v11.Source)(nil),               // 19: access.v1.Source
-	(*v12.Link)(nil),                 // 20: permissions.v1.Link
-	(*v11.TypeError)(nil),            // 21: access.v1.TypeError
+	(*Gap)(nil),                      // 14: usage.v1.Gap
+	nil,                              // 15: usage.v1.ComparedCheck.ValuesEntry
+	(*v1.PaginationRequest)(nil),     // 16: pagination.v1.PaginationRequest
+	(*v1.PaginationResponse)(nil),    // 17: pagination.v1.PaginationResponse
+	(*timestamppb.Timestamp)(nil),    // 18: google.protobuf.Timestamp
+	(v11.DenialReason)(0),            // 19: access.v1.DenialReason
+	(*v11.Source)(nil),               // 20: access.v1.Source
+	(*v12.Link)(nil),                 // 21: permissions.v1.Link
+	(*v11.TypeError)(nil),            // 22: access.v1.TypeError
 }
 var file_proto_usage_v1_usage_service_proto_depIdxs = []int32{
-	15, // 0: usage.v1.ListUnusedGrantsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	16, // 0: usage.v1.ListUnusedGrantsRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	2,  // 1: usage.v1.ListUnusedGrantsRequest.among:type_name -> usage.v1.UnusedGrant
 	2,  // 2: usage.v1.ListUnusedGrantsResponse.grants:type_name -> usage.v1.UnusedGrant
-	16, // 3: usage.v1.ListUnusedGrantsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	5,  // 4: usage.v1.GetUsageResponse.days:type_name -> usage.v1.Day
-	6,  // 5: usage.v1.GetUsageResponse.principals:type_name -> usage.v1.Counted
-	6,  // 6: usage.v1.GetUsageResponse.permissions:type_name -> usage.v1.Counted
-	6,  // 7: usage.v1.GetUsageResponse.resources:type_name -> usage.v1.Counted
-	17, // 8: usage.v1.GetMismatchesRequest.since:type_name -> google.protobuf.Timestamp
-	9,  // 9: usage.v1.GetMismatchesResponse.mismatches:type_name -> usage.v1.Mismatch
-	10, // 10: usage.v1.GetMismatchesResponse.checks:type_name -> usage.v1.ComparedCheck
-	17, // 11: usage.v1.GetMismatchesResponse.since:type_name -> google.protobuf.Timestamp
-	17, // 12: usage.v1.GetMismatchesResponse.incomplete_until:type_name -> google.protobuf.Timestamp
-	18, // 13: usage.v1.Mismatch.denial_reason:type_name -> access.v1.DenialReason
-	19, // 14: usage.v1.Mismatch.source:type_name -> access.v1.Source
-	17, // 15: usage.v1.Mismatch.last_time:type_name -> google.protobuf.Timestamp
-	10, // 16: usage.v1.Mismatch.examples:type_name -> usage.v1.ComparedCheck
-	17, // 17: usage.v1.ComparedCheck.first_time:type_name -> google.protobuf.Timestamp
-	17, // 18: usage.v1.ComparedCheck.last_time:type_name -> google.protobuf.Timestamp
-	14, // 19: usage.v1.ComparedCheck.values:type_name -> usage.v1.ComparedCheck.ValuesEntry
-	20, // 20: usage.v1.ComparedCheck.parents:type_name -> permissions.v1.Link
-	13, // 21: usage.v1.GetTypeErrorsResponse.groups:type_name -> usage.v1.TypeErrorGroup
-	17, // 22: usage.v1.GetTypeErrorsResponse.nodes_started:type_name -> google.protobuf.Timestamp
-	21, // 23: usage.v1.TypeErrorGroup.example:type_name -> access.v1.TypeError
-	17, // 24: usage.v1.TypeErrorGroup.last_time:type_name -> google.protobuf.Timestamp
-	3,  // 25: usage.v1.UsageService.GetUsage:input_type -> usage.v1.GetUsageRequest
-	0,  // 26: usage.v1.UsageService.ListUnusedGrants:input_type -> usage.v1.ListUnusedGrantsRequest
-	7,  // 27: usage.v1.UsageService.GetMismatches:input_type -> usage.v1.GetMismatchesRequest
-	11, // 28: usage.v1.UsageService.GetTypeErrors:input_type -> usage.v1.GetTypeErrorsRequest
-	4,  // 29: usage.v1.UsageService.GetUsage:output_type -> usage.v1.GetUsageResponse
-	1,  // 30: usage.v1.UsageService.ListUnusedGrants:output_type -> usage.v1.ListUnusedGrantsResponse
-	8,  // 31: usage.v1.UsageService.GetMismatches:output_type -> usage.v1.GetMismatchesResponse
-	12, // 32: usage.v1.UsageService.GetTypeErrors:output_type -> usage.v1.GetTypeErrorsResponse
-	29, // [29:33] is the sub-list for method output_type
-	25, // [25:29] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	17, // 3: usage.v1.ListUnusedGrantsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	14, // 4: usage.v1.ListUnusedGrantsResponse.gaps:type_name -> usage.v1.Gap
+	5,  // 5: usage.v1.GetUsageResponse.days:type_name -> usage.v1.Day
+	6,  // 6: usage.v1.GetUsageResponse.principals:type_name -> usage.v1.Counted
+	6,  // 7: usage.v1.GetUsageResponse.permissions:type_name -> usage.v1.Counted
+	6,  // 8: usage.v1.GetUsageResponse.resources:type_name -> usage.v1.Counted
+	14, // 9: usage.v1.GetUsageResponse.gaps:type_name -> usage.v1.Gap
+	18, // 10: usage.v1.GetMismatchesRequest.since:type_name -> google.protobuf.Timestamp
+	9,  // 11: usage.v1.GetMismatchesResponse.mismatches:type_name -> usage.v1.Mismatch
+	10, // 12: usage.v1.GetMismatchesResponse.checks:type_name -> usage.v1.ComparedCheck
+	18, // 13: usage.v1.GetMismatchesResponse.since:type_name -> google.protobuf.Timestamp
+	18, // 14: usage.v1.GetMismatchesResponse.incomplete_until:type_name -> google.protobuf.Timestamp
+	14, // 15: usage.v1.GetMismatchesResponse.gaps:type_name -> usage.v1.Gap
+	19, // 16: usage.v1.Mismatch.denial_reason:type_name -> access.v1.DenialReason
+	20, // 17: usage.v1.Mismatch.source:type_name -> access.v1.Source
+	18, // 18: usage.v1.Mismatch.last_time:type_name -> google.protobuf.Timestamp
+	10, // 19: usage.v1.Mismatch.examples:type_name -> usage.v1.ComparedCheck
+	18, // 20: usage.v1.ComparedCheck.first_time:type_name -> google.protobuf.Timestamp
+	18, // 21: usage.v1.ComparedCheck.last_time:type_name -> google.protobuf.Timestamp
+	15, // 22: usage.v1.ComparedCheck.values:type_name -> usage.v1.ComparedCheck.ValuesEntry
+	21, // 23: usage.v1.ComparedCheck.parents:type_name -> permissions.v1.Link
+	18, // 24: usage.v1.GetTypeErrorsRequest.since:type_name -> google.protobuf.Timestamp
+	13, // 25: usage.v1.GetTypeErrorsResponse.groups:type_name -> usage.v1.TypeErrorGroup
+	18, // 26: usage.v1.GetTypeErrorsResponse.nodes_started:type_name -> google.protobuf.Timestamp
+	14, // 27: usage.v1.GetTypeErrorsResponse.gaps:type_name -> usage.v1.Gap
+	22, // 28: usage.v1.TypeErrorGroup.example:type_name -> access.v1.TypeError
+	18, // 29: usage.v1.TypeErrorGroup.last_time:type_name -> google.protobuf.Timestamp
+	18, // 30: usage.v1.Gap.until:type_name -> google.protobuf.Timestamp
+	3,  // 31: usage.v1.UsageService.GetUsage:input_type -> usage.v1.GetUsageRequest
+	0,  // 32: usage.v1.UsageService.ListUnusedGrants:input_type -> usage.v1.ListUnusedGrantsRequest
+	7,  // 33: usage.v1.UsageService.GetMismatches:input_type -> usage.v1.GetMismatchesRequest
+	11, // 34: usage.v1.UsageService.GetTypeErrors:input_type -> usage.v1.GetTypeErrorsRequest
+	4,  // 35: usage.v1.UsageService.GetUsage:output_type -> usage.v1.GetUsageResponse
+	1,  // 36: usage.v1.UsageService.ListUnusedGrants:output_type -> usage.v1.ListUnusedGrantsResponse
+	8,  // 37: usage.v1.UsageService.GetMismatches:output_type -> usage.v1.GetMismatchesResponse
+	12, // 38: usage.v1.UsageService.GetTypeErrors:output_type -> usage.v1.GetTypeErrorsResponse
+	35, // [35:39] is the sub-list for method output_type
+	31, // [31:35] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_proto_usage_v1_usage_service_proto_init() }
@@ -1566,7 +1695,7 @@ func file_proto_usage_v1_usage_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_usage_v1_usage_service_proto_rawDesc), len(file_proto_usage_v1_usage_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   15,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -43,8 +43,7 @@ type UsageServiceClient interface {
 	// the whole cluster, covering the last 31 days.
 	GetMismatches(ctx context.Context, in *GetMismatchesRequest, opts ...grpc.CallOption) (*GetMismatchesResponse, error)
 	// GetTypeErrors reports the requests that did not fit the project's resource types, with counts and
-	// examples. Any node returns results for the whole cluster. Each node counts in memory, since it
-	// started or the types last changed.
+	// examples. Any node returns results for the whole cluster. Counts restart when the types change.
 	GetTypeErrors(ctx context.Context, in *GetTypeErrorsRequest, opts ...grpc.CallOption) (*GetTypeErrorsResponse, error)
 }
 
@@ -114,8 +113,7 @@ type UsageServiceServer interface {
 	// the whole cluster, covering the last 31 days.
 	GetMismatches(context.Context, *GetMismatchesRequest) (*GetMismatchesResponse, error)
 	// GetTypeErrors reports the requests that did not fit the project's resource types, with counts and
-	// examples. Any node returns results for the whole cluster. Each node counts in memory, since it
-	// started or the types last changed.
+	// examples. Any node returns results for the whole cluster. Counts restart when the types change.
 	GetTypeErrors(context.Context, *GetTypeErrorsRequest) (*GetTypeErrorsResponse, error)
 }
 

@@ -25,7 +25,8 @@ type Recorder struct {
 
 	mu       sync.Mutex
 	projects map[fsm.ID]*counts
-	since    time.Time // before which counts may be missing
+	since    time.Time // when the node began to count
+	lost     time.Time // before which counts were dropped
 }
 
 type counts struct {
@@ -64,7 +65,7 @@ func (r *Recorder) Add(p *fsm.Project, call string, e *fsm.TypeError, n int64) {
 	cause, now := p.Schema().Cause(e), time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c := r.countsOf(p)
+	c := r.countsOf(p.ID, p.Schema().String())
 	r.Total.Add(n)
 	if c.total, c.last = c.total+n, now; p.EnforcesTypes() {
 		r.Rejected.Add(n)
@@ -79,26 +80,26 @@ func (r *Recorder) Add(p *fsm.Project, call string, e *fsm.TypeError, n int64) {
 }
 
 // countsOf returns the counts for a project's current types. For a new project, it may drop those whose last error is the oldest.
-func (r *Recorder) countsOf(p *fsm.Project) *counts {
-	c, schema := r.projects[p.ID], p.Schema().String()
+func (r *Recorder) countsOf(id fsm.ID, schema string) *counts {
+	c := r.projects[id]
 	if c != nil && c.schema == schema {
 		return c
 	}
 	if c == nil && len(r.projects) >= maxProjects {
 		oldest := slices.MinFunc(slices.Collect(maps.Keys(r.projects)), func(a, b fsm.ID) int { return r.projects[a].last.Compare(r.projects[b].last) })
-		r.since = r.projects[oldest].last
+		r.lost = latest(r.lost, r.projects[oldest].last)
 		delete(r.projects, oldest)
 	}
-	r.projects[p.ID] = &counts{schema: schema, groups: map[string]*group{}}
-	return r.projects[p.ID]
+	r.projects[id] = &counts{schema: schema, groups: map[string]*group{}}
+	return r.projects[id]
 }
 
-// Report returns what was counted for a project's current types, in no order.
-func (r *Recorder) Report(p *fsm.Project) *usagev1.GetTypeErrorsResponse {
+// Report returns what was counted for a project's current types, in no order, unless all of it is from before a time.
+func (r *Recorder) Report(p *fsm.Project, since time.Time) *usagev1.GetTypeErrorsResponse {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	report := &usagev1.GetTypeErrorsResponse{NodesStarted: timestamppb.New(r.since)}
-	if c := r.projects[p.ID]; c != nil && c.schema == p.Schema().String() {
+	report := &usagev1.GetTypeErrorsResponse{NodesStarted: timestamppb.New(latest(r.since, r.lost))}
+	if c := r.projects[p.ID]; c != nil && c.schema == p.Schema().String() && !c.last.Before(since) {
 		report.Count, report.Rejected = c.total, c.rejected
 		for _, g := range c.groups {
 			report.Groups = append(report.Groups, &usagev1.TypeErrorGroup{

@@ -124,7 +124,8 @@ func withoutChanges(e *historyv1.Event) *historyv1.Event {
 // lastNeeded returns the day on which a check at any node last needed each grant, by principal and resource.
 func lastNeeded(ctx context.Context, p *rpc.Peers, v convert.View, grants []*usagev1.UnusedGrant, resp *accessv1.DescribeGrantsResponse) map[grantKey]string {
 	last, today, watched := map[grantKey]string{}, convert.DateOf(usage.DayOf(time.Now())), p.Usage.Watched()
-	resp.WatchedSince, resp.MissingNodes = convert.DateOf(watched), p.Departed(watched)
+	resp.WatchedSince = convert.DateOf(watched)
+	resp.MissingNodes, _ = p.Gaps(ctx).SinceDay(watched)
 	forgot := p.Usage.ForgotUse(watched)
 	for _, g := range grants {
 		if day := p.Usage.LastUse(v.Project.ID, convert.PrincipalOf(g), g.ResourceUri); day > 0 {

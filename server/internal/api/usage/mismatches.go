@@ -20,7 +20,6 @@ import (
 	"github.com/remit-io/remit/server/conditions"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/rpc"
-	"github.com/remit-io/remit/server/usage"
 )
 
 const (
@@ -34,12 +33,13 @@ const (
 // GetMismatches returns where checks still come out otherwise than in another system, of all that the nodes have compared.
 func (s *Service) GetMismatches(ctx context.Context, req *usagev1.GetMismatchesRequest) (*usagev1.GetMismatchesResponse, error) {
 	c, v := rpc.InProject(ctx)
+	gaps := s.Gaps(ctx)
 	resp, sum := &usagev1.GetMismatchesResponse{}, s.compared.Summary(v.Organisation, v.Project.ID, req.Since.AsTime())
 	if req.ThisNodeOnly {
 		for _, m := range sum.Mismatches {
 			resp.Checks = append(resp.Checks, checkMessage(m))
 		}
-		s.describe(resp, &sum)
+		describe(resp, &sum, gaps, req.Since)
 		return resp, nil
 	}
 	others, missing := rpc.AskOthers[*usagev1.GetMismatchesResponse](ctx, s.Peers, usagev1.UsageService_GetMismatches_FullMethodName,
@@ -51,7 +51,7 @@ func (s *Service) GetMismatches(ctx context.Context, req *usagev1.GetMismatchesR
 	if sum.Lost.Before(sum.Since) || sum.Lost.Before(req.Since.AsTime()) {
 		sum.Lost = time.Time{}
 	}
-	s.describe(resp, &sum)
+	describe(resp, &sum, gaps, req.Since)
 	w := s.Work(ctx, c) // not before others were asked, who may take their time
 	defer w.Done()
 	v.Project = v.Project.WithBudget(w.Budget)
@@ -67,16 +67,26 @@ func (s *Service) GetMismatches(ctx context.Context, req *usagev1.GetMismatchesR
 }
 
 // describe says what was compared, and what may be missing.
-func (s *Service) describe(resp *usagev1.GetMismatchesResponse, sum *comparison.Summary) {
+func describe(resp *usagev1.GetMismatchesResponse, sum *comparison.Summary, gaps rpc.Gaps, since *timestamppb.Timestamp) {
 	resp.Compared, resp.Differed = sum.Compared, sum.Differed
 	if !sum.Since.IsZero() {
 		resp.Since = timestamppb.New(sum.Since)
-		resp.MissingNodes = append(resp.MissingNodes, s.Departed(usage.DayOf(sum.Since))...)
 	}
-	resp.MissingNodes = convert.SortedOnce(resp.MissingNodes)
+	departed, details := gaps.Since(periodStart(since, sum.Since, time.Now()))
+	resp.MissingNodes = convert.SortedOnce(append(resp.MissingNodes, departed...))
+	resp.Gaps = details
 	if !sum.Lost.IsZero() {
 		resp.IncompleteUntil = timestamppb.New(sum.Lost)
 	}
+}
+
+// periodStart returns the time from which a report must be complete. Unless the request names one, the period starts on the day of
+// the first known comparison, so that a node which vanished before shadow mode began does not count.
+func periodStart(requested *timestamppb.Timestamp, firstCompared, now time.Time) time.Time {
+	if requested != nil {
+		return later(requested, timestamppb.New(now.Add(-comparison.Kept))).AsTime()
+	}
+	return cmp.Or(firstCompared, now).Truncate(24 * time.Hour)
 }
 
 func checkMessage(m *comparison.Mismatch) *usagev1.ComparedCheck {

@@ -18,12 +18,15 @@ import (
 
 // GetTypeErrors adds up the requests that did not fit a project's resource types, on all nodes.
 func (s *Service) GetTypeErrors(ctx context.Context, req *usagev1.GetTypeErrorsRequest) (*usagev1.GetTypeErrorsResponse, error) {
-	_, v := rpc.InProject(ctx)
-	resp, schema := s.TypeErrors.Report(v.Project), v.Project.Schema()
+	c, v := rpc.InProject(ctx)
+	gaps := s.Gaps(ctx)
+	resp, schema := s.TypeErrors.Report(v.Project, req.Since.AsTime()), v.Project.Schema()
 	if !req.ThisNodeOnly && schema != nil {
 		others, missing := rpc.AskOthers[*usagev1.GetTypeErrorsResponse](ctx, s.Peers, usagev1.UsageService_GetTypeErrors_FullMethodName,
-			&usagev1.GetTypeErrorsRequest{ProjectName: v.Project.Name, ThisNodeOnly: true})
-		resp.MissingNodes = convert.SortedOnce(missing)
+			&usagev1.GetTypeErrorsRequest{ProjectName: v.Project.Name, Since: req.Since, ThisNodeOnly: true})
+		departed, details := gaps.Since(later(req.Since, s.typesChanged(ctx, c, v)).AsTime())
+		resp.MissingNodes = convert.SortedOnce(append(missing, departed...))
+		resp.Gaps = details
 		for _, theirs := range others {
 			resp.Count, resp.Rejected = resp.Count+theirs.Count, resp.Rejected+theirs.Rejected
 			resp.Groups, resp.NodesStarted = append(resp.Groups, theirs.Groups...), later(resp.NodesStarted, theirs.NodesStarted)
@@ -43,6 +46,23 @@ func (s *Service) GetTypeErrors(ctx context.Context, req *usagev1.GetTypeErrorsR
 	})
 	resp.Groups = resp.Groups[:min(len(resp.Groups), typecheck.MaxGroups)]
 	return resp, nil
+}
+
+// typesChanged returns when the project got its current types, which restarted the counts, or nil if the history does not say.
+func (s *Service) typesChanged(ctx context.Context, c *rpc.Call, v convert.View) *timestamppb.Timestamp {
+	w := s.Work(ctx, c)
+	defer w.Done()
+	query := fsm.NewHistoryQuery(v.Organisation).Unscoped(fsm.TypeResourceTypes)
+	for stored := range v.State.SearchBefore(query, fsm.Epoch{}, 0, 0, w.Budget) {
+		entry := stored.Read()
+		for _, change := range entry.Changes {
+			isOfProject := change.Type == fsm.TypeResourceTypes && change.Project == v.Project.ID
+			if isOfProject && change.Content.Types != change.Before.Types {
+				return convert.Timestamp(entry.Time)
+			}
+		}
+	}
+	return nil
 }
 
 func causeOf(s *fsm.Schema, m *accessv1.TypeError) string {

@@ -33,11 +33,13 @@ func (s *Service) ListUnusedGrants(ctx context.Context, req *usagev1.ListUnusedG
 	if v.Project.Name == fsm.BuiltInProject {
 		return nil, problem.UsageNotWatched.With(v.Project.Name)
 	}
-	since := max(usage.DayOf(time.Now())-days+1, s.Usage.Watched())
+	gaps := s.Gaps(ctx)
+	since := usage.DayOf(time.Now()) - days + 1 // inherited uses can be older than Watched
 	resp := &usagev1.ListUnusedGrantsResponse{
-		UnusedSince: convert.DateOf(since), WatchedSince: convert.DateOf(s.Usage.Watched()),
-		MissingNodes: s.Departed(since), Incomplete: s.Usage.ForgotUse(since),
+		UnusedSince: convert.DateOf(max(since, s.Usage.Watched())), WatchedSince: convert.DateOf(s.Usage.Watched()),
+		Incomplete: s.Usage.ForgotUse(since),
 	}
+	resp.MissingNodes, resp.Gaps = gaps.SinceDay(since)
 	if len(req.Among) > 0 { // another node asks, and decides what is on its page
 		resp.Grants, err = s.unusedAmong(ctx, c, v, since, req)
 		return resp, err

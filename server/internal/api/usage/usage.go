@@ -23,7 +23,9 @@ func (s *Service) GetUsage(ctx context.Context, req *usagev1.GetUsageRequest) (*
 	if days < 1 || days > usage.MaxDays {
 		return nil, problem.UsageDaysWrong.With(req.Days, usage.MaxDays)
 	}
+	gaps := s.Gaps(ctx)
 	all := s.ownUsage(rpc.CallOf(ctx).Caller.Organisation, days)
+	all.MissingNodes, all.Gaps = gaps.SinceDay(usage.DayOf(time.Now()) - days + 1)
 	if req.ThisNodeOnly {
 		return finishUsage(all), nil
 	}
@@ -51,7 +53,7 @@ func (s *Service) ownUsage(o *fsm.Organisation, days int32) *usagev1.GetUsageRes
 	rankings, rankedSince := s.Usage.Rankings(o.ID, now)
 	all := &usagev1.GetUsageResponse{
 		Principals: counted(rankings.Principals), Permissions: counted(rankings.Permissions), Resources: counted(rankings.Resources), RankedSince: convert.DateOf(rankedSince),
-		MissingNodes: s.Departed(since), Incomplete: s.Usage.ForgotOrganisation(since),
+		Incomplete: s.Usage.ForgotOrganisation(since),
 	}
 	counts := s.Usage.Days(o.ID, since)
 	if len(counts) == 0 || counts[len(counts)-1].Number < today {

@@ -2,7 +2,6 @@ package access
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"strconv"
 
@@ -47,9 +46,7 @@ is unknown, because nothing was compared or some of the data is missing.`,
 		if err != nil {
 			return err
 		}
-		for _, node := range answer.GetMissingNodes() {
-			cmd.PrintErrf("warning: node %s is unreachable or has left the cluster: its comparisons are missing\n", node)
-		}
+		api.WarnOfMissingNodes(cmd, answer, "comparisons", "is unreachable or has left the cluster")
 		if until := answer.GetIncompleteUntil(); until != nil {
 			cmd.PrintErrf("warning: mismatches before %s may be missing: a node ran out of space for them, or shut down unexpectedly\n", cli.Instant(until))
 		}
@@ -69,7 +66,7 @@ func agreement(answer *usagev1.GetMismatchesResponse) error {
 	case answer.GetCompared() == 0:
 		return &cli.Failure{Message: "no checks were compared", Hint: "send your previous system's decision in the expected field of each check"}
 	case len(answer.GetMissingNodes()) > 0 || answer.GetIncompleteUntil() != nil:
-		return errors.New("no mismatches were found, but some comparisons are missing")
+		return &cli.Failure{Message: "no mismatches were found, but some comparisons are missing", Hint: api.GapHint(answer)}
 	}
 	return nil
 }

@@ -45,13 +45,16 @@ on the day it was created or moved, or its principal was renamed.`,
 			all.Grants = append(all.Grants, answer.GetGrants()...)
 			all.UnusedSince, all.Incomplete = max(all.UnusedSince, answer.GetUnusedSince()), all.Incomplete || answer.GetIncomplete()
 			all.MissingNodes = append(all.MissingNodes, answer.GetMissingNodes()...)
+			if len(answer.GetGaps()) > 0 { // each page has all that are known
+				all.Gaps = answer.GetGaps()
+			}
 			return len(answer.GetGrants()), answer.GetPagination(), err
 		})
 		if err != nil {
 			return err
 		}
 		all.MissingNodes = cli.Distinct(all.MissingNodes)
-		warnOfMissing(cmd, all.GetMissingNodes())
+		warnOfMissing(cmd, all)
 		listed := len(all.GetGrants()) > 0 // both warnings are about grants that may be listed wrongly
 		if asked := time.Now().UTC().AddDate(0, 0, 1-int(days)).Format(time.DateOnly); listed && all.GetUnusedSince() > asked {
 			cmd.PrintErrf("warning: usage has been tracked only since %s, not for %d days: earlier checks may have used some of these grants\n", all.GetUnusedSince(), days)
@@ -72,9 +75,7 @@ on the day it was created or moved, or its principal was renamed.`,
 	return cmd
 }
 
-// warnOfMissing says which nodes did not answer.
-func warnOfMissing(cmd *cobra.Command, nodes []string) {
-	for _, node := range nodes {
-		cmd.PrintErrf("warning: node %s is unreachable or has left the cluster: its checks are missing\n", node)
-	}
+// warnOfMissing says whose checks are not counted.
+func warnOfMissing(cmd *cobra.Command, counts api.Counts) {
+	api.WarnOfMissingNodes(cmd, counts, "checks", "is unreachable or has left the cluster")
 }

@@ -38,7 +38,7 @@ Requires an organisation key.`,
 		if err != nil {
 			return err
 		}
-		warnOfMissing(cmd, usage.GetMissingNodes())
+		warnOfMissing(cmd, usage)
 		if usage.GetIncomplete() {
 			cmd.PrintErrln("warning: a node ran out of space to count all organisations, so the statistics may be incomplete")
 		}

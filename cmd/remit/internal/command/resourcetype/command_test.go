@@ -130,6 +130,12 @@ func TestIncompleteRequests(t *testing.T) {
 	for _, command := range []string{"type errors", "type enforce"} {
 		clitest.Mentions(t, cli.ExitError, "warning: node b did not respond", command)
 	}
+	gap := &usagev1.Gap{NodeId: "b", NodeName: "read-1", Until: &timestamppb.Timestamp{Seconds: 60}}
+	clitest.Respond(p, nil, &usagev1.GetTypeErrorsResponse{MissingNodes: []string{"b"}, Gaps: []*usagev1.Gap{gap}})
+	for _, command := range []string{"type errors", "type enforce"} {
+		clitest.Mentions(t, cli.ExitError, "warning: node read-1 (b) left the cluster without handing over its counts", command)
+		clitest.Mentions(t, cli.ExitError, "--since 1970-01-01T00:01:00Z selects", command)
+	}
 	clitest.Respond(p, nil, &usagev1.GetTypeErrorsResponse{Count: 2, Groups: []*usagev1.TypeErrorGroup{{Count: 2, LastTime: &timestamppb.Timestamp{Seconds: 1}}}})
 	clitest.Mentions(t, cli.ExitDenied, "2 requests did not fit", "type errors")
 	clitest.Mentions(t, cli.ExitOK, "enforced the resource types", "type enforce --since 1h")

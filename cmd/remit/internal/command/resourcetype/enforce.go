@@ -22,8 +22,8 @@ func newEnforceCommand(c *api.Connection) *cobra.Command {
 		Long: `Makes the project reject the checks and writes that do not fit its resource types. Revocations,
 removals, undos and restores are never rejected, and stored data stays as it is.
 
-The command first shows what remit type errors shows. If there are errors, or a node did not respond,
-it changes nothing unless you use --force.`,
+The command first shows what remit type errors shows. If there are errors, or the requests of a node
+are missing, it changes nothing unless you use --force.`,
 		Example: `  remit type enforce --dry-run
   remit type enforce --since 1d --reason "no errors since the last deployment"`,
 		Args: cli.ExactArgs(),
@@ -64,7 +64,7 @@ func review(c *api.Connection, cmd *cobra.Command, types api.Types, since cli.Mo
 	case !f.isEmpty():
 		return &cli.Failure{Message: "requests did not fit the resource types", Hint: "if their cause is fixed, --since ignores the earlier ones"}
 	case len(f.requests.GetMissingNodes()) > 0:
-		return &cli.Failure{Message: "the requests of some nodes are missing"}
+		return &cli.Failure{Message: "the requests of some nodes are missing", Hint: api.GapHint(f.requests)}
 	}
 	return nil
 }

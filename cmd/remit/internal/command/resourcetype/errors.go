@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -49,11 +48,11 @@ func newErrorsCommand(c *api.Connection) *cobra.Command {
 		Long: `Lists the requests and the stored records that do not fit the resource types. Errors that probably
 have one cause are grouped, with a count and examples.
 
-Each node counts requests in memory, since it started or the types last changed. After you have fixed
-an application, use --since to ignore its earlier requests.
+Requests are counted since the types last changed. After you have fixed an application, use --since
+to ignore its earlier requests.
 
 The exit code is 0 if everything fits and 1 if there are errors. It is 2 if the result is unknown,
-because a node did not respond or the project has no types.`,
+because the project has no types, or a node did not respond or vanished during the period.`,
 		Example: `  remit type errors
   remit type errors --since 2h
   remit type errors --all -o json`,
@@ -77,7 +76,7 @@ because a node did not respond or the project has no types.`,
 			case !f.isEmpty():
 				return cli.ErrDiffers
 			case len(f.requests.GetMissingNodes()) > 0:
-				return errors.New("no type errors were found, but the requests of some nodes are missing")
+				return &cli.Failure{Message: "no type errors were found, but the requests of some nodes are missing", Hint: api.GapHint(f.requests)}
 			}
 			cmd.PrintErrln("All requests and stored records fit the resource types.")
 			return nil
@@ -106,7 +105,7 @@ func (f *findings) isEmpty() bool { return f.requests.GetCount() == 0 && f.store
 
 // find reads the errors of requests, without the groups that ended before since, and then all stored ones.
 func find(ctx context.Context, c *api.Connection, types api.Types, since *timestamppb.Timestamp, all bool) (*findings, error) {
-	requests, err := usagev1.NewUsageServiceClient(c.Node()).GetTypeErrors(ctx, &usagev1.GetTypeErrorsRequest{ProjectName: c.Project})
+	requests, err := usagev1.NewUsageServiceClient(c.Node()).GetTypeErrors(ctx, &usagev1.GetTypeErrorsRequest{ProjectName: c.Project, Since: since})
 	if err != nil {
 		return nil, err
 	}
@@ -154,9 +153,7 @@ func causeOf(s *fsm.Schema, stored *accessv1.StoredTypeError) string {
 
 // noteGaps says which requests were not counted.
 func (f *findings) noteGaps(cmd *cobra.Command) {
-	for _, node := range f.requests.GetMissingNodes() {
-		cmd.PrintErrf("warning: node %s did not respond: its requests are missing\n", node)
-	}
+	api.WarnOfMissingNodes(cmd, f.requests, "requests", "did not respond")
 	if started := f.requests.GetNodesStarted(); time.Since(started.AsTime()) < recently {
 		cmd.PrintErrf("note: a node started at %s: its earlier requests are missing\n", cli.Instant(started))
 	}
