@@ -2092,7 +2092,8 @@ type VerifyResponse struct {
 	Revision uint64 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	// The result from each member.
 	Members []*MemberDigest `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
-	// Whether all members were reached and have the same digest.
+	// Whether all members were reached and have the same digest. Unreachable disposable replicas do
+	// not count.
 	Agree         bool `protobuf:"varint,3,opt,name=agree,proto3" json:"agree,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -21,6 +21,7 @@ type Peers struct {
 	Cluster Cluster // nil if there are none
 	Leases  Leases  // nil if the cluster does not track them
 	self    string  // the id of this node
+	store   Store
 	Usage   *usage.Recorder
 }
 
@@ -134,13 +135,17 @@ func (p *Peers) Departed(since int32) []string {
 	return departed[:min(len(departed), maxDeparted)]
 }
 
-// OtherMembers returns connections to all others, and notes that they are there.
+// OtherMembers returns connections to all others, and notes that they are there, unless the cluster does.
 func (p *Peers) OtherMembers() map[string]grpc.ClientConnInterface {
 	if p.Cluster == nil {
 		return nil
 	}
 	others := p.Cluster.Others()
-	p.Usage.SeeMembers(maps.Keys(others), time.Now())
+	if p.RecordsGaps() {
+		p.Usage.ForgetMembers(maps.Keys(others))
+	} else {
+		p.Usage.SeeMembers(maps.Keys(others), time.Now())
+	}
 	return others
 }
 

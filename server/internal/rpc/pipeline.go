@@ -120,7 +120,7 @@ func New(cfg Config) *Pipeline {
 		rates:       &rates{logger: cfg.Logger, started: started},
 		Calls:       callMemory{Most: callMemoryOf(cfg.MemoryLimit)},
 		States:      &States{Log: cfg.Log, Store: cfg.Store, Fresh: &freshness{Bound: cmp.Or(cfg.StalenessBound, DefaultStalenessBound), start: started}},
-		Peers:       &Peers{Cluster: cfg.Cluster, Usage: counted},
+		Peers:       &Peers{Cluster: cfg.Cluster, Usage: counted, store: cfg.Store},
 		Clock:       &Clock{cluster: cfg.Cluster, logger: cfg.Logger, Read: clocksSince(started)},
 		Reflections: make(chan struct{}, maxReflections),
 		LargeWrites: fairqueue.New(largeWrites * cores),
