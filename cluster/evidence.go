@@ -108,6 +108,9 @@ func (n *Node) HandOverEvidence(ctx context.Context, surrender func() (*nodev1.E
 	return failure
 }
 
+// SkipHandover takes the place of HandOverEvidence on a node that has counted nothing.
+func (n *Node) SkipHandover() { n.handedOver.Store(true) }
+
 // An offerResult has no error if the voter would take the evidence.
 type offerResult struct {
 	voter uuid.UUID

@@ -69,7 +69,7 @@ type Node struct {
 	proposals *proposals
 
 	inbox      *evidenceInbox
-	handedOver atomic.Bool // a voter has this node's evidence
+	handedOver atomic.Bool // a voter has this node's evidence, or there is none
 	superseded atomic.Pointer[error]
 
 	leaving  atomic.Bool

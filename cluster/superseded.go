@@ -55,10 +55,19 @@ func successorOf(own logID, voters []uuid.UUID, seeds []string, seen []gossip.No
 // supersede ends a disposable replica's part in its old cluster.
 func (n *Node) supersede(successor uuid.UUID) {
 	n.leaving.Store(true) // nobody is left to withdraw from
+	remedy := "Restart or replace it"
+	if !n.mayJoin(successor) {
+		remedy = "If --join is correct, set the new ID as --cluster-id, and restart it"
+	}
 	err := fmt.Errorf("this disposable replica predates a recovery: the nodes at --join have another history, of cluster %s. "+
-		"Restart or replace it: it then moves its data to %s, and joins as a new replica", successor, n.folder.File(disk.SetAsideFolder))
+		"%s: it then moves its data to %s, and joins as a new replica", successor, remedy, n.folder.File(disk.SetAsideFolder))
 	err = errors.Join(err, n.folder.MarkSuperseded(successor))
 	n.superseded.Store(&err)
+}
+
+// mayJoin reports whether Config.ClusterID allows a cluster.
+func (n *Node) mayJoin(cluster uuid.UUID) bool {
+	return n.cfg.ClusterID == uuid.Nil || n.cfg.ClusterID == cluster
 }
 
 // Superseded returns an error if StayJoined has ended because the cluster was recovered without this replica. The process should exit.
@@ -81,9 +90,8 @@ func (n *Node) setAsideIfSuperseded() error {
 	if err != nil {
 		return err
 	}
-	if n.cfg.ClusterID != uuid.Nil && n.cfg.ClusterID != successor {
-		return fmt.Errorf("this disposable replica has found cluster %s at --join, but has --cluster-id %s: "+
-			"after a recovery, set the new ID; otherwise correct --join, and delete %s", successor, n.cfg.ClusterID, n.folder.File(disk.SupersededFile))
+	if !n.mayJoin(successor) {
+		return nil // its own voters may be back, and otherwise it exits again
 	}
 	if err := n.folder.SetAside(); err != nil {
 		return fmt.Errorf("set aside the data from before the recovery: %w", err)

@@ -28,6 +28,11 @@ func (s *Server) SaveTypeErrors(path string, ended bool) error {
 // LoadTypeErrors reads what SaveTypeErrors wrote.
 func (s *Server) LoadTypeErrors(path string) error { return s.pipeline.Reader.TypeErrors.Load(path) }
 
+// HasEvidence reports whether the node has anything to hand over.
+func (s *Server) HasEvidence() bool {
+	return !s.pipeline.Peers.Usage.IsEmpty() || !s.pipeline.Boundary.Compared.IsEmpty() || !s.pipeline.Reader.TypeErrors.IsEmpty()
+}
+
 // ExportEvidence returns all that the node has counted, once no more calls come.
 func (s *Server) ExportEvidence() (*nodev1.Evidence, error) {
 	var used, compared bytes.Buffer

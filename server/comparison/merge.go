@@ -12,6 +12,13 @@ import (
 // Export writes all comparisons of a node that has stopped serving, for Merge.
 func (r *Recorder) Export(w io.Writer) error { return r.write(json.NewEncoder(w), true) }
 
+// IsEmpty reports whether the recorder has neither compared nor lost anything.
+func (r *Recorder) IsEmpty() bool {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return len(r.organisations) == 0 && r.lost.IsZero()
+}
+
 // Merge adds what another recorder has exported. Summary.Lost reports what there was no room for.
 func (r *Recorder) Merge(exported []byte, now time.Time) error {
 	other := New(0)

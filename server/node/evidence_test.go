@@ -210,3 +210,47 @@ func TestEvidenceWithoutAnHeir_Long(t *testing.T) {
 	replica.ready()
 	a.wantEvidence(2)
 }
+
+// Every upgrade replaces the replicas before the level rises.
+func TestGapFromBeforeAnUpgrade_Long(t *testing.T) {
+	t.Parallel()
+	a := startScalable(t, rpc.LevelOfHandover-1)
+	replica := a.addDisposable("replica")
+	replica.witness()
+	a.wantEvidence(1)
+	replica.close()
+	wantGapToEnd := func(m *member, within time.Duration) {
+		t.Helper()
+		gaps := m.typeErrors(nil).Gaps
+		if len(gaps) != 1 || time.Until(gaps[0].Until.AsTime()) > within {
+			t.Fatalf("the gaps are %v", gaps)
+		}
+		later := mustCall(m, usagev1.NewUsageServiceClient, usagev1.UsageServiceClient.GetMismatches,
+			&usagev1.GetMismatchesRequest{ProjectName: project, Since: gaps[0].Until})
+		if missing := append(later.MissingNodes, m.typeErrors(gaps[0].Until).MissingNodes...); slices.Contains(missing, gaps[0].NodeId) {
+			t.Errorf("the period after the gap lacks %q", missing)
+		}
+	}
+	wantGapToEnd(a, 24*time.Hour)
+
+	a.close()
+	a.open(rpc.LevelOfHandover)
+	a.ready()
+	a.until("the level rises", func() bool { return a.store.State().Level == rpc.LevelOfHandover })
+	wantGapToEnd(a, time.Second)
+	wantGapToEnd(a.addDisposable("new"), time.Second)
+}
+
+// A replica that is scaled down while it joins finds no heir either.
+func TestReplicaWithoutEvidenceLeavesNoGap_Long(t *testing.T) {
+	t.Parallel()
+	a := startScalable(t, 0)
+	a.evidence.setOpen(false)
+	a.addDisposable("idle").close()
+	busy := a.addDisposable("busy")
+	busy.witness()
+	busy.close()
+	if gaps := a.typeErrors(nil).Gaps; len(gaps) != 1 || gaps[0].NodeName != "busy" {
+		t.Errorf("the gaps are %v", gaps)
+	}
+}

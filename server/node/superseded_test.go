@@ -11,6 +11,20 @@ import (
 	"github.com/remit-io/remit/cluster/disk"
 )
 
+// awaitFailure waits until a node asks to exit, and closes it.
+func (m *member) awaitFailure(message string) {
+	m.t.Helper()
+	select {
+	case err := <-m.Failed():
+		if !strings.Contains(err.Error(), message) {
+			m.t.Fatal(err)
+		}
+	case <-time.After(patience):
+		m.t.Fatalf("the node goes on: %v", m.Ready())
+	}
+	m.close()
+}
+
 func TestReplicaFromBeforeARecovery_Long(t *testing.T) {
 	t.Parallel()
 	for name, recoverFrom := range map[string]func(voter *member, backup []byte) error{
@@ -40,21 +54,16 @@ func TestReplicaFromBeforeARecovery_Long(t *testing.T) {
 				t.Fatal(err)
 			}
 			voter.open(0)
-			select {
-			case err := <-replica.Failed():
-				if !strings.Contains(err.Error(), "predates a recovery") {
-					t.Fatal(err)
-				}
-			case <-time.After(patience):
-				t.Fatalf("the replica goes on: %v", replica.Ready())
-			}
-			replica.close()
+			replica.awaitFailure("predates a recovery")
 
 			if name == "backup" {
+				// With the old cluster's ID, it keeps its data, and looks for its own voters again.
 				replica.cfg.ClusterID = oldCluster
-				if _, err := Open(t.Context(), replica.cfg); err == nil || !strings.Contains(err.Error(), "set the new ID") {
-					t.Fatalf("with the old cluster's ID, got %v", err)
+				replica.open(0)
+				if id := replica.cluster.ID(); id != oldID {
+					t.Fatalf("the replica has started as the new node %s", id)
 				}
+				replica.awaitFailure("set the new ID")
 			}
 			replica.cfg.ClusterID = [16]byte(voter.ClusterID())
 			replica.open(0)

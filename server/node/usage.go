@@ -157,6 +157,10 @@ func (k *evidenceKeeper) close(deadline time.Time) {
 	defer k.saving.Unlock()
 	k.saveOrWarn(true)
 	n := k.node
+	if !n.server.Load().HasEvidence() { // a replica that is still joining knows no voter to hand over to
+		n.cluster.SkipHandover()
+		return
+	}
 	withdraws := n.cfg.Disposable && n.HasState() && n.cluster.Superseded() == nil
 	if withdraws || n.hasLeft() {
 		ctx, cancel := context.WithDeadline(context.Background(), deadline)

@@ -33,6 +33,22 @@ func (r *Recorder) WatchFromStart() {
 	r.since = 0
 }
 
+// IsEmpty reports whether the recorder has neither counted nor missed anything.
+func (r *Recorder) IsEmpty() bool {
+	for i := range r.grants.shards {
+		shard := &r.grants.shards[i]
+		shard.mu.Lock()
+		isEmpty := len(shard.days) == 0 && shard.missed == 0
+		shard.mu.Unlock()
+		if !isEmpty {
+			return false
+		}
+	}
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return len(*r.organisations.Load()) == 0 && r.missed == 0
+}
+
 // Merge adds what another recorder has exported. ForgotUse and ForgotOrganisation report what there was no room for.
 func (r *Recorder) Merge(exported []byte, now time.Time) error {
 	other := New(0)

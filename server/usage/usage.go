@@ -180,6 +180,13 @@ func (r *Recorder) Members(since int32) (ids []string) {
 	return ids
 }
 
+// LastSeen returns the last day on which one of Members was in the cluster.
+func (r *Recorder) LastSeen(id string) int32 {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.members[id]
+}
+
 // A Check is one that was decided.
 type Check struct {
 	Allowed                bool

@@ -11,13 +11,15 @@ import (
 	nodev1 "github.com/remit-io/remit/proto/node/v1"
 	usagev1 "github.com/remit-io/remit/proto/usage/v1"
 	"github.com/remit-io/remit/server/internal/convert"
-	"github.com/remit-io/remit/server/usage"
 )
 
 // LevelOfHandover is the first at which every node that could lead records which nodes have left without handing over their counts.
 const LevelOfHandover = 33
 
-// A gapSource is a Cluster that records that.
+// maxGaps is enough for a warning. An autoscaler can leave thousands.
+const maxGaps = 20
+
+// A gapSource is a Cluster that records which nodes have left without a handover.
 type gapSource interface {
 	EvidenceGaps(ctx context.Context) (gaps []*nodev1.EvidenceGap, silent []string)
 }
@@ -31,14 +33,16 @@ func (p *Peers) RecordsGaps() bool {
 // Gaps are the nodes whose counts have left the cluster with them.
 type Gaps struct {
 	peers    *Peers
-	recorded []*nodev1.EvidenceGap // the latest first
-	silent   []string              // the voters that may know of more
+	recorded []*nodev1.EvidenceGap
+	silent   []string // the voters that may know of more
 }
 
 // Gaps must be read before any counts. Otherwise a handover in between would leave neither its counts nor a gap.
 func (p *Peers) Gaps(ctx context.Context) Gaps {
 	gaps := Gaps{peers: p}
-	if isForwarded(ctx) || !p.RecordsGaps() { // a node that asks has read them itself
+	// A node that asks has read the record itself. This one needs it only for the exact times of the departures that it remembers.
+	isRedundant := isForwarded(ctx) && len(p.departed()) == 0
+	if isRedundant || !p.RecordsGaps() {
 		return gaps
 	}
 	timeout := usageTimeout
@@ -48,14 +52,39 @@ func (p *Peers) Gaps(ctx context.Context) Gaps {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	gaps.recorded, gaps.silent = p.Cluster.(gapSource).EvidenceGaps(ctx)
-	slices.SortFunc(gaps.recorded, func(a, b *nodev1.EvidenceGap) int { return cmp.Compare(b.UntilMs, a.UntilMs) })
 	return gaps
+}
+
+// departed returns the nodes that this one saw leave before LevelOfHandover.
+func (p *Peers) departed() []string {
+	others := p.OtherMembers()
+	return slices.DeleteFunc(p.Usage.Members(0), func(id string) bool { return others[id] != nil })
+}
+
+// all returns the gaps, the latest first. Of a departure that the cluster has not recorded, only the day is known.
+func (g Gaps) all() []*nodev1.EvidenceGap {
+	all := slices.Clone(g.recorded)
+	recordedUntil := map[string]int64{}
+	for _, gap := range g.recorded {
+		recordedUntil[gap.NodeId] = max(recordedUntil[gap.NodeId], gap.UntilMs)
+	}
+	for _, id := range g.peers.departed() {
+		day := g.peers.Usage.LastSeen(id)
+		if recordedUntil[id] < startOf(day).UnixMilli() {
+			all = append(all, &nodev1.EvidenceGap{NodeId: id, UntilMs: startOf(day+1).UnixMilli() - 1})
+		}
+	}
+	slices.SortFunc(all, func(a, b *nodev1.EvidenceGap) int {
+		return cmp.Or(cmp.Compare(b.UntilMs, a.UntilMs), cmp.Compare(a.NodeId, b.NodeId))
+	})
+	return all
 }
 
 // Since returns some of the nodes whose counts are missing from the period since a time, and the details that are known.
 func (g Gaps) Since(start time.Time) (missing []string, details []*usagev1.Gap) {
-	missing = slices.Concat(g.silent, g.peers.Departed(usage.DayOf(start)))
-	for _, gap := range g.recorded[:min(len(g.recorded), maxDeparted)] {
+	missing = slices.Clone(g.silent)
+	all := g.all()
+	for _, gap := range all[:min(len(all), maxGaps)] {
 		until := time.UnixMilli(gap.UntilMs)
 		if !until.After(start) {
 			break
@@ -69,5 +98,7 @@ func (g Gaps) Since(start time.Time) (missing []string, details []*usagev1.Gap) 
 
 // SinceDay is Since for the start of a day.
 func (g Gaps) SinceDay(day int32) (missing []string, details []*usagev1.Gap) {
-	return g.Since(time.Unix(0, 0).UTC().AddDate(0, 0, int(day)))
+	return g.Since(startOf(day))
 }
+
+func startOf(day int32) time.Time { return time.Unix(0, 0).UTC().AddDate(0, 0, int(day)) }

@@ -3,7 +3,6 @@ package rpc
 import (
 	"context"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -123,17 +122,6 @@ func AskOthers[A interface{ GetMissingNodes() []string }](ctx context.Context, p
 
 // usageTimeout is how long other nodes have to say what they counted.
 const usageTimeout = 2 * time.Second
-
-// maxDeparted is enough for a warning. An autoscaler leaves thousands.
-const maxDeparted = 20
-
-// Departed returns some of the nodes that were in the cluster since a day and are no longer. What they counted went with them.
-func (p *Peers) Departed(since int32) []string {
-	others := p.OtherMembers()
-	departed := slices.DeleteFunc(p.Usage.Members(since), func(id string) bool { return others[id] != nil })
-	slices.Sort(departed)
-	return departed[:min(len(departed), maxDeparted)]
-}
 
 // OtherMembers returns connections to all others, and notes that they are there, unless the cluster does.
 func (p *Peers) OtherMembers() map[string]grpc.ClientConnInterface {

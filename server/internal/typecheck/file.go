@@ -37,6 +37,13 @@ type (
 	}
 )
 
+// IsEmpty reports whether the recorder has neither counted nor lost anything.
+func (r *Recorder) IsEmpty() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.projects) == 0 && r.lost.IsZero()
+}
+
 // Export returns all counts. ended says that the node serves no more.
 func (r *Recorder) Export(ended bool) ([]byte, error) { return json.Marshal(r.saved(ended)) }
 
