@@ -3,7 +3,6 @@ package rpc
 import (
 	"context"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -21,6 +20,7 @@ type Peers struct {
 	Cluster Cluster // nil if there are none
 	Leases  Leases  // nil if the cluster does not track them
 	self    string  // the id of this node
+	store   Store
 	Usage   *usage.Recorder
 }
 
@@ -123,24 +123,17 @@ func AskOthers[A interface{ GetMissingNodes() []string }](ctx context.Context, p
 // usageTimeout is how long other nodes have to say what they counted.
 const usageTimeout = 2 * time.Second
 
-// maxDeparted is enough for a warning. An autoscaler leaves thousands.
-const maxDeparted = 20
-
-// Departed returns some of the nodes that were in the cluster since a day and are no longer. What they counted went with them.
-func (p *Peers) Departed(since int32) []string {
-	others := p.OtherMembers()
-	departed := slices.DeleteFunc(p.Usage.Members(since), func(id string) bool { return others[id] != nil })
-	slices.Sort(departed)
-	return departed[:min(len(departed), maxDeparted)]
-}
-
-// OtherMembers returns connections to all others, and notes that they are there.
+// OtherMembers returns connections to all others, and notes that they are there, unless the cluster does.
 func (p *Peers) OtherMembers() map[string]grpc.ClientConnInterface {
 	if p.Cluster == nil {
 		return nil
 	}
 	others := p.Cluster.Others()
-	p.Usage.SeeMembers(maps.Keys(others), time.Now())
+	if p.RecordsGaps() {
+		p.Usage.ForgetMembers(maps.Keys(others))
+	} else {
+		p.Usage.SeeMembers(maps.Keys(others), time.Now())
+	}
 	return others
 }
 

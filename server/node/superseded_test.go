@@ -1,0 +1,87 @@
+package node
+
+import (
+	"bytes"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/remit-io/remit/cluster/disk"
+)
+
+// awaitFailure waits until a node asks to exit, and closes it.
+func (m *member) awaitFailure(message string) {
+	m.t.Helper()
+	select {
+	case err := <-m.Failed():
+		if !strings.Contains(err.Error(), message) {
+			m.t.Fatal(err)
+		}
+	case <-time.After(patience):
+		m.t.Fatalf("the node goes on: %v", m.Ready())
+	}
+	m.close()
+}
+
+func TestReplicaFromBeforeARecovery_Long(t *testing.T) {
+	t.Parallel()
+	for name, recoverFrom := range map[string]func(voter *member, backup []byte) error{
+		"survivor": func(voter *member, _ []byte) error {
+			_, err := Recover(voter.cfg.DataDir, voter.cfg.Logger, voter.cfg.Halt)
+			return err
+		},
+		"backup": func(voter *member, backup []byte) error {
+			voter.cfg.DataDir += "-restored"
+			_, err := Restore(voter.t.Context(), bytes.NewReader(backup), RestoreConfig{DataDir: voter.cfg.DataDir, RootKey: rootKey})
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			voter := startScalable(t, 0)
+			replica := voter.addDisposable("replica")
+			oldCluster, oldID := [16]byte(voter.ClusterID()), replica.cluster.ID()
+			oldVoter := voter.cluster.ID()
+			backup, err := voter.saveSnapshot()
+			if err != nil {
+				t.Fatal(err)
+			}
+			voter.cfg.GossipAddr = voter.cluster.GossipAddr()
+			voter.close()
+			if err := recoverFrom(voter, backup); err != nil {
+				t.Fatal(err)
+			}
+			voter.open(0)
+			replica.awaitFailure("predates a recovery")
+
+			if name == "backup" {
+				// With the old cluster's ID, it keeps its data, and looks for its own voters again.
+				replica.cfg.ClusterID = oldCluster
+				replica.open(0)
+				if id := replica.cluster.ID(); id != oldID {
+					t.Fatalf("the replica has started as the new node %s", id)
+				}
+				replica.awaitFailure("set the new ID")
+			}
+			replica.cfg.ClusterID = [16]byte(voter.ClusterID())
+			replica.open(0)
+			replica.ready()
+			if got := voter.typeErrors(nil); name == "survivor" && !slices.Contains(got.MissingNodes, oldID) {
+				t.Errorf("the survivor does not miss the old replica: %v", got)
+			}
+
+			old := newMember(t, "old", 0, nil)
+			old.cfg.DataDir = filepath.Join(replica.cfg.DataDir, disk.SetAsideFolder)
+			if _, err := Recover(old.cfg.DataDir, old.cfg.Logger, old.cfg.Halt); err != nil {
+				t.Fatal(err)
+			}
+			old.open(0)
+			old.ready()
+			if got := old.typeErrors(nil); !slices.Equal(got.MissingNodes, []string{oldVoter}) {
+				t.Errorf("a cluster that was recovered from the replica does not miss the voter: %v", got)
+			}
+		})
+	}
+}
