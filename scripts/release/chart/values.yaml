@@ -17,6 +17,9 @@ imagePullSecrets: []
 # Required with Argo CD and helm template.
 existingSecret: ""
 
+# Name of an existing, mutable Secret whose gossip-key replaces the one above. Set it to rotate the gossip key.
+gossipKeySecret: ""
+
 # Get node certificates from cert-manager, with an issuer dedicated to this cluster. The Secret then needs no ca.pem or ca-key.pem.
 certManager:
   issuerRef: {} # for example {kind: Issuer, name: remit}
@@ -45,6 +48,12 @@ backup:
   publicKeys: [] # from remit backup keygen
   retention: "" # if empty, 14d
   credentialsSecret: "" # an existing Secret whose keys become environment variables, such as AWS_ACCESS_KEY_ID
+
+# Recovery after a majority of the voters has lost its volumes. Follow "Recover from lost quorum" in docs/operations/kubernetes.md.
+recovery:
+  enabled: false # stops all nodes, and inspects their volumes
+  from: "" # the pod whose volume the cluster continues with, for example remit-1
+  hold: true # the recovered cluster serves no checks until remit release
 
 # The nodes' service account, for access to the bucket without static credentials. remit does not call the Kubernetes API.
 serviceAccount:

@@ -26,7 +26,8 @@ func TestChart(t *testing.T) {
 			"scale": testScale, "failed-leave": testFailedLeave, "pause": testPause, "client-side": testClientSide,
 			"root-key": testRootKey, "own-secret": testOwnSecret, "template": testTemplate, "reinstall": testReinstall,
 			"previous": testPrevious, "previous-key": testPreviousKey, "invalid": testInvalid, "relay": testRelay,
-			"backup": testBackup,
+			"backup": testBackup, "recovery": testRecovery, "abandoned-recovery": testAbandonedRecovery, "drain": testDrain,
+			"autoscaler": testAutoscaler, "autoscaler-rollback": testAutoscalerRollback, "gossip-secret": testGossipSecret,
 		} {
 			t.Run(version+"/"+name, func(t *testing.T) {
 				t.Parallel()

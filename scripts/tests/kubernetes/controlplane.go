@@ -234,3 +234,17 @@ func (c *controlPlane) replaceSecret(ctx context.Context, namespace string, chan
 	}
 	return c.send(ctx, http.MethodPost, corePath(namespace, "secrets"), string(body))
 }
+
+// awaitStopped waits until the pods of all nodes are gone, as kubectl wait --for=delete does.
+func (c *controlPlane) awaitStopped(ctx context.Context, namespace string) error {
+	return c.await(ctx, "all nodes are stopped", func() error {
+		var pods struct{ Items []any }
+		if err := c.get(ctx, corePath(namespace, "pods?labelSelector=app.kubernetes.io/name%3Dremit"), &pods); err != nil {
+			return err
+		}
+		if len(pods.Items) > 0 {
+			return fmt.Errorf("%d pods remain", len(pods.Items))
+		}
+		return nil
+	})
+}

@@ -137,16 +137,25 @@ func (l *load) check(ctx context.Context, uris ...string) error {
 	return l.Check(ctx, request)
 }
 
-// checkLocally asks whether a grant is in one pod's memory.
-func (l *load) checkLocally(ctx context.Context, p *pod, uri string) error {
+// dialPod returns a client of one pod.
+func (l *load) dialPod(p *pod) (harness.Client, error) {
 	trust := l.trust.Clone()
 	trust.ServerName = serviceHost
 	conn, err := harness.Dial(p.address+":7601", trust)
 	if err != nil {
+		return harness.Client{}, err
+	}
+	return harness.NewClient(l.Key, conn), nil
+}
+
+// checkLocally asks whether a grant is in one pod's memory.
+func (l *load) checkLocally(ctx context.Context, p *pod, uri string) error {
+	client, err := l.dialPod(p)
+	if err != nil {
 		return err
 	}
-	defer conn.Close()
-	return harness.NewClient(l.Key, conn).Check(ctx, l.CheckRequest("ann", uri))
+	defer client.Close()
+	return client.Check(ctx, l.CheckRequest("ann", uri))
 }
 
 // verify looks for all acknowledged grants.

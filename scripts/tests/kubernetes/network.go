@@ -64,3 +64,13 @@ func newNetwork(number int) (*network, error) {
 func (n *network) enter() error { return unix.Setns(int(n.space.Fd()), unix.CLONE_NEWNET) }
 
 func (n *network) remove() { n.space.Close() }
+
+// disconnect cuts the pod off from everything else.
+func (n *network) disconnect() error {
+	return harness.OnThread(func() error {
+		if err := n.enter(); err != nil {
+			return err
+		}
+		return ip("link set eth0 down")
+	})
+}

@@ -26,6 +26,8 @@ type pod struct {
 	network *network
 	address string
 
+	immutable map[string]*stored // the Secrets of its volumes that cannot change, by kind/name; guarded by cluster.mu
+
 	containers []*runner
 	ending     context.Context // it was told to end
 	end        context.CancelFunc
@@ -36,6 +38,7 @@ type pod struct {
 func (c *cluster) startPod(p *pod) error {
 	p.cluster, p.name = c, p.Metadata.Name
 	p.ending, p.end = context.WithCancel(context.Background())
+	p.immutable = map[string]*stored{}
 	p.gone = make(chan struct{})
 	p.dir = filepath.Join(c.dir, "pods", p.Metadata.UID)
 	var err error

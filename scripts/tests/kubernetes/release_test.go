@@ -21,10 +21,17 @@ import (
 // previousCommit has the last chart whose revisions contain the Secret.
 const previousCommit = "c100ae5e"
 
+// firstReadCommit has a chart whose read replicas lack the annotation remit.io/replicas-in-manifest.
+const firstReadCommit = "cef604d2"
+
+// voterSelector selects the pods and volume claims of the voters, in a URL.
+const voterSelector = "app.kubernetes.io/name%3Dremit,!remit.io/read-replica"
+
 // A testCluster is a control plane whose pods run nothing: they are ready at once, and jobs complete at once.
 type testCluster struct {
 	*controlPlane
 	chart, previousChart string
+	firstReadChart       string
 	releases             sync.Map // by namespace
 }
 
@@ -34,8 +41,10 @@ func startTestCluster(t *testing.T) *testCluster {
 	must(t, err)
 	t.Cleanup(api.stop)
 	must(t, harness.Extract(t.Context(), "../../..", previousCommit, filepath.Join(dir, "previous")))
+	must(t, harness.Extract(t.Context(), "../../..", firstReadCommit, filepath.Join(dir, "first-read")))
 	c := &testCluster{
 		controlPlane: api, chart: cmp.Or(os.Getenv("REMIT_CHART"), "../../release/chart"), previousChart: filepath.Join(dir, "previous/scripts/release/chart"),
+		firstReadChart: filepath.Join(dir, "first-read/scripts/release/chart"),
 	}
 	must(t, kubelet{api: api, run: c.runPod}.start(t.Context(), func(err error) {
 		t.Error(err)
@@ -124,6 +133,16 @@ func (r *release) upgrade(values string, flags ...string) {
 	r.helm(r.with(values, flags...)...)
 }
 
+// changing returns the arguments that change some values of the release, and keep the others.
+func (r *release) changing(values string) []string {
+	return []string{"upgrade", "remit", r.chart, "--reset-then-reuse-values", "--set", values}
+}
+
+func (r *release) set(values string) {
+	r.t.Helper()
+	r.helm(r.changing(values)...)
+}
+
 func (r *release) rollback(revision int) {
 	r.t.Helper()
 	r.helm("rollback", "remit", fmt.Sprint(revision))
@@ -186,7 +205,7 @@ func (r *release) settle(pods, volumes int) (s state) {
 	r.t.Helper()
 	list := func(resource string, want int) (uids []string, err error) {
 		var all struct{ Items []struct{ Metadata meta } }
-		r.get(corePath(r.namespace, resource+"?labelSelector=app.kubernetes.io/name%3Dremit"), &all)
+		r.get(corePath(r.namespace, resource+"?labelSelector="+voterSelector), &all)
 		for _, item := range all.Items {
 			m := item.Metadata
 			if m.DeletionTimestamp != "" || resource != "pods" && len(m.OwnerReferences) > 0 {

@@ -33,10 +33,15 @@ var scenarios = []scenario{
 	{"scale", func(ctx context.Context, s *stage) error { return s.through(ctx, 1, 3, 1) }},
 	{"grow", func(ctx context.Context, s *stage) error { return s.through(ctx, 1, 3, 5, 3, 5, 1, 3) }},
 	{"lost-disk", loseDisk},
+	{"lost-quorum", func(ctx context.Context, s *stage) error { return s.loseQuorum(ctx) }},
+	{"lost-quorum-cert-manager", func(ctx context.Context, s *stage) error {
+		return s.loseQuorum(ctx, "certManager.issuerRef.name=remit")
+	}},
 	{"crash", crash},
 	{"break", takeBreak},
 	{"rollback", rollBack},
 	{"root-key", rotateRootKey},
+	{"gossip-key", rotateGossipKey},
 	{"cert-manager", certManager},
 	{"read-replicas", func(ctx context.Context, s *stage) error { return s.scaleReads(ctx) }},
 	{"read-replicas-cert-manager", func(ctx context.Context, s *stage) error {
@@ -109,6 +114,11 @@ func (s *stage) helm(ctx context.Context, args ...string) error {
 // upgrade installs or upgrades the release with these values and no others.
 func (s *stage) upgrade(ctx context.Context, values ...string) error {
 	return s.helm(ctx, "upgrade", "remit", s.chart, "--install", "--create-namespace", "--set", strings.Join(values, ","))
+}
+
+// set changes some values of the release, and keeps the others.
+func (s *stage) set(ctx context.Context, values string) error {
+	return s.helm(ctx, "upgrade", "remit", s.chart, "--reset-then-reuse-values", "--set", values)
 }
 
 // nodes returns the pods of the StatefulSets, voters first.
@@ -210,8 +220,13 @@ func (s *stage) addresses() map[string]string {
 
 // replace upgrades the release to a new pod template, and waits until all pods have been replaced.
 func (s *stage) replace(ctx context.Context, values ...string) error {
+	return s.replaceBy(ctx, func() error { return s.upgrade(ctx, append(values, "podAnnotations.release=next")...) })
+}
+
+// replaceBy starts a rollout, and waits until all pods have been replaced.
+func (s *stage) replaceBy(ctx context.Context, rollOut func() error) error {
 	old, began := s.addresses(), time.Now()
-	if err := s.upgrade(ctx, append(values, "podAnnotations.release=next")...); err != nil {
+	if err := rollOut(); err != nil {
 		return err
 	}
 	if err := s.until(ctx, "all pods are new", func() error {

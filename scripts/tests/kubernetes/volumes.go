@@ -88,7 +88,7 @@ func (p *pod) files(v volume) ([]file, error) {
 	}
 	var files []file
 	for _, s := range sources {
-		values, err := p.cluster.values(s.kind, s.name, false)
+		values, err := p.mountedValues(s.kind, s.name)
 		if err != nil {
 			return nil, err
 		}

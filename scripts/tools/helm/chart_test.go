@@ -79,7 +79,11 @@ func variants(t *testing.T) map[string]string {
 		"relay":         relayValues + ",certManager.issuerRef.name=mine",
 		"backup-s3":     s3Values + ",backup.retention=30d,backup.credentialsSecret=aws,serviceAccount.create=true,serviceAccount.annotations.a=b",
 		"backup-volume": volumeValues,
-		"read":          volumeValues + ",readReplicas=2", "read-auto": "readReplicas=auto,certManager.issuerRef.name=mine",
+		"gossip-secret": "gossipKeySecret=mine,readReplicas=2",
+		"inspect":       volumeValues + ",readReplicas=2,recovery.enabled=true",
+		"recover": s3Values + ",backup.credentialsSecret=aws,serviceAccount.create=true,recovery.enabled=true,recovery.from=remit-1," +
+			"imagePullSecrets[0].name=mine,priorityClassName=high,nodeSelector.a=b,tolerations[0].operator=Exists",
+		"read": volumeValues + ",readReplicas=2", "read-auto": "readReplicas=auto,certManager.issuerRef.name=mine",
 	} {
 		parsed, err := strvals.Parse(values)
 		if err == nil {

@@ -117,6 +117,40 @@ capabilities: {drop: [ALL]}
 {{ if not (kindIs "invalid" .Values.readReplicas) }}{{ include "remit.name" . | trunc 47 | trimSuffix "-" }}-read{{ end }}
 {{- end }}
 
+{{/* Not empty if the release uses server-side apply. */}}
+{{- define "remit.serverSide" -}}
+{{- if semverCompare ">=4.0.0-0" .Capabilities.HelmVersion.Version }}
+{{- range dig "metadata" "managedFields" list (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "remit.name" .)) }}
+{{- if eq .operation "Apply" }}true{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/*
+spec.replicas of the read replicas; empty to leave the field out.
+
+auto leaves it out if possible, so that a rollback does not scale. But Kubernetes resets a field that Helm removes to 1, so auto repeats
+the current number until that is harmless. With server-side apply, it is once an autoscaler owns the field. Client-side apply ignores
+owners, and removes whatever the last manifest had, which the annotation records.
+*/}}
+{{- define "remit.readCount" -}}
+{{- if not (kindIs "string" .Values.readReplicas) }}
+{{- int .Values.readReplicas }}
+{{- else }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "remit.readName" .) }}
+{{- $wasInManifest := dig "annotations" "remit.io/replicas-in-manifest" "" .metadata }}
+{{- $wouldReset := and $wasInManifest (not (include "remit.serverSide" $)) }}
+{{- range .metadata.managedFields }}
+{{- $ownsField := hasKey (dig "fieldsV1" "f:spec" dict .) "f:replicas" }}
+{{- if and $ownsField (not .subresource) }}{{ $wouldReset = true }}{{ end }}
+{{- end }}
+{{- if and $wouldReset (ne (int .spec.replicas) 1) }}{{ .spec.replicas }}{{ end }}
+{{- else }}
+{{- get (include "remit.recovery" . | fromJson) "readReplicas" }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* Selects the voters or the read replicas. Both have the labels of remit.selector, so the Services include both. */}}
 {{- define "remit.kindSelector" -}}
 matchLabels:

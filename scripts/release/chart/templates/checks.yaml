@@ -101,3 +101,23 @@
 {{- fail (printf "Secret %s is not protected from deletion by Helm. Run: kubectl annotate secret %s -n %s helm.sh/resource-policy=keep" $name $name $namespace) }}
 {{- end }}
 {{- end }}
+
+{{- /* Only lookup can tell that the Secret is missing, and it works if it finds the StatefulSet. */}}
+{{- if and .Values.gossipKeySecret (lookup "apps/v1" "StatefulSet" $namespace $name) }}
+{{- $secret := lookup "v1" "Secret" $namespace .Values.gossipKeySecret }}
+{{- if not (dig "data" "gossip-key" "" $secret) }}
+{{- fail (printf "gossipKeySecret %s does not exist, or has no key gossip-key: see \"Rotate the gossip key\" in docs/operations/kubernetes.md" .Values.gossipKeySecret) }}
+{{- else if $secret.immutable }}
+{{- fail (printf "gossipKeySecret %s is immutable, so restarted pods could still get its earlier keys: use a mutable Secret" .Values.gossipKeySecret) }}
+{{- end }}
+{{- end }}
+{{- if not .Values.gossipKeySecret }}
+{{- range lookup "apps/v1" "StatefulSet" $namespace $name | dig "spec" "template" "spec" "volumes" list }}
+{{- if ne .name "remit-gossip-key" }}{{ continue }}{{ end }}
+{{- $current := lookup "v1" "Secret" $namespace .secret.secretName | dig "data" "gossip-key" "" }}
+{{- $next := lookup "v1" "Secret" $namespace (include "remit.secret" $) | dig "data" "gossip-key" "" }}
+{{- if ne $current $next }}
+{{- fail (printf "gossipKeySecret is empty, so the nodes would return to the retired gossip key in Secret %s. Set gossipKeySecret=%s" (include "remit.secret" $) .secret.secretName) }}
+{{- end }}
+{{- end }}
+{{- end }}

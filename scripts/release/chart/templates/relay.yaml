@@ -118,6 +118,7 @@ metadata:
     {{- $labels | nindent 4 }}
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow # otherwise two unready pods block a drain
   selector:
     matchLabels:
       {{- $selector | nindent 6 }}

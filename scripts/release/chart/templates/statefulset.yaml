@@ -1,7 +1,12 @@
 {{- $name := include "remit.name" . }}
 {{- $readName := include "remit.readName" . }}
+{{- $stopped := (.Values.recovery).enabled }}
+{{- $readCount := include "remit.readCount" . }}
+{{- $gossipKey := ternary "/etc/remit/secret/gossip-key" "/etc/remit/gossip-secret/gossip-key" (empty .Values.gossipKeySecret) }}
 {{- range $set := compact (list $name $readName) }}
 {{- $read := eq $set $readName }}
+{{- /* Deleted, because scaling it to zero would conflict with its autoscaler. */}}
+{{- if and $read $stopped }}{{ continue }}{{ end }}
 {{- with $ }}
 {{- $backup := and (not $read) .Values.backup | default dict }}
 ---
@@ -11,11 +16,17 @@ metadata:
   name: {{ $set }}
   labels:
     {{- include "remit.labels" . | nindent 4 }}
+  {{- if and $read $readCount }}
+  annotations:
+    remit.io/replicas-in-manifest: "true"
+  {{- end }}
 spec:
-  {{- if not $read }}
+  {{- if $stopped }}
+  replicas: 0
+  {{- else if not $read }}
   replicas: {{ int .Values.replicas }}
-  {{- else if not (kindIs "string" .Values.readReplicas) }}
-  replicas: {{ int .Values.readReplicas }}
+  {{- else if $readCount }}
+  replicas: {{ $readCount }}
   {{- end }}
   serviceName: {{ $name }}-nodes
   podManagementPolicy: Parallel # a new cluster needs all nodes to bootstrap
@@ -102,10 +113,10 @@ spec:
             {{- if not $read }}
             - {name: REMIT_ROOT_KEY_FILE, value: /etc/remit/secret/root-key}
             {{- end }}
-            - {name: REMIT_GOSSIP_KEY_FILE, value: /etc/remit/secret/gossip-key}
+            - {name: REMIT_GOSSIP_KEY_FILE, value: {{ $gossipKey }}}
             {{- if $readName }}
             # The same pods need both keys, so a second secret would protect nothing.
-            - {name: REMIT_REPLICA_KEY_FILE, value: /etc/remit/secret/gossip-key}
+            - {name: REMIT_REPLICA_KEY_FILE, value: {{ $gossipKey }}}
             {{- end }}
             {{- if $read }}
             - {name: REMIT_DISPOSABLE, value: "true"}
@@ -159,6 +170,9 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/remit}
             - {name: secret, mountPath: /etc/remit/secret, readOnly: true}
+            {{- if .Values.gossipKeySecret }}
+            - {name: remit-gossip-key, mountPath: /etc/remit/gossip-secret, readOnly: true}
+            {{- end }}
             {{- if .Values.certManager.issuerRef }}
             - {name: tls, mountPath: /etc/remit/tls, readOnly: true}
             {{- end }}
@@ -183,6 +197,13 @@ spec:
               {{- end }}
         - name: data
           emptyDir: {}
+        {{- end }}
+        {{- with .Values.gossipKeySecret }}
+        - name: remit-gossip-key
+          secret:
+            secretName: {{ . | quote }}
+            defaultMode: 0440
+            items: [{key: gossip-key, path: gossip-key}]
         {{- end }}
         {{- if .Values.certManager.issuerRef }}
         # Certificates for every possible node, so that scaling up does not restart pods.
@@ -240,6 +261,7 @@ metadata:
     {{- include "remit.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow # otherwise two unready pods block a drain
   selector:
     {{- include "remit.kindSelector" (dict "root" $ "read" $read) | nindent 4 }}
 {{- end }}

@@ -8,12 +8,7 @@ Each claim becomes a hook, which Helm deletes when it has run. So this needs nei
 Server-side apply can take over the existing claim. Client-side apply has to delete it first, and wait for that, which Helm 4 only does
 with --wait. The claim that it then creates names the old volume, so nothing is provisioned for it.
 */}}
-{{- $serverSide := false }}
-{{- if semverCompare ">=4.0.0-0" .Capabilities.HelmVersion.Version }}
-{{- range dig "metadata" "managedFields" list (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "remit.name" .)) }}
-{{- if eq .operation "Apply" }}{{ $serverSide = true }}{{ end }}
-{{- end }}
-{{- end }}
+{{- $serverSide := include "remit.serverSide" . }}
 {{- range include "remit.leaving" . | fromJsonArray }}
 {{- with lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s" .) }}
 ---
