@@ -65,6 +65,12 @@ func testAbandonedRecovery(_ *testing.T, r *release) {
 
 	r.set("recovery.enabled=true")
 	r.settle(0, 3)
+	r.send(http.MethodDelete, corePath(r.namespace, "persistentvolumeclaims"), "") // to restore a backup instead
+	r.set(endRecovery)
+	r.settle(3, 3)
+
+	r.set("recovery.enabled=true")
+	r.settle(0, 3)
 	r.set("recovery.from=remit-2,recovery.hold=false")
 	r.expectJobs("recover --data-dir=/var/lib/remit/data --yes")
 	r.send(http.MethodDelete, corePath(r.namespace, "persistentvolumeclaims/data-remit-2"), "")
