@@ -17,7 +17,8 @@ imagePullSecrets: []
 # Required with Argo CD and helm template.
 existingSecret: ""
 
-# Name of an existing, mutable Secret whose gossip-key replaces the one above. Set it to rotate the gossip key.
+# Name of an existing, mutable Secret whose gossip-key replaces the one above. On a running cluster, start with a copy of the
+# current key: see "Rotate the gossip key" in docs/operations/kubernetes.md.
 gossipKeySecret: ""
 
 # Get node certificates from cert-manager, with an issuer dedicated to this cluster. The Secret then needs no ca.pem or ca-key.pem.

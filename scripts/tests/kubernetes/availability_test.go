@@ -102,12 +102,35 @@ func (r *release) evict(pod string) error {
 // A gossipKeySecret that cannot work is rejected before any pod restarts, and so is a return to a retired key.
 func testGossipSecret(_ *testing.T, r *release) {
 	r.upgrade("replicas=1")
+	r.settle(1, 1)
+	setKey := func(encoded string) {
+		r.send(http.MethodPatch, corePath(r.namespace, "secrets/mine"), fmt.Sprintf(`{"data": {"gossip-key": %q}}`, encoded))
+	}
 	upgrade := r.changing("gossipKeySecret=mine")
 	r.rejects("gossipKeySecret mine does not exist", upgrade...)
 	r.rejects("gossipKeySecret remit is immutable", r.changing("gossipKeySecret=remit")...)
 	r.send(http.MethodPost, corePath(r.namespace, "secrets"), `{"metadata": {"name": "mine"}, "stringData": {"gossip-key": "a,b"}}`)
+	r.rejects("Copy the current key", upgrade...)
+	setKey(r.secret()["gossip-key"])
 	r.helm(upgrade...)
+	setKey("cm90YXRlZA==")
+	r.settle(1, 1)
+
+	r.send(http.MethodPatch, corePath(r.namespace, "pods/remit-0"), `{"metadata": {"finalizers": ["example.com/stuck"]}}`)
+	r.rollback(1)
+	r.await("the rollback to the retired key has stalled", func() error {
+		var set struct {
+			Status struct{ CurrentRevision, UpdateRevision string }
+		}
+		r.get(setPath(r.namespace), &set)
+		if set.Status.CurrentRevision == set.Status.UpdateRevision {
+			return fmt.Errorf("all pods are at %s", set.Status.CurrentRevision)
+		}
+		return nil
+	})
+	r.helm(upgrade...)
+
 	r.rejects("Set gossipKeySecret=mine", r.with("replicas=1")...)
-	r.send(http.MethodPatch, corePath(r.namespace, "secrets/mine"), fmt.Sprintf(`{"data": {"gossip-key": %q}}`, r.secret()["gossip-key"]))
+	setKey(r.secret()["gossip-key"])
 	r.upgrade("replicas=1")
 }

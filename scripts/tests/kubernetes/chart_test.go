@@ -28,6 +28,7 @@ func TestChart(t *testing.T) {
 			"previous": testPrevious, "previous-key": testPreviousKey, "invalid": testInvalid, "relay": testRelay,
 			"backup": testBackup, "recovery": testRecovery, "abandoned-recovery": testAbandonedRecovery, "drain": testDrain,
 			"autoscaler": testAutoscaler, "autoscaler-rollback": testAutoscalerRollback, "gossip-secret": testGossipSecret,
+			"interrupted-recovery": testInterruptedRecovery,
 		} {
 			t.Run(version+"/"+name, func(t *testing.T) {
 				t.Parallel()

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"errors"
 	"net/http"
+	"strings"
 	"testing"
 )
 
@@ -52,6 +54,39 @@ func testRecovery(t *testing.T, r *release) {
 	r.set("podAnnotations.a=b")
 	r.same("volumes", after.volumes, r.settleWithReads(2).volumes)
 	r.expectJobs()
+}
+
+// A Job that outlasts Helm is neither repeated nor forgotten.
+func testInterruptedRecovery(t *testing.T, r *release) {
+	r.upgrade("replicas=3")
+	r.settle(3, 3)
+	r.set("recovery.enabled=true")
+	r.settle(0, 3)
+	upgrade := r.changing("recovery.from=remit-0")
+	impatient := append(r.changing("recovery.from=remit-0"), "--timeout=1s")
+
+	r.pauseJobs.Store(true)
+	r.rejects("pre-upgrade hooks failed", impatient...)
+	r.rejects("remit-recover is still running", impatient...)
+	r.pauseJobs.Store(false)
+	r.await("the Job has succeeded", func() error {
+		var job struct{ Status struct{ Succeeded int } }
+		r.get("/apis/batch/v1/namespaces/"+r.namespace+"/jobs/remit-recover", &job)
+		if job.Status.Succeeded == 0 {
+			return errors.New("it is running")
+		}
+		return nil
+	})
+	r.rejects("has recovered the volume of remit-0", r.changing(endRecovery)...)
+	r.rejects("has recovered the volume of remit-0", r.changing("recovery.from=remit-1")...)
+
+	notes := r.helm(upgrade...)
+	r.expectJobs(recoverJob, "recover --data-dir=/var/lib/remit/data --dry-run")
+	deletion := "kubectl delete pvc -n " + r.namespace + " data-remit-1 data-remit-2"
+	if !strings.Contains(notes, deletion) {
+		t.Errorf("%q is missing in %s", deletion, notes)
+	}
+	r.rejects(deletion, r.changing(endRecovery)...)
 }
 
 // An inspection can be abandoned, and losing the recovered volume does not make the chart ask for the others to be deleted.

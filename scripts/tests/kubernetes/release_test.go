@@ -63,6 +63,9 @@ func (c *testCluster) runPod(ctx context.Context, p *podObject, setReady func(bo
 		}
 		return true
 	}
+	for r.pauseJobs.Load() && ctx.Err() == nil {
+		_ = harness.Sleep(ctx, 100*time.Millisecond)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.jobs = append(r.jobs, strings.Join(p.Spec.Containers[0].Args, " "))
@@ -92,6 +95,7 @@ type release struct {
 	helmBinary, namespace string
 	helm4                 bool
 	failJobs, drain       atomic.Bool
+	pauseJobs             atomic.Bool
 
 	mu   sync.Mutex
 	jobs []string // the arguments of each job that ran

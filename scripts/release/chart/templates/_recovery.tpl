@@ -15,6 +15,22 @@
 {{- toJson $claims }}
 {{- end }}
 
+{{/*
+The pod whose volume a Job has recovered after Helm stopped waiting for it; empty if there is none. The next upgrade replaces that Job with a
+dry run, which therefore means the same.
+*/}}
+{{- define "remit.unrecordedRecovery" -}}
+{{- $name := include "remit.name" . }}
+{{- $record := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-recovery" $name) }}
+{{- $job := lookup "batch/v1" "Job" .Release.Namespace (printf "%s-recover" $name) }}
+{{- if and $record $job }}
+{{- $container := first $job.spec.template.spec.containers }}
+{{- $ofThisRecovery := ge $job.metadata.creationTimestamp $record.metadata.creationTimestamp }}
+{{- $recovered := or $job.status.succeeded (has "--dry-run" $container.args) }}
+{{- if and $ofThisRecovery $recovered }}{{ $container.name }}{{ end }}
+{{- end }}
+{{- end }}
+
 {{/* The template of a pod that runs remit recover on a voter's volume. Like the voter, it can read the backup, to compare the two. */}}
 {{- define "remit.recoveryPod" -}}
 {{- $values := .root.Values }}

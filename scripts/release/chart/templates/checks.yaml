@@ -111,13 +111,25 @@
 {{- fail (printf "gossipKeySecret %s is immutable, so restarted pods could still get its earlier keys: use a mutable Secret" .Values.gossipKeySecret) }}
 {{- end }}
 {{- end }}
-{{- if not .Values.gossipKeySecret }}
+
+{{- /* Changing gossipKeySecret must not change the key: a restarted pod could not find the others. */}}
+{{- $mounted := dict }}
 {{- range lookup "apps/v1" "StatefulSet" $namespace $name | dig "spec" "template" "spec" "volumes" list }}
-{{- if ne .name "remit-gossip-key" }}{{ continue }}{{ end }}
-{{- $current := lookup "v1" "Secret" $namespace .secret.secretName | dig "data" "gossip-key" "" }}
-{{- $next := lookup "v1" "Secret" $namespace (include "remit.secret" $) | dig "data" "gossip-key" "" }}
-{{- if ne $current $next }}
-{{- fail (printf "gossipKeySecret is empty, so the nodes would return to the retired gossip key in Secret %s. Set gossipKeySecret=%s" (include "remit.secret" $) .secret.secretName) }}
+{{- $_ := set $mounted .name (dig "secret" "secretName" "" .) }}
 {{- end }}
+{{- $previous := get $mounted "remit-gossip-key" }}
+{{- if and $mounted (ne $previous (.Values.gossipKeySecret | default "")) }}
+{{- $current := $previous | default $mounted.secret }}
+{{- $next := .Values.gossipKeySecret | default (include "remit.secret" .) }}
+{{- $currentKey := lookup "v1" "Secret" $namespace $current | dig "data" "gossip-key" "" | b64dec | trim }}
+{{- $nextKey := lookup "v1" "Secret" $namespace $next | dig "data" "gossip-key" "" | b64dec | trim }}
+{{- /* A rollback to a retired key stalls, and the way back must stay open. */}}
+{{- $status := (lookup "apps/v1" "StatefulSet" $namespace $name).status }}
+{{- $rollingOut := ne (get $status "currentRevision") (get $status "updateRevision") }}
+{{- $changesKey := ne $currentKey $nextKey }}
+{{- if and $changesKey (not .Values.gossipKeySecret) }}
+{{- fail (printf "gossipKeySecret is empty, so the nodes would return to the retired gossip key in Secret %s. Set gossipKeySecret=%s" $next $current) }}
+{{- else if and $changesKey $currentKey (not $rollingOut) }}
+{{- fail (printf "gossipKeySecret %s has a different gossip-key from Secret %s, which the nodes use. Copy the current key into it, and rotate afterwards: see \"Rotate the gossip key\" in docs/operations/kubernetes.md" $next $current) }}
 {{- end }}
 {{- end }}

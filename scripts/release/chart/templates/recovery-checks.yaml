@@ -15,15 +15,27 @@
 {{- /* Even an empty list shows that lookup works. */}}
 {{- with $pods := lookup "v1" "Pod" $namespace "" }}
 {{- if not $recorded }}
-{{- fail (printf "cannot recover from %s before the nodes are stopped: first upgrade with recovery.enabled=true alone" $from) }}
+{{- fail (printf "cannot recover from %s before the nodes are stopped: first upgrade with --set recovery.enabled=true,recovery.from= or, if the cluster is already recovered, with --set recovery.enabled=false,recovery.from=" $from) }}
 {{- else if not (hasKey (include "remit.claims" $ | fromJson) $from) }}
 {{- fail (printf "cannot recover from %s, because the volume data-%s is deleted: choose another node" $from $from) }}
+{{- end }}
+{{- with lookup "batch/v1" "Job" $namespace (printf "%s-recover" $name) }}
+{{- if not (or .status.succeeded .status.failed) }}
+{{- fail (printf "Job %s is still running: wait for it, and repeat this upgrade. If its pod cannot start, run: kubectl delete job %s -n %s" .metadata.name .metadata.name $namespace) }}
+{{- end }}
 {{- end }}
 {{- range $pods.items }}
 {{- if eq (get .spec "subdomain") (printf "%s-nodes" $name) }}
 {{- fail (printf "cannot recover while pod %s exists: wait until it is gone. If its machine is unreachable, shut that down, then run: kubectl delete pod %s -n %s --force" .metadata.name .metadata.name $namespace) }}
 {{- end }}
 {{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* Replacing the Job would lose the only evidence that this volume must not start beside the others. */}}
+{{- with include "remit.unrecordedRecovery" . }}
+{{- if ne . ($recovery.from | default "") }}
+{{- fail (printf "an interrupted upgrade has recovered the volume of %s: first complete it with --set recovery.enabled=true,recovery.from=%s. If you have deleted that volume, delete the Job %s-recover instead" . . $name) }}
 {{- end }}
 {{- end }}
 

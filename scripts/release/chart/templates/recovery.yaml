@@ -36,6 +36,8 @@ data:
 {{- if $recovers }}
 {{- $flags := list "--yes" }}
 {{- if dig "hold" true .Values.recovery }}{{ $flags = append $flags "--hold" }}{{ end }}
+{{- /* Still a hook, so that Helm deletes the earlier Job. */}}
+{{- if eq $from (include "remit.unrecordedRecovery" .) }}{{ $flags = list "--dry-run" }}{{ end }}
 ---
 apiVersion: batch/v1
 kind: Job
