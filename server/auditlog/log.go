@@ -127,6 +127,8 @@ func (l *Log) proceed(ctx context.Context) (err error) {
 	waiting, stop := ctx, context.CancelFunc(func() {})
 	if l.at != l.safe {
 		waiting, stop = context.WithDeadline(ctx, l.settled.Add(settleInterval))
+	} else if l.Err() != nil { // in an idle cluster, no event would end the stall
+		waiting, stop = context.WithTimeout(ctx, settleInterval)
 	}
 	defer stop()
 	l.hung.Stop()
@@ -136,7 +138,11 @@ func (l *Log) proceed(ctx context.Context) (err error) {
 	case err == nil:
 		return l.write(ctx, events, token)
 	case waiting.Err() != nil:
-		return l.settle()
+		err = l.settle()
+		if isUpToDate := err == nil && l.sink != nil && l.at == l.safe; isUpToDate && ctx.Err() == nil {
+			l.resume()
+		}
+		return err
 	case reason.HistoryNotKept.Is(err):
 		return l.writeGap(ctx)
 	}
@@ -228,11 +234,16 @@ func (l *Log) keep() error {
 	if err := l.bookmark.move(l.safe); err != nil {
 		return err
 	}
+	l.resume()
+	return nil
+}
+
+// resume ends a stall, if there is one.
+func (l *Log) resume() {
 	l.pause = minPause
 	if l.stalled.Swap(nil) != nil {
 		l.cfg.Logger.Info("the audit log has resumed", "target", l.cfg.Target)
 	}
-	return nil
 }
 
 // report logs the first error since the log went on.
