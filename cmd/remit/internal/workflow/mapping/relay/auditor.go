@@ -153,6 +153,9 @@ func (a *auditor) addFindings(ctx context.Context, observed ledger.Observed, tal
 		} else {
 			tally.Finding = a.audit.Assess(m, now, a.progress.Load != nil)
 		}
+		if tally.Finding != nil && a.progress.IsRestored { // which explains the difference
+			tally.Finding.Cause.IsDrift = false
+		}
 		if tally.Finding != nil && m.Desired != tally.After {
 			tally.Finding.Redirected = &m.Desired
 		}
