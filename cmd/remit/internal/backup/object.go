@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"strings"
 
 	"filippo.io/age"
 
 	"github.com/remit-io/remit/cmd/remit/internal/backup/objectstore"
+	"github.com/remit-io/remit/fsm"
 )
 
 // ErrWrongKey means that none of the private keys decrypts an object.
@@ -26,7 +28,12 @@ type ObjectError struct {
 	Err error
 }
 
-func (e *ObjectError) Error() string { return fmt.Sprintf("object %s: %v", e.Key, e.Err) }
+func (e *ObjectError) Error() string { return fmt.Sprintf("object %s: %s", e.Key, Describe(e.Err)) }
+
+// Describe words an error from reading a snapshot or a log for the CLI, where no node is at fault.
+func Describe(err error) string {
+	return strings.ReplaceAll(err.Error(), fsm.ErrUpgrade.Error(), "a newer version of remit wrote it")
+}
 
 func (e *ObjectError) Unwrap() error { return e.Err }
 

@@ -118,11 +118,11 @@ func (r *Reader) replay(ctx context.Context, t *Timeline, store *fsm.Store, from
 	told := time.Now()
 	for d := range r.download(ctx, t, from.Revision, target) {
 		if d.err != nil {
-			return Restored{}, fmt.Errorf("%w; the log is intact up to %s", d.err, head)
+			return Restored{}, failedAfter(head, d.err)
 		}
 		restored, isReached, err := d.apply(store, Restored{State: store.State(), Time: head.Time}, target)
 		if err != nil {
-			return Restored{}, fmt.Errorf("%w; the log is intact up to %s", &ObjectError{t.segmentKey(d.segment), err}, head)
+			return Restored{}, failedAfter(head, &ObjectError{t.segmentKey(d.segment), err})
 		}
 		if isReached {
 			return restored, nil
@@ -146,6 +146,14 @@ func (r *Reader) replay(ctx context.Context, t *Timeline, store *fsm.Store, from
 		return Restored{State: store.State(), Time: head.Time}, nil
 	}
 	return Restored{}, t.gapAfter(reach)
+}
+
+// failedAfter adds to the error of a segment how far the log could be replayed.
+func failedAfter(head Point, err error) error {
+	if errors.Is(err, fsm.ErrUpgrade) {
+		return fmt.Errorf("%w; this version can read the log up to %s", err, head)
+	}
+	return fmt.Errorf("%w; the log is intact up to %s", err, head)
 }
 
 // gapAfter describes why the log ends at a point.

@@ -57,7 +57,7 @@ func (r *Reader) Verify(ctx context.Context, t *Timeline, since time.Time, last 
 		}
 		if ctx.Err() != nil {
 			return v, ctx.Err()
-		} else if errors.Is(err, ErrUnavailable) {
+		} else if errors.Is(err, ErrUnavailable) || errors.Is(err, fsm.ErrUpgrade) { // neither says that the backup is damaged
 			return v, err
 		} else if err != nil {
 			v.Problems = append(v.Problems, err)

@@ -270,7 +270,7 @@ func Advice(err error) string {
 	case errors.Is(err, backup.ErrWrongKey):
 		return "use the private key of the --backup-public-key that the nodes had then; the file can contain several keys"
 	case errors.Is(err, fsm.ErrUpgrade):
-		return "use the version of remit that wrote the backup, or a newer one"
+		return "upgrade this CLI: use the version of remit that wrote the backup, or a newer one"
 	case errors.Is(err, backup.ErrEmpty):
 		return "use the nodes' --backup-url, which remit status shows"
 	}
@@ -337,6 +337,9 @@ func loadFile(cmd *cobra.Command, path string) (*Loaded, error) {
 		return nil, &cli.Failure{Message: fmt.Sprintf("a snapshot is binary data, and %s is a terminal", name), Hint: "specify a file name, or use a pipe"}
 	}
 	state, err := cli.Await(cmd, "", func() (*fsm.State, error) { return fsm.ReadSnapshot(in) })
+	if errors.Is(err, fsm.ErrUpgrade) {
+		return nil, &cli.Failure{Message: fmt.Sprintf("%s cannot be read: %s", name, backup.Describe(err)), Hint: Advice(err), Cause: err}
+	}
 	if err != nil {
 		return nil, &cli.Failure{Message: fmt.Sprintf("%s cannot be restored: %v", name, err), Hint: "remit snapshot inspect tells what is wrong with it", Cause: err}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/backup/backupsource"
 	"github.com/remit-io/remit/cmd/remit/internal/backup/objectstore"
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/fsm"
 )
 
 // backupContents is the JSON of remit backup list.
@@ -118,7 +119,7 @@ damaged objects, use remit backup verify.`,
 
 func unreadableBackup(store objectstore.Store, err error) error {
 	failure := &cli.Failure{Message: fmt.Sprintf("cannot read the backup in %s: %v", cli.Name(store.String()), err), Cause: err}
-	if errors.Is(err, continuous.ErrEmpty) || errors.Is(err, continuous.ErrUnavailable) {
+	if errors.Is(err, continuous.ErrEmpty) || errors.Is(err, continuous.ErrUnavailable) || errors.Is(err, fsm.ErrUpgrade) {
 		failure.Hint = backupsource.Advice(err)
 	}
 	return failure

@@ -113,7 +113,8 @@ func (v *backupVerification) run(cmd *cobra.Command, client clusterv1.ClusterSer
 			last = v.Revision
 		}
 		state, err := v.replay(cmd.Context(), t, last)
-		if errors.Is(err, continuous.ErrUnavailable) && len(v.Problems) > 0 { // it is invalid in any case
+		isUnread := errors.Is(err, continuous.ErrUnavailable) || errors.Is(err, fsm.ErrUpgrade)
+		if isUnread && len(v.Problems) > 0 { // it is invalid in any case
 			v.problem("the rest was not verified: %v", err)
 			break
 		} else if err != nil {
@@ -196,7 +197,7 @@ func (v *backupVerification) replay(ctx context.Context, t *continuous.Timeline,
 	v.add(result.Ranges, result.Gaps)
 	for _, problem := range result.Problems {
 		v.problem("%v", problem)
-		if errors.Is(problem, continuous.ErrWrongKey) || errors.Is(problem, fsm.ErrUpgrade) {
+		if errors.Is(problem, continuous.ErrWrongKey) {
 			v.hint = backupsource.Advice(problem)
 		}
 	}
