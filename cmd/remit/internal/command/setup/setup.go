@@ -40,6 +40,9 @@ The output directory has one subdirectory per node. Copy its files to /etc/remit
 and start the service. client.env contains the CLI settings and the root key. Store the output
 directory securely, because it gives full access to the cluster.
 
+Each node writes an audit log to /var/log/remit/audit.jsonl. Copy it off the machines continuously,
+because a recovery repeats lost revocations from it.
+
 --backup-url turns on continuous backups. Unless you pass --backup-public-key, the command generates
 a key pair. Nodes get only the public key. Keep a copy of backup-private-key.txt, because backups
 cannot be restored without it.`,
@@ -129,6 +132,8 @@ REMIT_TLS_KEY=/etc/remit/{{.Name}}-key.pem
 REMIT_TLS_CA=/etc/remit/ca.pem
 REMIT_JOIN={{range $i, $host := .Hosts}}{{if $i}},{{end}}{{$host}}:7603{{end}}
 REMIT_GOSSIP_KEY={{.GossipKey}}
+# A recovery repeats lost revocations from this file. Have a log collector copy it off the machine.
+REMIT_AUDIT_LOG=/var/log/remit/audit.jsonl
 {{.Backups}}
 # For the first start only. Once the cluster is running, set its ID instead: remit status shows it.
 REMIT_BOOTSTRAP_EXPECT={{len .Hosts}}

@@ -42,6 +42,7 @@ REMIT_TLS_KEY=/etc/remit/node3-key.pem
 REMIT_TLS_CA=/etc/remit/ca.pem
 REMIT_JOIN=10.0.0.1:7603,node2.example.com:7603,[fd00::3]:7603
 REMIT_GOSSIP_KEY=` + gossipKey + `
+REMIT_AUDIT_LOG=/var/log/remit/audit.jsonl
 REMIT_BOOTSTRAP_EXPECT=3
 REMIT_ROOT_KEY=` + rootKey + "\n"; got != want {
 		t.Errorf("settings:\n%s\nwant:\n%s", got, want)
