@@ -73,6 +73,7 @@ const (
 	KindChangeDeletedInRole
 	KindSetMapping
 	KindDeleteMapping
+	KindRevokeAll
 )
 
 // A commandTrait is a rule that apply follows for some kinds of commands.
@@ -156,6 +157,7 @@ var commandTypes = [...]struct {
 	KindChangeDeletedInRole: {new(ChangeDeletedInRole), inTransaction},
 	KindSetMapping:          {new(SetMapping), 0},
 	KindDeleteMapping:       {new(DeleteMapping), 0},
+	KindRevokeAll:           {new(RevokeAll), inTransaction | withExpiry},
 }
 
 var kindsByType = func() map[reflect.Type]Kind {

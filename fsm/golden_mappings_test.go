@@ -32,6 +32,8 @@ func goldenLogOfMappings() (log []*Command) {
 		&DeletePermission{s, ID{0x5a, 4}}, &DeletePermission{s, ID{0x5a, 5}}, // cancels the split that level 29 has left unfinished, under either ID
 		&SplitPermission{Scope: s, ID: split, Name: "claimed.some", Like: claimedPermission}, &MoveResource{s, "/mapped/1", "/mapped/2"},
 		&MoveResource{s, "/mapped/2", "/mapped/3"}, &SetMapping{Scope: s, Cursor: "mapping", Dropped: []uint64{4}},
+		&PutGrant{s, "leaver", "/left/1", nil, []ID{role}}, &RevokeAll{s, "leaver", "/left", true}, &RevokeAll{s, "leaver", "/left", false},
+		&Revoke{s, "leaver", "/left/1", nil, []ID{role}}, &RemovePrincipal{s, "leaver"},
 		push("mira", false), &DeletePushed{Organisation: org, ID: user}, push("mira", true), &DeletePushed{Organisation: org, ID: user},
 		Alias{s, "mapping", RedirectOfResource, "/mapped/3", "/elsewhere"}.Announcement(), &SetMapping{Scope: s, Cursor: "mapping", Acknowledged: new(uint64(6))},
 		&MoveResource{s, "/mapped/3", "/elsewhere"},

@@ -154,6 +154,7 @@ var goldenCommands = map[string]Body{
 	"64_change_deleted_in_role":      &ChangeDeletedInRole{goldenScope, goldenID(0x19), []ID{goldenID(0x11)}, []ID{goldenID(1)}},
 	"65_set_mapping":                 &SetMapping{goldenScope, "mapping-büro", "7", "d1", "grant\n.*", []byte{1, 2}, []uint64{3, 500}, &Redirect{Kind: RedirectOfResource, From: "/a", To: "/b"}, new(uint64(9))},
 	"66_delete_mapping":              &DeleteMapping{goldenScope, "mapping"},
+	"69_revoke_all":                  &RevokeAll{goldenScope, "anna", "/docs", true},
 	"40_change_grants": &ChangeGrants{
 		Scope: goldenScope,
 		Rights: []SharedRights{

@@ -143,7 +143,7 @@ func (s *Server) Digest(ctx context.Context, revision uint64) ([]byte, error) {
 // NextEvents waits for events after a revision token, of all organisations, and returns them with the token to go on from.
 // The empty token stands for the oldest event that the cluster keeps.
 func (s *Server) NextEvents(ctx context.Context, after string) ([]*historyv1.Event, string, error) {
-	return s.history.Next(ctx, after)
+	return s.history.Next(ctx, after, false)
 }
 
 // SetFirstRateLimits sets the rate limits of a new cluster, if this node leads and they are missing.

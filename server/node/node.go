@@ -133,7 +133,7 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 	}
 	n.serve(s)
 	if cfg.AuditLog != (auditlog.Target{}) {
-		n.audit.Store(auditlog.Open(auditlog.Config{Target: cfg.AuditLog, Source: s, Folder: cfg.DataDir, Logger: cfg.Logger}))
+		n.audit.Store(auditlog.Open(auditlog.Config{Target: cfg.AuditLog, Source: server.AuditSource{Server: s}, Folder: cfg.DataDir, Logger: cfg.Logger}))
 	}
 	if cfg.Backup != nil {
 		n.running.Go(func() { cfg.Backup.Run(background, backupSource{n}) })

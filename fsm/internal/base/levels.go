@@ -61,6 +61,8 @@ const (
 
 	LevelOfExactRoles = 32 // ChangeDeletedInRole
 
+	LevelOfRequests = 33 // RevokeAll; the history has the removals that found nothing, with their names
+
 	// LevelOfMappings adds SetMapping and DeleteMapping. In a project with a mapping, renames, splits and moves leave redirects, a
 	// restriction can have two placers, a deleted user is stopped, and the history names the mapping of each delivery.
 	LevelOfMappings = 33

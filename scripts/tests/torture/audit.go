@@ -58,7 +58,7 @@ func readAuditLog(name, path string, whole bool) checker.Feed {
 			keep()
 			event = checker.Event{Revision: line.Revision, Label: line.Reason}
 		}
-		if err == nil && (line.Project == workload.Project || line.Type == "backup") {
+		if err == nil && line.Action != "requested" && (line.Project == workload.Project || line.Type == "backup") {
 			err = workload.Add(&event, line.change())
 		}
 		if err != nil {
