@@ -35,6 +35,8 @@ const (
 	PrincipalRenamed     = journal.PrincipalRenamed
 	PrincipalRemoved     = journal.PrincipalRemoved
 	PrincipalRemovedFrom = journal.PrincipalRemovedFrom
+	GrantsRevoked        = journal.GrantsRevoked
+	GrantsRevokedBelow   = journal.GrantsRevokedBelow
 	Created              = journal.Created
 	Updated              = journal.Updated
 	Deleted              = journal.Deleted
@@ -49,6 +51,7 @@ const (
 	Started              = journal.Started
 	Linked               = journal.Linked
 	Unlinked             = journal.Unlinked
+	Requested            = journal.Requested
 	TypeCluster          = journal.TypeCluster
 	TypeOrganisation     = journal.TypeOrganisation
 	TypeProject          = journal.TypeProject

@@ -210,7 +210,7 @@ func (a Caller) isConcernedByCause(c Cause) bool {
 		return a.isConcerned(c.Project, c.From) || a.isConcerned(c.Project, c.To)
 	case ResourceRemoved:
 		return a.isConcerned(c.Project, c.From)
-	case PrincipalRemovedFrom:
+	case PrincipalRemovedFrom, GrantsRevoked, GrantsRevokedBelow:
 		return a.isConcerned(c.Project, c.To)
 	}
 	return true

@@ -33,6 +33,7 @@ func (c *CloseResource) apply(b *batch) Result {
 		return Result{}
 	case p.IsClosed(uri):
 		b.noOp(p.ID, historyRecordOf(p, record))
+		b.requested(p, restrictionChange(o, p, record, Requested))
 	}
 	if err := b.close(o, p, MaxClosed, uri); err != nil {
 		return failed(err)

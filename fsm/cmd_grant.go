@@ -103,7 +103,7 @@ func (c *Revoke) apply(b *batch) Result {
 func (b *batch) revoke(o *project.OrganisationDraft, p *project.Draft, principal, pattern string, numbers []number) {
 	value, ok := p.Builder.Get(principal, pattern)
 	if !ok || p.IsDeletedGroup(principal) {
-		b.grantNoOps(p, principal, pattern, numbers)
+		b.requestedRevocation(p, principal, pattern, numbers)
 		return
 	}
 	held := p.WithoutDeletedForGood(packed.Set(value))
@@ -112,13 +112,13 @@ func (b *batch) revoke(o *project.OrganisationDraft, p *project.Draft, principal
 	taken := packed.Without(held, left)
 	if b.until == 0 {
 		if len(taken) < len(numbers) {
-			b.grantNoOps(p, principal, pattern, packed.Without(numbers, taken))
+			b.requestedRevocation(p, principal, pattern, packed.Without(numbers, taken))
 		}
 		b.leave(o, p, principal, pattern, taken, left)
 		return
 	}
 	sooner := p.ChangingExpiry(principal, pattern, taken, func(expiry int64) bool { return project.IsLater(expiry, b.until) })
-	b.grantNoOps(p, principal, pattern, packed.Without(numbers, sooner))
+	b.requestedRevocation(p, principal, pattern, packed.Without(numbers, sooner))
 	b.countingOwner(o, p, principal, pattern, func() { b.changeExpiries(o, p, principal, pattern, sooner, false) })
 }
 

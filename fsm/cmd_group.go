@@ -96,6 +96,7 @@ func (c *DeleteGroup) apply(b *batch) Result {
 	if !ok { // there may still be grants to it, for those whom callers say are in it
 		b.noOp(p.ID, Record{Type: TypeGroup, On: c.Name})
 		if grants, _ := base.Take(base.KeysOf(p.Builder.Held(c.Name)), 1); len(grants) == 0 || p.IsDeletedGroup(c.Name) {
+			b.requested(p, Change{Type: TypeGroup, Content: Content{Name: c.Name}})
 			return Result{}
 		}
 		group = &Group{Name: c.Name}

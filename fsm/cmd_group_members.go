@@ -88,6 +88,7 @@ func (c *RemoveMembers) apply(b *batch) Result {
 			b.changeMembershipExpiry(c.Scope, p, member, c.Group, false)
 		default:
 			b.noOp(p.ID, Record{Type: TypeMembership, Who: member, On: c.Group})
+			b.requested(p, Change{Type: TypeMembership, Content: Content{Name: c.Group}, Grant: Grant{Principal: member}})
 		}
 	}
 	p.SetMemberships(next)

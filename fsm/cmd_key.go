@@ -195,6 +195,7 @@ func (c *InvalidateKey) apply(b *batch) Result {
 		return failed(base.KeyNotFound.With(c.ID, p.Name))
 	}
 	if key.Invalidated || b.until != 0 && !project.IsLater(key.Until, b.until) {
+		b.requested(p, Change{Type: TypeKey, ID: key.ID, Content: Content{Name: key.Name}})
 		return Result{Key: key}
 	}
 	if err = b.mayDisableKey(o, key); err == nil && !b.isStoppedKey(key) { // a stopped key is not the one that has to stay

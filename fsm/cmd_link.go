@@ -76,6 +76,7 @@ func (c *UnlinkResource) apply(b *batch) Result {
 		b.unlink(c.Scope, p, []Link{link})
 	} else if err == nil {
 		b.noOp(p.ID, Record{Type: TypeLink, Who: link.Parent, On: link.Child})
+		b.requested(p, Change{Type: TypeLink, Content: Content{Parent: link.Parent}, Grant: Grant{URI: link.Child}})
 	}
 	return Result{Err: err}
 }

@@ -81,6 +81,7 @@ func (c *RemovePrincipal) apply(b *batch) Result {
 	// to fill the history with that.
 	if len(b.changes) > first || b.hidden.IsUncaused() || b.state.Level >= base.LevelOfCauses && b.requireOn("principal.assignment.delete", o, p, "/") == nil {
 		b.addCause(Cause{Kind: PrincipalRemoved, Project: p.ID, From: c.Principal, More: more, First: first, Count: len(b.changes) - first})
+		b.requestedRemoval(p, c.Principal, "")
 	}
 	return Result{Removed: len(found) + len(groups), More: more, isRemoval: true}
 }
@@ -118,6 +119,7 @@ func (c *RemovePrincipalFrom) apply(b *batch) Result {
 	b.remove(o, p, found)
 	b.leaveGroups(c.Scope, p, c.Principal, groups)
 	b.addCause(Cause{Kind: PrincipalRemovedFrom, Project: p.ID, From: c.Principal, To: uri, More: more, First: first, Count: len(b.changes) - first})
+	b.requestedRemoval(p, c.Principal, uri)
 	return Result{Removed: len(found) + len(groups), More: more, isRemoval: true}
 }
 
@@ -163,6 +165,7 @@ func (c *RemoveResource) apply(b *batch) Result {
 		b.liftStops(o, p, stops)
 	}
 	b.caused(first, Cause{Kind: ResourceRemoved, Project: p.ID, From: uri, More: more})
+	b.requestedRemoval(p, "", uri)
 	return Result{Removed: len(found), More: more, isRemoval: true}
 }
 

@@ -74,10 +74,15 @@ func (b *batch) beginHistory(after uint64) {
 	b.state.history = b.state.history.Begin(history.Position{Epoch: b.state.Epoch, Revision: after})
 }
 
-// record adds the last command to the history, if it changed anything or can matter to an undo.
+// record adds the last command to the history, if it changed anything or can matter to an undo or a recovery.
 func (b *batch) record(c *Command, changes []Change) {
 	kind, isExact := kindOf(c.Body), b.state.HasExactHistory()
-	matters := len(b.causes)+len(b.hidden.NoOps) > 0 && !(c.Envelope.Redundant && isExact) || c.Envelope.Undo != nil && isExact
+	requests := b.hidden.Requests
+	if b.mapping != "" || c.Envelope.Undo != nil { // a relay repeats its own, and nobody has asked for the steps of an undo
+		requests = journal.Requests{}
+	}
+	hasDecisions := len(b.causes)+len(b.hidden.NoOps)+len(requests.Changes) > 0
+	matters := hasDecisions && !(c.Envelope.Redundant && isExact) || c.Envelope.Undo != nil && isExact
 	if b.state.Level < base.LevelOfHistory || len(changes)+len(b.hidden.Changes) == 0 && !matters || hasTrait(kind, notInHistory) {
 		return
 	}
@@ -90,6 +95,7 @@ func (b *batch) record(c *Command, changes []Change) {
 		Mapping: b.mapping, Changes: changes, Causes: b.causes, IsExact: isExact && len(b.causes)+b.kept > 0,
 	}
 	b.hidden.AddTo(e)
+	requests.AddTo(e)
 	if len(changes) > 0 {
 		e.Organisation = changes[len(changes)-1].Organisation
 	} else {

@@ -105,7 +105,7 @@ func (t target) isIn(changed map[target]bool) bool {
 // addTargets adds what an entry has changed, moved or removed.
 func addTargets(e *Entry, to map[target]bool) {
 	for _, c := range e.Causes {
-		if c.Kind == PrincipalRenamed || c.Kind == PrincipalRemoved || c.Kind == PrincipalRemovedFrom {
+		if c.Kind != ResourceMoved && c.Kind != ResourceRemoved {
 			to[target{principal: c.From}] = true
 		} else {
 			to[target{on: c.From}] = true

@@ -54,6 +54,7 @@ func (b *batch) placeAgain(o *project.OrganisationDraft, p *project.Draft, r map
 		}
 	}
 	b.noOp(p.ID, historyRecordOf(p, r))
+	b.requested(p, restrictionChange(o, p, r, Requested))
 }
 
 // requireClaims fails a relay's transaction that a rename has overtaken. Its stop has the permission's ID, but its claim the old name,

@@ -39,7 +39,7 @@ func TestNoOpsAreNoEvents(t *testing.T) {
 	}
 	s.tell("grant dora /a")
 	watched, watchErr := next(stream, 1)
-	audited, _, auditErr := s.server.NextEvents(t.Context(), token) // the source of the audit log
+	audited, _, auditErr := s.server.NextEvents(t.Context(), token)
 	for _, got := range [][]*historyv1.Event{watched, audited} {
 		if len(got) != 1 || got[0].Revision != s.store.Revision() {
 			t.Errorf("got %q, want only dora's grant: %v, %v", sentences(got), watchErr, auditErr)

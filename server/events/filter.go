@@ -35,6 +35,8 @@ type Filter struct {
 	Organisation *fsm.Organisation
 	// MaxChanges is how many changes of an entry the caller wants. The others are only counted.
 	MaxChanges int
+	// Requests includes the changes with the action fsm.Requested.
+	Requests bool
 }
 
 // needles returns texts that an entry has to contain. Who follows needs to hear of restores, too, and

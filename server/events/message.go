@@ -49,6 +49,7 @@ var calls = map[fsm.Kind]string{
 	fsm.KindRemoveMembers:       "RemoveGroupMembers",
 	fsm.KindSignReview:          "SignReview",
 	fsm.KindTransaction:         "Apply",
+	fsm.KindRevokeAll:           "Apply",
 	fsm.KindChangeGrants:        "Apply",
 	fsm.KindEndAccess:           "EndAccess",
 	fsm.KindRemovePrincipal:     "RemovePrincipal",
@@ -83,6 +84,9 @@ var calls = map[fsm.Kind]string{
 
 // callOf names the call of an entry.
 func callOf(e *fsm.Entry) string {
+	if len(e.Changes) > 0 && e.Changes[0].Action == fsm.Requested { // which never lifts a restriction
+		return calls[e.Call]
+	}
 	if e.Call == fsm.KindCloseResource && len(e.Changes) > 0 && e.Changes[0].Action != fsm.Closed {
 		return "OpenResource"
 	}
@@ -151,13 +155,15 @@ var causeTypes = map[fsm.CauseKind]historyv1.CauseType{
 	fsm.ResourceMoved: historyv1.CauseType_RESOURCE_MOVED, fsm.ResourceRemoved: historyv1.CauseType_RESOURCE_REMOVED,
 	fsm.PrincipalRenamed: historyv1.CauseType_PRINCIPAL_RENAMED, fsm.PrincipalRemoved: historyv1.CauseType_PRINCIPAL_REMOVED,
 	fsm.PrincipalRemovedFrom: historyv1.CauseType_PRINCIPAL_REMOVED_FROM_RESOURCE,
+	fsm.GrantsRevoked:        historyv1.CauseType_GRANTS_REVOKED, fsm.GrantsRevokedBelow: historyv1.CauseType_GRANTS_REVOKED_BELOW,
 }
 
 func causeMessage(c *fsm.Cause) *historyv1.Cause {
 	if c == nil {
 		return nil
 	}
-	return &historyv1.Cause{Type: causeTypes[c.Kind], From: c.From, To: c.To}
+	from, _ := convert.Named(c.From) // everyone has no name
+	return &historyv1.Cause{Type: causeTypes[c.Kind], From: from, To: c.To}
 }
 
 func recordMessage(c fsm.Content) *historyv1.Record {

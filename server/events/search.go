@@ -158,6 +158,9 @@ func (v *Viewer) reachIn(p *fsm.Project) *fsm.HistoryQuery {
 // StoredEvent is Event for an entry that is not read yet. If the filter limits the changes, and all of them are wanted and visible, it
 // only counts the rest.
 func (v *Viewer) StoredEvent(stored fsm.StoredEntry, f *Filter) *historyv1.Event {
+	if _, isNarrowed := stored.Narrowed(); f.Requests && !isNarrowed {
+		return v.Event(stored.Read().WithRequests(), f)
+	}
 	if f.MaxChanges == 0 || len(f.Principals) > 0 || f.Resource != "" {
 		return v.Event(stored.Read(), f)
 	}

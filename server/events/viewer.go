@@ -113,6 +113,8 @@ func (v *Viewer) audits(c *fsm.Change) bool {
 // mayRead reports whether the viewer may read what was changed with the calls for that.
 func (v *Viewer) mayRead(c *fsm.Change) bool {
 	switch {
+	case c.Action == fsm.Requested:
+		return false
 	case c.Action == fsm.Restored:
 		return true // so that it reads everything again
 	case c.Type == fsm.TypeCluster && c.Action == fsm.Updated && c.RateLimits == c.Before.RateLimits: // how much history is kept

@@ -50,6 +50,10 @@ const (
 	PrincipalRenamed
 	PrincipalRemoved
 	PrincipalRemovedFrom // the resource in To
+	// GrantsRevoked is the revocation of all grants of a principal on the pattern in To, and GrantsRevokedBelow also of those below it.
+	// They select no changes.
+	GrantsRevoked
+	GrantsRevokedBelow
 )
 
 // CauseOf returns the cause of the change at an index, or nil.

@@ -80,6 +80,8 @@ const (
 	Started     Action = "started"
 	Linked      Action = "linked"
 	Unlinked    Action = "unlinked"
+	// Requested is a removal or restriction that was asked for, and that no change shows. Only Entry.WithRequests has it.
+	Requested Action = "requested"
 )
 
 // A RecordType says what kind of record changed.

@@ -39,6 +39,8 @@ type Entry struct {
 
 	hidden              []Change
 	hiddenPlaces, noOps []byte
+	requests            []Change
+	requestPlaces       []byte
 }
 
 // A Kind identifies the type of a command, and is its second byte in the log. Kinds are stored, so only append to them.
@@ -68,6 +70,8 @@ const (
 	entryHiddenPlaces
 	entryUndoesIn
 	entryMapping
+	entryRequests // a table
+	entryRequestPlaces
 )
 
 // These are the field numbers of a change.
@@ -95,7 +99,9 @@ func (c *Cause) stored() [7]any {
 }
 
 // storedActions has the actions by the index under which they are stored, so only append to it.
-var storedActions = []Action{"", Created, Updated, Deleted, Invalidated, Granted, Revoked, Restored, Closed, Opened, Stopped, Started, Linked, Unlinked}
+var storedActions = []Action{
+	"", Created, Updated, Deleted, Invalidated, Granted, Revoked, Restored, Closed, Opened, Stopped, Started, Linked, Unlinked, Requested,
+}
 
 // A fieldWriter appends fields. It omits those with the zero value.
 type fieldWriter []byte
@@ -174,6 +180,10 @@ func AppendEntry(e *Entry, b []byte, level uint32) []byte {
 	if len(e.hidden) > 0 {
 		w.nested(entryHidden, func() { w.writeTable(e.hidden) })
 		w.text(entryHiddenPlaces, string(e.hiddenPlaces))
+	}
+	if len(e.requests) > 0 {
+		w.nested(entryRequests, func() { w.writeTable(e.requests) })
+		w.text(entryRequestPlaces, string(e.requestPlaces))
 	}
 	if level >= base.LevelOfManyGrants && len(e.Changes) > 1 {
 		w.nested(entryTable, func() { w.writeTable(e.Changes) })
@@ -364,6 +374,12 @@ func parseFields(record history.Record, withChanges bool) (*Entry, error) {
 			if withChanges {
 				e.hidden, r.err = parseTable(text, e.Organisation)
 			}
+		case entryRequestPlaces:
+			e.requestPlaces = text
+		case entryRequests:
+			if withChanges {
+				e.requests, r.err = parseTable(text, e.Organisation)
+			}
 		case entryChange:
 			var c Change
 			c, r.err = parseChange(text, e.Organisation)
@@ -468,7 +484,8 @@ func (r *fieldReader) record(what string, data []byte, fields []any) {
 		case *int64:
 			*v = value
 		case *CauseKind:
-			if *v = CauseKind(value); value < int64(ResourceMoved) || value > int64(PrincipalRemovedFrom) {
+			*v = CauseKind(value)
+			if value < int64(ResourceMoved) || value > int64(GrantsRevokedBelow) {
 				in.fail("unknown cause kind %d", value)
 			}
 		case *ID:

@@ -5,12 +5,13 @@ import (
 	"iter"
 )
 
-// Hidden is what a command did that only undo needs, and events omit.
+// Hidden is what a command did that only undo and recoveries need, and events omit.
 type Hidden struct {
-	Changes []Change
-	Places  [][2]int // for each change, how many visible changes came before it, and the index of its cause plus one, or 0
-	NoOps   []NoOp
-	Settled int // how many of the changes belong to earlier causes, or to earlier parts of a transaction
+	Changes  []Change
+	Places   [][2]int // for each change, how many visible changes came before it, and the index of its cause plus one, or 0
+	NoOps    []NoOp
+	Requests Requests
+	Settled  int // how many of the changes belong to earlier causes, or to earlier parts of a transaction
 }
 
 // A NoOp is a record that a command set to the value that it already had. The history stores only its hash.

@@ -216,7 +216,7 @@ func (d *Dependencies) outdatedBy(c journal.Cause, changes []Change) bool {
 	switch {
 	case c.Kind == journal.PrincipalRenamed || c.Kind == journal.PrincipalRemoved:
 		return d.gainers[c.From] || d.gainers[c.To]
-	case c.Kind == journal.PrincipalRemovedFrom:
+	case c.Kind == journal.PrincipalRemovedFrom, c.Kind == journal.GrantsRevoked, c.Kind == journal.GrantsRevokedBelow:
 		return d.gainers[c.From]
 	case c.Kind == journal.ResourceRemoved:
 		return c.From != "" && d.any(d.resources, func(pattern string) bool { return index.Covers(c.From, pattern) })

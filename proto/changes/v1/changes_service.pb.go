@@ -55,7 +55,11 @@ type ApplyRequest struct {
 	// A name, up to 256 bytes, that groups the changes of several calls into one operation. Use the
 	// same name in each call and a new one, such as a UUID, for each operation. It is recorded in the
 	// history, and undoing any of the changes undoes them all.
-	Operation     string `protobuf:"bytes,8,opt,name=operation,proto3" json:"operation,omitempty"`
+	Operation string `protobuf:"bytes,8,opt,name=operation,proto3" json:"operation,omitempty"`
+	// After the changes, revoke whatever else a principal was granted on a resource, and record that
+	// request for undo and recoveries. With it, changes can be empty. It is ignored below cluster
+	// feature level 33, so also revoke the grants that you know in changes. Not allowed in a sequence.
+	RevokeAll     *RevokeAll `protobuf:"bytes,9,opt,name=revoke_all,json=revokeAll,proto3,oneof" json:"revoke_all,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -146,6 +150,96 @@ func (x *ApplyRequest) GetOperation() string {
 	return ""
 }
 
+func (x *ApplyRequest) GetRevokeAll() *RevokeAll {
+	if x != nil {
+		return x.RevokeAll
+	}
+	return nil
+}
+
+// RevokeAll selects all grants of a principal on a resource, including those of deleted roles and
+// permissions. In the project remit it revokes nothing, and is recorded only if no such grant is left.
+type RevokeAll struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The principal.
+	PrincipalId string `protobuf:"bytes,1,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
+	// Select the grants to everyone instead.
+	Everyone bool `protobuf:"varint,2,opt,name=everyone,proto3" json:"everyone,omitempty"`
+	// The resource. A wildcard selects only the grants that have it too.
+	ResourceUri string `protobuf:"bytes,3,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// Include the grants below the resource.
+	Below bool `protobuf:"varint,4,opt,name=below,proto3" json:"below,omitempty"`
+	// Schedule the revocation, as in Change.
+	Until         *string `protobuf:"bytes,5,opt,name=until,proto3,oneof" json:"until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokeAll) Reset() {
+	*x = RevokeAll{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokeAll) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokeAll) ProtoMessage() {}
+
+func (x *RevokeAll) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokeAll.ProtoReflect.Descriptor instead.
+func (*RevokeAll) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *RevokeAll) GetPrincipalId() string {
+	if x != nil {
+		return x.PrincipalId
+	}
+	return ""
+}
+
+func (x *RevokeAll) GetEveryone() bool {
+	if x != nil {
+		return x.Everyone
+	}
+	return false
+}
+
+func (x *RevokeAll) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *RevokeAll) GetBelow() bool {
+	if x != nil {
+		return x.Below
+	}
+	return false
+}
+
+func (x *RevokeAll) GetUntil() string {
+	if x != nil && x.Until != nil {
+		return *x.Until
+	}
+	return ""
+}
+
 // Condition is a precondition that must hold for a transaction to be applied.
 type Condition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -164,7 +258,7 @@ type Condition struct {
 
 func (x *Condition) Reset() {
 	*x = Condition{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[1]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -176,7 +270,7 @@ func (x *Condition) String() string {
 func (*Condition) ProtoMessage() {}
 
 func (x *Condition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[1]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -189,7 +283,7 @@ func (x *Condition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Condition.ProtoReflect.Descriptor instead.
 func (*Condition) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{1}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Condition) GetCondition() isCondition_Condition {
@@ -298,7 +392,7 @@ type GrantCondition struct {
 
 func (x *GrantCondition) Reset() {
 	*x = GrantCondition{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[2]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -310,7 +404,7 @@ func (x *GrantCondition) String() string {
 func (*GrantCondition) ProtoMessage() {}
 
 func (x *GrantCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[2]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -323,7 +417,7 @@ func (x *GrantCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantCondition.ProtoReflect.Descriptor instead.
 func (*GrantCondition) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{2}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *GrantCondition) GetProjectName() string {
@@ -422,7 +516,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[3]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -434,7 +528,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[3]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -447,7 +541,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{3}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Change) GetChange() isChange_Change {
@@ -1092,13 +1186,16 @@ type ApplyResponse struct {
 	Warnings []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// A reason and a message, if a mapping will revert or follow the change.
 	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Whether revoke_all has left grants, since it takes up to 1,000 at a time. If true, repeat it.
+	// Unset if it was ignored, or the request is a retry.
+	MoreToRevoke  *bool `protobuf:"varint,9,opt,name=more_to_revoke,json=moreToRevoke,proto3,oneof" json:"more_to_revoke,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ApplyResponse) Reset() {
 	*x = ApplyResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[4]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1110,7 +1207,7 @@ func (x *ApplyResponse) String() string {
 func (*ApplyResponse) ProtoMessage() {}
 
 func (x *ApplyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[4]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1123,7 +1220,7 @@ func (x *ApplyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyResponse.ProtoReflect.Descriptor instead.
 func (*ApplyResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{4}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ApplyResponse) GetResults() []*Result {
@@ -1159,6 +1256,13 @@ func (x *ApplyResponse) GetMappingWarning() string {
 		return *x.MappingWarning
 	}
 	return ""
+}
+
+func (x *ApplyResponse) GetMoreToRevoke() bool {
+	if x != nil && x.MoreToRevoke != nil {
+		return *x.MoreToRevoke
+	}
+	return false
 }
 
 // Effect describes who would gain and who would lose access.
@@ -1228,7 +1332,7 @@ type Effect struct {
 
 func (x *Effect) Reset() {
 	*x = Effect{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[5]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1240,7 +1344,7 @@ func (x *Effect) String() string {
 func (*Effect) ProtoMessage() {}
 
 func (x *Effect) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[5]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1253,7 +1357,7 @@ func (x *Effect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Effect.ProtoReflect.Descriptor instead.
 func (*Effect) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{5}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Effect) GetGaining() int64 {
@@ -1429,7 +1533,7 @@ type RoleDifference struct {
 
 func (x *RoleDifference) Reset() {
 	*x = RoleDifference{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1441,7 +1545,7 @@ func (x *RoleDifference) String() string {
 func (*RoleDifference) ProtoMessage() {}
 
 func (x *RoleDifference) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1454,7 +1558,7 @@ func (x *RoleDifference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoleDifference.ProtoReflect.Descriptor instead.
 func (*RoleDifference) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{6}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *RoleDifference) GetRole() string {
@@ -1532,7 +1636,7 @@ type TooLargeToUndo struct {
 
 func (x *TooLargeToUndo) Reset() {
 	*x = TooLargeToUndo{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1544,7 +1648,7 @@ func (x *TooLargeToUndo) String() string {
 func (*TooLargeToUndo) ProtoMessage() {}
 
 func (x *TooLargeToUndo) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1557,7 +1661,7 @@ func (x *TooLargeToUndo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TooLargeToUndo.ProtoReflect.Descriptor instead.
 func (*TooLargeToUndo) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{7}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *TooLargeToUndo) GetHistoryMaxBytes() int64 {
@@ -1628,7 +1732,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1640,7 +1744,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1653,7 +1757,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{8}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Difference) GetPrincipalId() string {
@@ -1798,7 +1902,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1810,7 +1914,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1823,7 +1927,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{9}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Result) GetResult() isResult_Result {
@@ -2451,7 +2555,7 @@ type RemovePrincipalRequest struct {
 
 func (x *RemovePrincipalRequest) Reset() {
 	*x = RemovePrincipalRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2463,7 +2567,7 @@ func (x *RemovePrincipalRequest) String() string {
 func (*RemovePrincipalRequest) ProtoMessage() {}
 
 func (x *RemovePrincipalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2476,7 +2580,7 @@ func (x *RemovePrincipalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePrincipalRequest.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{10}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RemovePrincipalRequest) GetProjectName() string {
@@ -2532,7 +2636,7 @@ type RemovePrincipalResponse struct {
 
 func (x *RemovePrincipalResponse) Reset() {
 	*x = RemovePrincipalResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2544,7 +2648,7 @@ func (x *RemovePrincipalResponse) String() string {
 func (*RemovePrincipalResponse) ProtoMessage() {}
 
 func (x *RemovePrincipalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2557,7 +2661,7 @@ func (x *RemovePrincipalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePrincipalResponse.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{11}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RemovePrincipalResponse) GetRemoved() int32 {
@@ -2611,7 +2715,7 @@ type RemovePrincipalFromResourceRequest struct {
 
 func (x *RemovePrincipalFromResourceRequest) Reset() {
 	*x = RemovePrincipalFromResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2623,7 +2727,7 @@ func (x *RemovePrincipalFromResourceRequest) String() string {
 func (*RemovePrincipalFromResourceRequest) ProtoMessage() {}
 
 func (x *RemovePrincipalFromResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2636,7 +2740,7 @@ func (x *RemovePrincipalFromResourceRequest) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use RemovePrincipalFromResourceRequest.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalFromResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{12}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RemovePrincipalFromResourceRequest) GetProjectName() string {
@@ -2698,7 +2802,7 @@ type RemovePrincipalFromResourceResponse struct {
 
 func (x *RemovePrincipalFromResourceResponse) Reset() {
 	*x = RemovePrincipalFromResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2710,7 +2814,7 @@ func (x *RemovePrincipalFromResourceResponse) String() string {
 func (*RemovePrincipalFromResourceResponse) ProtoMessage() {}
 
 func (x *RemovePrincipalFromResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2723,7 +2827,7 @@ func (x *RemovePrincipalFromResourceResponse) ProtoReflect() protoreflect.Messag
 
 // Deprecated: Use RemovePrincipalFromResourceResponse.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalFromResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{13}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RemovePrincipalFromResourceResponse) GetRemoved() int32 {
@@ -2778,7 +2882,7 @@ type RemoveResourceRequest struct {
 
 func (x *RemoveResourceRequest) Reset() {
 	*x = RemoveResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2790,7 +2894,7 @@ func (x *RemoveResourceRequest) String() string {
 func (*RemoveResourceRequest) ProtoMessage() {}
 
 func (x *RemoveResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2803,7 +2907,7 @@ func (x *RemoveResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResourceRequest.ProtoReflect.Descriptor instead.
 func (*RemoveResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{14}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RemoveResourceRequest) GetProjectName() string {
@@ -2877,7 +2981,7 @@ type RemoveResourceResponse struct {
 
 func (x *RemoveResourceResponse) Reset() {
 	*x = RemoveResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2889,7 +2993,7 @@ func (x *RemoveResourceResponse) String() string {
 func (*RemoveResourceResponse) ProtoMessage() {}
 
 func (x *RemoveResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2902,7 +3006,7 @@ func (x *RemoveResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResourceResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{15}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RemoveResourceResponse) GetRemoved() int32 {
@@ -2991,7 +3095,7 @@ type MoveResourceRequest struct {
 
 func (x *MoveResourceRequest) Reset() {
 	*x = MoveResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3003,7 +3107,7 @@ func (x *MoveResourceRequest) String() string {
 func (*MoveResourceRequest) ProtoMessage() {}
 
 func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3016,7 +3120,7 @@ func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveResourceRequest.ProtoReflect.Descriptor instead.
 func (*MoveResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{16}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *MoveResourceRequest) GetProjectName() string {
@@ -3079,7 +3183,7 @@ type MoveResourceResponse struct {
 
 func (x *MoveResourceResponse) Reset() {
 	*x = MoveResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3091,7 +3195,7 @@ func (x *MoveResourceResponse) String() string {
 func (*MoveResourceResponse) ProtoMessage() {}
 
 func (x *MoveResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3104,7 +3208,7 @@ func (x *MoveResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveResourceResponse.ProtoReflect.Descriptor instead.
 func (*MoveResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{17}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *MoveResourceResponse) GetMoved() int32 {
@@ -3152,7 +3256,7 @@ type CloseResourceRequest struct {
 
 func (x *CloseResourceRequest) Reset() {
 	*x = CloseResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3164,7 +3268,7 @@ func (x *CloseResourceRequest) String() string {
 func (*CloseResourceRequest) ProtoMessage() {}
 
 func (x *CloseResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3177,7 +3281,7 @@ func (x *CloseResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseResourceRequest.ProtoReflect.Descriptor instead.
 func (*CloseResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{18}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CloseResourceRequest) GetProjectName() string {
@@ -3221,7 +3325,7 @@ type CloseResourceResponse struct {
 
 func (x *CloseResourceResponse) Reset() {
 	*x = CloseResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3233,7 +3337,7 @@ func (x *CloseResourceResponse) String() string {
 func (*CloseResourceResponse) ProtoMessage() {}
 
 func (x *CloseResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3246,7 +3350,7 @@ func (x *CloseResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseResourceResponse.ProtoReflect.Descriptor instead.
 func (*CloseResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{19}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CloseResourceResponse) GetChanged() bool {
@@ -3280,7 +3384,7 @@ type OpenResourceRequest struct {
 
 func (x *OpenResourceRequest) Reset() {
 	*x = OpenResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3292,7 +3396,7 @@ func (x *OpenResourceRequest) String() string {
 func (*OpenResourceRequest) ProtoMessage() {}
 
 func (x *OpenResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3305,7 +3409,7 @@ func (x *OpenResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResourceRequest.ProtoReflect.Descriptor instead.
 func (*OpenResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{20}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *OpenResourceRequest) GetProjectName() string {
@@ -3351,7 +3455,7 @@ type OpenResourceResponse struct {
 
 func (x *OpenResourceResponse) Reset() {
 	*x = OpenResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3363,7 +3467,7 @@ func (x *OpenResourceResponse) String() string {
 func (*OpenResourceResponse) ProtoMessage() {}
 
 func (x *OpenResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3376,7 +3480,7 @@ func (x *OpenResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResourceResponse.ProtoReflect.Descriptor instead.
 func (*OpenResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{21}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *OpenResourceResponse) GetChanged() bool {
@@ -3448,7 +3552,7 @@ type UndoRequest struct {
 
 func (x *UndoRequest) Reset() {
 	*x = UndoRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3460,7 +3564,7 @@ func (x *UndoRequest) String() string {
 func (*UndoRequest) ProtoMessage() {}
 
 func (x *UndoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3473,7 +3577,7 @@ func (x *UndoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoRequest.ProtoReflect.Descriptor instead.
 func (*UndoRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{22}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *UndoRequest) GetProjectName() string {
@@ -3602,7 +3706,7 @@ type UndoResponse struct {
 
 func (x *UndoResponse) Reset() {
 	*x = UndoResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3614,7 +3718,7 @@ func (x *UndoResponse) String() string {
 func (*UndoResponse) ProtoMessage() {}
 
 func (x *UndoResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3627,7 +3731,7 @@ func (x *UndoResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoResponse.ProtoReflect.Descriptor instead.
 func (*UndoResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{23}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *UndoResponse) GetUndone() []*v14.Event {
@@ -3723,7 +3827,7 @@ type Conflict struct {
 
 func (x *Conflict) Reset() {
 	*x = Conflict{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3735,7 +3839,7 @@ func (x *Conflict) String() string {
 func (*Conflict) ProtoMessage() {}
 
 func (x *Conflict) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3748,7 +3852,7 @@ func (x *Conflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conflict.ProtoReflect.Descriptor instead.
 func (*Conflict) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{24}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Conflict) GetRevision() uint64 {
@@ -3796,7 +3900,7 @@ type UndeleteRequest struct {
 
 func (x *UndeleteRequest) Reset() {
 	*x = UndeleteRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3808,7 +3912,7 @@ func (x *UndeleteRequest) String() string {
 func (*UndeleteRequest) ProtoMessage() {}
 
 func (x *UndeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3821,7 +3925,7 @@ func (x *UndeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndeleteRequest.ProtoReflect.Descriptor instead.
 func (*UndeleteRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{25}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *UndeleteRequest) GetProjectName() string {
@@ -3865,7 +3969,7 @@ type UndeleteResponse struct {
 
 func (x *UndeleteResponse) Reset() {
 	*x = UndeleteResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3877,7 +3981,7 @@ func (x *UndeleteResponse) String() string {
 func (*UndeleteResponse) ProtoMessage() {}
 
 func (x *UndeleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3890,7 +3994,7 @@ func (x *UndeleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndeleteResponse.ProtoReflect.Descriptor instead.
 func (*UndeleteResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{26}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *UndeleteResponse) GetToken() string {
@@ -3960,7 +4064,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3972,7 +4076,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3985,7 +4089,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ExportRequest) GetProjectName() string {
@@ -4113,7 +4217,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4125,7 +4229,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4138,7 +4242,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ExportResponse) GetRows() []*Row {
@@ -4230,7 +4334,7 @@ type Restrictions struct {
 
 func (x *Restrictions) Reset() {
 	*x = Restrictions{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4242,7 +4346,7 @@ func (x *Restrictions) String() string {
 func (*Restrictions) ProtoMessage() {}
 
 func (x *Restrictions) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4255,7 +4359,7 @@ func (x *Restrictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restrictions.ProtoReflect.Descriptor instead.
 func (*Restrictions) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Restrictions) GetClosedResources() []string {
@@ -4325,7 +4429,7 @@ type ImportRequest struct {
 
 func (x *ImportRequest) Reset() {
 	*x = ImportRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4337,7 +4441,7 @@ func (x *ImportRequest) String() string {
 func (*ImportRequest) ProtoMessage() {}
 
 func (x *ImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4350,7 +4454,7 @@ func (x *ImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRequest.ProtoReflect.Descriptor instead.
 func (*ImportRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ImportRequest) GetProjectName() string {
@@ -4415,7 +4519,7 @@ type ImportResponse struct {
 
 func (x *ImportResponse) Reset() {
 	*x = ImportResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4427,7 +4531,7 @@ func (x *ImportResponse) String() string {
 func (*ImportResponse) ProtoMessage() {}
 
 func (x *ImportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4440,7 +4544,7 @@ func (x *ImportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportResponse.ProtoReflect.Descriptor instead.
 func (*ImportResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{31}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ImportResponse) GetRows() int32 {
@@ -4510,7 +4614,7 @@ type Line struct {
 
 func (x *Line) Reset() {
 	*x = Line{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4522,7 +4626,7 @@ func (x *Line) String() string {
 func (*Line) ProtoMessage() {}
 
 func (x *Line) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4535,7 +4639,7 @@ func (x *Line) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Line.ProtoReflect.Descriptor instead.
 func (*Line) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Line) GetPrincipal() string {
@@ -4647,7 +4751,7 @@ type Definitions struct {
 
 func (x *Definitions) Reset() {
 	*x = Definitions{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4659,7 +4763,7 @@ func (x *Definitions) String() string {
 func (*Definitions) ProtoMessage() {}
 
 func (x *Definitions) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4672,7 +4776,7 @@ func (x *Definitions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definitions.ProtoReflect.Descriptor instead.
 func (*Definitions) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{33}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Definitions) GetPermissions() []*v11.CreatePermissionRequest {
@@ -4772,7 +4876,7 @@ type NamedResource struct {
 
 func (x *NamedResource) Reset() {
 	*x = NamedResource{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4784,7 +4888,7 @@ func (x *NamedResource) String() string {
 func (*NamedResource) ProtoMessage() {}
 
 func (x *NamedResource) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4797,7 +4901,7 @@ func (x *NamedResource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedResource.ProtoReflect.Descriptor instead.
 func (*NamedResource) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{34}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *NamedResource) GetResourceUri() string {
@@ -4829,7 +4933,7 @@ type ScopedRoleDefinition struct {
 
 func (x *ScopedRoleDefinition) Reset() {
 	*x = ScopedRoleDefinition{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4841,7 +4945,7 @@ func (x *ScopedRoleDefinition) String() string {
 func (*ScopedRoleDefinition) ProtoMessage() {}
 
 func (x *ScopedRoleDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4854,7 +4958,7 @@ func (x *ScopedRoleDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScopedRoleDefinition.ProtoReflect.Descriptor instead.
 func (*ScopedRoleDefinition) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{35}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ScopedRoleDefinition) GetRole() *v11.CreateRoleRequest {
@@ -4891,7 +4995,7 @@ type ScopedGroupDefinition struct {
 
 func (x *ScopedGroupDefinition) Reset() {
 	*x = ScopedGroupDefinition{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4903,7 +5007,7 @@ func (x *ScopedGroupDefinition) String() string {
 func (*ScopedGroupDefinition) ProtoMessage() {}
 
 func (x *ScopedGroupDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4916,7 +5020,7 @@ func (x *ScopedGroupDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScopedGroupDefinition.ProtoReflect.Descriptor instead.
 func (*ScopedGroupDefinition) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{36}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ScopedGroupDefinition) GetGroup() *v12.CreateGroupRequest {
@@ -4946,7 +5050,7 @@ type ConditionalRole struct {
 
 func (x *ConditionalRole) Reset() {
 	*x = ConditionalRole{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4958,7 +5062,7 @@ func (x *ConditionalRole) String() string {
 func (*ConditionalRole) ProtoMessage() {}
 
 func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4971,7 +5075,7 @@ func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConditionalRole.ProtoReflect.Descriptor instead.
 func (*ConditionalRole) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{37}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ConditionalRole) GetRole() *v11.CreateRoleRequest {
@@ -5021,7 +5125,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5033,7 +5137,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5046,7 +5150,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{38}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Row) GetPrincipalId() string {
@@ -5140,7 +5244,7 @@ type LinkResourceRequest struct {
 
 func (x *LinkResourceRequest) Reset() {
 	*x = LinkResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5152,7 +5256,7 @@ func (x *LinkResourceRequest) String() string {
 func (*LinkResourceRequest) ProtoMessage() {}
 
 func (x *LinkResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5165,7 +5269,7 @@ func (x *LinkResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkResourceRequest.ProtoReflect.Descriptor instead.
 func (*LinkResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{39}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *LinkResourceRequest) GetProjectName() string {
@@ -5227,7 +5331,7 @@ type LinkResourceResponse struct {
 
 func (x *LinkResourceResponse) Reset() {
 	*x = LinkResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5239,7 +5343,7 @@ func (x *LinkResourceResponse) String() string {
 func (*LinkResourceResponse) ProtoMessage() {}
 
 func (x *LinkResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5252,7 +5356,7 @@ func (x *LinkResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkResourceResponse.ProtoReflect.Descriptor instead.
 func (*LinkResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{40}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *LinkResourceResponse) GetChanged() bool {
@@ -5302,7 +5406,7 @@ type UnlinkResourceRequest struct {
 
 func (x *UnlinkResourceRequest) Reset() {
 	*x = UnlinkResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5314,7 +5418,7 @@ func (x *UnlinkResourceRequest) String() string {
 func (*UnlinkResourceRequest) ProtoMessage() {}
 
 func (x *UnlinkResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5327,7 +5431,7 @@ func (x *UnlinkResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlinkResourceRequest.ProtoReflect.Descriptor instead.
 func (*UnlinkResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{41}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *UnlinkResourceRequest) GetProjectName() string {
@@ -5380,7 +5484,7 @@ type UnlinkResourceResponse struct {
 
 func (x *UnlinkResourceResponse) Reset() {
 	*x = UnlinkResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5392,7 +5496,7 @@ func (x *UnlinkResourceResponse) String() string {
 func (*UnlinkResourceResponse) ProtoMessage() {}
 
 func (x *UnlinkResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5405,7 +5509,7 @@ func (x *UnlinkResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlinkResourceResponse.ProtoReflect.Descriptor instead.
 func (*UnlinkResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{42}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *UnlinkResourceResponse) GetChanged() bool {
@@ -5450,7 +5554,7 @@ type SetDisplayNameRequest struct {
 
 func (x *SetDisplayNameRequest) Reset() {
 	*x = SetDisplayNameRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5462,7 +5566,7 @@ func (x *SetDisplayNameRequest) String() string {
 func (*SetDisplayNameRequest) ProtoMessage() {}
 
 func (x *SetDisplayNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5475,7 +5579,7 @@ func (x *SetDisplayNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDisplayNameRequest.ProtoReflect.Descriptor instead.
 func (*SetDisplayNameRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{43}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SetDisplayNameRequest) GetProjectName() string {
@@ -5528,7 +5632,7 @@ type SetDisplayNameResponse struct {
 
 func (x *SetDisplayNameResponse) Reset() {
 	*x = SetDisplayNameResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5540,7 +5644,7 @@ func (x *SetDisplayNameResponse) String() string {
 func (*SetDisplayNameResponse) ProtoMessage() {}
 
 func (x *SetDisplayNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5553,7 +5657,7 @@ func (x *SetDisplayNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDisplayNameResponse.ProtoReflect.Descriptor instead.
 func (*SetDisplayNameResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{44}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SetDisplayNameResponse) GetChanged() bool {
@@ -5594,7 +5698,7 @@ type GetCursorRequest struct {
 
 func (x *GetCursorRequest) Reset() {
 	*x = GetCursorRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5606,7 +5710,7 @@ func (x *GetCursorRequest) String() string {
 func (*GetCursorRequest) ProtoMessage() {}
 
 func (x *GetCursorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5619,7 +5723,7 @@ func (x *GetCursorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCursorRequest.ProtoReflect.Descriptor instead.
 func (*GetCursorRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{45}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *GetCursorRequest) GetProjectName() string {
@@ -5663,7 +5767,7 @@ type GetCursorResponse struct {
 
 func (x *GetCursorResponse) Reset() {
 	*x = GetCursorResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5675,7 +5779,7 @@ func (x *GetCursorResponse) String() string {
 func (*GetCursorResponse) ProtoMessage() {}
 
 func (x *GetCursorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5688,7 +5792,7 @@ func (x *GetCursorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCursorResponse.ProtoReflect.Descriptor instead.
 func (*GetCursorResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{46}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *GetCursorResponse) GetValue() string {
@@ -5722,7 +5826,7 @@ type SetCursorRequest struct {
 
 func (x *SetCursorRequest) Reset() {
 	*x = SetCursorRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5734,7 +5838,7 @@ func (x *SetCursorRequest) String() string {
 func (*SetCursorRequest) ProtoMessage() {}
 
 func (x *SetCursorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5747,7 +5851,7 @@ func (x *SetCursorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetCursorRequest.ProtoReflect.Descriptor instead.
 func (*SetCursorRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{47}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SetCursorRequest) GetProjectName() string {
@@ -5789,7 +5893,7 @@ type SetCursorResponse struct {
 
 func (x *SetCursorResponse) Reset() {
 	*x = SetCursorResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5801,7 +5905,7 @@ func (x *SetCursorResponse) String() string {
 func (*SetCursorResponse) ProtoMessage() {}
 
 func (x *SetCursorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5814,7 +5918,7 @@ func (x *SetCursorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetCursorResponse.ProtoReflect.Descriptor instead.
 func (*SetCursorResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{48}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SetCursorResponse) GetToken() string {
@@ -5839,7 +5943,7 @@ type ApplySequenceRequest struct {
 
 func (x *ApplySequenceRequest) Reset() {
 	*x = ApplySequenceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5851,7 +5955,7 @@ func (x *ApplySequenceRequest) String() string {
 func (*ApplySequenceRequest) ProtoMessage() {}
 
 func (x *ApplySequenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5864,7 +5968,7 @@ func (x *ApplySequenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplySequenceRequest.ProtoReflect.Descriptor instead.
 func (*ApplySequenceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{49}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ApplySequenceRequest) GetProjectName() string {
@@ -5894,7 +5998,7 @@ type ApplySequenceResponse struct {
 
 func (x *ApplySequenceResponse) Reset() {
 	*x = ApplySequenceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5906,7 +6010,7 @@ func (x *ApplySequenceResponse) String() string {
 func (*ApplySequenceResponse) ProtoMessage() {}
 
 func (x *ApplySequenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5919,7 +6023,7 @@ func (x *ApplySequenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplySequenceResponse.ProtoReflect.Descriptor instead.
 func (*ApplySequenceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{50}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ApplySequenceResponse) GetResponses() []*ApplyResponse {
@@ -5956,7 +6060,7 @@ type SetPrincipalNameRequest struct {
 
 func (x *SetPrincipalNameRequest) Reset() {
 	*x = SetPrincipalNameRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5968,7 +6072,7 @@ func (x *SetPrincipalNameRequest) String() string {
 func (*SetPrincipalNameRequest) ProtoMessage() {}
 
 func (x *SetPrincipalNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5981,7 +6085,7 @@ func (x *SetPrincipalNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPrincipalNameRequest.ProtoReflect.Descriptor instead.
 func (*SetPrincipalNameRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{51}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SetPrincipalNameRequest) GetProjectName() string {
@@ -6034,7 +6138,7 @@ type SetPrincipalNameResponse struct {
 
 func (x *SetPrincipalNameResponse) Reset() {
 	*x = SetPrincipalNameResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6046,7 +6150,7 @@ func (x *SetPrincipalNameResponse) String() string {
 func (*SetPrincipalNameResponse) ProtoMessage() {}
 
 func (x *SetPrincipalNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6059,7 +6163,7 @@ func (x *SetPrincipalNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPrincipalNameResponse.ProtoReflect.Descriptor instead.
 func (*SetPrincipalNameResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{52}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SetPrincipalNameResponse) GetChanged() bool {
@@ -6088,7 +6192,7 @@ var File_proto_changes_v1_changes_service_proto protoreflect.FileDescriptor
 const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\n" +
 	"&proto/changes/v1/changes_service.proto\x12\n" +
-	"changes.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a$proto/access/v1/access_service.proto\x1a&proto/history/v1/history_service.proto\x1a0proto/organisation/v1/organisation_service.proto\x1a$proto/pagination/v1/pagination.proto\x1a.proto/permissions/v1/permissions_service.proto\"\xc6\x02\n" +
+	"changes.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a$proto/access/v1/access_service.proto\x1a&proto/history/v1/history_service.proto\x1a0proto/organisation/v1/organisation_service.proto\x1a$proto/pagination/v1/pagination.proto\x1a.proto/permissions/v1/permissions_service.proto\"\x90\x03\n" +
 	"\fApplyRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12,\n" +
 	"\achanges\x18\x02 \x03(\v2\x12.changes.v1.ChangeR\achanges\x12\x16\n" +
@@ -6102,8 +6206,18 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\n" +
 	"everywhere\x18\a \x01(\bR\n" +
 	"everywhere\x12\x1c\n" +
-	"\toperation\x18\b \x01(\tR\toperationB\r\n" +
-	"\v_pagination\"\xff\x01\n" +
+	"\toperation\x18\b \x01(\tR\toperation\x129\n" +
+	"\n" +
+	"revoke_all\x18\t \x01(\v2\x15.changes.v1.RevokeAllH\x01R\trevokeAll\x88\x01\x01B\r\n" +
+	"\v_paginationB\r\n" +
+	"\v_revoke_all\"\xa8\x01\n" +
+	"\tRevokeAll\x12!\n" +
+	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12\x1a\n" +
+	"\beveryone\x18\x02 \x01(\bR\beveryone\x12!\n" +
+	"\fresource_uri\x18\x03 \x01(\tR\vresourceUri\x12\x14\n" +
+	"\x05below\x18\x04 \x01(\bR\x05below\x12\x19\n" +
+	"\x05until\x18\x05 \x01(\tH\x00R\x05until\x88\x01\x01B\b\n" +
+	"\x06_until\"\xff\x01\n" +
 	"\tCondition\x12)\n" +
 	"\x0funchanged_since\x18\x01 \x01(\tH\x00R\x0eunchangedSince\x12?\n" +
 	"\fgrant_exists\x18\x02 \x01(\v2\x1a.changes.v1.GrantConditionH\x00R\vgrantExists\x12A\n" +
@@ -6164,15 +6278,17 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x11create_backup_key\x18' \x01(\v2'.organisation.v1.CreateBackupKeyRequestH\x00R\x0fcreateBackupKey\x12\x19\n" +
 	"\x05until\x18\x14 \x01(\tH\x01R\x05until\x88\x01\x01B\b\n" +
 	"\x06changeB\b\n" +
-	"\x06_until\"\xee\x01\n" +
+	"\x06_until\"\xac\x02\n" +
 	"\rApplyResponse\x12,\n" +
 	"\aresults\x18\x01 \x03(\v2\x12.changes.v1.ResultR\aresults\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12/\n" +
 	"\x06effect\x18\x03 \x01(\v2\x12.changes.v1.EffectH\x00R\x06effect\x88\x01\x01\x12\x1a\n" +
 	"\bwarnings\x18\x04 \x03(\tR\bwarnings\x12-\n" +
-	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01B\t\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01\x12)\n" +
+	"\x0emore_to_revoke\x18\t \x01(\bH\x02R\fmoreToRevoke\x88\x01\x01B\t\n" +
 	"\a_effectB\x12\n" +
-	"\x10_mapping_warning\"\xcf\b\n" +
+	"\x10_mapping_warningB\x11\n" +
+	"\x0f_more_to_revoke\"\xcf\b\n" +
 	"\x06Effect\x12\x18\n" +
 	"\againing\x18\x01 \x01(\x03R\againing\x12\x16\n" +
 	"\x06losing\x18\x02 \x01(\x03R\x06losing\x12\x12\n" +
@@ -6697,286 +6813,288 @@ func file_proto_changes_v1_changes_service_proto_rawDescGZIP() []byte {
 	return file_proto_changes_v1_changes_service_proto_rawDescData
 }
 
-var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
+var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
 var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*ApplyRequest)(nil),                                        // 0: changes.v1.ApplyRequest
-	(*Condition)(nil),                                           // 1: changes.v1.Condition
-	(*GrantCondition)(nil),                                      // 2: changes.v1.GrantCondition
-	(*Change)(nil),                                              // 3: changes.v1.Change
-	(*ApplyResponse)(nil),                                       // 4: changes.v1.ApplyResponse
-	(*Effect)(nil),                                              // 5: changes.v1.Effect
-	(*RoleDifference)(nil),                                      // 6: changes.v1.RoleDifference
-	(*TooLargeToUndo)(nil),                                      // 7: changes.v1.TooLargeToUndo
-	(*Difference)(nil),                                          // 8: changes.v1.Difference
-	(*Result)(nil),                                              // 9: changes.v1.Result
-	(*RemovePrincipalRequest)(nil),                              // 10: changes.v1.RemovePrincipalRequest
-	(*RemovePrincipalResponse)(nil),                             // 11: changes.v1.RemovePrincipalResponse
-	(*RemovePrincipalFromResourceRequest)(nil),                  // 12: changes.v1.RemovePrincipalFromResourceRequest
-	(*RemovePrincipalFromResourceResponse)(nil),                 // 13: changes.v1.RemovePrincipalFromResourceResponse
-	(*RemoveResourceRequest)(nil),                               // 14: changes.v1.RemoveResourceRequest
-	(*RemoveResourceResponse)(nil),                              // 15: changes.v1.RemoveResourceResponse
-	(*MoveResourceRequest)(nil),                                 // 16: changes.v1.MoveResourceRequest
-	(*MoveResourceResponse)(nil),                                // 17: changes.v1.MoveResourceResponse
-	(*CloseResourceRequest)(nil),                                // 18: changes.v1.CloseResourceRequest
-	(*CloseResourceResponse)(nil),                               // 19: changes.v1.CloseResourceResponse
-	(*OpenResourceRequest)(nil),                                 // 20: changes.v1.OpenResourceRequest
-	(*OpenResourceResponse)(nil),                                // 21: changes.v1.OpenResourceResponse
-	(*UndoRequest)(nil),                                         // 22: changes.v1.UndoRequest
-	(*UndoResponse)(nil),                                        // 23: changes.v1.UndoResponse
-	(*Conflict)(nil),                                            // 24: changes.v1.Conflict
-	(*UndeleteRequest)(nil),                                     // 25: changes.v1.UndeleteRequest
-	(*UndeleteResponse)(nil),                                    // 26: changes.v1.UndeleteResponse
-	(*ExportRequest)(nil),                                       // 27: changes.v1.ExportRequest
-	(*ExportResponse)(nil),                                      // 28: changes.v1.ExportResponse
-	(*Restrictions)(nil),                                        // 29: changes.v1.Restrictions
-	(*ImportRequest)(nil),                                       // 30: changes.v1.ImportRequest
-	(*ImportResponse)(nil),                                      // 31: changes.v1.ImportResponse
-	(*Line)(nil),                                                // 32: changes.v1.Line
-	(*Definitions)(nil),                                         // 33: changes.v1.Definitions
-	(*NamedResource)(nil),                                       // 34: changes.v1.NamedResource
-	(*ScopedRoleDefinition)(nil),                                // 35: changes.v1.ScopedRoleDefinition
-	(*ScopedGroupDefinition)(nil),                               // 36: changes.v1.ScopedGroupDefinition
-	(*ConditionalRole)(nil),                                     // 37: changes.v1.ConditionalRole
-	(*Row)(nil),                                                 // 38: changes.v1.Row
-	(*LinkResourceRequest)(nil),                                 // 39: changes.v1.LinkResourceRequest
-	(*LinkResourceResponse)(nil),                                // 40: changes.v1.LinkResourceResponse
-	(*UnlinkResourceRequest)(nil),                               // 41: changes.v1.UnlinkResourceRequest
-	(*UnlinkResourceResponse)(nil),                              // 42: changes.v1.UnlinkResourceResponse
-	(*SetDisplayNameRequest)(nil),                               // 43: changes.v1.SetDisplayNameRequest
-	(*SetDisplayNameResponse)(nil),                              // 44: changes.v1.SetDisplayNameResponse
-	(*GetCursorRequest)(nil),                                    // 45: changes.v1.GetCursorRequest
-	(*GetCursorResponse)(nil),                                   // 46: changes.v1.GetCursorResponse
-	(*SetCursorRequest)(nil),                                    // 47: changes.v1.SetCursorRequest
-	(*SetCursorResponse)(nil),                                   // 48: changes.v1.SetCursorResponse
-	(*ApplySequenceRequest)(nil),                                // 49: changes.v1.ApplySequenceRequest
-	(*ApplySequenceResponse)(nil),                               // 50: changes.v1.ApplySequenceResponse
-	(*SetPrincipalNameRequest)(nil),                             // 51: changes.v1.SetPrincipalNameRequest
-	(*SetPrincipalNameResponse)(nil),                            // 52: changes.v1.SetPrincipalNameResponse
-	(*v1.PaginationRequest)(nil),                                // 53: pagination.v1.PaginationRequest
-	(*v11.CreatePermissionRequest)(nil),                         // 54: permissions.v1.CreatePermissionRequest
-	(*v11.UpdatePermissionRequest)(nil),                         // 55: permissions.v1.UpdatePermissionRequest
-	(*v11.DeletePermissionRequest)(nil),                         // 56: permissions.v1.DeletePermissionRequest
-	(*v11.CreateRoleRequest)(nil),                               // 57: permissions.v1.CreateRoleRequest
-	(*v11.UpdateRoleRequest)(nil),                               // 58: permissions.v1.UpdateRoleRequest
-	(*v11.DeleteRoleRequest)(nil),                               // 59: permissions.v1.DeleteRoleRequest
-	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 60: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 61: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	(*v12.CreateGroupRequest)(nil),                              // 62: access.v1.CreateGroupRequest
-	(*v12.DeleteGroupRequest)(nil),                              // 63: access.v1.DeleteGroupRequest
-	(*v12.AddGroupMembersRequest)(nil),                          // 64: access.v1.AddGroupMembersRequest
-	(*v12.RemoveGroupMembersRequest)(nil),                       // 65: access.v1.RemoveGroupMembersRequest
-	(*v13.CreateAPIKeyRequest)(nil),                             // 66: organisation.v1.CreateAPIKeyRequest
-	(*v13.InvalidateAPIKeyRequest)(nil),                         // 67: organisation.v1.InvalidateAPIKeyRequest
-	(*v12.SetRoleConditionsRequest)(nil),                        // 68: access.v1.SetRoleConditionsRequest
-	(*v12.StopPrincipalRequest)(nil),                            // 69: access.v1.StopPrincipalRequest
-	(*v12.StartPrincipalRequest)(nil),                           // 70: access.v1.StartPrincipalRequest
-	(*v13.CreateActorKeyRequest)(nil),                           // 71: organisation.v1.CreateActorKeyRequest
-	(*v12.CreateScopedRoleRequest)(nil),                         // 72: access.v1.CreateScopedRoleRequest
-	(*v12.CreateScopedGroupRequest)(nil),                        // 73: access.v1.CreateScopedGroupRequest
-	(*v12.UpdatePermissionRulesRequest)(nil),                    // 74: access.v1.UpdatePermissionRulesRequest
-	(*v12.StopOnResourceRequest)(nil),                           // 75: access.v1.StopOnResourceRequest
-	(*v12.StartOnResourceRequest)(nil),                          // 76: access.v1.StartOnResourceRequest
-	(*v12.SetResourceTypesRequest)(nil),                         // 77: access.v1.SetResourceTypesRequest
-	(*v13.CreateBackupKeyRequest)(nil),                          // 78: organisation.v1.CreateBackupKeyRequest
-	(*v1.PaginationResponse)(nil),                               // 79: pagination.v1.PaginationResponse
-	(*timestamppb.Timestamp)(nil),                               // 80: google.protobuf.Timestamp
-	(*v11.CreatePermissionResponse)(nil),                        // 81: permissions.v1.CreatePermissionResponse
-	(*v11.UpdatePermissionResponse)(nil),                        // 82: permissions.v1.UpdatePermissionResponse
-	(*v11.DeletePermissionResponse)(nil),                        // 83: permissions.v1.DeletePermissionResponse
-	(*v11.CreateRoleResponse)(nil),                              // 84: permissions.v1.CreateRoleResponse
-	(*v11.UpdateRoleResponse)(nil),                              // 85: permissions.v1.UpdateRoleResponse
-	(*v11.DeleteRoleResponse)(nil),                              // 86: permissions.v1.DeleteRoleResponse
-	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 87: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 88: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	(*v12.CreateGroupResponse)(nil),                             // 89: access.v1.CreateGroupResponse
-	(*v12.DeleteGroupResponse)(nil),                             // 90: access.v1.DeleteGroupResponse
-	(*v12.AddGroupMembersResponse)(nil),                         // 91: access.v1.AddGroupMembersResponse
-	(*v12.RemoveGroupMembersResponse)(nil),                      // 92: access.v1.RemoveGroupMembersResponse
-	(*v13.CreateAPIKeyResponse)(nil),                            // 93: organisation.v1.CreateAPIKeyResponse
-	(*v13.InvalidateAPIKeyResponse)(nil),                        // 94: organisation.v1.InvalidateAPIKeyResponse
-	(*v12.SetRoleConditionsResponse)(nil),                       // 95: access.v1.SetRoleConditionsResponse
-	(*v12.StopPrincipalResponse)(nil),                           // 96: access.v1.StopPrincipalResponse
-	(*v12.StartPrincipalResponse)(nil),                          // 97: access.v1.StartPrincipalResponse
-	(*v13.CreateActorKeyResponse)(nil),                          // 98: organisation.v1.CreateActorKeyResponse
-	(*v12.CreateScopedRoleResponse)(nil),                        // 99: access.v1.CreateScopedRoleResponse
-	(*v12.CreateScopedGroupResponse)(nil),                       // 100: access.v1.CreateScopedGroupResponse
-	(*v12.UpdatePermissionRulesResponse)(nil),                   // 101: access.v1.UpdatePermissionRulesResponse
-	(*v12.StopOnResourceResponse)(nil),                          // 102: access.v1.StopOnResourceResponse
-	(*v12.StartOnResourceResponse)(nil),                         // 103: access.v1.StartOnResourceResponse
-	(*v12.SetResourceTypesResponse)(nil),                        // 104: access.v1.SetResourceTypesResponse
-	(*v13.CreateBackupKeyResponse)(nil),                         // 105: organisation.v1.CreateBackupKeyResponse
-	(*v14.Event)(nil),                                           // 106: history.v1.Event
-	(v13.Consistency)(0),                                        // 107: organisation.v1.Consistency
-	(*v12.ResourceStop)(nil),                                    // 108: access.v1.ResourceStop
-	(*v11.Link)(nil),                                            // 109: permissions.v1.Link
-	(*v12.NamedPrincipal)(nil),                                  // 110: access.v1.NamedPrincipal
+	(*RevokeAll)(nil),                                           // 1: changes.v1.RevokeAll
+	(*Condition)(nil),                                           // 2: changes.v1.Condition
+	(*GrantCondition)(nil),                                      // 3: changes.v1.GrantCondition
+	(*Change)(nil),                                              // 4: changes.v1.Change
+	(*ApplyResponse)(nil),                                       // 5: changes.v1.ApplyResponse
+	(*Effect)(nil),                                              // 6: changes.v1.Effect
+	(*RoleDifference)(nil),                                      // 7: changes.v1.RoleDifference
+	(*TooLargeToUndo)(nil),                                      // 8: changes.v1.TooLargeToUndo
+	(*Difference)(nil),                                          // 9: changes.v1.Difference
+	(*Result)(nil),                                              // 10: changes.v1.Result
+	(*RemovePrincipalRequest)(nil),                              // 11: changes.v1.RemovePrincipalRequest
+	(*RemovePrincipalResponse)(nil),                             // 12: changes.v1.RemovePrincipalResponse
+	(*RemovePrincipalFromResourceRequest)(nil),                  // 13: changes.v1.RemovePrincipalFromResourceRequest
+	(*RemovePrincipalFromResourceResponse)(nil),                 // 14: changes.v1.RemovePrincipalFromResourceResponse
+	(*RemoveResourceRequest)(nil),                               // 15: changes.v1.RemoveResourceRequest
+	(*RemoveResourceResponse)(nil),                              // 16: changes.v1.RemoveResourceResponse
+	(*MoveResourceRequest)(nil),                                 // 17: changes.v1.MoveResourceRequest
+	(*MoveResourceResponse)(nil),                                // 18: changes.v1.MoveResourceResponse
+	(*CloseResourceRequest)(nil),                                // 19: changes.v1.CloseResourceRequest
+	(*CloseResourceResponse)(nil),                               // 20: changes.v1.CloseResourceResponse
+	(*OpenResourceRequest)(nil),                                 // 21: changes.v1.OpenResourceRequest
+	(*OpenResourceResponse)(nil),                                // 22: changes.v1.OpenResourceResponse
+	(*UndoRequest)(nil),                                         // 23: changes.v1.UndoRequest
+	(*UndoResponse)(nil),                                        // 24: changes.v1.UndoResponse
+	(*Conflict)(nil),                                            // 25: changes.v1.Conflict
+	(*UndeleteRequest)(nil),                                     // 26: changes.v1.UndeleteRequest
+	(*UndeleteResponse)(nil),                                    // 27: changes.v1.UndeleteResponse
+	(*ExportRequest)(nil),                                       // 28: changes.v1.ExportRequest
+	(*ExportResponse)(nil),                                      // 29: changes.v1.ExportResponse
+	(*Restrictions)(nil),                                        // 30: changes.v1.Restrictions
+	(*ImportRequest)(nil),                                       // 31: changes.v1.ImportRequest
+	(*ImportResponse)(nil),                                      // 32: changes.v1.ImportResponse
+	(*Line)(nil),                                                // 33: changes.v1.Line
+	(*Definitions)(nil),                                         // 34: changes.v1.Definitions
+	(*NamedResource)(nil),                                       // 35: changes.v1.NamedResource
+	(*ScopedRoleDefinition)(nil),                                // 36: changes.v1.ScopedRoleDefinition
+	(*ScopedGroupDefinition)(nil),                               // 37: changes.v1.ScopedGroupDefinition
+	(*ConditionalRole)(nil),                                     // 38: changes.v1.ConditionalRole
+	(*Row)(nil),                                                 // 39: changes.v1.Row
+	(*LinkResourceRequest)(nil),                                 // 40: changes.v1.LinkResourceRequest
+	(*LinkResourceResponse)(nil),                                // 41: changes.v1.LinkResourceResponse
+	(*UnlinkResourceRequest)(nil),                               // 42: changes.v1.UnlinkResourceRequest
+	(*UnlinkResourceResponse)(nil),                              // 43: changes.v1.UnlinkResourceResponse
+	(*SetDisplayNameRequest)(nil),                               // 44: changes.v1.SetDisplayNameRequest
+	(*SetDisplayNameResponse)(nil),                              // 45: changes.v1.SetDisplayNameResponse
+	(*GetCursorRequest)(nil),                                    // 46: changes.v1.GetCursorRequest
+	(*GetCursorResponse)(nil),                                   // 47: changes.v1.GetCursorResponse
+	(*SetCursorRequest)(nil),                                    // 48: changes.v1.SetCursorRequest
+	(*SetCursorResponse)(nil),                                   // 49: changes.v1.SetCursorResponse
+	(*ApplySequenceRequest)(nil),                                // 50: changes.v1.ApplySequenceRequest
+	(*ApplySequenceResponse)(nil),                               // 51: changes.v1.ApplySequenceResponse
+	(*SetPrincipalNameRequest)(nil),                             // 52: changes.v1.SetPrincipalNameRequest
+	(*SetPrincipalNameResponse)(nil),                            // 53: changes.v1.SetPrincipalNameResponse
+	(*v1.PaginationRequest)(nil),                                // 54: pagination.v1.PaginationRequest
+	(*v11.CreatePermissionRequest)(nil),                         // 55: permissions.v1.CreatePermissionRequest
+	(*v11.UpdatePermissionRequest)(nil),                         // 56: permissions.v1.UpdatePermissionRequest
+	(*v11.DeletePermissionRequest)(nil),                         // 57: permissions.v1.DeletePermissionRequest
+	(*v11.CreateRoleRequest)(nil),                               // 58: permissions.v1.CreateRoleRequest
+	(*v11.UpdateRoleRequest)(nil),                               // 59: permissions.v1.UpdateRoleRequest
+	(*v11.DeleteRoleRequest)(nil),                               // 60: permissions.v1.DeleteRoleRequest
+	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 61: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 62: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	(*v12.CreateGroupRequest)(nil),                              // 63: access.v1.CreateGroupRequest
+	(*v12.DeleteGroupRequest)(nil),                              // 64: access.v1.DeleteGroupRequest
+	(*v12.AddGroupMembersRequest)(nil),                          // 65: access.v1.AddGroupMembersRequest
+	(*v12.RemoveGroupMembersRequest)(nil),                       // 66: access.v1.RemoveGroupMembersRequest
+	(*v13.CreateAPIKeyRequest)(nil),                             // 67: organisation.v1.CreateAPIKeyRequest
+	(*v13.InvalidateAPIKeyRequest)(nil),                         // 68: organisation.v1.InvalidateAPIKeyRequest
+	(*v12.SetRoleConditionsRequest)(nil),                        // 69: access.v1.SetRoleConditionsRequest
+	(*v12.StopPrincipalRequest)(nil),                            // 70: access.v1.StopPrincipalRequest
+	(*v12.StartPrincipalRequest)(nil),                           // 71: access.v1.StartPrincipalRequest
+	(*v13.CreateActorKeyRequest)(nil),                           // 72: organisation.v1.CreateActorKeyRequest
+	(*v12.CreateScopedRoleRequest)(nil),                         // 73: access.v1.CreateScopedRoleRequest
+	(*v12.CreateScopedGroupRequest)(nil),                        // 74: access.v1.CreateScopedGroupRequest
+	(*v12.UpdatePermissionRulesRequest)(nil),                    // 75: access.v1.UpdatePermissionRulesRequest
+	(*v12.StopOnResourceRequest)(nil),                           // 76: access.v1.StopOnResourceRequest
+	(*v12.StartOnResourceRequest)(nil),                          // 77: access.v1.StartOnResourceRequest
+	(*v12.SetResourceTypesRequest)(nil),                         // 78: access.v1.SetResourceTypesRequest
+	(*v13.CreateBackupKeyRequest)(nil),                          // 79: organisation.v1.CreateBackupKeyRequest
+	(*v1.PaginationResponse)(nil),                               // 80: pagination.v1.PaginationResponse
+	(*timestamppb.Timestamp)(nil),                               // 81: google.protobuf.Timestamp
+	(*v11.CreatePermissionResponse)(nil),                        // 82: permissions.v1.CreatePermissionResponse
+	(*v11.UpdatePermissionResponse)(nil),                        // 83: permissions.v1.UpdatePermissionResponse
+	(*v11.DeletePermissionResponse)(nil),                        // 84: permissions.v1.DeletePermissionResponse
+	(*v11.CreateRoleResponse)(nil),                              // 85: permissions.v1.CreateRoleResponse
+	(*v11.UpdateRoleResponse)(nil),                              // 86: permissions.v1.UpdateRoleResponse
+	(*v11.DeleteRoleResponse)(nil),                              // 87: permissions.v1.DeleteRoleResponse
+	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 88: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 89: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	(*v12.CreateGroupResponse)(nil),                             // 90: access.v1.CreateGroupResponse
+	(*v12.DeleteGroupResponse)(nil),                             // 91: access.v1.DeleteGroupResponse
+	(*v12.AddGroupMembersResponse)(nil),                         // 92: access.v1.AddGroupMembersResponse
+	(*v12.RemoveGroupMembersResponse)(nil),                      // 93: access.v1.RemoveGroupMembersResponse
+	(*v13.CreateAPIKeyResponse)(nil),                            // 94: organisation.v1.CreateAPIKeyResponse
+	(*v13.InvalidateAPIKeyResponse)(nil),                        // 95: organisation.v1.InvalidateAPIKeyResponse
+	(*v12.SetRoleConditionsResponse)(nil),                       // 96: access.v1.SetRoleConditionsResponse
+	(*v12.StopPrincipalResponse)(nil),                           // 97: access.v1.StopPrincipalResponse
+	(*v12.StartPrincipalResponse)(nil),                          // 98: access.v1.StartPrincipalResponse
+	(*v13.CreateActorKeyResponse)(nil),                          // 99: organisation.v1.CreateActorKeyResponse
+	(*v12.CreateScopedRoleResponse)(nil),                        // 100: access.v1.CreateScopedRoleResponse
+	(*v12.CreateScopedGroupResponse)(nil),                       // 101: access.v1.CreateScopedGroupResponse
+	(*v12.UpdatePermissionRulesResponse)(nil),                   // 102: access.v1.UpdatePermissionRulesResponse
+	(*v12.StopOnResourceResponse)(nil),                          // 103: access.v1.StopOnResourceResponse
+	(*v12.StartOnResourceResponse)(nil),                         // 104: access.v1.StartOnResourceResponse
+	(*v12.SetResourceTypesResponse)(nil),                        // 105: access.v1.SetResourceTypesResponse
+	(*v13.CreateBackupKeyResponse)(nil),                         // 106: organisation.v1.CreateBackupKeyResponse
+	(*v14.Event)(nil),                                           // 107: history.v1.Event
+	(v13.Consistency)(0),                                        // 108: organisation.v1.Consistency
+	(*v12.ResourceStop)(nil),                                    // 109: access.v1.ResourceStop
+	(*v11.Link)(nil),                                            // 110: permissions.v1.Link
+	(*v12.NamedPrincipal)(nil),                                  // 111: access.v1.NamedPrincipal
 }
 var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
-	3,   // 0: changes.v1.ApplyRequest.changes:type_name -> changes.v1.Change
-	53,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	2,   // 2: changes.v1.Condition.grant_exists:type_name -> changes.v1.GrantCondition
-	2,   // 3: changes.v1.Condition.grant_missing:type_name -> changes.v1.GrantCondition
-	54,  // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
-	55,  // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
-	56,  // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
-	57,  // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
-	58,  // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
-	59,  // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
-	60,  // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	61,  // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	62,  // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
-	63,  // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
-	64,  // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
-	65,  // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
-	66,  // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
-	67,  // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
-	10,  // 18: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
-	14,  // 19: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
-	16,  // 20: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
-	25,  // 21: changes.v1.Change.undelete:type_name -> changes.v1.UndeleteRequest
-	1,   // 22: changes.v1.Change.require:type_name -> changes.v1.Condition
-	18,  // 23: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
-	20,  // 24: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
-	68,  // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
-	69,  // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
-	70,  // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
-	71,  // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
-	72,  // 29: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
-	73,  // 30: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
-	12,  // 31: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
-	39,  // 32: changes.v1.Change.link_resource:type_name -> changes.v1.LinkResourceRequest
-	41,  // 33: changes.v1.Change.unlink_resource:type_name -> changes.v1.UnlinkResourceRequest
-	43,  // 34: changes.v1.Change.set_display_name:type_name -> changes.v1.SetDisplayNameRequest
-	47,  // 35: changes.v1.Change.set_cursor:type_name -> changes.v1.SetCursorRequest
-	74,  // 36: changes.v1.Change.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	75,  // 37: changes.v1.Change.stop_on_resource:type_name -> access.v1.StopOnResourceRequest
-	76,  // 38: changes.v1.Change.start_on_resource:type_name -> access.v1.StartOnResourceRequest
-	77,  // 39: changes.v1.Change.set_resource_types:type_name -> access.v1.SetResourceTypesRequest
-	51,  // 40: changes.v1.Change.set_principal_name:type_name -> changes.v1.SetPrincipalNameRequest
-	78,  // 41: changes.v1.Change.create_backup_key:type_name -> organisation.v1.CreateBackupKeyRequest
-	9,   // 42: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
-	5,   // 43: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
-	8,   // 44: changes.v1.Effect.differences:type_name -> changes.v1.Difference
-	79,  // 45: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
-	8,   // 46: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
-	8,   // 47: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
-	7,   // 48: changes.v1.Effect.too_large_to_undo:type_name -> changes.v1.TooLargeToUndo
-	8,   // 49: changes.v1.Effect.unmet_differences:type_name -> changes.v1.Difference
-	6,   // 50: changes.v1.Effect.role_differences:type_name -> changes.v1.RoleDifference
-	80,  // 51: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
-	80,  // 52: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
-	80,  // 53: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
-	81,  // 54: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
-	82,  // 55: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
-	83,  // 56: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
-	84,  // 57: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
-	85,  // 58: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
-	86,  // 59: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
-	87,  // 60: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	88,  // 61: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	89,  // 62: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
-	90,  // 63: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
-	91,  // 64: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
-	92,  // 65: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
-	93,  // 66: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
-	94,  // 67: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
-	11,  // 68: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
-	15,  // 69: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
-	17,  // 70: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
-	26,  // 71: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
-	19,  // 72: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
-	21,  // 73: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
-	95,  // 74: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
-	96,  // 75: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
-	97,  // 76: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
-	98,  // 77: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
-	99,  // 78: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
-	100, // 79: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
-	13,  // 80: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
-	40,  // 81: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
-	42,  // 82: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
-	44,  // 83: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
-	48,  // 84: changes.v1.Result.set_cursor:type_name -> changes.v1.SetCursorResponse
-	101, // 85: changes.v1.Result.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesResponse
-	102, // 86: changes.v1.Result.stop_on_resource:type_name -> access.v1.StopOnResourceResponse
-	103, // 87: changes.v1.Result.start_on_resource:type_name -> access.v1.StartOnResourceResponse
-	104, // 88: changes.v1.Result.set_resource_types:type_name -> access.v1.SetResourceTypesResponse
-	52,  // 89: changes.v1.Result.set_principal_name:type_name -> changes.v1.SetPrincipalNameResponse
-	105, // 90: changes.v1.Result.create_backup_key:type_name -> organisation.v1.CreateBackupKeyResponse
-	80,  // 91: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
-	53,  // 92: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	106, // 93: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
-	24,  // 94: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
-	5,   // 95: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
-	106, // 96: changes.v1.UndoResponse.result:type_name -> history.v1.Event
-	53,  // 97: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	107, // 98: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
-	38,  // 99: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
-	79,  // 100: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	33,  // 101: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
-	29,  // 102: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
-	108, // 103: changes.v1.Restrictions.stops_above:type_name -> access.v1.ResourceStop
-	74,  // 104: changes.v1.Restrictions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	38,  // 105: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
-	54,  // 106: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
-	57,  // 107: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
-	62,  // 108: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
-	37,  // 109: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
-	35,  // 110: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
-	36,  // 111: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
-	109, // 112: changes.v1.Definitions.links:type_name -> permissions.v1.Link
-	34,  // 113: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
-	74,  // 114: changes.v1.Definitions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	77,  // 115: changes.v1.Definitions.resource_types:type_name -> access.v1.SetResourceTypesRequest
-	110, // 116: changes.v1.Definitions.principal_names:type_name -> access.v1.NamedPrincipal
-	57,  // 117: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
-	62,  // 118: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
-	57,  // 119: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
-	80,  // 120: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
-	107, // 121: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
-	0,   // 122: changes.v1.ApplySequenceRequest.transactions:type_name -> changes.v1.ApplyRequest
-	4,   // 123: changes.v1.ApplySequenceResponse.responses:type_name -> changes.v1.ApplyResponse
-	0,   // 124: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
-	10,  // 125: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
-	12,  // 126: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
-	14,  // 127: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
-	16,  // 128: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
-	18,  // 129: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
-	20,  // 130: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
-	22,  // 131: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
-	25,  // 132: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
-	27,  // 133: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
-	30,  // 134: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
-	39,  // 135: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
-	41,  // 136: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
-	43,  // 137: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
-	51,  // 138: changes.v1.ChangesService.SetPrincipalName:input_type -> changes.v1.SetPrincipalNameRequest
-	45,  // 139: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
-	47,  // 140: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
-	49,  // 141: changes.v1.ChangesService.ApplySequence:input_type -> changes.v1.ApplySequenceRequest
-	4,   // 142: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
-	11,  // 143: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
-	13,  // 144: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
-	15,  // 145: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
-	17,  // 146: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
-	19,  // 147: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
-	21,  // 148: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
-	23,  // 149: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
-	26,  // 150: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
-	28,  // 151: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
-	31,  // 152: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
-	40,  // 153: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
-	42,  // 154: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
-	44,  // 155: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
-	52,  // 156: changes.v1.ChangesService.SetPrincipalName:output_type -> changes.v1.SetPrincipalNameResponse
-	46,  // 157: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
-	48,  // 158: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
-	50,  // 159: changes.v1.ChangesService.ApplySequence:output_type -> changes.v1.ApplySequenceResponse
-	142, // [142:160] is the sub-list for method output_type
-	124, // [124:142] is the sub-list for method input_type
-	124, // [124:124] is the sub-list for extension type_name
-	124, // [124:124] is the sub-list for extension extendee
-	0,   // [0:124] is the sub-list for field type_name
+	4,   // 0: changes.v1.ApplyRequest.changes:type_name -> changes.v1.Change
+	54,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	1,   // 2: changes.v1.ApplyRequest.revoke_all:type_name -> changes.v1.RevokeAll
+	3,   // 3: changes.v1.Condition.grant_exists:type_name -> changes.v1.GrantCondition
+	3,   // 4: changes.v1.Condition.grant_missing:type_name -> changes.v1.GrantCondition
+	55,  // 5: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
+	56,  // 6: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
+	57,  // 7: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
+	58,  // 8: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
+	59,  // 9: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
+	60,  // 10: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
+	61,  // 11: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	62,  // 12: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	63,  // 13: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
+	64,  // 14: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
+	65,  // 15: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
+	66,  // 16: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
+	67,  // 17: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
+	68,  // 18: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
+	11,  // 19: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
+	15,  // 20: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
+	17,  // 21: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
+	26,  // 22: changes.v1.Change.undelete:type_name -> changes.v1.UndeleteRequest
+	2,   // 23: changes.v1.Change.require:type_name -> changes.v1.Condition
+	19,  // 24: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
+	21,  // 25: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
+	69,  // 26: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
+	70,  // 27: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
+	71,  // 28: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
+	72,  // 29: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
+	73,  // 30: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
+	74,  // 31: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
+	13,  // 32: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
+	40,  // 33: changes.v1.Change.link_resource:type_name -> changes.v1.LinkResourceRequest
+	42,  // 34: changes.v1.Change.unlink_resource:type_name -> changes.v1.UnlinkResourceRequest
+	44,  // 35: changes.v1.Change.set_display_name:type_name -> changes.v1.SetDisplayNameRequest
+	48,  // 36: changes.v1.Change.set_cursor:type_name -> changes.v1.SetCursorRequest
+	75,  // 37: changes.v1.Change.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	76,  // 38: changes.v1.Change.stop_on_resource:type_name -> access.v1.StopOnResourceRequest
+	77,  // 39: changes.v1.Change.start_on_resource:type_name -> access.v1.StartOnResourceRequest
+	78,  // 40: changes.v1.Change.set_resource_types:type_name -> access.v1.SetResourceTypesRequest
+	52,  // 41: changes.v1.Change.set_principal_name:type_name -> changes.v1.SetPrincipalNameRequest
+	79,  // 42: changes.v1.Change.create_backup_key:type_name -> organisation.v1.CreateBackupKeyRequest
+	10,  // 43: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
+	6,   // 44: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
+	9,   // 45: changes.v1.Effect.differences:type_name -> changes.v1.Difference
+	80,  // 46: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
+	9,   // 47: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
+	9,   // 48: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
+	8,   // 49: changes.v1.Effect.too_large_to_undo:type_name -> changes.v1.TooLargeToUndo
+	9,   // 50: changes.v1.Effect.unmet_differences:type_name -> changes.v1.Difference
+	7,   // 51: changes.v1.Effect.role_differences:type_name -> changes.v1.RoleDifference
+	81,  // 52: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
+	81,  // 53: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
+	81,  // 54: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
+	82,  // 55: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
+	83,  // 56: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
+	84,  // 57: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
+	85,  // 58: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
+	86,  // 59: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
+	87,  // 60: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
+	88,  // 61: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	89,  // 62: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	90,  // 63: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
+	91,  // 64: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
+	92,  // 65: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
+	93,  // 66: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
+	94,  // 67: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
+	95,  // 68: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
+	12,  // 69: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
+	16,  // 70: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
+	18,  // 71: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
+	27,  // 72: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
+	20,  // 73: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
+	22,  // 74: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
+	96,  // 75: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
+	97,  // 76: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
+	98,  // 77: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
+	99,  // 78: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
+	100, // 79: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
+	101, // 80: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
+	14,  // 81: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
+	41,  // 82: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
+	43,  // 83: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
+	45,  // 84: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
+	49,  // 85: changes.v1.Result.set_cursor:type_name -> changes.v1.SetCursorResponse
+	102, // 86: changes.v1.Result.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesResponse
+	103, // 87: changes.v1.Result.stop_on_resource:type_name -> access.v1.StopOnResourceResponse
+	104, // 88: changes.v1.Result.start_on_resource:type_name -> access.v1.StartOnResourceResponse
+	105, // 89: changes.v1.Result.set_resource_types:type_name -> access.v1.SetResourceTypesResponse
+	53,  // 90: changes.v1.Result.set_principal_name:type_name -> changes.v1.SetPrincipalNameResponse
+	106, // 91: changes.v1.Result.create_backup_key:type_name -> organisation.v1.CreateBackupKeyResponse
+	81,  // 92: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
+	54,  // 93: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	107, // 94: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
+	25,  // 95: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
+	6,   // 96: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
+	107, // 97: changes.v1.UndoResponse.result:type_name -> history.v1.Event
+	54,  // 98: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	108, // 99: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
+	39,  // 100: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
+	80,  // 101: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	34,  // 102: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
+	30,  // 103: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
+	109, // 104: changes.v1.Restrictions.stops_above:type_name -> access.v1.ResourceStop
+	75,  // 105: changes.v1.Restrictions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	39,  // 106: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
+	55,  // 107: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
+	58,  // 108: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
+	63,  // 109: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
+	38,  // 110: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
+	36,  // 111: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
+	37,  // 112: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
+	110, // 113: changes.v1.Definitions.links:type_name -> permissions.v1.Link
+	35,  // 114: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
+	75,  // 115: changes.v1.Definitions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	78,  // 116: changes.v1.Definitions.resource_types:type_name -> access.v1.SetResourceTypesRequest
+	111, // 117: changes.v1.Definitions.principal_names:type_name -> access.v1.NamedPrincipal
+	58,  // 118: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
+	63,  // 119: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
+	58,  // 120: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
+	81,  // 121: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
+	108, // 122: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
+	0,   // 123: changes.v1.ApplySequenceRequest.transactions:type_name -> changes.v1.ApplyRequest
+	5,   // 124: changes.v1.ApplySequenceResponse.responses:type_name -> changes.v1.ApplyResponse
+	0,   // 125: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
+	11,  // 126: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
+	13,  // 127: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
+	15,  // 128: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
+	17,  // 129: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
+	19,  // 130: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
+	21,  // 131: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
+	23,  // 132: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
+	26,  // 133: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
+	28,  // 134: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
+	31,  // 135: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
+	40,  // 136: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
+	42,  // 137: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
+	44,  // 138: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
+	52,  // 139: changes.v1.ChangesService.SetPrincipalName:input_type -> changes.v1.SetPrincipalNameRequest
+	46,  // 140: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
+	48,  // 141: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
+	50,  // 142: changes.v1.ChangesService.ApplySequence:input_type -> changes.v1.ApplySequenceRequest
+	5,   // 143: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
+	12,  // 144: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
+	14,  // 145: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
+	16,  // 146: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
+	18,  // 147: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
+	20,  // 148: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
+	22,  // 149: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
+	24,  // 150: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
+	27,  // 151: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
+	29,  // 152: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
+	32,  // 153: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
+	41,  // 154: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
+	43,  // 155: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
+	45,  // 156: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
+	53,  // 157: changes.v1.ChangesService.SetPrincipalName:output_type -> changes.v1.SetPrincipalNameResponse
+	47,  // 158: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
+	49,  // 159: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
+	51,  // 160: changes.v1.ChangesService.ApplySequence:output_type -> changes.v1.ApplySequenceResponse
+	143, // [143:161] is the sub-list for method output_type
+	125, // [125:143] is the sub-list for method input_type
+	125, // [125:125] is the sub-list for extension type_name
+	125, // [125:125] is the sub-list for extension extendee
+	0,   // [0:125] is the sub-list for field type_name
 }
 
 func init() { file_proto_changes_v1_changes_service_proto_init() }
@@ -6985,13 +7103,14 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		return
 	}
 	file_proto_changes_v1_changes_service_proto_msgTypes[0].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[1].OneofWrappers = []any{
+	file_proto_changes_v1_changes_service_proto_msgTypes[1].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[2].OneofWrappers = []any{
 		(*Condition_UnchangedSince)(nil),
 		(*Condition_GrantExists)(nil),
 		(*Condition_GrantMissing)(nil),
 		(*Condition_EffectUnchangedSince)(nil),
 	}
-	file_proto_changes_v1_changes_service_proto_msgTypes[3].OneofWrappers = []any{
+	file_proto_changes_v1_changes_service_proto_msgTypes[4].OneofWrappers = []any{
 		(*Change_CreatePermission)(nil),
 		(*Change_UpdatePermission)(nil),
 		(*Change_DeletePermission)(nil),
@@ -7031,11 +7150,11 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Change_SetPrincipalName)(nil),
 		(*Change_CreateBackupKey)(nil),
 	}
-	file_proto_changes_v1_changes_service_proto_msgTypes[4].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[5].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[7].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[6].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[8].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[9].OneofWrappers = []any{
+	file_proto_changes_v1_changes_service_proto_msgTypes[9].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[10].OneofWrappers = []any{
 		(*Result_CreatePermission)(nil),
 		(*Result_UpdatePermission)(nil),
 		(*Result_DeletePermission)(nil),
@@ -7074,33 +7193,33 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Result_SetPrincipalName)(nil),
 		(*Result_CreateBackupKey)(nil),
 	}
-	file_proto_changes_v1_changes_service_proto_msgTypes[11].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[13].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[15].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[17].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[19].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[21].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[12].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[14].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[16].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[18].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[20].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[22].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[23].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[26].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[24].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[27].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[28].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[31].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[29].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[32].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[33].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[38].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[34].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[39].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[40].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[42].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[44].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[52].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[41].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[43].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[45].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[53].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_changes_v1_changes_service_proto_rawDesc), len(file_proto_changes_v1_changes_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   53,
+			NumMessages:   54,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -59,6 +59,10 @@ const (
 	Action_LINKED Action = 12
 	// A link was removed. A move is this followed by LINKED, in one event.
 	Action_UNLINKED Action = 13
+	// A removal or restriction was asked for that no other change shows, usually because it found
+	// nothing to change. With a cause, it stands for all that the cause removes. With the type PROJECT,
+	// it says that the event had too many to record. Returned only with include_requests.
+	Action_REQUESTED Action = 14
 )
 
 // Enum value maps for Action.
@@ -78,6 +82,7 @@ var (
 		11: "STARTED",
 		12: "LINKED",
 		13: "UNLINKED",
+		14: "REQUESTED",
 	}
 	Action_value = map[string]int32{
 		"ACTION_UNSPECIFIED": 0,
@@ -94,6 +99,7 @@ var (
 		"STARTED":            11,
 		"LINKED":             12,
 		"UNLINKED":           13,
+		"REQUESTED":          14,
 	}
 )
 
@@ -280,6 +286,10 @@ const (
 	CauseType_PRINCIPAL_REMOVED CauseType = 4
 	// A principal was removed from one resource.
 	CauseType_PRINCIPAL_REMOVED_FROM_RESOURCE CauseType = 5
+	// All grants of a principal on the resource in to were revoked. Only with the action REQUESTED.
+	CauseType_GRANTS_REVOKED CauseType = 6
+	// The same, including the grants below that resource.
+	CauseType_GRANTS_REVOKED_BELOW CauseType = 7
 )
 
 // Enum value maps for CauseType.
@@ -291,6 +301,8 @@ var (
 		3: "PRINCIPAL_RENAMED",
 		4: "PRINCIPAL_REMOVED",
 		5: "PRINCIPAL_REMOVED_FROM_RESOURCE",
+		6: "GRANTS_REVOKED",
+		7: "GRANTS_REVOKED_BELOW",
 	}
 	CauseType_value = map[string]int32{
 		"CAUSE_TYPE_UNSPECIFIED":          0,
@@ -299,6 +311,8 @@ var (
 		"PRINCIPAL_RENAMED":               3,
 		"PRINCIPAL_REMOVED":               4,
 		"PRINCIPAL_REMOVED_FROM_RESOURCE": 5,
+		"GRANTS_REVOKED":                  6,
+		"GRANTS_REVOKED_BELOW":            7,
 	}
 )
 
@@ -1192,6 +1206,9 @@ type ListEventsRequest struct {
 	// Return at most this many changes of each event, and count the rest in omitted_changes. 0 returns
 	// all of them, as do nodes of earlier releases.
 	MaxChanges uint32 `protobuf:"varint,13,opt,name=max_changes,json=maxChanges,proto3" json:"max_changes,omitempty"`
+	// Also return changes with the action REQUESTED, which are recorded from cluster feature level 33.
+	// They require audit.get, and a list with filters can omit them.
+	IncludeRequests *bool `protobuf:"varint,14,opt,name=include_requests,json=includeRequests,proto3,oneof" json:"include_requests,omitempty"`
 	// The consistency level of the read.
 	Consistency v1.Consistency `protobuf:"varint,110,opt,name=consistency,proto3,enum=organisation.v1.Consistency" json:"consistency,omitempty"`
 	// With AT_LEAST_AS_FRESH, the revision token from an earlier response.
@@ -1319,6 +1336,13 @@ func (x *ListEventsRequest) GetMaxChanges() uint32 {
 		return x.MaxChanges
 	}
 	return 0
+}
+
+func (x *ListEventsRequest) GetIncludeRequests() bool {
+	if x != nil && x.IncludeRequests != nil {
+		return *x.IncludeRequests
+	}
+	return false
 }
 
 func (x *ListEventsRequest) GetConsistency() v1.Consistency {
@@ -2934,7 +2958,7 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\n" +
 	"conditions\x18\x04 \x03(\tR\n" +
 	"conditionsB\b\n" +
-	"\x06_until\"\xd1\x04\n" +
+	"\x06_until\"\x96\x05\n" +
 	"\x11ListEventsRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12E\n" +
 	"\n" +
@@ -2955,10 +2979,12 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x120\n" +
 	"\x05until\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x1f\n" +
 	"\vmax_changes\x18\r \x01(\rR\n" +
-	"maxChanges\x12>\n" +
+	"maxChanges\x12.\n" +
+	"\x10include_requests\x18\x0e \x01(\bH\x01R\x0fincludeRequests\x88\x01\x01\x12>\n" +
 	"\vconsistency\x18n \x01(\x0e2\x1c.organisation.v1.ConsistencyR\vconsistency\x12\x14\n" +
 	"\x05token\x18o \x01(\tR\x05tokenB\r\n" +
-	"\v_pagination\"\xcc\x01\n" +
+	"\v_paginationB\x13\n" +
+	"\x11_include_requests\"\xcc\x01\n" +
 	"\x12ListEventsResponse\x12)\n" +
 	"\x06events\x18\x01 \x03(\v2\x11.history.v1.EventR\x06events\x12A\n" +
 	"\n" +
@@ -3106,7 +3132,7 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"fromOldest\"g\n" +
 	"\x18PollTenantEventsResponse\x12/\n" +
 	"\x06events\x18\x01 \x03(\v2\x17.history.v1.TenantEventR\x06events\x12\x1a\n" +
-	"\bposition\x18\x02 \x01(\tR\bposition*\xcc\x01\n" +
+	"\bposition\x18\x02 \x01(\tR\bposition*\xdb\x01\n" +
 	"\x06Action\x12\x16\n" +
 	"\x12ACTION_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aCREATED\x10\x01\x12\v\n" +
@@ -3125,7 +3151,8 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\aSTARTED\x10\v\x12\n" +
 	"\n" +
 	"\x06LINKED\x10\f\x12\f\n" +
-	"\bUNLINKED\x10\r*\xfc\x02\n" +
+	"\bUNLINKED\x10\r\x12\r\n" +
+	"\tREQUESTED\x10\x0e*\xfc\x02\n" +
 	"\n" +
 	"RecordType\x12\x1b\n" +
 	"\x17RECORD_TYPE_UNSPECIFIED\x10\x00\x12\v\n" +
@@ -3155,14 +3182,16 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\fDISPLAY_NAME\x10\x13\x12\x11\n" +
 	"\rRESOURCE_STOP\x10\x14\x12\x12\n" +
 	"\x0eRESOURCE_TYPES\x10\x15\x12\x12\n" +
-	"\x0ePRINCIPAL_NAME\x10\x16*\xa4\x01\n" +
+	"\x0ePRINCIPAL_NAME\x10\x16*\xd2\x01\n" +
 	"\tCauseType\x12\x1a\n" +
 	"\x16CAUSE_TYPE_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eRESOURCE_MOVED\x10\x01\x12\x14\n" +
 	"\x10RESOURCE_REMOVED\x10\x02\x12\x15\n" +
 	"\x11PRINCIPAL_RENAMED\x10\x03\x12\x15\n" +
 	"\x11PRINCIPAL_REMOVED\x10\x04\x12#\n" +
-	"\x1fPRINCIPAL_REMOVED_FROM_RESOURCE\x10\x052\xc1\x05\n" +
+	"\x1fPRINCIPAL_REMOVED_FROM_RESOURCE\x10\x05\x12\x12\n" +
+	"\x0eGRANTS_REVOKED\x10\x06\x12\x18\n" +
+	"\x14GRANTS_REVOKED_BELOW\x10\a2\xc1\x05\n" +
 	"\x0eHistoryService\x12K\n" +
 	"\n" +
 	"ListEvents\x12\x1d.history.v1.ListEventsRequest\x1a\x1e.history.v1.ListEventsResponse\x12P\n" +

@@ -89,6 +89,10 @@ func IsRedundant(dryRun *fsm.Trial, organisation *fsm.Organisation, sender *fsm.
 		if len(e.Undoes) > 0 { // its no-ops are no decisions
 			return false
 		} else if e.Key == sender.Key && e.Operation+sender.Operation == "" && slices.Equal(e.Causes, causes) && slices.Equal(slices.Collect(e.NoOps()), hashes) {
+			// A hash tells neither a grant from a revocation, nor when that is due.
+			if !slices.EqualFunc(e.Requests(), dryRun.Requests(), func(a, b fsm.Change) bool { return a.Until == b.Until }) {
+				return false
+			}
 			undos, _ := dryRun.Before.SearchAfter(q.New().Undos(e.Revision), e.Epoch, e.Revision, budget)
 			return !slices.ContainsFunc(slices.Collect(undos), func(u fsm.StoredEntry) bool { return len(u.Header().Undoes) > 0 }) && budget.Err() == nil
 		}

@@ -24,6 +24,7 @@ type pass struct {
 	under           map[string][]*trail // by the ends of the moves that stand
 	removals        map[owner][]*entry  // the oldest first
 	roles           map[fsm.ID][]roleEdit
+	hasRevokedAll   bool // one of the removals is of grants only, so those are worth looking up
 	hasGrown        bool // a record is tracked whose earlier changes the pass has skipped
 }
 

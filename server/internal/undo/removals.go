@@ -14,8 +14,9 @@ import (
 type owner struct {
 	who, on string
 	id      fsm.ID
-	group   uint64 // the hash of one whose deletion found nothing
-	isMoved bool   // or renamed, and not removed
+	group   uint64        // the hash of one whose deletion found nothing
+	grants  fsm.CauseKind // GrantsRevoked or GrantsRevokedBelow, if it has lost only grants
+	isMoved bool          // or renamed, and not removed
 }
 
 // noteRemovals notes what an entry has removed or moved. An undo takes only what it names.
@@ -31,6 +32,9 @@ func (p *Plan) noteRemovals(e *entry, all *fsm.Entry) {
 			add(owner{on: c.From, isMoved: c.Kind == fsm.ResourceMoved})
 		case c.Kind == fsm.PrincipalRenamed:
 			add(owner{who: c.From, isMoved: true})
+		case c.Kind == fsm.GrantsRevoked || c.Kind == fsm.GrantsRevokedBelow:
+			p.hasRevokedAll = true
+			add(owner{who: c.From, on: c.To, grants: c.Kind})
 		default:
 			add(owner{who: c.From, on: c.To})
 		}
@@ -104,6 +108,9 @@ func (p *Plan) pushRemovals(t *trail, before uint64) {
 		name := strings.TrimPrefix(t.Who, fsm.GroupPrefix)
 		owners = []owner{{who: t.Who}, {who: name[:strings.IndexByte(name, '/')+1]}, {id: t.ID}, {who: strings.TrimPrefix(t.On, t.path())}}
 	}
+	if t.Type == fsm.TypeGrant && p.hasRevokedAll {
+		owners = appendGrantOwners(owners, t.Record)
+	}
 	for _, hash := range groupHashes(p.Project, t.Record) {
 		owners = append(owners, owner{group: hash})
 	}
@@ -129,6 +136,15 @@ func (p *Plan) pushRemovals(t *trail, before uint64) {
 			v.prev, t.head = h, v
 		}
 	}
+}
+
+// appendGrantOwners adds the revocations of all grants that would include this one.
+func appendGrantOwners(owners []owner, r fsm.Record) []owner {
+	owners = append(owners, owner{who: r.Who, on: r.On, grants: fsm.GrantsRevoked})
+	for path := range pathsUp(r.On) {
+		owners = append(owners, owner{who: r.Who, on: path, grants: fsm.GrantsRevokedBelow})
+	}
+	return append(owners, owner{who: r.Who, on: "/", grants: fsm.GrantsRevokedBelow})
 }
 
 // pathsUp yields a path and those above it, without the root.

@@ -46,13 +46,19 @@ func (s *Service) UseOperations(all rpc.Operations) {
 // Apply makes changes together. Each goes the way of a call of its own: authorize, run, write. But all write together.
 func (s *Service) Apply(ctx context.Context, req *changesv1.ApplyRequest) (*changesv1.ApplyResponse, error) {
 	c := rpc.CallOf(ctx)
-	if err := s.checkSize(req); err != nil {
-		return nil, err
+	revokesAll := req.RevokeAll != nil && c.State.RecordsRequests()
+	if len(req.Changes) > 0 || !revokesAll {
+		if err := s.checkSize(req); err != nil {
+			return nil, err
+		}
 	}
 	if hasExpiry(req) {
 		c.Now = s.clock.Now(ctx)
 	}
 	t, err := s.dryRunAll(ctx, c, req)
+	if err == nil && revokesAll {
+		err = s.addRevokeAll(ctx, c, t, req)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +68,12 @@ func (s *Service) Apply(ctx context.Context, req *changesv1.ApplyRequest) (*chan
 			Effect: effect, Token: s.States.TokenOf(c.State), Warnings: conditionWarnings(req), MappingWarning: mappingWarning(c, t.dryRun.Summary()),
 		}, err
 	}
-	return s.commit(ctx, c, t)
+	resp, err := s.commit(ctx, c, t)
+	if err == nil && revokesAll {
+		resp.Results = resp.Results[:min(len(resp.Results), len(req.Changes))]
+		resp.MoreToRevoke = new(t.parts[len(t.parts)-1].result.More)
+	}
+	return resp, err
 }
 
 // conditionWarnings returns the first warnings for a dry run, which has no results.
@@ -77,6 +88,9 @@ func conditionWarnings(req *changesv1.ApplyRequest) (all []string) {
 }
 
 func hasExpiry(req *changesv1.ApplyRequest) bool {
+	if req.RevokeAll != nil && req.RevokeAll.Until != nil {
+		return true
+	}
 	return slices.ContainsFunc(req.Changes, func(change *changesv1.Change) bool { return change != nil && change.Until != nil })
 }
 
@@ -108,7 +122,8 @@ func (s *Service) replayApply(c *rpc.Call, req *changesv1.ApplyRequest, id fsm.I
 
 // prepareApply names everyone in each change.
 func prepareApply(c *rpc.Call) error {
-	return nameEveryone(c.Request.(*changesv1.ApplyRequest).Changes)
+	req := c.Request.(*changesv1.ApplyRequest)
+	return cmp.Or(nameEveryone(req.Changes), rpc.NameEveryone(req.RevokeAll))
 }
 
 func nameEveryone(changes []*changesv1.Change) error {
@@ -132,6 +147,9 @@ func patternsOfApply(req *changesv1.ApplyRequest) (patterns []*string) {
 		} else if g := cmp.Or(change.GetRequire().GetGrantExists(), change.GetRequire().GetGrantMissing()); g != nil {
 			patterns = append(patterns, &g.ResourceUri)
 		}
+	}
+	if req.RevokeAll != nil {
+		patterns = append(patterns, &req.RevokeAll.ResourceUri)
 	}
 	return patterns
 }
@@ -238,7 +256,7 @@ func (s *Service) commit(ctx context.Context, c *rpc.Call, t *transaction) (*cha
 func (s *Service) respond(ctx context.Context, c *rpc.Call, t *transaction, token string) (*changesv1.ApplyResponse, error) {
 	resp := &changesv1.ApplyResponse{Results: make([]*changesv1.Result, len(t.parts)), Token: token}
 	for i, p := range t.parts {
-		if p.call.Op == nil { // a step of an undo that no call can make
+		if p.call.Op == nil { // revoke_all, or a step of an undo that no call can make
 			continue
 		}
 		response, err := p.run(ctx)

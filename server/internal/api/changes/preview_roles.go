@@ -60,7 +60,7 @@ func (s *Service) summarize(ctx context.Context, c *rpc.Call, t *transaction, to
 // doesMoreThanRemove is false for the commands that can only take access away, however often they are repeated.
 func doesMoreThanRemove(command fsm.Body) bool {
 	switch c := command.(type) {
-	case *fsm.RemovePrincipal, *fsm.RemovePrincipalFrom:
+	case *fsm.RemovePrincipal, *fsm.RemovePrincipalFrom, *fsm.RevokeAll:
 		return false
 	case *fsm.RemoveResource:
 		return c.RemoveStops

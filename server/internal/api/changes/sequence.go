@@ -127,7 +127,7 @@ func validateSequence(req *changesv1.ApplySequenceRequest) error {
 		case cursor == nil || seen[cursor.Value] || cmp.Or(cursor.ProjectName, req.ProjectName) != req.ProjectName,
 			previous != nil && (cursor.Name != previous.Name || cursor.ExpectedValue != previous.Value):
 			return numbered(transactionNumber, i+1, problem.SequenceBroken.With())
-		case one.ProjectName != "" || one.DryRun || one.Pagination != nil || one.Everywhere:
+		case one.ProjectName != "" || one.DryRun || one.Pagination != nil || one.Everywhere || one.RevokeAll != nil:
 			return numbered(transactionNumber, i+1, problem.SequenceFields.With())
 		}
 		previous = cursor

@@ -63,6 +63,7 @@ func (s *Service) ListEvents(ctx context.Context, req *historyv1.ListEventsReque
 		return nil, c.SeesNothing()
 	}
 	filter.Organisation, filter.MaxChanges = c.Caller.Organisation, int(min(req.MaxChanges, math.MaxInt32))
+	filter.Requests = req.GetIncludeRequests()
 	if f := filter; len(f.Principals) > 0 {
 		f.Held = c.HeldBy(w, viewer, f)
 	}

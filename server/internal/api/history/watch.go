@@ -117,8 +117,8 @@ func (s *Service) PollEvents(ctx context.Context, req *historyv1.PollEventsReque
 	return &historyv1.PollEventsResponse{Events: all, Token: f.place.Token(c.State.Cluster)}, nil
 }
 
-// Next is Server.NextEvents.
-func (s *Service) Next(ctx context.Context, after string) (all []*historyv1.Event, next string, err error) {
+// Next is Server.NextEvents. withRequests includes the changes with the action REQUESTED.
+func (s *Service) Next(ctx context.Context, after string, withRequests bool) (all []*historyv1.Event, next string, err error) {
 	t, ok := tokens.Parse(after)
 	at := rpc.HistoryPosition{Epoch: t.Epoch, Revision: t.Revision}
 	if !ok {
@@ -127,7 +127,11 @@ func (s *Service) Next(ctx context.Context, after string) (all []*historyv1.Even
 	for {
 		all, err := advanceNewest(ctx, s, &at, func(state *fsm.State) (eventSearch, error) {
 			return eventSearch{Events: func(stored fsm.StoredEntry) []*historyv1.Event {
-				if e := stored.Read(); len(e.Changes) > 0 {
+				e := stored.Read()
+				if withRequests {
+					e = e.WithRequests()
+				}
+				if len(e.Changes) > 0 {
 					return withToken(events.Message(e), stored, state)
 				}
 				return nil

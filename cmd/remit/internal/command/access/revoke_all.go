@@ -77,14 +77,17 @@ func revokeAll(
 			return err
 		}
 	}
-	revoked, done, err := revokeEach(c, cmd, client, who, all, at)
+	selected := &changesv1.RevokeAll{
+		PrincipalId: who.principal, Everyone: who.everyone, ResourceUri: before.on, Below: below, Until: at.InRequest(),
+	}
+	revoked, done, err := revokeEach(c, cmd, client, who, selected, all, at)
 	if err != nil {
 		if c.Output == cli.AsJSON { // which has no place for them
 			cmd.SetOut(cmd.ErrOrStderr())
 		}
 		return errors.Join(err, cli.WriteLines(cmd, lines[:done]))
 	}
-	if revoked == nil {
+	if len(all) == 0 {
 		revoked = &permissionsv1.RevokeUserPermissionsAndRolesOnResourceResponse{Token: before.token}
 	} else if api.InOneCall(changes) { // of several, only the last answer is known
 		defer api.HintAtUndo(c, cmd, revoked.GetToken())
@@ -121,25 +124,23 @@ func warnOfUndoSize(c *api.Connection, cmd *cobra.Command, who *subject, all []*
 // revokeEach revokes grants: as many in each call as it takes or, where the cluster is older than that, one. It returns the last answer,
 // and how many grants are revoked.
 func revokeEach(
-	c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, who *subject, all []*permissionsv1.Assignment, at cli.End,
+	c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, who *subject, selected *changesv1.RevokeAll,
+	all []*permissionsv1.Assignment, at cli.End,
 ) (revoked *permissionsv1.RevokeUserPermissionsAndRolesOnResourceResponse, done int, err error) {
 	how := api.Parts{Done: "revoked", Things: "grants", Most: 1}
-	if len(all) > 1 || !at.IsZero() || c.Everywhere {
-		var last *changesv1.ApplyResponse
-		done, last, err = api.ApplyTogether(c, cmd, how, all, func(a *permissionsv1.Assignment) (changes []*changesv1.Change, names int) {
-			for _, request := range revocations(who, a) {
-				changes = append(changes, revocation(request, at))
-			}
-			return changes, len(a.GetPermissions()) + len(a.GetRoles())
-		})
-		if results := last.GetResults(); len(results) > 0 {
-			revoked = results[len(results)-1].GetRevoke()
-		} else if last != nil {
-			revoked = &permissionsv1.RevokeUserPermissionsAndRolesOnResourceResponse{Token: last.GetToken()}
+	done, last, err := api.RevokeAll(c, cmd, how, selected, all, func(a *permissionsv1.Assignment) (changes []*changesv1.Change, names int) {
+		for _, request := range revocations(who, a) {
+			changes = append(changes, revocation(request, at))
 		}
-		if done > 0 || !at.IsZero() || c.Everywhere || !api.IsTooOld(err) {
-			return revoked, done, err
-		}
+		return changes, len(a.GetPermissions()) + len(a.GetRoles())
+	})
+	if results := last.GetResults(); len(results) > 0 {
+		revoked = results[len(results)-1].GetRevoke()
+	} else if last != nil {
+		revoked = &permissionsv1.RevokeUserPermissionsAndRolesOnResourceResponse{Token: last.GetToken()}
+	}
+	if done > 0 || !at.IsZero() || c.Everywhere || !api.IsTooOld(err) {
+		return revoked, done, err
 	}
 	done, err = api.InParts(cmd, how, all, func(part []*permissionsv1.Assignment) error {
 		for _, request := range revocations(who, part[0]) {

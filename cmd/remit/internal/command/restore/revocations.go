@@ -24,8 +24,9 @@ The changes come from audit logs, which may be compressed with gzip, overlap and
 from the backup in --from. After remit snapshot restore, the cluster's own history has them too.
 The command says up to what time they are known.
 
-If you restored to undo a mistake, name its revisions in --except. Access that you have granted again
-since the recovery is removed too.
+If you restored to undo a mistake, name its revisions in --except. Later removals are repeated as they
+were asked for, even if the mistake had left them nothing to remove. Access that you have granted
+again since the recovery is removed too.
 
 Use an owner's key, once for each organisation. If the source has gaps, or a removal cannot be
 repeated, such as the deletion of a project, the command makes the others, lists those, and fails.`,

@@ -30,6 +30,7 @@ const (
 	Renamed              Verb = "rename"
 	RemovedPrincipal     Verb = "principal remove"
 	RemovedPrincipalFrom Verb = "principal remove --on"
+	RevokedBelow         Verb = "revoke --below"
 	RemovedResource      Verb = "resource remove"
 	Deprovisioned        Verb = "SCIM deletion"
 	DeletedRole          Verb = "role delete"
@@ -105,6 +106,8 @@ func (c *command) removes(i Item) bool {
 		return isHeld
 	case RemovedPrincipalFrom:
 		return isHeld && i.isAt(c.To)
+	case RevokedBelow:
+		return isHeld && GrantsBelow(c.To)(i)
 	case RemovedResource:
 		if i.isAt(c.From) {
 			return true

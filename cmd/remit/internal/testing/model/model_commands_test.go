@@ -117,7 +117,8 @@ func (r *modelRun) revoke() {
 	case r.oneIn(6):
 		path := r.someResource()
 		next := s.Without(func(i model.Item) bool { return i.Who == g.Who && model.GrantsBelow(path)(i) })
-		r.edit("revoke --below", next, "revoke %s --on %s --below --yes", holderArg(g.Who), path)
+		action := model.Action{Verb: model.RevokedBelow, From: g.Who, To: path}
+		r.change("revoke --below", action, next, "revoke %s --on %s --below --yes", holderArg(g.Who), path)
 	case expiry != model.Never && r.oneIn(2):
 		r.set("revoke --at", g, min(s[g], expiry), "revoke %s --at %v --yes", grantArgs(g), expiry)
 	default:

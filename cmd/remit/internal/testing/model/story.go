@@ -85,6 +85,7 @@ func removalOf(i Item, c *command) Outcome {
 
 var removals = map[Verb]Outcome{
 	RemovedPrincipal: PrincipalRemoved, RemovedPrincipalFrom: PrincipalRemoved, Deprovisioned: UserDeleted, RemovedResource: ResourceRemoved, "": GroupDeleted,
+	RevokedBelow: PrincipalRemoved,
 }
 
 // relocate takes the stories along with a move or a rename, also those of items that do not exist.

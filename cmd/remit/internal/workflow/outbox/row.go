@@ -63,7 +63,7 @@ func (r *row) parse(text []byte, created, now time.Time) error {
 		}
 	}
 	switch i := slices.IndexFunc(req.Changes, func(c *changesv1.Change) bool { return c.GetSetCursor() != nil }); {
-	case req.ProjectName != "" || req.DryRun || req.Pagination != nil || req.Everywhere:
+	case req.ProjectName != "" || req.DryRun || req.Pagination != nil || req.Everywhere || req.RevokeAll != nil:
 		if req.DryRun {
 			req.Changes = nil // they were never meant to be applied
 		}

@@ -187,7 +187,7 @@ func (a *auditReader) readLine(name string, text []byte) (isValid bool) {
 	}
 	a.gapAfter, a.isJoined = nil, a.isJoined || a.loss.isBefore(at) || at.Epoch == a.loss.base.Epoch && at.Revision <= a.covered+1
 	if line.Mapped {
-		a.loss.addMapped(at)
+		a.loss.addMapped(at, line.Organisation, c)
 	} else {
 		a.loss.add(at, line.Organisation, c)
 	}

@@ -16,6 +16,10 @@ func decide(c *historyv1.Change, set func(subject, planner.Expiry)) {
 	case historyv1.Action_REVOKED, historyv1.Action_UNLINKED, historyv1.Action_DELETED, historyv1.Action_INVALIDATED, historyv1.Action_STOPPED,
 		historyv1.Action_CLOSED:
 		until = 0
+	case historyv1.Action_REQUESTED:
+		if until == planner.Never { // it was not scheduled
+			until = 0
+		}
 	}
 	record := func(kind planner.Kind, name string) subject {
 		return subject{Record: planner.Record{Kind: kind, Principal: cli.HolderOf(c), Resource: c.ResourceUri, Name: name}}
@@ -26,6 +30,14 @@ func decide(c *historyv1.Change, set func(subject, planner.Expiry)) {
 		if !fsm.IsGroup(c.Cause.From) && c.Cause.From != "" {
 			set(allAccessOf(c.Cause.From, c.Cause.To), 0)
 		}
+	case historyv1.CauseType_RESOURCE_REMOVED:
+		if c.Cause.From != "" {
+			set(extent(allOnResource, "", c.Cause.From), 0)
+		}
+	case historyv1.CauseType_GRANTS_REVOKED:
+		set(extent(grantsOn, cli.HolderOf(c), c.ResourceUri), until)
+	case historyv1.CauseType_GRANTS_REVOKED_BELOW:
+		set(extent(grantsBelow, cli.HolderOf(c), c.ResourceUri), until)
 	}
 	switch c.Type {
 	case historyv1.RecordType_GRANT:
@@ -67,6 +79,8 @@ func decide(c *historyv1.Change, set func(subject, planner.Expiry)) {
 	case historyv1.RecordType_PROVIDER, historyv1.RecordType_PROVIDER_GROUP, historyv1.RecordType_PROJECT, historyv1.RecordType_ORGANISATION:
 		if what := strings.ToLower(strings.ReplaceAll(c.Type.String(), "_", " ")) + " " + cli.Name(name); c.Action == historyv1.Action_DELETED {
 			set(manual("delete "+what), 0)
+		} else if c.Action == historyv1.Action_REQUESTED {
+			set(subject{aspect: unrecorded}, 0)
 		} else if c.Type == historyv1.RecordType_PROVIDER && c.Action == historyv1.Action_UPDATED {
 			set(manual("reconfigure "+what), 0)
 		}
@@ -75,7 +89,7 @@ func decide(c *historyv1.Change, set func(subject, planner.Expiry)) {
 
 // allAccessOf takes an empty resource for the whole project.
 func allAccessOf(principal, resource string) subject {
-	return subject{aspect: allAccess, Record: planner.Record{Principal: principal, Resource: resource}}
+	return extent(allAccess, principal, resource)
 }
 
 func ids(all []*historyv1.NamedRecord) []string { return cli.Map(all, (*historyv1.NamedRecord).GetId) }

@@ -40,6 +40,13 @@ const (
 	roleCondition
 	// allAccess is what a deleted group or a removed principal had. The events omit the former, and of the latter what was gone already.
 	allAccess
+	// allOnResource is what goes with a removed resource.
+	allOnResource
+	// grantsOn are all grants of a principal on a pattern, and grantsBelow also those below it.
+	grantsOn
+	grantsBelow
+	// unrecorded are the requests of an entry that had too many.
+	unrecorded
 	apiKey
 	providerUser
 	// unrepeatable is what an owner's key cannot change, or could not undo.
@@ -76,6 +83,10 @@ type loss struct {
 	names     map[string]string // by ID
 	splits    map[string]string // the old permissions by the new ones
 	last      map[fsm.Epoch]place
+	// requests are the decisions that no change shows. They count only after applyRequests.
+	requests map[request]decision
+	// mapped has the last time that a mapping gave each record.
+	mapped map[scopedSubject]place
 	// hasMapped means that changes by a mapping were lost too.
 	hasMapped bool
 }
@@ -92,6 +103,7 @@ func newLoss(base fsm.Ancestor, here api.Position, except Revisions) *loss {
 	return &loss{
 		base: base, here: here, except: except, decisions: map[scope]map[subject]decision{}, moves: map[move]place{}, names: map[string]string{},
 		splits: map[string]string{}, last: map[fsm.Epoch]place{},
+		requests: map[request]decision{}, mapped: map[scopedSubject]place{},
 	}
 }
 
@@ -113,22 +125,23 @@ func (l *loss) isBefore(at place) bool {
 }
 
 func (l *loss) addEvent(at api.Position, e *historyv1.Event) {
+	add := l.add
 	if e.GetMapped() {
-		l.addMapped(place{Position: at, time: e.Time.AsTime()})
-		return
+		add = l.addMapped
 	}
 	for i, c := range e.Changes {
-		l.add(place{at, e.Time.AsTime(), i}, e.OrganisationId, c)
+		add(place{at, e.Time.AsTime(), i}, e.OrganisationId, c)
 	}
 }
 
 // addMapped is for a change by a mapping's relay, which repeats that itself. Repeated here, a restriction would be an operator's, and would
 // outlive its row.
-func (l *loss) addMapped(at place) {
+func (l *loss) addMapped(at place, organisation string, c *historyv1.Change) {
 	if !l.has(at) {
 		return
 	}
 	l.hasMapped = true
+	l.noteMapped(at, scope{organisation, c.ProjectName}, c)
 	l.except.use(at.Position)
 	if at.compare(l.last[at.Epoch]) > 0 {
 		l.last[at.Epoch] = at
@@ -163,6 +176,10 @@ func (l *loss) add(at place, organisation string, c *historyv1.Change) {
 	if l.names[c.Id] = c.GetRecord().GetName(); c.GetRecord().GetLike() != nil {
 		l.splits[c.Record.Name] = c.Record.Like.Name
 	}
+	if c.Action == historyv1.Action_REQUESTED {
+		decide(c, func(s subject, until planner.Expiry) { l.addRequest(in, s, decision{at: at, until: until}) })
+		return
+	}
 	if c.Action != historyv1.Action_REVOKED {
 		movedTo = ""
 	}
@@ -183,6 +200,9 @@ func (l *loss) set(in scope, s subject, d decision) {
 func (l *loss) followMoves() {
 	carry := func(m move, by fsm.Cause, side int) {
 		for s, d := range maps.Clone(l.decisions[m.scope]) {
+			if s.aspect == allOnResource && !m.isExcepted { // the other end has records of its own
+				continue
+			}
 			to, isCarried := by.Carry(fsm.Record{Who: s.Principal, On: s.Resource})
 			if isCarried && s.Kind != planner.Requirement && d.until != planner.Never && d.movedTo == "" && d.at.compare(l.moves[m]) == side {
 				s.Principal, s.Resource = to.Who, to.On

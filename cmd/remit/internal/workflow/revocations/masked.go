@@ -1,17 +1,15 @@
 package revocations
 
 import (
-	"cmp"
 	"slices"
 
-	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/fsm"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	"github.com/remit-io/remit/server/events"
 )
 
 // maskedRecords are the revocations of excepted entries, by the hash of each record. A later revocation of the same record found nothing, so
-// it has no event. The stored history has it as a no-op, for undo.
+// it has no event. Below level 33, the stored history has only that hash.
 type maskedRecords map[uint64]*fsm.Change
 
 func (m maskedRecords) add(e *fsm.Entry) {
@@ -40,14 +38,19 @@ func (m maskedRecords) removedAgain(e *fsm.Entry) (all []*historyv1.Change) {
 			all = append(all, events.ChangeMessage(c, nil))
 		}
 	}
+	return all
+}
+
+// emptyRemovals returns requests for the removals of principals and resources that have no change in an entry from below level 33.
+func emptyRemovals(state *fsm.State, e *fsm.Entry) (all []*historyv1.Change) {
+	o, exists := state.Organisation(e.Organisation)
+	if !exists {
+		return nil
+	}
 	for _, cause := range e.Causes {
-		for _, c := range m {
-			path, isOfPrincipal := cmp.Or(c.Grant.URI, api.ScopeInName(c.Name)), c.Grant.Principal == cause.From
-			if c.Project == cause.Project && (cause.Kind == fsm.PrincipalRemoved && isOfPrincipal ||
-				cause.Kind == fsm.PrincipalRemovedFrom && isOfPrincipal && api.IsBelow(path, cause.To) ||
-				cause.Kind == fsm.ResourceRemoved && api.IsBelow(path, cause.From)) {
-				all = append(all, events.ChangeMessage(c, nil))
-			}
+		isMove := cause.Kind == fsm.ResourceMoved || cause.Kind == fsm.PrincipalRenamed
+		if p, exists := o.ProjectByID(cause.Project); exists && cause.Count == 0 && !isMove {
+			all = append(all, events.ChangeMessage(&fsm.Change{Action: fsm.Requested, Type: fsm.TypeGrant, ProjectName: p.Name}, &cause))
 		}
 	}
 	return all

@@ -50,6 +50,7 @@ func (r *removal) String() string {
 }
 
 func (r *repair) plan() error {
+	r.loss.applyRequests()
 	r.loss.followMoves()
 	if err := r.stopProviderUsers(); err != nil {
 		return err
@@ -61,6 +62,7 @@ func (r *repair) plan() error {
 		p := &projectPlan{
 			repair: r, scope: in, decisions: r.loss.decisions[in], now: planner.ExpiryAt(time.Now()), causes: map[planner.Record]decision{},
 			roles: map[string]*permissionsv1.GetRoleResponse{}, permissions: map[string]*permissionsv1.GetPermissionResponse{},
+			extents: map[subject][]decision{},
 		}
 		if err := p.plan(); err != nil {
 			return err
@@ -70,7 +72,7 @@ func (r *repair) plan() error {
 		r.Notes = append(r.Notes, "a mapping's changes were lost too, and its relay repeats those: wait for that with remit sync status --wait")
 	}
 	if len(r.Except) > 0 && r.From == "" {
-		r.Notes = append(r.Notes, "only a backup in --from has the later revocations that found nothing because of the excepted changes")
+		r.Notes = append(r.Notes, "below level 33, only a backup in --from has the removals that found nothing because of the excepted changes")
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.loss.splits)) {
 		r.Notes = append(r.Notes, "the split that created "+cli.Name(name)+" was lost too: after you repeat it, run this command again")
@@ -86,6 +88,10 @@ type projectPlan struct {
 	now       planner.Expiry
 	// causes has the decisions by their records, under the current names.
 	causes map[planner.Record]decision
+	// extents has the removals of each extent.
+	extents map[subject][]decision
+	// lostIDs has the IDs in the lost changes by name, once idsOf needs them.
+	lostIDs map[string][]string
 	// roles and permissions cache lookups by ID or name. After an error, err is set.
 	roles       map[string]*permissionsv1.GetRoleResponse
 	permissions map[string]*permissionsv1.GetPermissionResponse
@@ -146,6 +152,14 @@ func (p *projectPlan) describe(s subject) string {
 		return "remove or shorten " + plantext.RecordOf(s.Record, 0).String()
 	case allAccess:
 		return "remove all grants and memberships of " + cli.Name(s.Principal) + " on " + cli.Name(cmp.Or(s.Resource, "/"))
+	case allOnResource:
+		return "remove resource " + cli.Name(s.Resource)
+	case grantsOn:
+		return fmt.Sprintf("revoke all grants of %s on %s", cli.Holder(s.Principal), cli.Name(s.Resource))
+	case grantsBelow:
+		return fmt.Sprintf("revoke all grants of %s on %s and below it", cli.Holder(s.Principal), cli.Name(s.Resource))
+	case unrecorded:
+		return "repeat the call, which had too many removals that found nothing to record them all"
 	case apiKey:
 		return "invalidate key " + cli.Name(p.loss.names[s.part]) + " (" + cli.Name(s.part) + ")"
 	case unrepeatable:
@@ -163,11 +177,14 @@ func (p *projectPlan) compare(subjects []subject) error {
 	var keys []subject
 	for _, s := range subjects {
 		switch d := p.decisions[s]; s.aspect {
-		case allAccess, providerUser:
+		case providerUser:
+		case allAccess, allOnResource, grantsOn, grantsBelow:
+			e := extent(s.aspect, s.Principal, s.Resource)
+			p.extents[e] = append(p.extents[e], d)
 		case apiKey:
 			keys = append(keys, s)
-		case unrepeatable:
-			p.add(d, s.part, "do this yourself")
+		case unrepeatable, unrecorded:
+			p.add(d, p.describe(s), "do this yourself")
 		default:
 			r, exists := p.resolve(s)
 			if exists && r.Kind == planner.Role && s.aspect != wholeRecord {

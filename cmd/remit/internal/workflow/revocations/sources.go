@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remit-io/remit/cmd/remit/internal/backup/backupsource"
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/fsm"
@@ -53,7 +54,7 @@ func (r *repair) readHistory() (gap string, isRestored bool, err error) {
 	isComplete := false
 	err = api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
 		found, err := historyv1.NewHistoryServiceClient(r.c.Node()).ListEvents(r.cmd.Context(), &historyv1.ListEventsRequest{
-			Pagination: page, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
+			Pagination: page, Consistency: organisationv1.Consistency_FULLY_CONSISTENT, IncludeRequests: new(true),
 		})
 		for _, e := range found.GetEvents() {
 			at, _ := api.ParsePosition(e.Token)
@@ -91,6 +92,9 @@ func (r *repair) readBackup() (covered uint64, _ error) {
 	}
 	for revision := line.Newest.Revision; revision > r.LostAfter; {
 		state, err := line.StateAt(r.cmd.Context(), revision)
+		if errors.Is(err, fsm.ErrUpgrade) {
+			return 0, &cli.Failure{Message: fmt.Sprintf("cannot read the backup: %v", err), Hint: backupsource.Advice(err), Cause: err}
+		}
 		if err == nil {
 			if begins := r.readState(state); begins < revision {
 				revision = begins
@@ -106,6 +110,9 @@ func (r *repair) readBackup() (covered uint64, _ error) {
 
 func (r *repair) readSnapshot() (covered uint64, _ error) {
 	loaded, err := r.Backup.Load(r.cmd, r.From, fsm.ID{})
+	if errors.Is(err, fsm.ErrUpgrade) {
+		return 0, err
+	}
 	if err != nil {
 		return 0, cli.Hinted(err, "an audit log is an argument, without --from")
 	}
@@ -132,11 +139,14 @@ func (r *repair) readState(state *fsm.State) (begins uint64) {
 	masked := maskedRecords{}
 	for entry := range entries {
 		e := entry.Read()
-		at, event := api.Position{Cluster: state.Cluster, Epoch: e.Epoch, Revision: e.Revision}, events.Message(e)
+		at, event := api.Position{Cluster: state.Cluster, Epoch: e.Epoch, Revision: e.Revision}, events.Message(e.WithRequests())
 		if r.loss.has(place{Position: at, time: event.Time.AsTime()}) && len(e.Changes) > 0 && r.Except.use(at) {
 			masked.add(e)
 		} else if len(e.Undoes) == 0 {
-			event.Changes = append(masked.removedAgain(e), event.Changes...)
+			removedAgain := masked.removedAgain(e)
+			if len(e.Requests()) == 0 {
+				event.Changes = slices.Concat(removedAgain, emptyRemovals(state, e), event.Changes)
+			}
 		}
 		r.loss.addEvent(at, event)
 	}

@@ -31,7 +31,7 @@ func newest() *api.Listing {
 func (p *projectPlan) readStored() (*stored.Project, error) {
 	ctx, current := p.cmd.Context(), stored.NewProject()
 	keep := func(e *stored.Entry) bool {
-		p.addRemovalOfOwner(e.Record)
+		p.addRemovalOfExtent(e.Record)
 		_, hasCause := p.causes[e.Record]
 		return hasCause
 	}
@@ -76,34 +76,6 @@ func (p *projectPlan) separateMapped(current *stored.Project) error {
 		}
 	}
 	return nil
-}
-
-// addRemovalOfOwner gives a grant or membership the removal of its principal or group as a cause, unless it came back later.
-func (p *projectPlan) addRemovalOfOwner(r planner.Record) {
-	owners, path := []subject{allAccessOf(r.Principal, "")}, r.Resource
-	if r.Kind == planner.Membership {
-		owners, path = append(owners, allAccessOf(r.Name, "")), api.ScopeInName(r.Name)
-	} else if r.Kind != planner.Grant {
-		return
-	}
-	for ; path != ""; path = path[:strings.LastIndexByte(path, '/')] {
-		owners = append(owners, allAccessOf(r.Principal, path))
-	}
-	for _, owner := range owners {
-		deletion, isDeleted := p.decisions[owner]
-		if !isDeleted {
-			continue
-		}
-		s := subject{Record: r}
-		if r.IsRole {
-			s.Name = p.getRole(r.Name).GetId()
-		} else if r.Kind == planner.Grant {
-			s.Name = p.getPermission(r.Name).GetId()
-		}
-		if p.decisions[s].at.compare(deletion.at) < 0 {
-			p.causes[r] = deletion
-		}
-	}
 }
 
 // lookUp caches a call. Its result is nil if there is no such record.

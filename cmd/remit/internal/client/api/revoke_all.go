@@ -1,0 +1,48 @@
+package api
+
+import (
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/server/seed"
+)
+
+// RevokeAll is ApplyTogether for the revocation of the known grants among those that selected names. Its last call tells the cluster what
+// was asked for, even if there are none. The response is nil if there are none, and the cluster has not recorded that.
+func RevokeAll[T any](
+	c *Connection, cmd *cobra.Command, p Parts, selected *changesv1.RevokeAll, known []T, changes func(T) ([]*changesv1.Change, int),
+) (done int, last *changesv1.ApplyResponse, err error) {
+	client := changesv1.NewChangesServiceClient(c.node)
+	request := &changesv1.ApplyRequest{ProjectName: c.Project, Everywhere: c.Everywhere, Operation: seed.NewID().String()}
+	calls := 0
+	for range together(known, changes) {
+		calls++
+	}
+	done, err = inParts(cmd, p, len(known), together(known, changes), func(part []*changesv1.Change) (err error) {
+		request.Changes = part
+		calls--
+		if calls == 0 {
+			request.RevokeAll = selected
+		}
+		last, err = client.Apply(cmd.Context(), request)
+		if request.RevokeAll != nil && IsDenied(err) { // the key may cover the grants, and not the whole resource
+			request.RevokeAll = nil
+			last, err = client.Apply(cmd.Context(), request)
+		}
+		return err
+	})
+	request.Changes, request.RevokeAll = nil, selected
+	if len(known) == 0 {
+		last, err = client.Apply(cmd.Context(), request)
+		lacksChanges := status.Code(err) == codes.InvalidArgument // for a cluster below level 33
+		if lacksChanges || IsTooOld(err) || IsDenied(err) {
+			return 0, nil, nil
+		}
+	}
+	for rest := last; err == nil && rest.GetMoreToRevoke(); {
+		rest, err = client.Apply(cmd.Context(), request)
+	}
+	return done, last, err
+}
