@@ -20,14 +20,36 @@ import (
 	"github.com/remit-io/remit/scripts/framework/seaweedfs"
 )
 
-const drillUsers = 30
+const drillUsers = 40
 
-// A drill is a cluster with a backup and a relay, whose users lose their access one by one.
+const drillMapping = `
+tenant: /ws/{ws}
+tables:
+  members:
+    - grant: {to: "member:{id}", role: reader, on: .}
+`
+
+// maxSteps keeps the runbooks from growing.
+var maxSteps = map[string]int{"Lose all disks": 7, "Recover from a survivor": 3, "Restore an earlier time": 3, "Tenants with an outbox": 4}
+
+// drillLeavers are offboarded after the mistake has taken their access, so each command finds nothing.
+var drillLeavers = []struct{ user, resource, command string }{
+	{"bruno", "/ws/1/wiki", "principal remove bruno --yes"},
+	{"carla", "/ws/1/team", "revoke carla --on /ws/1 --below --yes"},
+	{"dario", "/ws/1/team", "principal remove dario --on /ws/1 --yes"},
+	{"elena", "/ws/1/wiki", "revoke elena --on /ws/1/wiki --yes"},
+}
+
+// A drill is a cluster with replicas, a backup, an outbox and a mapping, whose users lose their access one by one.
 type drill struct {
 	*syncRig
-	nodes  harness.Cluster[*harness.Node]
-	random *rand.Rand
-	dir    string
+	nodes harness.Cluster[*harness.Node]
+	// The replicas keep running when the voters are lost.
+	permanent, disposable *harness.Node
+	mapping               *mappingRig
+	mappingRelay          syncRelay
+	random                *rand.Rand
+	dir                   string
 	// words replace those in the pages' commands.
 	words    map[string]string
 	removals []drillRemoval
@@ -42,7 +64,7 @@ type drillRemoval struct {
 	acknowledged         time.Time
 }
 
-// TestRunbooks follows each runbook after random revocations, stops and freezes.
+// TestRunbooks follows each runbook after random revocations, offboardings, stops and freezes.
 func TestRunbooks(t *testing.T) {
 	if !seaweedfs.Installed() {
 		t.Skip("run make test-runbooks")
@@ -85,6 +107,9 @@ func TestRunbooks(t *testing.T) {
 			d.awaitBackup()
 			d.follow(readRunbook(d.t, "disaster-recovery", "Restore an earlier time"))
 			d.unknownAfter = time.Time{} // the backup has everything
+			if !d.isAllowed("anna", "/ws/1/wiki") {
+				d.t.Error("the deleted role has not returned")
+			}
 		},
 		"tenant": func(d *drill) {
 			d.makeMistake()
@@ -114,7 +139,7 @@ func readRunbook(t *testing.T, page, heading string) (steps [][]string) {
 		}
 		steps = append(steps, commands)
 	}
-	if len(steps) == 0 || len(steps) > 8 {
+	if len(steps) == 0 || len(steps) > maxSteps[heading] {
 		t.Fatalf("%q has %d steps", heading, len(steps))
 	}
 	return steps
@@ -124,8 +149,10 @@ func newDrill(t *testing.T, pg *postgresServer, s3 *seaweedfs.Server, name strin
 	d := &drill{random: rand.New(rand.NewPCG(seed, uint64(len(name)))), dir: t.TempDir()}
 	publicKey, err := exec.Command("../../../bin/remit", "backup", "keygen", d.dir+"/backup.key").Output()
 	must(t, err)
+	replicaKey := "REMIT_REPLICA_KEY=" + harness.NewKey()
 	d.nodes = startSyncCluster(t, d.dir, func(n *harness.Node) {
-		n.Env, n.Flags = s3.Env(), []string{"--backup-url", s3.URL(name), "--backup-public-key", strings.TrimSpace(string(publicKey)), "--audit-log", n.Data + ".jsonl"}
+		n.Env = append(s3.Env(), replicaKey)
+		n.Flags = []string{"--backup-url", s3.URL(name), "--backup-public-key", strings.TrimSpace(string(publicKey)), "--audit-log", n.Data + ".jsonl"}
 	})
 	d.syncRig = newSyncRig(t, pg, perKey, d.nodes...)
 	d.env = slices.Concat(d.env, s3.Env(), []string{"REMIT_BACKUP_PRIVATE_KEY_FILE=" + d.dir + "/backup.key"})
@@ -136,6 +163,17 @@ func newDrill(t *testing.T, pg *postgresServer, s3 *seaweedfs.Server, name strin
 	must(t, os.WriteFile(d.dir+"/grants.sql", []byte("TABLE shares"), 0o600))
 	d.exec(`CREATE TABLE shares (principal text, resource text, permission text)`)
 	d.relay()
+	d.permanent = d.newReplica("permanent", "REMIT_REPLICA=true")
+	d.disposable = d.newReplica("disposable", "REMIT_DISPOSABLE=true", replicaKey)
+	d.disposable.Seeds = []string{d.node.Gossip}
+	d.join("join "+d.node.Gossip+" --addr node2:7601", d.permanent, d.disposable)
+	d.startMapping(pg)
+	d.prints("", "role create author --permission "+harness.Permission)
+	d.prints("", "grant anna --role author --on /ws/1/wiki")
+	for _, leaver := range drillLeavers {
+		role := map[string]string{"/ws/1/wiki": "author", "/ws/1/team": "reader"}[leaver.resource]
+		d.prints("", "grant "+leaver.user+" --role "+role+" --on "+leaver.resource)
+	}
 	for i := range drillUsers + 1 {
 		user, resource := drillUser(i)
 		d.exec(`INSERT INTO shares VALUES ($1, $2, $3)`, user, resource, harness.Permission)
@@ -146,7 +184,42 @@ func newDrill(t *testing.T, pg *postgresServer, s3 *seaweedfs.Server, name strin
 	return d
 }
 
+func (d *drill) newReplica(name string, env ...string) *harness.Node {
+	n := &harness.Node{Binary: d.node.Binary, Name: name, Data: d.dir + "/" + name, Env: env, Client: harness.NewClient(d.node.Key)}
+	must(d.t, n.Reserve())
+	d.t.Cleanup(n.Kill)
+	return n
+}
+
+// join starts nodes with empty data directories, and adds them with a command.
+func (d *drill) join(line string, nodes ...*harness.Node) {
+	for _, n := range nodes {
+		n.Kill()
+		must(d.t, os.RemoveAll(n.Data))
+		must(d.t, n.Start(d.t.Context()))
+		if n != d.disposable {
+			d.prints("", strings.Replace(line, "node2:7601", n.GRPC, 1))
+		}
+		must(d.t, n.AwaitReady(d.t.Context()))
+	}
+}
+
+func (d *drill) startMapping(pg *postgresServer) {
+	d.mapping = newMappingRig(d.t, pg, d.nodes...)
+	d.prints("", "role create reader --permission "+harness.Permission)
+	d.mapping.exec(`CREATE TABLE members (id int PRIMARY KEY, ws int NOT NULL)`)
+	d.mapping.exec(`INSERT INTO members SELECT generate_series(0, $1::int), 2`, drillUsers)
+	d.mapping.install(drillMapping)
+	d.mappingRelay = d.mapping.relay()
+	d.mapping.prints("", "sync status --wait 1m")
+}
+
+func drillMember(i int) (user, resource string) { return fmt.Sprint("member:", i), "/ws/2" }
+
 func drillUser(i int) (user, resource string) {
+	if i == drillUsers { // whom the mistake removes
+		return "user:last", "/ws/1/team"
+	}
 	return fmt.Sprintf("user:%02d", i), fmt.Sprintf("/ws/1/doc/%02d", i)
 }
 
@@ -166,14 +239,21 @@ func (d *drill) awaitBackup() {
 
 // removeSome takes access away in each way once or twice, at random moments.
 func (d *drill) removeSome() {
-	kinds := []string{"outbox", "revocation", "stop", "suspension", "freeze"}
+	kinds := []string{"outbox", "revocation", "stop", "suspension", "freeze", "offboarding", "mapping"}
 	for _, k := range slices.Concat(d.random.Perm(len(kinds)), d.random.Perm(len(kinds))[:d.random.IntN(len(kinds))]) {
 		time.Sleep(time.Duration(d.random.IntN(500)) * time.Millisecond)
 		user, resource := drillUser(len(d.removals))
-		if on := " --on " + resource; k == 0 {
+		switch on := " --on " + resource; kinds[k] {
+		case "mapping":
+			user, resource = drillMember(len(d.removals))
+			d.mapping.exec(`DELETE FROM members WHERE id = $1`, len(d.removals))
+		case "offboarding":
+			d.exec(`DELETE FROM shares WHERE principal = $1`, user)
+			d.prints("", "principal remove --yes "+user+" --addr "+d.nodes[1].GRPC)
+		case "outbox":
 			d.exec(`DELETE FROM shares WHERE principal = $1`, user)
 			d.insert("/ws/1", syncAccess("revoke", user, resource))
-		} else {
+		default:
 			limited := on + " --permission " + harness.Permission
 			d.prints("", []string{1: "revoke " + user + limited, "stop " + user, "stop " + user + on, "stop --everyone --yes" + limited}[k]+" --addr "+d.nodes[1].GRPC)
 		}
@@ -181,16 +261,29 @@ func (d *drill) removeSome() {
 	}
 }
 
-// makeMistake removes the last user between other removals.
+// makeMistake deletes a role and removes a resource between other removals. Then it offboards some of those who had access through them.
 func (d *drill) makeMistake() {
 	d.removeSome()
 	d.drained()
-	user, _ := drillUser(drillUsers)
-	d.prints("", "principal remove --yes "+user)
-	revision, err := strconv.Atoi(regexp.MustCompile(`"revision": *"?(\d+)`).FindStringSubmatch(d.prints("", "history --limit 1 -o json"))[1])
-	must(d.t, err)
-	d.words["48212"], d.words["48213"] = fmt.Sprint(revision-1), fmt.Sprint(revision)
+	d.mapping.prints("", "sync status --wait 1m")
+	first := d.revisionOf("role delete author --yes")
+	second := d.revisionOf("resource remove /ws/1/team --yes")
+	d.words["48212"] = fmt.Sprint(first - 1)
+	d.words["48213"] = fmt.Sprintf("%d,%d", first, second)
+	for _, leaver := range drillLeavers {
+		d.prints("nothing changed", leaver.command)
+		d.removals = append(d.removals, drillRemoval{"offboarding", leaver.user, leaver.resource, time.Now()})
+	}
 	d.removeSome()
+}
+
+// revisionOf runs a command, and returns the revision of its change.
+func (d *drill) revisionOf(line string) int {
+	d.prints("", line)
+	newest := d.prints("", "history --limit 1 --consistency fully_consistent -o json")
+	revision, err := strconv.Atoi(regexp.MustCompile(`"revision": *"?(\d+)`).FindStringSubmatch(newest)[1])
+	must(d.t, err)
+	return revision
 }
 
 // collectAuditLog is a collector that gets nothing later.
@@ -203,6 +296,14 @@ func (d *drill) destroy(nodes ...*harness.Node) {
 	d.nodes.Kill()
 	for _, n := range nodes {
 		must(d.t, errors.Join(os.RemoveAll(n.Data), os.Remove(n.Data+".jsonl")))
+	}
+	for _, n := range []*harness.Node{d.permanent, d.disposable} { // no operator is quicker than their staleness bound
+		d.eventually(func() error {
+			if n.Check(d.t.Context(), n.CheckRequest(drillUser(drillUsers))) == nil {
+				return fmt.Errorf("the %s replica still serves checks", n.Name)
+			}
+			return nil
+		})
 	}
 }
 
@@ -217,12 +318,9 @@ func (d *drill) follow(steps [][]string) (output string) {
 		case words[0] == "serve":
 			d.node.Kill()
 			must(d.t, d.node.StartReady(d.t.Context(), words[1:]...))
-			d.isHolding = len(words) > 1
+			d.isHolding = true
 		case words[0] == "join":
-			for _, n := range d.nodes[1:] {
-				must(d.t, n.Start(d.t.Context()))
-				d.prints("", strings.Replace(line, "node2:7601", n.GRPC, 1))
-			}
+			d.join(line, d.nodes[1], d.nodes[2], d.permanent, d.disposable)
 		default:
 			if strings.Contains(d.prints("", line+" --help"), "--yes  ") {
 				line += " --yes"
@@ -231,10 +329,15 @@ func (d *drill) follow(steps [][]string) (output string) {
 			d.t.Logf("$ remit %s\n%.3000s", command, out)
 			d.read(words[0], out)
 			output += out
+			if strings.HasPrefix(line, "sync status") { // it has its own database
+				d.mapping.prints("", line)
+			}
 		}
 		for _, r := range d.removals {
-			if d.isHolding && d.node.Check(d.t.Context(), d.node.CheckRequest(r.user, r.resource)) == nil {
-				d.t.Errorf("after remit %s, the hold lets %s in", command, r.user)
+			for _, n := range []*harness.Node{d.node, d.permanent, d.disposable} {
+				if d.isHolding && n.Check(d.t.Context(), n.CheckRequest(r.user, r.resource)) == nil {
+					d.t.Errorf("after remit %s, the hold lets %s in on %s", command, r.user, n.Name)
+				}
 			}
 		}
 	}
@@ -245,40 +348,52 @@ func (d *drill) follow(steps [][]string) (output string) {
 func (d *drill) read(command, out string) {
 	if m := regexp.MustCompile(`to release it: remit undo (\d+)`).FindStringSubmatch(out); m != nil {
 		d.words["48300"], d.isHolding = m[1], true
-	} else if command == "undo" {
+	} else if command == "snapshot" {
+		d.isHolding = true
+	} else if command == "undo" || command == "release" {
 		d.isHolding = false
 	} else if m := regexp.MustCompile(`the sources end at (\S+),`).FindStringSubmatch(out); m != nil {
 		must(d.t, d.unknownAfter.UnmarshalText([]byte(m[1])))
 	}
 }
 
-func (d *drill) verify() {
-	_, err := d.nodes.AwaitHealthy(d.t.Context(), d.node.Client)
-	must(d.t, err)
-	isAllowed := func(user, resource string) bool {
-		request := d.node.CheckRequest(user, resource)
-		request.Consistency = permissionsv1.Consistency_FULLY_CONSISTENT
-		resp, err := d.nodes[2].Permissions().Check(d.t.Context(), request)
+// isAllowed asks a voter and both replicas, which must agree.
+func (d *drill) isAllowed(user, resource string) bool {
+	request := d.node.CheckRequest(user, resource)
+	request.Consistency = permissionsv1.Consistency_FULLY_CONSISTENT
+	var passed []bool
+	for _, n := range []*harness.Node{d.nodes[2], d.permanent, d.disposable} {
+		resp, err := n.Permissions().Check(d.t.Context(), request)
 		must(d.t, err)
-		return resp.Passed
+		passed = append(passed, resp.Passed)
 	}
+	if slices.Contains(passed, !passed[0]) {
+		d.t.Errorf("the nodes disagree about %s: %v", user, passed)
+	}
+	return passed[0]
+}
+
+func (d *drill) verify() {
+	_, err := append(slices.Clone(d.nodes), d.permanent, d.disposable).AwaitHealthy(d.t.Context(), d.node.Client)
+	must(d.t, err)
 	outcomes := map[string]int{}
 	for _, r := range d.removals {
 		switch {
-		case !isAllowed(r.user, r.resource):
+		case !d.isAllowed(r.user, r.resource):
 			outcomes["holds"]++
 		case r.kind == "revocation" && regexp.MustCompile(`(?m)^.*\badd\b.* `+r.user+` `).MatchString(d.gains): // the table still has it
 			outcomes["named"]++
-		case r.kind != "outbox" && !d.unknownAfter.IsZero() && r.acknowledged.After(d.unknownAfter):
+		case r.kind != "outbox" && r.kind != "mapping" && !d.unknownAfter.IsZero() && r.acknowledged.After(d.unknownAfter):
 			outcomes["in the lost time"]++
 		default:
 			d.t.Errorf("the %s of %s at %s was reverted silently", r.kind, r.user, r.acknowledged)
 		}
 	}
 	for i := len(d.removals); i <= drillUsers; i++ {
-		if !isAllowed(drillUser(i)) {
+		if !d.isAllowed(drillUser(i)) || !d.isAllowed(drillMember(i)) {
 			d.t.Errorf("user %d has lost access", i)
 		}
 	}
+	d.mapping.awaitMetrics(d.mappingRelay, "mapping_drift_total 0")
 	d.t.Logf("of %d removals: %v", len(d.removals), outcomes)
 }
