@@ -73,6 +73,8 @@ const (
 	KindChangeDeletedInRole
 	KindSetMapping
 	KindDeleteMapping
+	KindHoldCluster
+	KindReleaseCluster
 	KindRevokeAll
 )
 
@@ -157,6 +159,8 @@ var commandTypes = [...]struct {
 	KindChangeDeletedInRole: {new(ChangeDeletedInRole), inTransaction},
 	KindSetMapping:          {new(SetMapping), 0},
 	KindDeleteMapping:       {new(DeleteMapping), 0},
+	KindHoldCluster:         {new(HoldCluster), 0},
+	KindReleaseCluster:      {new(ReleaseCluster), 0},
 	KindRevokeAll:           {new(RevokeAll), inTransaction | withExpiry},
 }
 
