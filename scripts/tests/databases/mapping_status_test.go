@@ -27,6 +27,8 @@ func (s *mappingRig) testStatusAfterRestore() {
 		s.t.Errorf("after the wait, remit has %d records, want 1", len(stored))
 	}
 
+	s.awaitMetrics(r, "mapping_drift_total 0") // the restore explains the repairs
+
 	const wrongKey = "REMIT_KEY=remit-unknown-key-0123456789abcdefghij"
 	s.prints("warning: could not ask the node", "sync status --check", wrongKey)
 	s.fails("the API key is not valid", "sync status --wait 1h", wrongKey)

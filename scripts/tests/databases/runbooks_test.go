@@ -280,7 +280,7 @@ func (d *drill) makeMistake() {
 // revisionOf runs a command, and returns the revision of its change.
 func (d *drill) revisionOf(line string) int {
 	d.prints("", line)
-	newest := d.prints("", "history --limit 1 --consistency fully_consistent -o json")
+	newest := d.prints("", "history --limit 1 --consistent -o json")
 	revision, err := strconv.Atoi(regexp.MustCompile(`"revision": *"?(\d+)`).FindStringSubmatch(newest)[1])
 	must(d.t, err)
 	return revision

@@ -67,7 +67,8 @@ func TestRemovalsAfterAMistake(t *testing.T) {
 			if got := planned(t, except); got != c.want {
 				t.Errorf("from the history: got %q, want %q", got, c.want)
 			}
-			stage(t, "recover snapshot "+i.snapshot+" --data-dir "+i.data)
+			// By default, each recovery in this process would lower the memory limit of the next.
+			stage(t, "recover snapshot "+i.snapshot+" --memory-limit 2GiB --data-dir "+i.data)
 			clitest.StartEmptyNode(t, func(c *node.Config) { c.DataDir = i.data })
 			for _, source := range []string{audit, "--from " + i.snapshot + ".later"} {
 				if got := planned(t, source+except); got != c.want {

@@ -277,7 +277,7 @@ func TestRevocationsThatFoundNothing(t *testing.T) {
 	i := newIncident(t, "grant cleo --permission read --permission write --on /ws/1; grant dora --role viewer --on /ws/1")
 	stage(t, "resource remove /ws/1 --yes")
 	mistake := clitest.LastRevision(t)
-	stage(t, "revoke cleo --permission write --on /ws/1; principal remove dora --yes"+strings.Repeat("; revoke eve --role viewer --on /a", 20))
+	stage(t, "revoke cleo --permission write --on /ws/1; principal remove dora --yes"+strings.Repeat("; revoke eve --role viewer --on /a", 22))
 	i.recover()
 	says(t, cli.ExitError, i.audit+" --except "+mistake, "a file may be missing", "only a backup")
 	says(t, cli.ExitOK, "--yes --from "+i.backup.Dir+" --except "+mistake, "repeated 2 of 2")
