@@ -32,7 +32,7 @@ tables:
 // maxSteps keeps the runbooks from growing.
 var maxSteps = map[string]int{"Lose all disks": 7, "Recover from a survivor": 3, "Restore an earlier time": 3, "Tenants with an outbox": 4}
 
-// drillLeavers are offboarded after the mistake has taken their access, so each command finds nothing.
+// drillLeavers are offboarded after the mistake has taken their access, so no command changes any.
 var drillLeavers = []struct{ user, resource, command string }{
 	{"bruno", "/ws/1/wiki", "principal remove bruno --yes"},
 	{"carla", "/ws/1/team", "revoke carla --on /ws/1 --below --yes"},
@@ -271,7 +271,7 @@ func (d *drill) makeMistake() {
 	d.words["48212"] = fmt.Sprint(first - 1)
 	d.words["48213"] = fmt.Sprintf("%d,%d", first, second)
 	for _, leaver := range drillLeavers {
-		d.prints("nothing changed", leaver.command)
+		d.prints("", leaver.command)
 		d.removals = append(d.removals, drillRemoval{"offboarding", leaver.user, leaver.resource, time.Now()})
 	}
 	d.removeSome()

@@ -1,7 +1,9 @@
 package backup
 
 import (
+	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"strings"
 	"testing"
 	"time"
@@ -13,8 +15,11 @@ func TestNewerLevelIsNoDamage(t *testing.T) {
 	w := newWorld(t)
 	w.upload()
 	w.grant(1)
-	raise := &fsm.Command{Envelope: fsm.Envelope{Time: w.now.UnixMilli()}, Body: &fsm.RaiseLevel{Level: fsm.MaxLevel + 1}}
-	w.commands[w.Revision()] = must(raise.Encode())
+	raise := &fsm.Command{Envelope: fsm.Envelope{Time: w.now.UnixMilli()}, Body: &fsm.RaiseLevel{Level: fsm.MaxLevel}}
+	data := must(raise.Encode())
+	data = data[:len(data)-crc32.Size]
+	data[len(data)-1]++ // the level, which this version would not encode
+	w.commands[w.Revision()] = binary.BigEndian.AppendUint32(data, crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli)))
 	w.grant(1)
 	w.upload()
 

@@ -68,7 +68,7 @@ func TestRemovalsAfterAMistake(t *testing.T) {
 				t.Errorf("from the history: got %q, want %q", got, c.want)
 			}
 			// By default, each recovery in this process would lower the memory limit of the next.
-			stage(t, "recover snapshot "+i.snapshot+" --memory-limit 2GiB --data-dir "+i.data)
+			stage(t, "recover snapshot "+i.snapshot+" --memory-limit 2048 --data-dir "+i.data)
 			clitest.StartEmptyNode(t, func(c *node.Config) { c.DataDir = i.data })
 			for _, source := range []string{audit, "--from " + i.snapshot + ".later"} {
 				if got := planned(t, source+except); got != c.want {
