@@ -24,7 +24,7 @@ func TestRevokeAll(t *testing.T) {
 	}
 	for all, code := range map[*changesv1.RevokeAll]codes.Code{
 		{PrincipalId: "anna", ResourceUri: "/", Below: true}:               codes.PermissionDenied,
-		{PrincipalId: "anna", Below: true}:                                 codes.InvalidArgument,
+		{PrincipalId: "anna", ResourceUri: "/a//b"}:                        codes.InvalidArgument,
 		{ResourceUri: "/a"}:                                                codes.InvalidArgument,
 		{PrincipalId: "anna", Everyone: true, ResourceUri: "/a"}:           codes.InvalidArgument,
 		{PrincipalId: "anna", ResourceUri: "/a", Until: new("2001-01-01")}: codes.InvalidArgument,
@@ -32,6 +32,10 @@ func TestRevokeAll(t *testing.T) {
 		if _, err := revoke(all); status.Code(err) != code {
 			t.Errorf("%v: got %v, want %s", all, err, code)
 		}
+	}
+	noResource := &changesv1.ApplyRequest{ProjectName: project, RevokeAll: &changesv1.RevokeAll{PrincipalId: "anna", Below: true}}
+	if _, err := changesv1.NewChangesServiceClient(s.conn).Apply(s.ctx, noResource); status.Code(err) != codes.InvalidArgument {
+		t.Errorf("a missing resource must not mean all: %v", err)
 	}
 	all := &changesv1.RevokeAll{PrincipalId: "anna", ResourceUri: "/a", Below: true}
 	tried, err := changesv1.NewChangesServiceClient(s.conn).Apply(s.ctx, &changesv1.ApplyRequest{ProjectName: project, RevokeAll: all, DryRun: true})
