@@ -131,9 +131,11 @@ func TestInvalidateKey(t *testing.T) {
 	if listed != 1 {
 		t.Errorf("it is listed %d times", listed)
 	}
-	before := m.store.State().Backup().Digest()
-	m.mustBy(by(rootID, &InvalidateKey{builtInScope, editorKey})) // again
-	if m.store.State().Backup().Digest() != before {
+	before := m.store.State().Backup()
+	again := m.mustBy(by(rootID, &InvalidateKey{builtInScope, editorKey}))
+	after := *m.store.State().Backup()
+	after.history = before.history // which has the request, for a recovery
+	if len(again.Changes) > 0 || after.Digest() != before.Digest() {
 		t.Error("to invalidate it again changed something")
 	}
 	// Another key may have the same secret later. It is not affected.

@@ -225,7 +225,7 @@ func TestPartsOfTransactions(t *testing.T) {
 			}
 		}
 	}
-	if possible != 38 {
+	if possible != 39 {
 		t.Errorf("%d kinds can be parts", possible)
 	}
 }

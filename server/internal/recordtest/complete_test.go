@@ -87,6 +87,9 @@ func TestScenariosAreComplete(t *testing.T) {
 			for _, c := range newestEntry(r.after).Causes {
 				covered[c.Kind] = true
 			}
+			for _, c := range newestEntry(r.after).Requests() {
+				covered[c.Action] = true
+			}
 		}
 	}
 

@@ -68,7 +68,8 @@ var recordTypes = map[fsm.RecordType]recordType{
 			{"expire a grant", fsm.Revoked, loses, commands{expiring{grant("anna", "/docs"), past}}, expire, exceptions{undo: "it would expire again"}},
 			{"remove a principal", fsm.Revoked, loses, annaReads, &fsm.RemovePrincipal{Scope: production, Principal: "anna"}, nil},
 			{"remove a principal from a resource", fsm.Revoked, loses, annaReads, &fsm.RemovePrincipalFrom{Scope: production, Principal: "anna", URI: "/docs"}, nil},
-			{"revoke all grants", fsm.Revoked, loses, annaReads, &fsm.RevokeAll{Scope: production, Principal: "anna", URI: "/", Below: true}, nil},
+			{"revoke all grants", fsm.Revoked, loses, annaReads, &fsm.RevokeAll{Scope: production, Principal: "anna", URI: "/docs"}, nil},
+			{"revoke all grants below", fsm.Revoked, loses, annaReads, &fsm.RevokeAll{Scope: production, Principal: "anna", URI: "/", Below: true}, nil},
 			{"remove a resource", fsm.Revoked, loses, annaReads, &fsm.RemoveResource{Scope: production, URI: "/docs"}, nil},
 			{"move a resource", fsm.Revoked, loses, annaReads, &fsm.MoveResource{Scope: production, From: "/docs", To: "/archive"}, nil},
 			{"sweep keys", fsm.Swept, same, commands{

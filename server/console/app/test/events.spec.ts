@@ -24,6 +24,8 @@ const words: Record<string, string> = {
   'grant in bulk': 'Granted role reader to anna on /docs',
   'grant in a transaction': 'Granted role reader to anna on /docs',
   revoke: 'Revoked role reader from anna on /docs',
+  'revoke all grants': 'Revoked role reader from anna on /docs',
+  'revoke all grants below': 'Revoked role reader from anna on /docs',
   'set the expiry of a grant': 'Set the expiry of role reader for anna on /docs to 1 Jan 2100, 12:00',
   'expire a grant': 'Expired: role reader for anna on /docs',
   'remove a principal': 'Removed anna with its grants and memberships: Revoked role reader from anna on /docs',

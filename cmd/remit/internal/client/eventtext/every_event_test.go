@@ -87,6 +87,8 @@ var eventWords = map[string]string{
 	"rename an organisation":             "renamed organisation default to initech",
 	"reserve a permission":               "marked permission doc.write as reserved",
 	"restore":                            "restored a backup, which replaced all data",
+	"revoke all grants":                  "revoked role reader from anna on /docs",
+	"revoke all grants below":            "revoked role reader from anna on /docs",
 	"revoke":                             "revoked role reader from anna on /docs",
 	"set a display name":                 "set the display name of /docs/1 to Salaries",
 	"set conditions":                     "limited role reader to 'amount <= 500'",

@@ -24,6 +24,8 @@ var lossWords = map[string]string{
 	"remove a parent":                    "/docs/1 unlinked from /folders/1",
 	"remove a principal":                 "revoked",
 	"remove a principal from a resource": "revoked",
+	"revoke all grants":                  "revoked",
+	"revoke all grants below":            "revoked",
 	"remove a resource":                  "revoked",
 	"revoke":                             "revoked",
 	"set conditions":                     "the conditions of role reader changed",
