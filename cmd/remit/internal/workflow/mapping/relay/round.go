@@ -78,6 +78,9 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	if err := t.auditor.addFindings(ctx, observed, e.tallies, seen.now); err != nil {
 		return err
 	}
+	if err := t.ruleOutRestore(ctx, observed, e.tallies); err != nil {
+		return err
+	}
 	unusedRedirects := append(t.auditor.finishIfDone(), t.follower.redirects.ExpiredAnnouncements(round.Began)...)
 	released := t.releaseWithheld(round, e.tallies, seen)
 	outcome := e.finish()
@@ -115,6 +118,16 @@ func (t *term) observe(ctx context.Context, round *schedule.Round) (ledger.Obser
 		changed[id] = o // which is the later one
 	}
 	return changed, nil
+}
+
+// ruleOutRestore ends the term if what looks like drift comes from a restore, which an audit can read before a delivery notices it.
+func (t *term) ruleOutRestore(ctx context.Context, observed ledger.Observed, tallies ledger.Tallies) error {
+	for id := range observed {
+		if tally := tallies[id]; tally != nil && tally.Finding != nil && tally.Finding.Cause.IsDrift {
+			return t.sender.Verify(ctx)
+		}
+	}
+	return nil
 }
 
 // A view is what a round still needs of its snapshot once that is closed.
