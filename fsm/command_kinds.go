@@ -75,6 +75,7 @@ const (
 	KindDeleteMapping
 	KindHoldCluster
 	KindReleaseCluster
+	KindRevokeAll
 )
 
 // A commandTrait is a rule that apply follows for some kinds of commands.
@@ -160,6 +161,7 @@ var commandTypes = [...]struct {
 	KindDeleteMapping:       {new(DeleteMapping), 0},
 	KindHoldCluster:         {new(HoldCluster), 0},
 	KindReleaseCluster:      {new(ReleaseCluster), 0},
+	KindRevokeAll:           {new(RevokeAll), inTransaction | withExpiry},
 }
 
 var kindsByType = func() map[reflect.Type]Kind {

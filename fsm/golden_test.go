@@ -156,6 +156,7 @@ var goldenCommands = map[string]Body{
 	"66_delete_mapping":              &DeleteMapping{goldenScope, "mapping"},
 	"67_hold_cluster":                &HoldCluster{},
 	"68_release_cluster":             &ReleaseCluster{},
+	"69_revoke_all":                  &RevokeAll{goldenScope, "anna", "/docs", true},
 	"40_change_grants": &ChangeGrants{
 		Scope: goldenScope,
 		Rights: []SharedRights{
