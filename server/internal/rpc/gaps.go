@@ -35,11 +35,13 @@ type Gaps struct {
 	peers    *Peers
 	recorded []*nodev1.EvidenceGap
 	silent   []string // the voters that may know of more
+	// showsNames is for cluster keys. A node's name is usually that of its host.
+	showsNames bool
 }
 
 // Gaps must be read before any counts. Otherwise a handover in between would leave neither its counts nor a gap.
 func (p *Peers) Gaps(ctx context.Context) Gaps {
-	gaps := Gaps{peers: p}
+	gaps := Gaps{peers: p, showsNames: CallOf(ctx).Caller.IsOperator()}
 	// A node that asks has read the record itself. This one needs it only for the exact times of the departures that it remembers.
 	isRedundant := isForwarded(ctx) && len(p.departed()) == 0
 	if isRedundant || !p.RecordsGaps() {
@@ -91,7 +93,11 @@ func (g Gaps) Since(start time.Time) (missing []string, details []*usagev1.Gap) 
 		}
 		nextSecond := until.Truncate(time.Second).Add(time.Second) // so that a printed time works with --since
 		missing = append(missing, gap.NodeId)
-		details = append(details, &usagev1.Gap{NodeId: gap.NodeId, NodeName: gap.Name, Until: timestamppb.New(nextSecond)})
+		detail := &usagev1.Gap{NodeId: gap.NodeId, Until: timestamppb.New(nextSecond)}
+		if g.showsNames {
+			detail.NodeName = gap.Name
+		}
+		details = append(details, detail)
 	}
 	return convert.SortedOnce(missing), details
 }
