@@ -73,6 +73,8 @@ type Query struct {
 	Keep     Filter
 	// OnRestart is optional. It is called if the export expires and starts over, after which Keep sees the entries again.
 	OnRestart func()
+	// OnPage is optional. It gets each page before Keep sees its entries.
+	OnPage func(page *changesv1.ExportResponse)
 	// IsDone is optional. After the entries of each page, it reports whether the other pages are unneeded.
 	IsDone func(page *changesv1.ExportResponse) (bool, error)
 }
@@ -103,7 +105,11 @@ func (s *Project) Read(ctx context.Context, client changesv1.ChangesServiceClien
 		if err != nil {
 			return 0, nil, err
 		}
-		if read.TakePage(page, q.Keep); q.IsDone != nil {
+		if q.OnPage != nil {
+			q.OnPage(page)
+		}
+		read.TakePage(page, q.Keep)
+		if q.IsDone != nil {
 			if isComplete, err = q.IsDone(page); isComplete || err != nil {
 				return 1, nil, err
 			}

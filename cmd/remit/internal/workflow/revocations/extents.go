@@ -17,7 +17,11 @@ func (s subject) isExtent() bool {
 }
 
 // extentsOf returns those that include a record.
-func extentsOf(r planner.Record) (all []subject) {
+func extentsOf(r planner.Record, usesScopes bool) (all []subject) {
+	scope := ""
+	if usesScopes { // otherwise a name such as admin@/org/1 is ordinary text
+		scope = api.ScopeInName(r.Name)
+	}
 	addUpwards := func(a aspect, principal, path string) {
 		for ; len(path) > 1 && path[0] == '/'; path = path[:strings.LastIndexByte(path, '/')] {
 			all = append(all, extent(a, principal, path))
@@ -31,23 +35,23 @@ func extentsOf(r planner.Record) (all []subject) {
 		addUpwards(allOnResource, "", r.Resource)
 	case planner.Membership:
 		all = append(all, allAccessOf(r.Principal, ""), allAccessOf(r.Name, ""))
-		addUpwards(allAccess, r.Principal, api.ScopeInName(r.Name))
-		addUpwards(allOnResource, "", api.ScopeInName(r.Name))
+		addUpwards(allAccess, r.Principal, scope)
+		addUpwards(allOnResource, "", scope)
 	case planner.Link:
 		addUpwards(allOnResource, "", r.Resource)
 		addUpwards(allOnResource, "", r.Name)
 	case planner.Role, planner.Group:
-		addUpwards(allOnResource, "", api.ScopeInName(r.Name))
+		addUpwards(allOnResource, "", scope)
 	}
 	return all
 }
 
 // addRemovalOfExtent gives a stored record the removal of an extent as its cause, unless it came back later.
-func (p *projectPlan) addRemovalOfExtent(r planner.Record) {
+func (p *projectPlan) addRemovalOfExtent(r planner.Record, usesScopes bool) {
 	if len(p.extents) == 0 {
 		return
 	}
-	for _, e := range extentsOf(r) {
+	for _, e := range extentsOf(r, usesScopes) {
 		for _, removal := range p.extents[e] {
 			old, hasCause := p.causes[r]
 			hasMovedAway := old.movedTo != "" && e.Resource != ""

@@ -81,6 +81,18 @@ func TestRemovalsAfterAMistake(t *testing.T) {
 	}
 }
 
+func TestRemovalsInAProjectWithoutScopes(t *testing.T) {
+	t.Parallel()
+	snapshot := t.TempDir() + "/snapshot"
+	clitest.StartEmptyNode(t)
+	stage(t, "permission create read; role create admin@/org/1 --permission read; group create eng@/org/1; group add eng@/org/1 anna ben")
+	stage(t, "grant cleo --permission read --on /org/1; snapshot save "+snapshot)
+	stage(t, "resource remove /org/1 --yes; principal remove anna --on /org/1 --yes; snapshot restore --yes "+snapshot)
+	if got, want := planned(t, ""), "remove grant of permission read to cleo on /org/1"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestKeyRemovalsAfterAMistake(t *testing.T) {
 	t.Parallel()
 	i := newIncident(t, "")

@@ -30,12 +30,14 @@ func newest() *api.Listing {
 // readStored returns the project's records that have a cause.
 func (p *projectPlan) readStored() (*stored.Project, error) {
 	ctx, current := p.cmd.Context(), stored.NewProject()
+	usesScopes := false
+	onPage := func(page *changesv1.ExportResponse) { usesScopes = page.GetUsesScopes() }
 	keep := func(e *stored.Entry) bool {
-		p.addRemovalOfExtent(e.Record)
+		p.addRemovalOfExtent(e.Record, usesScopes)
 		_, hasCause := p.causes[e.Record]
 		return hasCause
 	}
-	_, err := current.Read(ctx, changesv1.NewChangesServiceClient(p.c.Node()), stored.Query{Keep: keep, Request: &changesv1.ExportRequest{
+	_, err := current.Read(ctx, changesv1.NewChangesServiceClient(p.c.Node()), stored.Query{Keep: keep, OnPage: onPage, Request: &changesv1.ExportRequest{
 		ProjectName: p.project, WithDefinitions: true, Live: true, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
 	}})
 	if err != nil {
