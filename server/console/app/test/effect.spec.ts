@@ -166,7 +166,7 @@ test('the removal of somebody goes on where it was stopped', async ({ node, sign
   const isHeld = new Promise<void>((resolve) => (goOn = resolve));
   await page.route('**/changes-service/v1/changes', async (route) => {
     const { dry_run: isTried, changes, operation } = route.request().postDataJSON();
-    if (isTried) return route.continue();
+    if (isTried || changes[0].remove_principal.project_name !== project) return route.continue();
     calls.push(changes);
     operations.push(operation);
     // The page is closed before the second call.

@@ -36,6 +36,21 @@ test('the history shows a move, a removal and an undo as such', async ({ node, s
   await expect(newest(page)).toContainText('Removed carried with its grants and memberships:');
 });
 
+test('an undo keeps a later removal that found nothing', async ({ node, signedIn: page }) => {
+  await apply(node, [grant('offboarded', '/mistake'), grant('employed', '/mistake')]);
+  await apply(node, [{ remove_resource: { resource_uri: '/mistake' } }]);
+  await open(page, 'principal?id=offboarded');
+  await page.getByRole('button', { name: 'Remove all access' }).click();
+  await expect(dialog(page)).toContainText('offboarded has no grants or memberships');
+  await button(page, 'Remove all access').click();
+  await expect(page.getByRole('heading', { name: 'All access removed' })).toBeVisible();
+
+  await open(page, 'history?principal=employed');
+  await newest(page).getByRole('button', { name: /^Undo/ }).click();
+  await expect(effect(page)).toContainText('employed gains');
+  await expect(effect(page)).not.toContainText('offboarded gains');
+});
+
 test('an undo shows its warning', async ({ node, signedIn: page }) => {
   await apply(node, [grant('warned', '/warned')]);
   await page.route(undoPath, (route) => answer(route, { warning: 'check who has role "<b>"' }));

@@ -115,16 +115,23 @@ export function RemoveAll({
   };
   const grants = countOf(all, 'grants');
   const groups = countOf(all, 'groups');
+  // Groups and keys do not leave: they lose one thing after the other.
+  const isPerson = !/^(group|key):/.test(id);
 
-  if (own.data && all.length === 0) {
+  const nothingFound = own.data && all.length === 0 && (
+    <>
+      <p>
+        <Name>{id}</Name> has no grants or memberships{provisioned.length > 0 && ' that you can remove'} in{' '}
+        {count(projects.length, 'project')}.{provisioned.length === 0 && ' Check the spelling of the name.'}
+      </p>
+      <Resembles kinds={['principals']} name={id} />
+    </>
+  );
+  if (nothingFound && !isPerson) {
     return (
       <Dialog title="Nothing to remove" onClose={onClose}>
-        <p>
-          <Name>{id}</Name> has no grants or memberships{provisioned.length > 0 && ' that you can remove'} in{' '}
-          {count(projects.length, 'project')}.{provisioned.length === 0 && ' Check the spelling of the name.'}
-        </p>
+        {nothingFound}
         <Provisioned groups={provisioned} />
-        <Resembles kinds={['principals']} name={id} />
         <Keys names={keys} />
       </Dialog>
     );
@@ -132,15 +139,14 @@ export function RemoveAll({
   const things = all.flatMap(({ project, grants, groups }) =>
     [...groups, ...grants].map((what) => ({ project, principal: id, what })),
   );
-  // Groups and keys do not leave: they lose one thing after the other.
-  const isPerson = !/^(group|key):/.test(id);
-  const changes = isPerson
-    ? all.map(({ project }) => ({ remove_principal: { project_name: project, principal_id: id } }))
-    : changesOf(things);
+  const removalIn = (project: string) => ({ remove_principal: { project_name: project, principal_id: id } });
+  const found = all.map(({ project }) => project);
+  const changes = isPerson ? found.map(removalIn) : changesOf(things);
   const end = async (motive: Motive, signal: AbortSignal) => {
     if (!isPerson) return take(api, things, motive, signal);
     try {
-      for (const change of changes) await makeWhole(api, change, motive, signal);
+      // The other projects record the request too, since an undo or a restore could bring access back there.
+      for (const project of new Set([...found, ...projects])) await makeWhole(api, removalIn(project), motive, signal);
     } catch (problem) {
       if (!isTooOld(problem)) throw problem;
       await take(api, things, motive, signal);
@@ -175,7 +181,11 @@ export function RemoveAll({
   return (
     <ChangeDialog title="Remove all access" action="Remove all access" isDangerous onClose={onClose} run={run}>
       {!own.data && (own.error ? <Failure error={own.error} reload={own.reload} /> : <Loading />)}
-      {own.data && (
+      {nothingFound}
+      {nothingFound && (
+        <p>If this user has left, continue anyway, so that an undo or a recovery does not give earlier access back.</p>
+      )}
+      {all.length > 0 && (
         <p>
           This removes {count(grants, 'grant')} and {count(groups, 'membership')} from <Principal id={id} />, across{' '}
           {count(projects.length, 'project')}.
@@ -212,7 +222,7 @@ export function RemoveAll({
           </div>
         ))}
       </Unlinking>
-      {own.data && <EffectOf changes={changes} hasMore={!isPerson && changes.length < things.length} />}
+      {all.length > 0 && <EffectOf changes={changes} hasMore={!isPerson && changes.length < things.length} />}
       <Provisioned groups={provisioned} />
       <Keys names={keys} />
     </ChangeDialog>
