@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	continuous "github.com/remit-io/remit/cmd/remit/internal/backup"
 	"github.com/remit-io/remit/cmd/remit/internal/backup/backupsource"
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
@@ -92,11 +93,12 @@ func readBackup(path string) (*backup, error) {
 		}
 		if errors.Is(err, fsm.ErrUpgrade) {
 			// It may also be a damaged file that only looks like one of a later version.
-			if damage := checkFile(file); damage != nil {
-				err = damage
-			} else {
-				hint = "it was written by a newer version of remit: use that version"
+			damage := checkFile(file)
+			if damage == nil {
+				message := fmt.Sprintf("%s cannot be read: %s", path, continuous.Describe(err))
+				return nil, &cli.Failure{Message: message, Hint: backupsource.Advice(err), Cause: err}
 			}
+			err = damage
 		}
 		return nil, &cli.Failure{Message: fmt.Sprintf("%s cannot be restored: %v", path, err), Hint: hint, Cause: err}
 	}

@@ -232,7 +232,7 @@ func TestSnapshotDamage_Long(t *testing.T) {
 		check(damaged, "hint: the file is damaged, incomplete or not a snapshot")
 	}
 	later := ofLaterVersion(content)
-	check(later, "hint: it was written by a newer version of remit: use that version")
+	check(later, "a newer version of remit wrote it\nhint: upgrade this CLI")
 	check(later[:len(later)-1], "hint: the file is damaged")
 	check(later[:40], "hint: the file is damaged")
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/remit-io/remit/cmd/remit/internal/backup"
 	"github.com/remit-io/remit/cmd/remit/internal/backup/backupsource"
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
@@ -301,7 +302,8 @@ func projectIn(path, organisation, name string) (*fsm.Project, error) {
 	defer file.Close()
 	state, err := fsm.ReadSnapshot(bufio.NewReader(file))
 	if err != nil {
-		return nil, &cli.Failure{Message: fmt.Sprintf("%s cannot be read: %v", path, err), Hint: "run remit snapshot inspect for details", Cause: err}
+		message := fmt.Sprintf("%s cannot be read: %s", path, backup.Describe(err))
+		return nil, &cli.Failure{Message: message, Hint: "run remit snapshot inspect for details", Cause: err}
 	}
 	var found []*fsm.Project
 	var owners []string
