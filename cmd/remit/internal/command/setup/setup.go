@@ -133,6 +133,7 @@ REMIT_TLS_CA=/etc/remit/ca.pem
 REMIT_JOIN={{range $i, $host := .Hosts}}{{if $i}},{{end}}{{$host}}:7603{{end}}
 REMIT_GOSSIP_KEY={{.GossipKey}}
 # A recovery repeats lost revocations from this file. Have a log collector copy it off the machine.
+# The package creates its directory. Without the package, create it for the user that runs the node.
 REMIT_AUDIT_LOG=/var/log/remit/audit.jsonl
 {{.Backups}}
 # For the first start only. Once the cluster is running, set its ID instead: remit status shows it.
