@@ -114,7 +114,7 @@ func checkEntry(t testing.TB, s *State, c *Command, changes []Change) {
 	n := 0
 	for e := range entries {
 		got := e.Read()
-		if len(got.Changes) > 0 || noOpCount(got)+hiddenCount(got)+len(got.Causes) == 0 { // the others are only for undo
+		if len(got.Changes) > 0 || noOpCount(got)+hiddenCount(got)+len(got.Causes)+len(got.Requests()) == 0 { // the others are for undo and recoveries
 			n++
 		}
 		if got.Revision != s.Revision || got.Call != KindTransaction || got.Key != c.Envelope.Key || len(got.Changes) != len(changes) {

@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"time"
-
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/mapped"
 	"github.com/remit-io/remit/fsm/internal/project"
@@ -11,11 +9,11 @@ import (
 // An authorizer asks the database which changes concern its user and tenant. So the database must know a new name or path before any access
 // exists there. The leader announces the redirect, the relay stores an alias and acknowledges that, and only then does the command run.
 
-// AnnouncementLifetime is how long a leader relies on an announcement. A relay keeps its alias for longer. It is part of LevelOfMappings.
-const AnnouncementLifetime = 30 * time.Second
+// AnnouncementMillis is how long a leader relies on an announcement. A relay keeps its alias for longer. It is part of LevelOfMappings.
+const AnnouncementMillis = 30_000
 
-// announcementPatience is how long a relay has to acknowledge one. It ends before a write times out.
-const announcementPatience = 4 * time.Second
+// acknowledgementMillis is how long a relay has to acknowledge one. It ends before a write times out.
+const acknowledgementMillis = 4000
 
 // recentRedirects bounds the search for an announcement. An earlier one is only repeated. It is part of that level too.
 const recentRedirects = 2000
@@ -49,8 +47,8 @@ const (
 	AliasReady
 )
 
-// StateOfAlias takes the leader's time.
-func (s *State) StateOfAlias(a Alias, now time.Time) AliasState {
+// StateOfAlias takes the leader's time in Unix milliseconds.
+func (s *State) StateOfAlias(a Alias, now int64) AliasState {
 	_, p, err := newBatch(s).project(a.Scope)
 	if err != nil {
 		return AliasReady
@@ -59,7 +57,7 @@ func (s *State) StateOfAlias(a Alias, now time.Time) AliasState {
 	if m == nil || !m.StoresAliases {
 		return AliasReady
 	}
-	oldest := now.Add(-AnnouncementLifetime).UnixMilli()
+	oldest := now - AnnouncementMillis
 	for x := range m.Redirects(m.LatestRedirect - min(m.LatestRedirect, recentRedirects)) {
 		isSame := x.Kind == a.Kind && x.From == a.From && x.To == a.To
 		if !isSame || x.AnnouncedAt <= oldest {
@@ -68,7 +66,7 @@ func (s *State) StateOfAlias(a Alias, now time.Time) AliasState {
 		if x.Number <= m.AcknowledgedRedirect {
 			return AliasReady
 		}
-		if now.Sub(time.UnixMilli(x.AnnouncedAt)) > announcementPatience {
+		if now-x.AnnouncedAt > acknowledgementMillis {
 			return AliasOverdue
 		}
 		return AliasAnnounced
@@ -80,7 +78,7 @@ func (s *State) StateOfAlias(a Alias, now time.Time) AliasState {
 func unheardAnnouncements(m *Mapping, now int64) (numbers []uint64) {
 	unacknowledged, _ := base.Take(m.Redirects(m.AcknowledgedRedirect), recentRedirects)
 	for _, x := range unacknowledged {
-		if x.IsAnnouncement() && x.AnnouncedAt <= now-AnnouncementLifetime.Milliseconds() {
+		if x.IsAnnouncement() && x.AnnouncedAt <= now-AnnouncementMillis {
 			numbers = append(numbers, x.Number)
 		}
 	}

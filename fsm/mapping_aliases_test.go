@@ -1,9 +1,6 @@
 package fsm
 
-import (
-	"testing"
-	"time"
-)
+import "testing"
 
 func TestAliases(t *testing.T) {
 	m := newMappedFixture(t)
@@ -23,8 +20,8 @@ func TestAliases(t *testing.T) {
 	acknowledge()
 	alias := needs("a rename", m.push(1, "ada"), 1)[0]
 
-	now := time.UnixMilli(1_800_000_000_000)
-	expect := func(at time.Time, want AliasState) {
+	var now int64
+	expect := func(at int64, want AliasState) {
 		t.Helper()
 		if got := m.store.State().StateOfAlias(alias, at); got != want {
 			t.Errorf("got the state %d, want %d", got, want)
@@ -33,16 +30,16 @@ func TestAliases(t *testing.T) {
 	expect(now, AliasUnannounced)
 	m.must(alias.Announcement())
 	for x := range m.project().Mapping("mapping").Redirects(0) {
-		now = time.UnixMilli(x.AnnouncedAt)
+		now = x.AnnouncedAt
 	}
 	expect(now, AliasAnnounced)
-	expect(now.Add(5*time.Second), AliasOverdue)
-	if unheard := unheardAnnouncements(m.project().Mapping("mapping"), now.Add(AnnouncementLifetime).UnixMilli()); len(unheard) != 1 {
+	expect(now+5000, AliasOverdue)
+	if unheard := unheardAnnouncements(m.project().Mapping("mapping"), now+AnnouncementMillis); len(unheard) != 1 {
 		t.Errorf("%v would be dropped, want the announcement", unheard)
 	}
 	acknowledge()
 	expect(now, AliasReady)
-	expect(now.Add(AnnouncementLifetime), AliasUnannounced)
+	expect(now+AnnouncementMillis, AliasUnannounced)
 
 	deactivation := m.push(1, "alma")
 	deactivation.Fields.Deactivated = true

@@ -72,5 +72,5 @@ func (cs *Writer) announce(ctx context.Context, a fsm.Alias) error {
 }
 
 func (cs *Writer) stateOfAlias(a fsm.Alias) fsm.AliasState {
-	return cs.States.Store.State().StateOfAlias(a, time.Now())
+	return cs.States.Store.State().StateOfAlias(a, time.Now().UnixMilli())
 }

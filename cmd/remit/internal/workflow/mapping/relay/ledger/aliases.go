@@ -36,12 +36,13 @@ func (r *Redirects) aliasesIn(redirects []*fsm.Redirect, after uint64) (all []Al
 // ExpiredAnnouncements returns those whose command has left a redirect by now, or has failed. It collects them for a while, because
 // dropping any rewrites all aliases.
 func (r *Redirects) ExpiredAnnouncements(now time.Time) (numbers []uint64) {
+	const lifetime = fsm.AnnouncementMillis * time.Millisecond
 	age := func(x *fsm.Redirect) time.Duration { return now.Sub(time.UnixMilli(x.AnnouncedAt)) }
-	if len(r.announcements) == 0 || age(r.announcements[0]) < 3*fsm.AnnouncementLifetime {
+	if len(r.announcements) == 0 || age(r.announcements[0]) < 3*lifetime {
 		return nil
 	}
 	for _, x := range r.announcements {
-		if age(x) > 2*fsm.AnnouncementLifetime {
+		if age(x) > 2*lifetime {
 			numbers = append(numbers, x.Number)
 		}
 	}
