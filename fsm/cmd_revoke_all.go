@@ -13,7 +13,7 @@ import (
 // RevokeAll revokes all that a principal was granted on a pattern, including deleted permissions and roles. The history has the request
 // itself, so neither an undo nor a recovery gives back a grant that was missing at the time.
 //
-// Admin permissions have safeguards that only Revoke applies. So in the built-in project, it does nothing while any such grant is left.
+// Admin permissions have safeguards that only Revoke applies. So in the built-in project, it fails while any such grant is left.
 type RevokeAll struct {
 	Scope
 	Principal string `msgpack:"principal"`
@@ -33,7 +33,7 @@ func (c *RevokeAll) apply(b *batch) Result {
 	}
 	found, _, more := p.AtOnce(base.MaxRemovedAtOnce, c.remaining(p, pattern, b.until))
 	if p.IsBuiltIn() && len(found) > 0 {
-		return Result{}
+		return failed(base.AdminGrantsNotNamed.With(base.Excerpt(c.Principal), base.Excerpt(found[0].Pattern)))
 	}
 	for _, g := range found {
 		if err := b.mayChangeReserved(o, p, p.FirstReserved(g.Numbers, false), c.Principal, true, false); err != nil {

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"google.golang.org/grpc/codes"
@@ -45,6 +46,12 @@ func TestRevokeAll(t *testing.T) {
 	applied, err := revoke(all)
 	if err != nil || applied.MoreToRevoke == nil || len(applied.Results) > 0 || s.stored() != want {
 		t.Fatalf("%v, %v: left %s, want %s", applied, err, s.stored(), want)
+	}
+
+	admin := &changesv1.RevokeAll{PrincipalId: key.principal, ResourceUri: "/", Below: true}
+	_, err = changesv1.NewChangesServiceClient(s.conn).Apply(s.ctx, &changesv1.ApplyRequest{ProjectName: fsm.BuiltInProject, RevokeAll: admin})
+	if status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "admin grants") {
+		t.Errorf("admin grants stay, so the call must fail: %v", err)
 	}
 
 	changesSeen := func(ctx context.Context, withRequests bool) int {

@@ -236,6 +236,8 @@ var (
 	CheckNotNamed   = newProblem("INCOMPLETE_REQUEST.CHECK", CodeInvalidArgument, "a check requires at least one resource URI and one permission")
 	TooManyAsserted = newProblem("INCOMPLETE_REQUEST.GROUPS", CodeInvalidArgument,
 		"the request has %s groups for the principal, which exceeds the limit of %s", "groups", "limit")
+	AdminGrantsNotNamed = newProblem("INCOMPLETE_REQUEST.ADMIN_GRANTS", CodeInvalidArgument,
+		"revoke_all does not revoke admin grants, and %q has one on %q: revoke each of them in changes", "principal", "resource")
 	MembersNotNamed    = newProblem("INCOMPLETE_REQUEST.MEMBERS", CodeInvalidArgument, "the request has %s members: expected 1 to %s", "members", "limit")
 	ClusterIDNotNamed  = newProblem("INCOMPLETE_REQUEST.CLUSTER_ID", CodeInvalidArgument, "a cluster ID is required")
 	KeyIDNotNamed      = newProblem("INCOMPLETE_REQUEST.KEY_ID", CodeInvalidArgument, "a key ID is required")

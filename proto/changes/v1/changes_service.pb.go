@@ -158,7 +158,7 @@ func (x *ApplyRequest) GetRevokeAll() *RevokeAll {
 }
 
 // RevokeAll selects all grants of a principal on a resource, including those of deleted roles and
-// permissions. In the project remit it revokes nothing, and is recorded only if no such grant is left.
+// permissions. In the project remit it revokes nothing, and the call fails if any such grant is left.
 type RevokeAll struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The principal.

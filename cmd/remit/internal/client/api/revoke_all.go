@@ -6,11 +6,12 @@ import (
 	"google.golang.org/grpc/status"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/seed"
 )
 
 // RevokeAll is ApplyTogether for the revocation of the known grants among those that selected names. Its last call tells the cluster what
-// was asked for, even if there are none. The response is nil if there are none, and the cluster has not recorded that.
+// was asked for, even if there are none, unless selected is nil. The response is nil if there are none, and nothing was recorded.
 func RevokeAll[T any](
 	c *Connection, cmd *cobra.Command, p Parts, selected *changesv1.RevokeAll, known []T, changes func(T) ([]*changesv1.Change, int),
 ) (done int, last *changesv1.ApplyResponse, err error) {
@@ -27,17 +28,17 @@ func RevokeAll[T any](
 			request.RevokeAll = selected
 		}
 		last, err = client.Apply(cmd.Context(), request)
-		if request.RevokeAll != nil && IsDenied(err) { // the key may cover the grants, and not the whole resource
+		if request.RevokeAll != nil && rejectsRevokeAll(err) {
 			request.RevokeAll = nil
 			last, err = client.Apply(cmd.Context(), request)
 		}
 		return err
 	})
 	request.Changes, request.RevokeAll = nil, selected
-	if len(known) == 0 {
+	if len(known) == 0 && selected != nil {
 		last, err = client.Apply(cmd.Context(), request)
 		lacksChanges := status.Code(err) == codes.InvalidArgument // for a cluster below level 33
-		if lacksChanges || IsTooOld(err) || IsDenied(err) {
+		if lacksChanges || IsTooOld(err) || rejectsRevokeAll(err) {
 			return 0, nil, nil
 		}
 	}
@@ -45,4 +46,10 @@ func RevokeAll[T any](
 		rest, err = client.Apply(cmd.Context(), request)
 	}
 	return done, last, err
+}
+
+// rejectsRevokeAll reports whether a call may succeed without revoke_all: the key may cover the known grants and not the whole resource,
+// or admin grants of deleted roles may be left.
+func rejectsRevokeAll(err error) bool {
+	return IsDenied(err) || reason.Of(err) == "INCOMPLETE_REQUEST"
 }

@@ -80,6 +80,9 @@ func revokeAll(
 	selected := &changesv1.RevokeAll{
 		PrincipalId: who.principal, Everyone: who.everyone, ResourceUri: before.on, Below: below, Until: at.InRequest(),
 	}
+	if preview.IsDryRun() { // it has found nothing, but the cluster would record the request
+		selected = nil
+	}
 	revoked, done, err := revokeEach(c, cmd, client, who, selected, all, at)
 	if err != nil {
 		if c.Output == cli.AsJSON { // which has no place for them

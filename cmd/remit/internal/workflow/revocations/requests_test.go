@@ -145,3 +145,12 @@ func TestSourceOfANewerLevel(t *testing.T) {
 	newer := strings.Replace(string(content), "\x00\x00\x00", "\x00\x00\x01", 1) // the level is the header's first number
 	says(t, cli.ExitError, "--from "+clitest.Saved(t, "newer", newer), "a newer version of remit wrote it", "upgrade this CLI")
 }
+
+func TestDryRunRecordsNoRequest(t *testing.T) {
+	t.Parallel()
+	clitest.StartTenants(t)
+	stage(t, "grant cleo --role viewer --on /a; role delete viewer --yes")
+	mistake := clitest.LastRevision(t)
+	stage(t, "revoke cleo --on / --below --dry-run; principal remove cleo --dry-run; undo --yes "+mistake)
+	clitest.ExpectAccess(t, "cleo read /a")
+}
