@@ -54,7 +54,8 @@ func (p *projectPlan) addRemovalOfExtent(r planner.Record, usesScopes bool) {
 	for _, e := range extentsOf(r, usesScopes) {
 		for _, removal := range p.extents[e] {
 			old, hasCause := p.causes[r]
-			hasMovedAway := old.movedTo != "" && e.Resource != ""
+			namesFormerName := old.renamed == e.Principal && !removal.isCarried
+			hasMovedAway := old.movedTo != "" && (e.Resource != "" || namesFormerName)
 			endsSooner := hasCause && old.until < removal.until
 			if !hasMovedAway && !endsSooner && !p.isDecidedSince(r, removal.at) {
 				p.causes[r] = removal

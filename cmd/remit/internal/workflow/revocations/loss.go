@@ -69,6 +69,10 @@ type decision struct {
 	movedTo string
 	// copyOf has the principal and resource of the restriction that a move or rename has copied, if that is how it was placed.
 	copyOf fsm.Record
+	// renamed is the principal whose rename has moved the record.
+	renamed string
+	// isCarried means that the change named the other end of a move or rename.
+	isCarried bool
 }
 
 func (d decision) isCopy() bool { return d.copyOf != fsm.Record{} }
@@ -180,10 +184,17 @@ func (l *loss) add(at place, organisation string, c *historyv1.Change) {
 		decide(c, func(s subject, until planner.Expiry) { l.addRequest(in, s, decision{at: at, until: until}) })
 		return
 	}
-	if c.Action != historyv1.Action_REVOKED {
-		movedTo = ""
+	d := decision{at: at, copyOf: copyOf}
+	if c.Action == historyv1.Action_REVOKED {
+		d.movedTo = movedTo
 	}
-	decide(c, func(s subject, until planner.Expiry) { l.set(in, s, decision{at, until, movedTo, copyOf}) })
+	if c.GetCause().GetType() == historyv1.CauseType_PRINCIPAL_RENAMED {
+		d.renamed = c.Cause.From
+	}
+	decide(c, func(s subject, until planner.Expiry) {
+		d.until = until
+		l.set(in, s, d)
+	})
 }
 
 var moveKinds = map[historyv1.CauseType]fsm.CauseKind{
@@ -206,6 +217,7 @@ func (l *loss) followMoves() {
 			to, isCarried := by.Carry(fsm.Record{Who: s.Principal, On: s.Resource})
 			if isCarried && s.Kind != planner.Requirement && d.until != planner.Never && d.movedTo == "" && d.at.compare(l.moves[m]) == side {
 				s.Principal, s.Resource = to.Who, to.On
+				d.isCarried = true
 				if side < 0 && l.decisions[m.scope][s].isCopy() { // the earlier decision says whose restriction that is
 					delete(l.decisions[m.scope], s)
 				}
