@@ -180,6 +180,26 @@ func TestWipedVoterIsReplaced(t *testing.T) {
 	c.waitApplied(mustApply(t, c.leader().Node, "b"))
 }
 
+func TestWipedReplicaLeavesAGap(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1)
+	replica := c.add()
+	replica.DeclareStalenessBound(time.Second)
+	c.join(replica, true)
+	c.close(replica)
+	replica.cfg.DataDir = t.TempDir()
+	if err := os.WriteFile(filepath.Join(replica.cfg.DataDir, disk.NodeIDFile), []byte(replica.ID()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.open(replica)
+	replica.DeclareStalenessBound(time.Second)
+	c.introduce(replica)
+	c.join(replica, true)
+	if gaps, _ := c.leader().EvidenceGaps(t.Context()); len(gaps) != 1 || gaps[0].GetNodeId() != replica.ID() {
+		t.Errorf("the gaps are %v", gaps)
+	}
+}
+
 // TestFormerSelfIsReplaced_Long has nodes join under new ids, of which some have the name or
 // the address of members that are gone.
 func TestFormerSelfIsReplaced_Long(t *testing.T) {

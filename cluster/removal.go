@@ -218,7 +218,9 @@ func (s nodeService) Remove(ctx context.Context, request *nodev1.RemoveRequest) 
 // its id. Without that the old one would count as a voter for ever. It removes one member
 // at most, never one that answers, and none that the quorum needs.
 func (c *memberChanges) replace(ctx context.Context, servers []raft.Server, id uuid.UUID, is *nodev1.StatusResponse, node *clusterv1.AddMemberRequest) (uuid.UUID, error) {
-	if server, ok := find(servers, id); ok && server.Suffrage == raft.Voter && (node.GetNew() || is.GetLastIndex() == 0) {
+	server, isMember := find(servers, id)
+	isWipedVoter := server.Suffrage == raft.Voter && (node.GetNew() || is.GetLastIndex() == 0)
+	if isMember && (isWipedVoter || c.isWiped(id, is)) {
 		return id, c.replaceSameID(ctx, servers, id, is)
 	}
 	old, found := c.previousMember(servers, id, is, node.GetByItself())
@@ -240,9 +242,15 @@ func (c *memberChanges) replace(ctx context.Context, servers []raft.Server, id u
 	return old, nil
 }
 
-// replaceSameID removes a voter that begins anew under its id, which stands in its
+// isWiped reports whether a member has an empty log, although an earlier process of it has been admitted.
+func (c *memberChanges) isWiped(id uuid.UUID, is *nodev1.StatusResponse) bool {
+	admitted := c.bounds.committed.Load().GetBounds()[id.String()].GetDeclaredNs()
+	return is.GetLastIndex() == 0 && admitted != 0 && admitted < is.GetStalenessBound().GetDeclaredNs()
+}
+
+// replaceSameID removes a member that begins anew under its id, which stands in its
 // certificate. It may have forgotten a vote and entries that count towards majorities, so it
-// comes in as a new member does.
+// comes in as a new member does. The removal also records that its counts are lost.
 func (c *memberChanges) replaceSameID(ctx context.Context, servers []raft.Server, id uuid.UUID, is *nodev1.StatusResponse) error {
 	if is.GetLastIndex() > 0 {
 		return nodeIDInUse.With(id, is.GetRaftAddress())

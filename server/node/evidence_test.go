@@ -254,3 +254,25 @@ func TestReplicaWithoutEvidenceLeavesNoGap_Long(t *testing.T) {
 		t.Errorf("the gaps are %v", gaps)
 	}
 }
+
+// A handover empties the files first, so a node that is killed in it returns without its counts.
+func TestInterruptedHandoverLeavesAGap_Long(t *testing.T) {
+	t.Parallel()
+	a := startScalable(t, 0)
+	replica := a.addDisposable("replica")
+	replica.witness()
+	replica.vanish()
+	if err := os.Truncate(replica.evidence.typeErrorsFile(), 0); err != nil {
+		t.Fatal(err)
+	}
+	replica.open(0)
+	replica.ready()
+	for _, m := range []*member{a, replica} {
+		m.until("the gap is reported", func() bool { return len(m.typeErrors(nil).Gaps) == 1 })
+		got := m.typeErrors(nil)
+		if !slices.Equal(got.MissingNodes, []string{replica.cluster.ID()}) {
+			t.Errorf("got %v", got)
+		}
+		m.until("the period after the gap is complete", func() bool { return len(m.typeErrors(got.Gaps[0].Until).MissingNodes) == 0 })
+	}
+}

@@ -1383,7 +1383,7 @@ func (x *TypeErrorGroup) GetLastTime() *timestamppb.Timestamp {
 	return nil
 }
 
-// Gap is a node that left the cluster without handing over its counts. A response lists up to 20.
+// Gap is a node that has lost its counts, or has left without handing them over. A response lists up to 20.
 type Gap struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The node's ID.

@@ -11,6 +11,7 @@ import (
 	nodev1 "github.com/remit-io/remit/proto/node/v1"
 	usagev1 "github.com/remit-io/remit/proto/usage/v1"
 	"github.com/remit-io/remit/server/internal/convert"
+	"github.com/remit-io/remit/server/usage"
 )
 
 // LevelOfHandover is the first at which every node that could lead records which nodes have left without handing over their counts.
@@ -57,6 +58,21 @@ func (p *Peers) Gaps(ctx context.Context) Gaps {
 	return gaps
 }
 
+// OwnGap describes counts that this node has lost. It returns none for the zero time.
+func (p *Peers) OwnGap(until time.Time) []*usagev1.Gap {
+	if until.IsZero() {
+		return nil
+	}
+	return []*usagev1.Gap{{NodeId: p.self, Until: timestamppb.New(until)}}
+}
+
+// Add takes the gaps that members report of themselves.
+func (g *Gaps) Add(reported []*usagev1.Gap) {
+	for _, gap := range reported {
+		g.recorded = append(g.recorded, &nodev1.EvidenceGap{NodeId: gap.NodeId, UntilMs: gap.Until.AsTime().UnixMilli()})
+	}
+}
+
 // departed returns the nodes that this one saw leave before LevelOfHandover.
 func (p *Peers) departed() []string {
 	others := p.OtherMembers()
@@ -76,6 +92,8 @@ func (g Gaps) all() []*nodev1.EvidenceGap {
 			all = append(all, &nodev1.EvidenceGap{NodeId: id, UntilMs: startOf(day+1).UnixMilli() - 1})
 		}
 	}
+	oldest := startOf(usage.DayOf(time.Now()) - usage.MaxDays)
+	all = slices.DeleteFunc(all, func(gap *nodev1.EvidenceGap) bool { return gap.UntilMs < oldest.UnixMilli() })
 	slices.SortFunc(all, func(a, b *nodev1.EvidenceGap) int {
 		return cmp.Or(cmp.Compare(b.UntilMs, a.UntilMs), cmp.Compare(a.NodeId, b.NodeId))
 	})

@@ -17,9 +17,9 @@ import (
 // The file, and what a node hands over, is a savedRecorder as JSON.
 type (
 	savedRecorder struct {
-		Ended       bool // the node has counted nothing afterwards
-		Since, Lost time.Time
-		Projects    []savedCounts
+		Ended              bool // the node has counted nothing afterwards
+		Since, Lost, Wiped time.Time
+		Projects           []savedCounts
 	}
 	savedCounts struct {
 		Project         [16]byte
@@ -50,7 +50,7 @@ func (r *Recorder) Export(ended bool) ([]byte, error) { return json.Marshal(r.sa
 func (r *Recorder) saved(ended bool) savedRecorder {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	saved := savedRecorder{Ended: ended, Since: r.since, Lost: r.lost}
+	saved := savedRecorder{Ended: ended, Since: r.since, Lost: r.lost, Wiped: r.wiped}
 	for id, c := range r.projects {
 		project := savedCounts{Project: id, Schema: c.schema, Total: c.total, Rejected: c.rejected, Last: c.last}
 		for cause, g := range c.groups {
@@ -94,6 +94,7 @@ func (r *Recorder) Load(path string) error {
 		r.lost = time.Now()
 	}
 	if err != nil {
+		r.wiped = r.lost
 		return fmt.Errorf("read %s: %w", path, err)
 	}
 	r.since = saved.Since
@@ -115,6 +116,7 @@ func (r *Recorder) merge(saved savedRecorder, schemaOf func(fsm.ID) string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.lost = latest(r.lost, saved.Lost)
+	r.wiped = latest(r.wiped, saved.Wiped)
 	for _, theirs := range saved.Projects {
 		own := r.projects[theirs.Project]
 		isOutdated := own != nil && own.schema != theirs.Schema && own.schema == schemaOf(theirs.Project)

@@ -27,6 +27,7 @@ type Recorder struct {
 	projects map[fsm.ID]*counts
 	since    time.Time // when the node began to count
 	lost     time.Time // before which counts were dropped
+	wiped    time.Time // before which all were
 }
 
 type counts struct {
@@ -92,6 +93,13 @@ func (r *Recorder) countsOf(id fsm.ID, schema string) *counts {
 	}
 	r.projects[id] = &counts{schema: schema, groups: map[string]*group{}}
 	return r.projects[id]
+}
+
+// WipedAt returns when the node last found its saved counts unreadable, as after an interrupted handover, or the zero time.
+func (r *Recorder) WipedAt() time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.wiped
 }
 
 // Report returns what was counted for a project's current types, in no order, unless all of it is from before a time.

@@ -21,16 +21,21 @@ func (s *Service) GetTypeErrors(ctx context.Context, req *usagev1.GetTypeErrorsR
 	c, v := rpc.InProject(ctx)
 	gaps := s.Gaps(ctx)
 	resp, schema := s.TypeErrors.Report(v.Project, req.Since.AsTime()), v.Project.Schema()
-	if !req.ThisNodeOnly && schema != nil {
+	ownGap := s.OwnGap(s.TypeErrors.WipedAt())
+	if req.ThisNodeOnly {
+		resp.Gaps = ownGap
+	} else if schema != nil {
 		others, missing := rpc.AskOthers[*usagev1.GetTypeErrorsResponse](ctx, s.Peers, usagev1.UsageService_GetTypeErrors_FullMethodName,
 			&usagev1.GetTypeErrorsRequest{ProjectName: v.Project.Name, Since: req.Since, ThisNodeOnly: true})
-		departed, details := gaps.Since(later(req.Since, s.typesChanged(ctx, c, v)).AsTime())
-		resp.MissingNodes = convert.SortedOnce(append(missing, departed...))
-		resp.Gaps = details
+		gaps.Add(ownGap)
 		for _, theirs := range others {
+			gaps.Add(theirs.Gaps)
 			resp.Count, resp.Rejected = resp.Count+theirs.Count, resp.Rejected+theirs.Rejected
 			resp.Groups, resp.NodesStarted = append(resp.Groups, theirs.Groups...), later(resp.NodesStarted, theirs.NodesStarted)
 		}
+		departed, details := gaps.Since(later(req.Since, s.typesChanged(ctx, c, v)).AsTime())
+		resp.MissingNodes = convert.SortedOnce(append(missing, departed...))
+		resp.Gaps = details
 	}
 	byCause := map[string]*usagev1.TypeErrorGroup{}
 	for _, g := range resp.Groups {

@@ -27,7 +27,7 @@ func WarnOfMissingNodes(cmd *cobra.Command, counts Counts, what, absence string)
 		if gap.GetNodeName() != "" {
 			node = cli.Name(gap.GetNodeName()) + " (" + node + ")"
 		}
-		cmd.PrintErrf("warning: node %s left the cluster without handing over its counts: its %s before %s are missing\n",
+		cmd.PrintErrf("warning: node %s has lost its counts, or left the cluster without handing them over: its %s before %s are missing\n",
 			node, what, cli.Instant(gap.GetUntil()))
 	}
 }

@@ -133,7 +133,7 @@ func TestIncompleteRequests(t *testing.T) {
 	gap := &usagev1.Gap{NodeId: "b", NodeName: "read-1", Until: &timestamppb.Timestamp{Seconds: 60}}
 	clitest.Respond(p, nil, &usagev1.GetTypeErrorsResponse{MissingNodes: []string{"b"}, Gaps: []*usagev1.Gap{gap}})
 	for _, command := range []string{"type errors", "type enforce"} {
-		clitest.Mentions(t, cli.ExitError, "warning: node read-1 (b) left the cluster without handing over its counts", command)
+		clitest.Mentions(t, cli.ExitError, "warning: node read-1 (b) has lost its counts, or left the cluster without handing them over", command)
 		clitest.Mentions(t, cli.ExitError, "--since 1970-01-01T00:01:00Z selects", command)
 	}
 	clitest.Respond(p, nil, &usagev1.GetTypeErrorsResponse{Count: 2, Groups: []*usagev1.TypeErrorGroup{{Count: 2, LastTime: &timestamppb.Timestamp{Seconds: 1}}}})
