@@ -68,10 +68,12 @@ func testDrain(t *testing.T, r *release) {
 		r.awaitHealthy(budget, 3)
 		var pods struct{ Items []struct{ Metadata meta } }
 		r.get(corePath(r.namespace, "pods?labelSelector="+selector), &pods)
-		for _, p := range pods.Items[:2] {
-			const unready = `{"status": {"conditions": [{"type": "Ready", "status": "False"}]}}`
-			r.send(http.MethodPatch, corePath(r.namespace, "pods/"+p.Metadata.Name+"/status"), unready)
+		const unready = `{"status": {"conditions": [{"type": "Ready", "status": "False"}]}}`
+		r.send(http.MethodPatch, corePath(r.namespace, "pods/"+pods.Items[0].Metadata.Name+"/status"), unready)
+		if allowed := r.awaitHealthy(budget, 2); (allowed > 0) != (budget == "remit-read") {
+			t.Errorf("%s: with one unready pod, %d ready ones can be evicted", budget, allowed)
 		}
+		r.send(http.MethodPatch, corePath(r.namespace, "pods/"+pods.Items[1].Metadata.Name+"/status"), unready)
 		r.awaitHealthy(budget, 1)
 		if err := r.evict(pods.Items[2].Metadata.Name); err == nil || !strings.Contains(err.Error(), "disruption budget") {
 			t.Errorf("%s: evicting the last ready pod: got %v", budget, err)
@@ -82,16 +84,20 @@ func testDrain(t *testing.T, r *release) {
 	}
 }
 
-func (r *release) awaitHealthy(budget string, want int) {
+// awaitHealthy returns how many ready pods can then be evicted.
+func (r *release) awaitHealthy(budget string, want int) int {
 	r.t.Helper()
+	var got struct {
+		Status struct{ CurrentHealthy, DisruptionsAllowed int }
+	}
 	r.await(fmt.Sprintf("the budget %s has %d healthy pods", budget, want), func() error {
-		var got struct{ Status struct{ CurrentHealthy int } }
 		r.get("/apis/policy/v1/namespaces/"+r.namespace+"/poddisruptionbudgets/"+budget, &got)
 		if got.Status.CurrentHealthy != want {
 			return fmt.Errorf("it has %d", got.Status.CurrentHealthy)
 		}
 		return nil
 	})
+	return got.Status.DisruptionsAllowed
 }
 
 func (r *release) evict(pod string) error {

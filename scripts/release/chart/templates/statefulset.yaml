@@ -260,7 +260,7 @@ metadata:
   labels:
     {{- include "remit.labels" . | nindent 4 }}
 spec:
-  maxUnavailable: 1
+  maxUnavailable: {{ if $read }}50%{{ else }}1{{ end }} # read replicas have no quorum, so one that is unready must not protect all others
   unhealthyPodEvictionPolicy: AlwaysAllow # otherwise two unready pods block a drain
   selector:
     {{- include "remit.kindSelector" (dict "root" $ "read" $read) | nindent 4 }}
