@@ -198,7 +198,7 @@ func measureFirstLoad(t *testing.T) {
 			for _, side := range []int{turn % 2, 1 - turn%2} {
 				c := both[side]
 				c.exec(fmt.Sprintf(benchmarkTables, 20_000))
-				c.install(benchmarkMapping)
+				c.installMeasured(benchmarkMapping)
 				before := c.pg.cpu(t)
 				began := time.Now()
 				c.running = c.relay(noRepairs)

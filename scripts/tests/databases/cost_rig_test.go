@@ -52,11 +52,21 @@ func newContenders(t *testing.T, dir func(*testing.T) string, settings ...string
 	return both
 }
 
+// installMeasured installs the contender's own SQL. With REMIT_TEST_SAME_SQL, both get that of the release, so that only the relays differ.
+func (c *contender) installMeasured(mapping string) {
+	if os.Getenv("REMIT_TEST_SAME_SQL") != "" {
+		own := c.node.Binary
+		c.node.Binary = os.Getenv("REMIT_TEST_AGAINST")
+		defer func() { c.node.Binary = own }()
+	}
+	c.install(mapping)
+}
+
 // load leaves the relays running.
 func (both contenders) load(a application, relayFlags ...string) {
 	for _, c := range both {
 		c.exec(a.schema)
-		c.install(a.mapping)
+		c.installMeasured(a.mapping)
 		c.running = c.relay(relayFlags...)
 	}
 	for _, c := range both {

@@ -70,7 +70,14 @@ func (d *Database) installSQL(m *mapping.Mapping, sources []*mapping.Source, tri
 	if slices.ContainsFunc(triggers, func(t *trigger) bool { return t.Schema == d.schema }) {
 		return "", fmt.Errorf("the schema %s has mapped tables, but remit's need their own: change --mapping-schema", d.schema)
 	}
-	functions := template.FuncMap{"literal": mapping.Literal, "changed": changedSQL, "marks": marksSQL, "fallbacks": fallbacksSQL, "functionNames": functionNames}
+	functions := template.FuncMap{
+		"literal":       mapping.Literal,
+		"changed":       changedSQL,
+		"changesAccess": changesAccessSQL,
+		"marks":         marksSQL,
+		"fallbacks":     fallbacksSQL,
+		"functionNames": functionNames,
+	}
 	install := template.Must(template.New("install.sql.tmpl").Funcs(functions).ParseFS(templates, "sql/*.tmpl"))
 	var sql strings.Builder
 	err := install.Execute(&sql, map[string]any{

@@ -59,6 +59,14 @@ func changedSQL(columns planner.Set) string {
 	return "record_image_ne(" + values("OLD") + ", " + values("NEW") + ")"
 }
 
+// changesAccessSQL is for an update that is known to change one of the watch's columns.
+func changesAccessSQL(w *mapping.Watch) string {
+	if slices.Equal(w.AccessColumns, w.Columns) {
+		return "true"
+	}
+	return changedSQL(w.AccessColumns)
+}
+
 func marksSQL(w *mapping.Watch, before, after string) string {
 	return arraySQL(w.KeySQL(before), w.TenantSQL(before), w.UserSQL(before), w.KeySQL(after), w.TenantSQL(after), w.UserSQL(after))
 }
