@@ -136,8 +136,12 @@ func (c *Push) change(b *batch, o *project.OrganisationDraft, provider *Provider
 	}
 	if former != "" {
 		redirected, err := b.planPrincipalRedirects(o, former, principal)
-		if err != nil && old.Becoming == nil && !isFree {
-			return failed(err)
+		if err != nil && old.Becoming == nil {
+			if !isFree {
+				return failed(err)
+			}
+			// Without a redirect, the renamed records would outlive their rows. So only the deactivation applies.
+			return Result{Pushed: b.savePending(o, provider, old, true, nil)}
 		}
 		b.storeRedirects(redirected)
 		if isActiveUser := !e.IsGroup && !e.Deactivated; isActiveUser && old.Becoming == nil {
@@ -180,12 +184,13 @@ func (c *Push) change(b *batch, o *project.OrganisationDraft, provider *Provider
 }
 
 // savePending notes what holds while a change takes more commands. The version stays, so that these still fit.
-func (b *batch) savePending(o *project.OrganisationDraft, provider *Provider, old *Pushed, deactivates bool, becoming *PushedFields) {
+func (b *batch) savePending(o *project.OrganisationDraft, provider *Provider, old *Pushed, deactivates bool, becoming *PushedFields) *Pushed {
 	next, e := *provider, *old
 	e.Deactivated, e.Becoming = old.Deactivated || deactivates, becoming
 	project.ReplacePushed(&next, old, &e)
 	b.provisionedChanged(o, provider, old, &e)
 	o.ReplaceProvider(provider, &next)
+	return &e
 }
 
 func (c *DeletePushed) apply(b *batch) Result {

@@ -304,6 +304,26 @@ func TestRedirects(t *testing.T) {
 	}
 }
 
+// A user without mapped records can have a stop that the relay has yet to deliver.
+func TestRenameOfAUserWhomRowsCanStop(t *testing.T) {
+	for owned, want := range map[string]string{
+		"principal\nuser\ncorp/[a-z]+\n\n":                "principal corp/anna corp/anne false",
+		"resource stop\nuser\ncorp/[a-z]+\n/ws/[0-9]+\n":  "principal corp/anna corp/anne false",
+		"resource stop\nuser\ncorp/anna\n/ws/[0-9]+\n":    "principal corp/anna corp/anne true",
+		"resource stop\nuser\ncorp/annabel\n/ws/[0-9]+\n": "",
+		"grant\nuser\ncorp/[a-z]+\n/ws/[0-9]+\nrole:a":    "",
+	} {
+		m := newFixtureWithKeys(t)
+		m.must(m.provider("corp", withSCIM))
+		m.mustBy(by(emptyKey, m.push(1, "anna")))
+		m.register(owned)
+		m.mustBy(by(emptyKey, m.push(1, "anne")))
+		if got := m.redirects(); got != want {
+			t.Errorf("%q: got %q, want %q", owned, got, want)
+		}
+	}
+}
+
 func TestLargeMoveOfMappedRecords(t *testing.T) {
 	m := newMappedFixture(t)
 	m.mustAll(600, func(i int) Body { return &PutGrant{m.scope, "hand", fmt.Sprint("/ws/1/a/", i), nil, []ID{viewerID}} })
@@ -353,6 +373,11 @@ func TestLimitsOfMappings(t *testing.T) {
 	m.mustAll(project.MaxLastingRedirects, rename)
 	m.refuses(byCluster(rename(-1)), because(base.TooManyRedirects))
 	m.refuses(byCluster(&UpdatePermission{m.scope, readID, "doc.view", "", nil}), because(base.TooManyRedirects))
+	deactivation := m.push(1, "outsider")
+	deactivation.Fields.Deactivated = true
+	if user := m.mustBy(by(emptyKey, deactivation)).Pushed; !user.Deactivated || user.Name != "anna" {
+		t.Errorf("want only the deactivation without room for a redirect, got %+v", user)
+	}
 	m.must(&SetMapping{Scope: m.scope, Cursor: "mapping", Dropped: []uint64{1}})
 	m.must(rename(-1))
 

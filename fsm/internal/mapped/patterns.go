@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"regexp/syntax"
 	"strings"
 )
 
@@ -16,7 +17,11 @@ const (
 )
 
 // Patterns match the records that a mapping's rules could yield.
-type Patterns struct{ expression *regexp.Regexp }
+type Patterns struct {
+	expression *regexp.Regexp
+	// program is the same expression. Package regexp cannot tell whether a text is the start of a match.
+	program *syntax.Prog
+}
 
 var (
 	escapedPunctuation = regexp.MustCompile(`\\[[:punct:]]`)
@@ -36,7 +41,9 @@ func Compile(expression string) (Patterns, error) {
 	if err != nil { // whose text can change
 		return Patterns{}, errors.New("it is not a regular expression")
 	}
-	return Patterns{compiled}, nil
+	parsed, _ := syntax.Parse(compiled.String(), syntax.Perl) // regexp.Compile has just done both
+	program, _ := syntax.Compile(parsed.Simplify())
+	return Patterns{compiled, program}, nil
 }
 
 // Work counts the matching of one command or call. Once it is exhausted, no line matches.
@@ -52,4 +59,54 @@ func (p Patterns) Match(line string, work *Work) bool {
 	}
 	work.done += len(line) * len(p.expression.String())
 	return !work.IsExhausted() && p.expression.MatchString(line)
+}
+
+// MatchPrincipal reports whether the expression matches a record of a kind and a principal, with any resource and name.
+func (p Patterns) MatchPrincipal(kind Kind, principal string) bool {
+	if p.program == nil {
+		return false
+	}
+	prefix := strings.TrimSuffix(Line(kind, principal, "", ""), "\n")
+	states := map[uint32]bool{}
+	p.enter(states, uint32(p.program.Start))
+	for _, r := range prefix {
+		next := map[uint32]bool{}
+		for state := range states {
+			if instruction := &p.program.Inst[state]; consumes(instruction, r) {
+				p.enter(next, instruction.Out)
+			}
+		}
+		states = next
+	}
+	return len(states) > 0
+}
+
+// enter adds a state of the program to a set, with those that it reaches without input. It assumes that anchors match.
+func (p Patterns) enter(states map[uint32]bool, state uint32) {
+	instruction := &p.program.Inst[state]
+	if states[state] || instruction.Op == syntax.InstFail {
+		return
+	}
+	states[state] = true
+	switch instruction.Op {
+	case syntax.InstAlt, syntax.InstAltMatch:
+		p.enter(states, instruction.Out)
+		p.enter(states, instruction.Arg)
+	case syntax.InstCapture, syntax.InstEmptyWidth, syntax.InstNop:
+		p.enter(states, instruction.Out)
+	}
+}
+
+func consumes(instruction *syntax.Inst, r rune) bool {
+	switch instruction.Op {
+	case syntax.InstRune:
+		return instruction.MatchRune(r)
+	case syntax.InstRune1:
+		return r == instruction.Rune[0]
+	case syntax.InstRuneAny:
+		return true
+	case syntax.InstRuneAnyNotNL:
+		return r != '\n'
+	}
+	return false
 }

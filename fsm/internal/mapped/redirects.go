@@ -120,6 +120,14 @@ func (all *Redirects) MovesFrom(path string) []*Redirect {
 	return all.bySource[name{ResourceMoved, path}]
 }
 
+// LeavesSince reports whether a redirect after a number has a record at its source.
+func (all *Redirects) LeavesSince(number uint64, r Record) bool {
+	return slices.ContainsFunc(namesIn(r), func(n name) bool {
+		from := all.bySource[n]
+		return len(from) > 0 && from[len(from)-1].Number > number
+	})
+}
+
 // A Step is a record that some redirects lead to, or come from.
 type Step struct {
 	Record Record

@@ -74,6 +74,14 @@ func (m *Mapping) Owns(r mapped.Record, work *mapped.Work) bool {
 	return slices.ContainsFunc(m.extending.Sources(r, maxSources), func(s mapped.Step) bool { return m.Matches(s.Record.Line(), work) })
 }
 
+// MayStop reports whether its rules could stop a principal, anywhere and under any of its names.
+func (m *Mapping) MayStop(principal string) bool {
+	names := m.extending.Sources(mapped.Record{Kind: mapped.Stop, Principal: principal}, maxSources)
+	return slices.ContainsFunc(names, func(s mapped.Step) bool {
+		return m.patterns.MatchPrincipal(mapped.Stop, s.Record.Principal) || m.patterns.MatchPrincipal(mapped.ResourceStop, s.Record.Principal)
+	})
+}
+
 // Redirects yields those after a number, in order.
 func (m *Mapping) Redirects(after uint64) iter.Seq[mapped.Redirect] {
 	return base.Mapped(m.redirects.After(redirectKey(after)), func(x *mapped.Redirect) mapped.Redirect { return *x })

@@ -99,6 +99,21 @@ func (s *mappingRig) testSplits() {
 	s.has()
 }
 
+// testChainOfSplits reuses the name of the permission through which another one is tied to its rows.
+func (s *mappingRig) testChainOfSplits() {
+	s.redirected()
+	s.exec(`DELETE FROM members; INSERT INTO writers VALUES (1, 1, false)`)
+	s.has("grant user:1 /ws/1/root write")
+	s.prints("", "permission create publish --like write --yes")
+	s.prints("", "permission create approve --like publish --yes")
+	s.prints("", "permission delete publish --yes")
+	s.prints("", "permission create publish")
+	s.audits()
+	s.has("grant user:1 /ws/1/root write", "grant user:1 /ws/1/root approve")
+	s.exec(`DELETE FROM writers`)
+	s.has()
+}
+
 func (s *mappingRig) testMoves() {
 	r := s.redirected()
 	s.exec(`INSERT INTO members VALUES (1, 3, true)`)
@@ -160,6 +175,12 @@ func (s *mappingRig) testMoveWithoutRelay() {
 	s.exec(`DELETE FROM members WHERE id = 1`)
 	s.isFresh("/ws/8", "revoking")
 	s.isFresh("/ws/2", "fresh")
+
+	// A promoted standby can lack the aliases, and requests are served as soon as a term has begun there.
+	s.exec(`DELETE FROM remit_sync.mapping_aliases`)
+	s.relay(noRepairs)
+	s.has(benViews)
+	s.awaitValue("true", `SELECT bool_and(xmin IN (SELECT xmin FROM remit_sync.mapping_terms)) FROM remit_sync.mapping_aliases`)
 }
 
 func (s *mappingRig) testChangesByOthers() {

@@ -36,9 +36,9 @@ func meaningsIn(p *fsm.Project, m *fsm.Mapping) (meanings []*mappingsv1.Meaning,
 		var names []string
 		for _, x := range redirects[isRole] {
 			names = append(names, x.From, x.To)
-			_, _, exists := c.find(x.Target.String())
+			leadsNowhere := len(c.withCopies(x.Target, redirects[isRole])) == 0
 			_, _, isTaken := c.find(x.To)
-			if !exists && isTaken {
+			if leadsNowhere && isTaken {
 				obsolete = append(obsolete, x.Number)
 			}
 		}
@@ -64,13 +64,18 @@ func (c catalogue) isUnrelated(name string, redirects []fsm.Redirect) bool {
 
 // meaningOf returns the role or permission that has a name, or else the last one that was renamed from it, with all that was split off that.
 // It goes by IDs, because a name can be reused for something else.
-func (c catalogue) meaningOf(name string, redirects []fsm.Redirect) (current []string) {
+func (c catalogue) meaningOf(name string, redirects []fsm.Redirect) []string {
 	id, _, exists := c.find(name)
 	for _, x := range redirects {
 		if !exists && x.From == name && x.Kind != fsm.RedirectOfSplit {
 			id = x.Target
 		}
 	}
+	return c.withCopies(id, redirects)
+}
+
+// withCopies returns the names of a role or permission and of all that was split off it, as far as they exist.
+func (c catalogue) withCopies(id fsm.ID, redirects []fsm.Redirect) (current []string) {
 	ids := []fsm.ID{id}
 	for _, x := range redirects {
 		if x.Kind == fsm.RedirectOfSplit && slices.Contains(ids, x.Source) {

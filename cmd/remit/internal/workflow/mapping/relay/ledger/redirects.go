@@ -170,9 +170,10 @@ func (r *Redirects) HaveTakenSince(number uint64, record Record) bool {
 	if number >= r.latest {
 		return false
 	}
-	isNew := func(x *fsm.Redirect) bool { return x.Number > number }
-	hasNew := func(s fsm.RedirectStep) bool { return slices.ContainsFunc(s.Via, isNew) }
-	return record.Kind == planner.Role || slices.ContainsFunc(r.targets(record), hasNew)
+	// A move back, or a later part of a large move, leads to no new place, but still takes the record from one to another.
+	places := r.index.Targets(mapping.Mapped(record.Record), maxPlaces)
+	isLeft := func(s fsm.RedirectStep) bool { return r.index.LeavesSince(number, s.Record) }
+	return record.Kind == planner.Role || slices.ContainsFunc(places, isLeft)
 }
 
 // Sources returns a record, and all that may have become it.

@@ -136,3 +136,15 @@ func TestMoveBack(t *testing.T) {
 		}
 	}
 }
+
+func TestHaveTakenSince(t *testing.T) {
+	for later, want := range map[string]bool{
+		"resource /ws/2 /ws/3": true, "resource /ws/2 /ws/1": true, "resource /ws/1 /ws/2": true, "principal u v": true,
+		"resource /ws/3 /ws/1": false, "principal v u": false,
+	} {
+		redirects := redirectsOf(t, []string{"resource /ws/1 /ws/2", later}, nil)
+		if got := redirects.HaveTakenSince(1, recordIn(planner.Grant, "u /ws/1/d a")); got != want {
+			t.Errorf("%s: got %t", later, got)
+		}
+	}
+}

@@ -29,6 +29,11 @@ func redirectOf(a ledger.Alias) int64 { return int64(a.Redirect) }
 func (w *Writer) insertAliases(aliases []ledger.Alias) *statement {
 	s := &statement{format: w.format}
 	s.add(`UPDATE mapping_state SET has_aliases = ? WHERE term = ? AND`+durably, len(aliases) > 0, w.term)
+	s.upsertAliases(aliases)
+	return s
+}
+
+func (s *statement) upsertAliases(aliases []ledger.Alias) {
 	s.add(`INSERT INTO mapping_aliases AS a (redirect, is_path, name, former)
 		SELECT unnest(?), unnest(?), unnest(?), unnest(?)
 		WHERE`+guarded+`
@@ -38,5 +43,4 @@ func (w *Writer) insertAliases(aliases []ledger.Alias) *statement {
 		flags(aliases, func(a ledger.Alias) bool { return a.IsPath }),
 		texts(aliases, func(a ledger.Alias) string { return a.Name }),
 		texts(aliases, func(a ledger.Alias) string { return a.Former }))
-	return s
 }

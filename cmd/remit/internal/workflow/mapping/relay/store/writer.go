@@ -23,13 +23,22 @@ type Writer struct {
 	owesSummary bool
 }
 
-// BeginTerm makes a relay the leader, unless the state has changed since it was read. It stores the state's progress and baseline.
-func (d *Database) BeginTerm(ctx context.Context, s *State, relayName string) (*Writer, error) {
+// BeginTerm makes a relay the leader, unless the state has changed since it was read. It stores the state's progress and baseline,
+// and adds some aliases.
+func (d *Database) BeginTerm(ctx context.Context, s *State, relayName string, aliases []ledger.Alias) (*Writer, error) {
 	writer := &Writer{db: d, format: s.Format, term: rand.Text(), round: s.round + 1, cursor: s.Acknowledged.Value}
+	addsAliases := len(aliases) > 0 && s.Format.TracksUsers()
+	noteAliases := ""
+	if addsAliases {
+		noteAliases = ", has_aliases = true"
+	}
 	w := new(statement)
 	w.add(`UPDATE mapping_state
-		SET term = ?, leader = ?, round = round + 1, progress = ?
+		SET term = ?, leader = ?, round = round + 1, progress = ?`+noteAliases+`
 		WHERE`+w.isUnchanged(s)+`AND`+durably, writer.term, relayName, asJSON(s.Progress))
+	if addsAliases {
+		w.upsertAliases(aliases)
+	}
 	w.add(`INSERT INTO mapping_terms SELECT ?, ? WHERE`+guarded, writer.round, writer.term)
 	w.add(`INSERT INTO mapping_relays
 		SELECT ?, clock_timestamp(), '', false WHERE`+guarded+`
