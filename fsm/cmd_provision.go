@@ -140,8 +140,13 @@ func (c *Push) change(b *batch, o *project.OrganisationDraft, provider *Provider
 			if !isFree {
 				return failed(err)
 			}
-			// Without a redirect, the renamed records would outlive their rows. So only the deactivation applies.
-			return Result{Pushed: b.savePending(o, provider, old, true, nil)}
+			// Without a redirect, the renamed records would outlive their rows. So only the deactivation applies, and the next step fails.
+			deactivated := *old
+			deactivated.Deactivated = true
+			deactivated.Updated = b.time
+			deactivated.Version++
+			b.replacePushed(o, provider, old, &deactivated)
+			return Result{More: true}
 		}
 		b.storeRedirects(redirected)
 		if isActiveUser := !e.IsGroup && !e.Deactivated; isActiveUser && old.Becoming == nil {
@@ -184,13 +189,18 @@ func (c *Push) change(b *batch, o *project.OrganisationDraft, provider *Provider
 }
 
 // savePending notes what holds while a change takes more commands. The version stays, so that these still fit.
-func (b *batch) savePending(o *project.OrganisationDraft, provider *Provider, old *Pushed, deactivates bool, becoming *PushedFields) *Pushed {
-	next, e := *provider, *old
+func (b *batch) savePending(o *project.OrganisationDraft, provider *Provider, old *Pushed, deactivates bool, becoming *PushedFields) {
+	e := *old
 	e.Deactivated, e.Becoming = old.Deactivated || deactivates, becoming
-	project.ReplacePushed(&next, old, &e)
-	b.provisionedChanged(o, provider, old, &e)
+	b.replacePushed(o, provider, old, &e)
+}
+
+// replacePushed is for a change that keeps the principal and its members.
+func (b *batch) replacePushed(o *project.OrganisationDraft, provider *Provider, old, e *Pushed) {
+	next := *provider
+	project.ReplacePushed(&next, old, e)
+	b.provisionedChanged(o, provider, old, e)
 	o.ReplaceProvider(provider, &next)
-	return &e
 }
 
 func (c *DeletePushed) apply(b *batch) Result {

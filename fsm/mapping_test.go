@@ -375,9 +375,13 @@ func TestLimitsOfMappings(t *testing.T) {
 	m.refuses(byCluster(&UpdatePermission{m.scope, readID, "doc.view", "", nil}), because(base.TooManyRedirects))
 	deactivation := m.push(1, "outsider")
 	deactivation.Fields.Deactivated = true
-	if user := m.mustBy(by(emptyKey, deactivation)).Pushed; !user.Deactivated || user.Name != "anna" {
-		t.Errorf("want only the deactivation without room for a redirect, got %+v", user)
+	if !m.mustBy(by(emptyKey, deactivation)).More {
+		t.Error("the rename has no room for its redirect, so it must not count as done")
 	}
+	m.refuses(by(emptyKey, deactivation), because(base.TooManyRedirects)) // a user who was still active would get through
+	stale := m.push(1, "anna")
+	stale.Version = 1
+	m.refuses(by(emptyKey, stale), because(base.PushedChanged))
 	m.must(&SetMapping{Scope: m.scope, Cursor: "mapping", Dropped: []uint64{1}})
 	m.must(rename(-1))
 

@@ -101,3 +101,14 @@ func TestPatterns(t *testing.T) {
 		t.Error("the work has another limit")
 	}
 }
+
+func TestMatchPrincipalIsBounded(t *testing.T) {
+	patterns, err := Compile("principal\nuser\n" + strings.Repeat(".*", 16_000) + "\n\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	work := &Work{done: MaxWork - 1_000_000}
+	if !patterns.MatchPrincipal(Stop, "anna", work) || patterns.MatchPrincipal(Stop, "anna", work) || !work.IsExhausted() {
+		t.Errorf("want only the first match to fit into the work, got %+v", work)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"regexp/syntax"
+	"slices"
 	"strings"
 )
 
@@ -62,27 +63,32 @@ func (p Patterns) Match(line string, work *Work) bool {
 }
 
 // MatchPrincipal reports whether the expression matches a record of a kind and a principal, with any resource and name.
-func (p Patterns) MatchPrincipal(kind Kind, principal string) bool {
+func (p Patterns) MatchPrincipal(kind Kind, principal string, work *Work) bool {
 	if p.program == nil {
 		return false
 	}
 	prefix := strings.TrimSuffix(Line(kind, principal, "", ""), "\n")
-	states := map[uint32]bool{}
+	work.done += len(prefix) * len(p.expression.String())
+	if work.IsExhausted() {
+		return false
+	}
+	states := make([]bool, len(p.program.Inst))
+	next := make([]bool, len(p.program.Inst))
 	p.enter(states, uint32(p.program.Start))
 	for _, r := range prefix {
-		next := map[uint32]bool{}
-		for state := range states {
-			if instruction := &p.program.Inst[state]; consumes(instruction, r) {
+		for state, isActive := range states {
+			if instruction := &p.program.Inst[state]; isActive && consumes(instruction, r) {
 				p.enter(next, instruction.Out)
 			}
 		}
-		states = next
+		copy(states, next)
+		clear(next)
 	}
-	return len(states) > 0
+	return slices.Contains(states, true)
 }
 
 // enter adds a state of the program to a set, with those that it reaches without input. It assumes that anchors match.
-func (p Patterns) enter(states map[uint32]bool, state uint32) {
+func (p Patterns) enter(states []bool, state uint32) {
 	instruction := &p.program.Inst[state]
 	if states[state] || instruction.Op == syntax.InstFail {
 		return

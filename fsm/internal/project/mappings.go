@@ -74,11 +74,13 @@ func (m *Mapping) Owns(r mapped.Record, work *mapped.Work) bool {
 	return slices.ContainsFunc(m.extending.Sources(r, maxSources), func(s mapped.Step) bool { return m.Matches(s.Record.Line(), work) })
 }
 
-// MayStop reports whether its rules could stop a principal, anywhere and under any of its names.
-func (m *Mapping) MayStop(principal string) bool {
+// MayStop reports whether its rules could stop a principal, anywhere and under any of its names. Once the work is exhausted, it
+// assumes so.
+func (m *Mapping) MayStop(principal string, work *mapped.Work) bool {
 	names := m.extending.Sources(mapped.Record{Kind: mapped.Stop, Principal: principal}, maxSources)
 	return slices.ContainsFunc(names, func(s mapped.Step) bool {
-		return m.patterns.MatchPrincipal(mapped.Stop, s.Record.Principal) || m.patterns.MatchPrincipal(mapped.ResourceStop, s.Record.Principal)
+		name := s.Record.Principal
+		return m.patterns.MatchPrincipal(mapped.Stop, name, work) || m.patterns.MatchPrincipal(mapped.ResourceStop, name, work) || work.IsExhausted()
 	})
 }
 

@@ -199,12 +199,16 @@ func (a *auditor) desired(id uuid.UUID, o ledger.Observation, tallies ledger.Tal
 
 // finishIfDone follows addFindings, so that one commit has both the last findings and the end of the audit. It returns the redirects that
 // the audit has found to be unused.
-func (a *auditor) finishIfDone() (unused []uint64) {
-	if a.audit == nil || a.audit.Stage != ledger.AuditDone {
+func (a *auditor) finishIfDone(seen view, tallies ledger.Tallies) (unused []uint64) {
+	if a.audit == nil {
+		return nil
+	}
+	a.audit.NoteSnapshot(seen.time(), tallies)
+	if a.audit.Stage != ledger.AuditDone {
 		return nil
 	}
 	if a.progress.Load == nil { // whose deletions need them, and whose mapping may be a mistake
-		unused = a.audit.UnusedRedirects()
+		unused = a.audit.UnusedRedirects(a.progress.EvaluatedUntil)
 	}
 	a.progress.FinishAudit(time.Now())
 	if a.audit.HasReliedOn(unused) || a.audit.IsOvertaken() {

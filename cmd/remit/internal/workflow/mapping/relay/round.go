@@ -81,7 +81,7 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	if err := t.ruleOutRestore(ctx, observed, e.tallies); err != nil {
 		return err
 	}
-	unusedRedirects := append(t.auditor.finishIfDone(), t.follower.redirects.ExpiredAnnouncements(round.Began)...)
+	unusedRedirects := append(t.auditor.finishIfDone(seen, e.tallies), t.follower.redirects.ExpiredAnnouncements(round.Began)...)
 	released := t.releaseWithheld(round, e.tallies, seen)
 	outcome := e.finish()
 	outcome.Released = released
@@ -136,6 +136,8 @@ type view struct {
 	now        planner.Expiry
 }
 
+func (v view) time() time.Time { return time.UnixMilli(int64(v.now)).UTC() }
+
 func (t *term) releaseWithheld(round *schedule.Round, tallies ledger.Tallies, seen view) []uuid.UUID {
 	hasCaughtUp := !t.backlog.MayHaveMarkersIn(seen.visibility) && !t.progress.IsScanning()
 	released := t.withholding.Release(tallies, hasCaughtUp)
@@ -169,7 +171,7 @@ func (t *term) commit(ctx context.Context, outcome *store.Outcome, seen view) (i
 	t.progress.Floor = t.backlog.Floor()
 	t.progress.Open = t.backlog.Open()
 	t.progress.UpdateHeldSince(now)
-	t.watermark.Advance(t.progress, t.backlog, seen.visibility, time.UnixMilli(int64(seen.now)).UTC())
+	t.watermark.Advance(t.progress, t.backlog, seen.visibility, seen.time())
 
 	mustWrite := !outcome.IsEmpty() || t.checkpoint.IsDue(t.progress, now)
 	if !mustWrite {

@@ -3,6 +3,7 @@ package ledger
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -51,6 +52,8 @@ type Audit struct {
 	// knownRedirect is the latest when it began. used has those through which something exists.
 	knownRedirect uint64
 	used          map[uint64]bool
+	// began is the database's time of its first snapshot.
+	began time.Time
 	// excusing has those that lead to a stand-in, for which it has not missed a home.
 	excusing map[uint64]bool
 	// exported are the records that remit had. delivered are those that the relay has sent since the audit began.
@@ -91,8 +94,28 @@ func (a *Audit) NoteUsed(redirects []*fsm.Redirect) {
 	}
 }
 
-// UnusedRedirects returns those that a finished audit has shown to be needless.
-func (a *Audit) UnusedRedirects() (numbers []uint64) {
+// NoteSnapshot takes the result of each round. A new restriction needs its redirects, even if the audit has passed its page.
+func (a *Audit) NoteSnapshot(at time.Time, tallies Tallies) {
+	if a.began.IsZero() {
+		a.began = at
+	}
+	for _, tally := range tallies {
+		isNew := tally.After.Exists() && !tally.Before.Exists()
+		if !isNew || !tally.Record.Kind.IsRestriction() {
+			continue
+		}
+		for _, place := range a.redirects.Places(tally.Record) {
+			a.NoteUsed(place.Via)
+		}
+	}
+}
+
+// UnusedRedirects returns those that a finished audit has shown to be needless. It takes the watermark: until that has reached the start of
+// the audit, the ledger may lack a restriction that was committed before a redirect, and must follow it.
+func (a *Audit) UnusedRedirects(evaluatedUntil time.Time) (numbers []uint64) {
+	if evaluatedUntil.Before(a.began) {
+		return nil
+	}
 	isNeeded := maps.Clone(a.used)
 	for move, back := range a.redirects.reversed { // the next term must know that the move was taken back
 		isNeeded[back.Number] = isNeeded[back.Number] || a.used[move.Number]

@@ -131,7 +131,7 @@ func TestMoveBack(t *testing.T) {
 		redirects.Add(&fsm.Redirect{Number: 2, Kind: fsm.RedirectOfResource, From: "/ws/2", To: "/ws/1", IsPartial: isPartial})
 		audit := NewAudit(redirects, AuditOwned)
 		audit.NoteUsed(redirects.SupportOf(target, yields).Via)
-		if got := audit.UnusedRedirects(); !slices.Equal(got, want) {
+		if got := audit.UnusedRedirects(time.Now()); !slices.Equal(got, want) {
 			t.Errorf("if the move back is partial: %t, then %v are unused, want %v", isPartial, got, want)
 		}
 	}
@@ -146,5 +146,19 @@ func TestHaveTakenSince(t *testing.T) {
 		if got := redirects.HaveTakenSince(1, recordIn(planner.Grant, "u /ws/1/d a")); got != want {
 			t.Errorf("%s: got %t", later, got)
 		}
+	}
+}
+
+func TestRedirectWaitsForPendingRestrictions(t *testing.T) {
+	began := time.Unix(1000, 0)
+	audit := NewAudit(redirectsOf(t, []string{"principal u v", "principal x y"}, nil), AuditOwned)
+	audit.NoteSnapshot(began, nil)
+	if got := audit.UnusedRedirects(began.Add(-time.Second)); len(got) > 0 {
+		t.Errorf("%v are unused although earlier changes are pending", got)
+	}
+	stop := recordIn(planner.StoppedOn, "u /ws/1 a")
+	audit.NoteSnapshot(began.Add(time.Second), Tallies{stop.ID(): {Record: stop, After: mapping.Value{Until: planner.Never}}})
+	if got := audit.UnusedRedirects(began); !slices.Equal(got, []uint64{2}) {
+		t.Errorf("%v are unused, want only the redirect without a stop", got)
 	}
 }
