@@ -255,3 +255,15 @@ func (s *mappingRig) testRemoval() {
 	s.prints("started", "start user:1 --on /ws/1")
 	must(s.t, s.compare(left))
 }
+
+func (s *mappingRig) testRemovalWithABadRow() {
+	s.exec(`CREATE TABLE bans (id int PRIMARY KEY, user_id int); INSERT INTO bans VALUES (1, NULL)`)
+	s.install(`{tables: {bans: {with: {u: bans.id = user_id}, rules: [stop: {who: "user:{u.id}"}]}}}`)
+	s.relay(noRepairs)
+	s.exec(`UPDATE bans SET user_id = 7`)
+	s.awaitStatus(false, "holds back new access")
+	s.fails("lacks the restriction of a bad row", "sync remove --keep --yes")
+	s.exec(`UPDATE bans SET user_id = 1`)
+	s.prints("kept its records", "sync remove --keep --yes")
+	must(s.t, s.compare([]string{"stop user:1"}))
+}

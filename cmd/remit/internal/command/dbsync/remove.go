@@ -1,6 +1,7 @@
 package dbsync
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -90,8 +91,28 @@ func (f *removeFlags) removeInstalled(cmd *cobra.Command, o *outbox.Outbox) erro
 		if err := f.drain(ctx, o.Database, f.wait, "removed"); err != nil {
 			return err
 		}
+		if err := f.requireAllRestrictions(ctx, o.Database); err != nil {
+			return err
+		}
 	}
 	return f.run(cmd, removal)
+}
+
+// requireAllRestrictions fails while only authorizers keep somebody out, because they end with the mapping.
+func (f *removeFlags) requireAllRestrictions(ctx context.Context, db *outbox.Database) error {
+	status, err := relay.ReadStatus(ctx, f.tables(db))
+	if err != nil {
+		return err
+	}
+	for _, row := range status.BadRows {
+		if row.Holds {
+			return &cli.Failure{
+				Message: "remit lacks the restriction of a bad row, so nothing was removed: " + cli.Printable(row.String()),
+				Hint:    "fix or delete that row, and try again",
+			}
+		}
+	}
+	return nil
 }
 
 func (f *removeFlags) review(cmd *cobra.Command, removal *relay.Removal, project string) error {

@@ -108,6 +108,7 @@ note: a node started at <instant>: its earlier requests are missing
 	clitest.Mentions(t, cli.ExitError, "nothing changed: stored records do not fit", "type enforce")
 	clitest.Stage(t, "resource remove /wss --remove-stops --yes", "resource unlink /ws/1/team/1 --from /ws/1/issue/1", "role delete old --yes")
 	clitest.Mentions(t, cli.ExitError, "nothing changed: requests did not fit", "type enforce --since 1h")
+	clitest.Mentions(t, cli.ExitError, "is in the future", "type enforce --since 2097-01-01")
 	clitest.Mentions(t, cli.ExitOK, "would enforce the resource types", "type enforce --force --dry-run")
 	clitest.Mentions(t, cli.ExitOK, "The types are not enforced", "type list")
 	clitest.Mentions(t, cli.ExitOK, "enforced the resource types", "type enforce --force --reason now")

@@ -31,6 +31,8 @@ const (
 	maxExamples, maxGroups = 3, 100
 	// recently is for how long a node's start is worth a note: it has not yet seen the requests of a daily job.
 	recently = 24 * time.Hour
+	// maxClockSkew is how far --since can be ahead of this machine's clock, if it comes from a node's.
+	maxClockSkew = time.Minute
 )
 
 const sinceUsage = "ignore the requests that last failed to fit before this time, such as 2h or 2026-12-01"
@@ -105,6 +107,9 @@ func (f *findings) isEmpty() bool { return f.requests.GetCount() == 0 && f.store
 
 // find reads the errors of requests, without the groups that ended before since, and then all stored ones.
 func find(ctx context.Context, c *api.Connection, types api.Types, since *timestamppb.Timestamp, all bool) (*findings, error) {
+	if since != nil && time.Until(since.AsTime()) > maxClockSkew {
+		return nil, cli.Usagef("--since %s is in the future, which would ignore all requests: use an earlier time, or wait", cli.Instant(since))
+	}
 	requests, err := usagev1.NewUsageServiceClient(c.Node()).GetTypeErrors(ctx, &usagev1.GetTypeErrorsRequest{ProjectName: c.Project, Since: since})
 	if err != nil {
 		return nil, err

@@ -122,7 +122,8 @@ func (d *Database) explain(err error) error {
 	case err == nil:
 		return nil
 	case code(err) == undefinedTable:
-		return fmt.Errorf("database: %w: check --database, or run remit sync init --mapping, and grant this user USAGE on the schema %s", err, d.schema)
+		return fmt.Errorf("database: %w: no mapping is installed, or it has been removed; otherwise check --database, "+
+			"and grant this user USAGE on the schema %s. To install one, run remit sync init --mapping", err, d.schema)
 	case code(err) == readOnly:
 		d.pool.Reset()
 	}
