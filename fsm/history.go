@@ -74,6 +74,19 @@ func (b *batch) beginHistory(after uint64) {
 	b.state.history = b.state.history.Begin(history.Position{Epoch: b.state.Epoch, Revision: after})
 }
 
+// recordedKind returns the kind that the history shows for a command.
+func recordedKind(body Body) Kind {
+	kind := kindOf(body)
+	if kind == KindEndAccessInProjects {
+		return KindEndAccess
+	}
+	t, isTransaction := body.(*Transaction)
+	if isTransaction && len(t.Parts) == 2 && kindOf(t.Parts[0].Body) == KindRevoke && kindOf(t.Parts[1].Body) == KindRevokeAll {
+		return KindRevoke // as for a single change without revoke_all: audit rules match on the call
+	}
+	return kind
+}
+
 // record adds the last command to the history, if it changed anything or can matter to an undo or a recovery.
 func (b *batch) record(c *Command, changes []Change) {
 	kind, isExact := kindOf(c.Body), b.state.HasExactHistory()
@@ -86,11 +99,8 @@ func (b *batch) record(c *Command, changes []Change) {
 	if b.state.Level < base.LevelOfHistory || len(changes)+len(b.hidden.Changes) == 0 && !matters || hasTrait(kind, notInHistory) {
 		return
 	}
-	if kind == KindEndAccessInProjects {
-		kind = KindEndAccess
-	}
 	e := &Entry{
-		Time: c.Envelope.Time, Call: kind, Key: c.Envelope.Key, Peer: c.Envelope.Peer,
+		Time: c.Envelope.Time, Call: recordedKind(c.Body), Key: c.Envelope.Key, Peer: c.Envelope.Peer,
 		Reason: c.Envelope.Reason, OnBehalfOf: c.Envelope.OnBehalfOf, Operation: c.Envelope.Operation,
 		Mapping: b.mapping, Changes: changes, Causes: b.causes, IsExact: isExact && len(b.causes)+b.kept > 0,
 	}

@@ -16,7 +16,11 @@ func RevokeAll[T any](
 	c *Connection, cmd *cobra.Command, p Parts, selected *changesv1.RevokeAll, known []T, changes func(T) ([]*changesv1.Change, int),
 ) (done int, last *changesv1.ApplyResponse, err error) {
 	client := changesv1.NewChangesServiceClient(c.node)
-	request := &changesv1.ApplyRequest{ProjectName: c.Project, Everywhere: c.Everywhere, Operation: seed.NewID().String()}
+	request := &changesv1.ApplyRequest{ProjectName: c.Project, Everywhere: c.Everywhere}
+	isPlainRevocation := len(known) == 1 && selected.GetUntil() == "" && !c.Everywhere
+	if !isPlainRevocation { // which the history shows without an operation
+		request.Operation = seed.NewID().String()
+	}
 	calls := 0
 	for range together(known, changes) {
 		calls++

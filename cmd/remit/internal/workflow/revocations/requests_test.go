@@ -154,3 +154,18 @@ func TestDryRunRecordsNoRequest(t *testing.T) {
 	stage(t, "revoke cleo --on / --below --dry-run; principal remove cleo --dry-run; undo --yes "+mistake)
 	clitest.ExpectAccess(t, "cleo read /a")
 }
+
+func TestRevocationOfOneGrantKeepsItsCall(t *testing.T) {
+	t.Parallel()
+	clitest.StartTenants(t)
+	stage(t, "grant cleo --role viewer --on /a; revoke cleo --on /a --yes")
+	var history struct {
+		Events []struct{ Call, Operation string }
+	}
+	clitest.Decode(t, "history --limit 1", &history)
+	if got := history.Events[0]; got.Call != "RevokeUserPermissionsAndRolesOnResource" || got.Operation != "" {
+		t.Errorf("got %+v", got)
+	}
+	stage(t, "undo --yes "+clitest.LastRevision(t))
+	clitest.ExpectAccess(t, "cleo read /a")
+}
