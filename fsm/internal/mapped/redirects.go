@@ -122,9 +122,18 @@ func (all *Redirects) MovesFrom(path string) []*Redirect {
 
 // LeavesSince reports whether a redirect after a number has a record at its source.
 func (all *Redirects) LeavesSince(number uint64, r Record) bool {
+	return hasSince(all.bySource, number, r)
+}
+
+// ArrivesSince reports whether a redirect after a number has a record at its target.
+func (all *Redirects) ArrivesSince(number uint64, r Record) bool {
+	return hasSince(all.byTarget, number, r)
+}
+
+func hasSince(index map[name][]*Redirect, number uint64, r Record) bool {
 	return slices.ContainsFunc(namesIn(r), func(n name) bool {
-		from := all.bySource[n]
-		return len(from) > 0 && from[len(from)-1].Number > number
+		found := index[n]
+		return len(found) > 0 && found[len(found)-1].Number > number
 	})
 }
 

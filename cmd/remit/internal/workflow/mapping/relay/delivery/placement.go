@@ -121,7 +121,11 @@ func join(first, next *ledger.Dirty) {
 // Result follows the sending. It returns the dirty records of which nothing is pending any more, and those that stay dirty.
 //
 // The redirects must include all that preceded the sending. A record that a new one has taken elsewhere was sent to the wrong place.
+// One that was sent to the target of a new one may have overwritten what had just arrived there, so that sets NeedsAudit.
 func (p *Placement) Result(redirects *ledger.Redirects) (settled, remaining []*ledger.Dirty, hasMissed bool) {
+	for _, sent := range p.Records {
+		p.NeedsAudit = p.NeedsAudit || redirects.HaveBroughtSince(p.knownRedirect, sent.Record)
+	}
 	for i := range p.dirty {
 		one := &p.dirty[i]
 		d := one.record

@@ -176,6 +176,11 @@ func (r *Redirects) HaveTakenSince(number uint64, record Record) bool {
 	return record.Kind == planner.Role || slices.ContainsFunc(places, isLeft)
 }
 
+// HaveBroughtSince reports whether a redirect after a number may have put another record in the place of this one.
+func (r *Redirects) HaveBroughtSince(number uint64, record Record) bool {
+	return number < r.latest && r.index.ArrivesSince(number, mapping.Mapped(record.Record))
+}
+
 // Sources returns a record, and all that may have become it.
 func (r *Redirects) Sources(record Record) (all []Record) {
 	for _, s := range r.sources(record) {
