@@ -30,8 +30,8 @@ type Difference struct {
 	GainedUntil int64
 	// PreviousURI is the path of the resource before it moved. Only the effect of a move sets it.
 	PreviousURI string
-	// UnmetRequirement is set if only a grant changes, since the principal lacks this required permission. Only Effect.WithUnmet has such
-	// differences.
+	// UnmetRequirement is set if the difference holds only for a request whose parents or groups give the principal this required
+	// permission. Only Effect.WithUnmet has such differences.
 	UnmetRequirement *Permission
 }
 
@@ -72,8 +72,9 @@ type side struct {
 	places *Project
 	// inherited caches inherits. relinked has, by pattern, the places on which its grants are compared too: see addInherited.
 	inherited, relinked map[string][]string
-	readable            map[string][]string // by resource, the inherited patterns that are not redacted
-	terms               map[number][]term   // caches termsOf
+	readable            map[string][]string   // by resource, the inherited patterns that are not redacted
+	terms               map[number][]term     // caches termsOf
+	parents             *project.ParentSearch // see parentSearch
 }
 
 // limited is a permission with optional conditions.

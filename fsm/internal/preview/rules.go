@@ -43,8 +43,8 @@ func (t term) takesGrant() bool { return t.conditions == "" }
 // stopped takes the place of the permission in the entry of a grantList that stands for a stop. It is the number of a role.
 const stopped number = 1
 
-// WithUnmet makes Differences also yield the grants that begin or cease to apply where a requirement on the same resource is not met. They
-// change no access by stored data, but can for a request with parents or groups. Each has an UnmetRequirement.
+// WithUnmet makes Differences also yield what changes where stored data does not meet a requirement, but the parents or groups of a request
+// can. Each has an UnmetRequirement.
 func (e *Effect) WithUnmet() *Effect {
 	e.withUnmet = true
 	return e

@@ -216,6 +216,45 @@ func (r *rulesTest) compareEffect() {
 		}
 	}
 	r.requireUnmetCovered(all, Pick(r.Rand, RulesPrincipals), Pick(r.Rand, RulesPermissions[:3]), r.Rand.IntN(2) == 0)
+	r.requireSentParentsCovered(all)
+}
+
+// requireSentParentsCovered fails if a change of requirements decides a request with two parents, and the effect does not name its
+// principal. It leaves out terms with a pattern, since these parents can be in another tenant.
+func (r *rulesTest) requireSentParentsCovered(all []fsm.Difference) {
+	if len(r.commands) != 1 {
+		return
+	}
+	if _, isRule := r.commands[0].(*fsm.UpdateRules); !isRule {
+		return
+	}
+	for _, name := range RulesPermissions {
+		if hasPatterns(r.was.project, name) || hasPatterns(r.now.project, name) {
+			continue
+		}
+		for _, principal := range RulesPrincipals {
+			q := r.request(principal)
+			isNamed := func(d fsm.Difference) bool {
+				return d.Permission.Name == name && (d.Principal == principal || d.Principal == fsm.Everyone)
+			}
+			if slices.ContainsFunc(all, isNamed) {
+				continue
+			}
+			for i, parent := range RulesResources {
+				const uri = "/unstored"
+				second := RulesResources[(i*7+3)%len(RulesResources)]
+				q.Parents = []fsm.Link{{Child: uri, Parent: parent}, {Child: uri, Parent: second}}
+				if parent != "/" && second != "/" && r.was.model.For(q).Allows(name, uri) != r.now.model.For(q).Allows(name, uri) {
+					r.failf(all, "no difference says that %s changes for %+v", name, q)
+				}
+			}
+		}
+	}
+}
+
+func hasPatterns(p *fsm.Project, name string) bool {
+	permission, _ := p.Permission(name)
+	return slices.ContainsFunc(p.Terms(permission), func(t fsm.Term) bool { return t.On != "" })
 }
 
 func (r *rulesTest) count(name string, is bool) {
@@ -230,8 +269,7 @@ func (r *rulesTest) requireTrue(all []fsm.Difference, d fsm.Difference) {
 	has, lacks, name := this.model.For(q), other.model.For(q), d.Permission.Name
 	_, exists := other.project.Permission(d.Permission.ID.String()) // otherwise its name is that of another one there
 	if r.count("unmet", d.UnmetRequirement != nil); d.UnmetRequirement != nil {
-		q.OnConditions = true
-		if !has.IsGranted(name, uri) || exists && lacks.IsGranted(name, uri) || this.model.For(q).Meets(d.UnmetRequirement.Name, uri) {
+		if !has.IsGranted(name, uri) || has.Allows(name, uri) || exists && lacks.Allows(name, uri) {
 			r.failf(all, "%q is false", describe(d))
 		}
 		return

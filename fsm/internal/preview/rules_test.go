@@ -134,7 +134,7 @@ func TestEffectWithRules(t *testing.T) {
 		{"conditions combine", confidential, "grant anna /ws/1 Secret", "anna +read /ws/1 if [confidential = true reporter is principal]"},
 		{
 			"bounds that exclude each other", "require edit read; grant anna / Large; grant bob / Some", "grant anna /a Small; grant bob /a Small",
-			"bob +edit /a if [size <= 5 size >= 5]",
+			"anna +edit /a if [size <= 5] lacking read, bob +edit /a if [size <= 5 size >= 5]",
 		},
 		{
 			"the paid plan", paidPlan + team + "grant group:team /ws/1 Member; close /ws/1/hr; grant cleo /ws/1/hr insights; grant dora /ws/2 insights",
@@ -189,6 +189,38 @@ func TestEffectWithRules(t *testing.T) {
 		{"gates that requests send", gates, "grant anna /ws/1/team read", "anna +read /ws/1/team lacking gate"},
 		{"stored gates", gates + issues + "stop anna /ws/1/gate/7", "grant anna /ws/1/team read", "anna +read /ws/1/i/2, anna +read /ws/1/team lacking gate"},
 		{"blocked from a project", gates + issues + "grant anna /ws/1/team read", "stop anna /ws/1/gate/7", "anna -read /ws/1/i/1, anna -gate /ws/1/gate/7"},
+		{
+			"a requirement goes behind a gate", gates + "require read plan /ws/*; grant anna /ws/1/team read", "waive read plan /ws/*",
+			"anna +read /ws/1/team lacking gate",
+		},
+		{
+			"a requirement comes behind a gate", gates + "grant anna /ws/1/team read; grant bob /ws/1 visible; grant bob /ws/1/team read",
+			"require read visible", "anna -read /ws/1/team lacking gate",
+		},
+		{
+			"one gate replaces another", gates + "grant anna /ws/1/team read", "waive read gate; require read visible",
+			"anna -read /ws/1/team lacking gate, anna +read /ws/1/team lacking visible",
+		},
+		{
+			"another requirement is met behind a gate", gates + "require read visible; grant anna /ws/1/team read", "grant anna /ws/1 visible",
+			"anna +read /ws/1/team lacking gate, anna +visible /ws/1",
+		},
+		{
+			"a plan behind a gate", gates + "require read plan /ws/*; grant anna /ws/1/team read; grant bob /ws/2/team read", "grant everyone /ws/1 plan",
+			"anna +read /ws/1/team lacking gate, everyone +plan /ws/1",
+		},
+		{
+			"an expiry behind a gate", gates + "grant anna /ws/1/team read until 2000", "grant anna /ws/1/team read until 3000",
+			"anna +read /ws/1/team expiry 2000 to 3000 lacking gate",
+		},
+		{"a link that changes nothing behind a gate", gates + "grant anna /ws/1/team read", "link /ws/1/team /ws/1/unit", ""},
+		{"a parent outside of all workspaces", paidPlan, "grant anna /teams/1 insights", "anna +insights /teams/1 lacking plan"},
+		{"a plan that requests send", paidPlan + "grant everyone /plans/pro plan", "grant anna /ws/1 insights", "anna +insights /ws/1 lacking plan"},
+		{
+			"a plan that sorts after the workspaces", paidPlan + "grant everyone /ws/2 plan; grant everyone /x plan", "grant anna /ws/1 insights",
+			"anna +insights /ws/1 lacking plan",
+		},
+		{"only another workspace has a plan", paidPlan + "grant everyone /ws/2 plan; grant everyone /x read", "grant anna /ws/1 insights", ""},
 		{"the earliest expiry", "require edit read; grant anna /a read until 2000", "grant anna /a edit until 3000", "anna +edit /a until 2000"},
 		{
 			"a requirement lasts longer", "require edit read; grant anna /a read until 2000; grant anna /a/b edit until 3000", "grant anna /a read until 4000",

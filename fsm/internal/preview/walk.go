@@ -44,7 +44,7 @@ type finding struct {
 	granted
 	otherUntil int64 // 0 if the other side lacks it
 	otherwise  limit
-	unmet      *Permission // if set, the finding is about grants alone
+	unmet      *Permission // if set, the finding holds only for a request that meets this requirement
 }
 
 // placeSteps is the cost of a place in a walk, apart from evaluating it. It is high enough for the budget to limit memory too.
@@ -244,6 +244,8 @@ func (w *walk) visit(place string) {
 	}
 	var unmet, onSame *Permission // the second is an alternative of the current clause that is checked on the same resource
 	var clause []way
+	var clauses []storedClause
+	first := 0                    // term of the current clause
 	ways, isBest := granted, true // whether no grant further down can meet a term in another way
 	for i, t := range w.terms {
 		met := w.this.met(t, place)
@@ -254,7 +256,9 @@ func (w *walk) visit(place string) {
 			if len(clause) == 0 {
 				unmet = cmp.Or(unmet, onSame)
 			}
-			ways, clause, onSame = w.together(ways, clause), clause[:0], nil
+			ways = w.together(ways, clause)
+			clauses = append(clauses, storedClause{w.terms[first : i+1], clause})
+			clause, onSame, first = nil, nil, i+1
 		}
 		if !t.takesGrant() {
 			continue
@@ -267,7 +271,7 @@ func (w *walk) visit(place string) {
 			w.narrowToEntries(place, w.this.public, t.permission)
 		}
 	}
-	isNew := w.isRead(place) && w.compareOn(place, granted, ways, unmet)
+	isNew := w.isRead(place) && w.compareOn(place, standing{granted, clauses}, ways, unmet)
 	w.addEnds(place)
 	if !isBest {
 		w.addLinkedBelow(place)
@@ -307,31 +311,53 @@ func rebased(pattern, from, to string) string {
 }
 
 // compareOn records what only this side has on a place. It reports whether that is all that it has there.
-func (w *walk) compareOn(place string, granted, ways []way, unmet *Permission) (isNew bool) {
+func (w *walk) compareOn(place string, this standing, ways []way, unmet *Permission) (isNew bool) {
 	there := rebased(place, w.this.within, w.other.within)
-	others := w.other.granted(w.permission, there, false)
-	if !w.outlast(others, granted) {
+	other := standing{granted: w.other.granted(w.permission, there, false)}
+	if !w.outlast(other.granted, this.granted) {
 		w.rules.touched[w.permission] = true
 	}
 	isEffective := len(ways) > 0
+	parentsMatter := w.withUnmet && slices.ContainsFunc(this.clauses, storedClause.canFail)
+	if len(other.granted) > 0 && (isEffective || parentsMatter) {
+		other.clauses = w.other.storedClauses(w.otherTerms, there)
+	}
+	compared, otherWays := this.granted, other.granted
 	if isEffective {
-		others = w.other.meeting(others, w.otherTerms, there)
-	} else {
-		ways = granted
+		compared, otherWays = ways, w.assuming(noParents, other)
 	}
 	isNew = true
-	for _, one := range ways {
-		f := finding{otherUntil: w.lasting(others, one.limit), unmet: unmet}
-		f.limited, f.pattern, f.until = limited{w.permission, one.limit}, place, one.until
-		if isNew = isNew && f.otherUntil == 0; len(others) > 0 && f.otherUntil == 0 {
-			f.otherwise = others[0].limit
-		}
+	differs := false
+	for _, one := range compared {
+		f := w.findingOf(place, one, otherWays)
+		f.unmet = unmet
+		isNew = isNew && f.otherUntil == 0
 		isReported := isEffective || unmet != nil && w.withUnmet && f.otherUntil == 0
-		if isReported && f.otherUntil < f.until && (!one.isPublic || !w.omitsPublic) {
-			w.found = append(w.found, f)
+		if isReported && f.otherUntil < f.until {
+			differs = true
+			w.report(f, one)
 		}
 	}
+	if parentsMatter && !differs && !this.isSame(other) {
+		w.compareWithParents(place, this, other)
+	}
 	return isNew
+}
+
+// findingOf compares one way of this side with those of the other.
+func (w *walk) findingOf(place string, one way, others []way) finding {
+	f := finding{granted: granted{limited{w.permission, one.limit}, place, one.until}, otherUntil: w.lasting(others, one.limit)}
+	if len(others) > 0 && f.otherUntil == 0 {
+		f.otherwise = others[0].limit
+	}
+	return f
+}
+
+// report records the finding of a way, unless it is reported for everyone.
+func (w *walk) report(f finding, one way) {
+	if !one.isPublic || !w.omitsPublic {
+		w.found = append(w.found, f)
+	}
 }
 
 // reduced returns the findings in order, without those that follow from one on a resource that theirs inherits from.

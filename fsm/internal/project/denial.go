@@ -30,7 +30,10 @@ type Denial struct {
 	Unmet     []UnmetCondition
 	ClosedOff *Source  // a grant that would give the permission if no resource was closed
 	HeldOn    []string // where the subject has the permission
-	// HeldConditionally says that the subject has it in HeldOn only with other values, and nowhere with those of the request.
+	// HeldWithParents replaces an empty HeldOn. It has where the subject has the permission if a request's parent meets UnmetRequirement.
+	HeldWithParents  []string
+	UnmetRequirement *Permission
+	// HeldConditionally says that the subject has it in those places only with other values, and nowhere with those of the request.
 	HeldConditionally bool
 	// HoldsNothing says that neither the principal nor one of its groups has a grant. Those to everyone do not count.
 	HoldsNothing bool
@@ -89,13 +92,28 @@ func (p *Project) WhyDeniedWithin(subtree string, who Subject, uri string, wante
 	if maxHeldOn > 0 {
 		d.HeldOn = p.heldOn(who, subtree, uri, wanted, maxHeldOn)
 		if len(d.HeldOn) == 0 && len(d.Unmet) == 0 && (p.conditional.Len() > 0 || p.requirements != nil) {
-			who.OnConditions = true
-			d.HeldOn = p.heldOn(who, subtree, uri, wanted, maxHeldOn)
-			d.HeldConditionally = len(d.HeldOn) > 0
+			p.findHeldInOtherRequests(&d, who, subtree, uri, wanted, maxHeldOn)
 		}
 	}
-	d.Reason = eval.ReasonOf(len(d.Unmet) > 0, d.HoldsNothing, len(d.HeldOn) > 0)
+	d.Reason = eval.ReasonOf(len(d.Unmet) > 0, d.HoldsNothing, len(d.HeldOn)+len(d.HeldWithParents) > 0)
 	return d
+}
+
+// findHeldInOtherRequests adds to a denial where the subject has the permission with other values, or else with other parents, or both.
+func (p *Project) findHeldInOtherRequests(d *Denial, who Subject, subtree, uri string, wanted *Permission, most int) {
+	anyValues := who
+	anyValues.OnConditions = true
+	d.HeldOn = p.heldOn(anyValues, subtree, uri, wanted, most)
+	d.HeldConditionally = len(d.HeldOn) > 0
+	if d.HeldConditionally || !p.requirements.of(wanted.number).takesGrants() {
+		return
+	}
+	search := NewParentSearch(p)
+	d.HeldWithParents, d.UnmetRequirement = search.heldWithParents(who, subtree, uri, wanted, most)
+	if d.UnmetRequirement == nil {
+		d.HeldWithParents, d.UnmetRequirement = search.heldWithParents(anyValues, subtree, uri, wanted, most)
+		d.HeldConditionally = d.UnmetRequirement != nil
+	}
 }
 
 // closedOff returns grants that would give the permission if no resource was closed, by where they are blocked.

@@ -210,6 +210,22 @@ func (t Template) match(pattern string) (rest string, ok bool) {
 	return rest, true
 }
 
+// IsOnOrAbove reports whether the template has a resource that a canonical pattern matches, or an ancestor of one.
+func (t Template) IsOnOrAbove(pattern string) bool {
+	rest := pattern
+	for i := range t {
+		if len(rest) < 2 {
+			return false
+		}
+		var segment string
+		segment, rest = cut(rest)
+		if segment != index.Wildcard && !t[i].matches(segment) {
+			return false
+		}
+	}
+	return true
+}
+
 // valueAt returns the value of the column in one segment of a pattern that the template matches. It is a wildcard if that segment is.
 func (t Template) valueAt(i int, pattern string) string {
 	var segment string
