@@ -20,8 +20,8 @@ type Effect struct {
 	Differences       []Difference
 	MovedDifferences  []Difference // between a moved resource's old and new path
 	ExpiryDifferences []Difference // access that remains, with another expiry
-	// UnmetDifferences are grants that take effect or go, where stored data does not meet a requirement. They matter
-	// if a request supplies the parents or groups that do. They are not counted.
+	// UnmetDifferences are changes of access where stored data does not meet a requirement. They matter if a
+	// request supplies the parents or groups that do. They are not counted.
 	UnmetDifferences []Difference
 	// DependsOnGroups means that others may gain or lose access through several groups that are sent with a request.
 	DependsOnGroups bool

@@ -28,7 +28,7 @@ type Explanation struct {
 // A Denial has the reason for a denied check, and up to 10 near matches of each kind.
 type Denial struct {
 	Reason          accessv1.DenialReason
-	HeldOn          []string // other resources on which the principal has the permission
+	HeldOn          []string // other resources on which the principal has the permission, possibly with other values or parents
 	Roles           []string // roles that would provide it
 	UnmetConditions []UnmetCondition
 	// Blocked is a grant that would apply if the resource BlockedBy were not closed.

@@ -156,7 +156,7 @@ export interface Denial {
   reason: string;
   similarPermissions: string[];
   similarPrincipals: string[];
-  /** Other resources on which the principal has the permission. */
+  /** Other resources on which the principal has the permission, possibly with other values or parents. */
   heldOn: string[];
   /** Roles that would provide the permission. */
   roles: string[];

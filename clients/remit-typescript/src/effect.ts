@@ -44,7 +44,7 @@ export interface Effect {
   movedDifferences: Difference[];
   /** Access that remains, with another expiry. */
   expiryDifferences: Difference[];
-  /** Grants that take effect or go only if a request supplies the parents or groups that meet a requirement. */
+  /** Access that changes only if a request supplies the parents or groups that meet a requirement. */
   unmetDifferences: Difference[];
   /** Whether others may gain or lose access through several groups that are sent with a request. */
   dependsOnGroups: boolean;

@@ -37,7 +37,8 @@ const (
 	DenialReason_NO_SUCH_PERMISSION DenialReason = 1
 	// The principal has no grants other than those to everyone. Its ID may be misspelled.
 	DenialReason_HOLDS_NOTHING DenialReason = 2
-	// The principal has the permission, but only on other resources, possibly with conditions.
+	// The principal has the permission, but only on other resources, possibly with conditions or with
+	// other parents.
 	DenialReason_HELD_ELSEWHERE DenialReason = 3
 	// The principal has only other permissions.
 	DenialReason_NOT_HELD DenialReason = 4
@@ -1344,7 +1345,7 @@ type Denial struct {
 	// If the principal has no grants, principals with similar names that do.
 	SimilarPrincipals []string `protobuf:"bytes,3,rep,name=similar_principals,json=similarPrincipals,proto3" json:"similar_principals,omitempty"`
 	// Other resources on and below which the principal has the permission. See also
-	// held_conditionally.
+	// held_conditionally and unmet_requirement.
 	HeldOn []string `protobuf:"bytes,4,rep,name=held_on,json=heldOn,proto3" json:"held_on,omitempty"`
 	// Roles that contain the permission, those with the fewest permissions first. Granting any of
 	// them on this resource would allow access.
@@ -1377,8 +1378,11 @@ type Denial struct {
 	// Set if the principal has too many groups in other scopes to search them all. The reason and
 	// held_on then describe only the grants on and below this path.
 	SearchedBelow *string `protobuf:"bytes,14,opt,name=searched_below,json=searchedBelow,proto3,oneof" json:"searched_below,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Set if the principal has the permission on the resources in held_on only in requests whose parents
+	// provide this required permission.
+	UnmetRequirement *string `protobuf:"bytes,15,opt,name=unmet_requirement,json=unmetRequirement,proto3,oneof" json:"unmet_requirement,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Denial) Reset() {
@@ -1505,6 +1509,13 @@ func (x *Denial) GetChainEnds() []*ChainEnd {
 func (x *Denial) GetSearchedBelow() string {
 	if x != nil && x.SearchedBelow != nil {
 		return *x.SearchedBelow
+	}
+	return ""
+}
+
+func (x *Denial) GetUnmetRequirement() string {
+	if x != nil && x.UnmetRequirement != nil {
+		return *x.UnmetRequirement
 	}
 	return ""
 }
@@ -2411,9 +2422,12 @@ type ListResourcesResponse struct {
 	MoreClosedResources *bool `protobuf:"varint,7,opt,name=more_closed_resources,json=moreClosedResources,proto3,oneof" json:"more_closed_resources,omitempty"`
 	// True if holders omits sources on linked resources whose grants the caller cannot read. The list
 	// of resources is still complete.
-	Redacted      *bool `protobuf:"varint,8,opt,name=redacted,proto3,oneof" json:"redacted,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Redacted *bool `protobuf:"varint,8,opt,name=redacted,proto3,oneof" json:"redacted,omitempty"`
+	// With include_sources, on the first page: true if the principal may have more access in checks that
+	// send parents. It has a grant whose requirements only such a parent can meet.
+	DependsOnParents *bool `protobuf:"varint,9,opt,name=depends_on_parents,json=dependsOnParents,proto3,oneof" json:"depends_on_parents,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ListResourcesResponse) Reset() {
@@ -2498,6 +2512,13 @@ func (x *ListResourcesResponse) GetMoreClosedResources() bool {
 func (x *ListResourcesResponse) GetRedacted() bool {
 	if x != nil && x.Redacted != nil {
 		return *x.Redacted
+	}
+	return false
+}
+
+func (x *ListResourcesResponse) GetDependsOnParents() bool {
+	if x != nil && x.DependsOnParents != nil {
+		return *x.DependsOnParents
 	}
 	return false
 }
@@ -9984,7 +10005,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"more_links\x18\n" +
 	" \x01(\bH\x01R\tmoreLinks\x88\x01\x01B\b\n" +
 	"\x06_untilB\r\n" +
-	"\v_more_links\"\xa6\x06\n" +
+	"\v_more_links\"\xee\x06\n" +
 	"\x06Denial\x12/\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x17.access.v1.DenialReasonR\x06reason\x12/\n" +
 	"\x13similar_permissions\x18\x02 \x03(\tR\x12similarPermissions\x12-\n" +
@@ -10002,14 +10023,16 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\ablocked\x18\f \x01(\v2\x11.access.v1.SourceH\x04R\ablocked\x88\x01\x01\x122\n" +
 	"\n" +
 	"chain_ends\x18\r \x03(\v2\x13.access.v1.ChainEndR\tchainEnds\x12*\n" +
-	"\x0esearched_below\x18\x0e \x01(\tH\x05R\rsearchedBelow\x88\x01\x01B\r\n" +
+	"\x0esearched_below\x18\x0e \x01(\tH\x05R\rsearchedBelow\x88\x01\x01\x120\n" +
+	"\x11unmet_requirement\x18\x0f \x01(\tH\x06R\x10unmetRequirement\x88\x01\x01B\r\n" +
 	"\v_closed_offB\x10\n" +
 	"\x0e_closed_parentB\x15\n" +
 	"\x13_held_conditionallyB\a\n" +
 	"\x05_stopB\n" +
 	"\n" +
 	"\b_blockedB\x11\n" +
-	"\x0f_searched_below\"\\\n" +
+	"\x0f_searched_belowB\x14\n" +
+	"\x12_unmet_requirement\"\\\n" +
 	"\fClosedParent\x12!\n" +
 	"\fresource_uri\x18\x01 \x01(\tR\vresourceUri\x12)\n" +
 	"\x06source\x18\x02 \x01(\v2\x11.access.v1.SourceR\x06source\"\xb7\x01\n" +
@@ -10121,7 +10144,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\r\n" +
 	"\v_paginationB\t\n" +
-	"\a_acting\"\xaa\x03\n" +
+	"\a_acting\"\xf4\x03\n" +
 	"\x15ListResourcesResponse\x12#\n" +
 	"\rresource_uris\x18\x01 \x03(\tR\fresourceUris\x12F\n" +
 	"\n" +
@@ -10132,11 +10155,13 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x10closed_resources\x18\x05 \x03(\tR\x0fclosedResources\x12\x1b\n" +
 	"\x06stored\x18\x06 \x01(\bH\x01R\x06stored\x88\x01\x01\x127\n" +
 	"\x15more_closed_resources\x18\a \x01(\bH\x02R\x13moreClosedResources\x88\x01\x01\x12\x1f\n" +
-	"\bredacted\x18\b \x01(\bH\x03R\bredacted\x88\x01\x01B\r\n" +
+	"\bredacted\x18\b \x01(\bH\x03R\bredacted\x88\x01\x01\x121\n" +
+	"\x12depends_on_parents\x18\t \x01(\bH\x04R\x10dependsOnParents\x88\x01\x01B\r\n" +
 	"\v_paginationB\t\n" +
 	"\a_storedB\x18\n" +
 	"\x16_more_closed_resourcesB\v\n" +
-	"\t_redacted\"\xda\x04\n" +
+	"\t_redactedB\x15\n" +
+	"\x13_depends_on_parents\"\xda\x04\n" +
 	"\x1aListHeldPermissionsRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12!\n" +

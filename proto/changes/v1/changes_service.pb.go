@@ -1303,9 +1303,9 @@ type Effect struct {
 	// Set if the history cannot keep enough to undo the changes. For a removal or a move, this covers
 	// all the calls that it takes. Only the first page of a dry run of Apply has it.
 	TooLargeToUndo *TooLargeToUndo `protobuf:"bytes,14,opt,name=too_large_to_undo,json=tooLargeToUndo,proto3,oneof" json:"too_large_to_undo,omitempty"`
-	// Grants of a permission that take effect or go, where the principal does not meet a requirement on
-	// the same resource by stored data. They matter if a request supplies the parents or groups that meet
-	// it. They share the page limit of the differences, and are not counted.
+	// Access that is gained, lost or gets a different expiry only in requests whose parents or groups
+	// meet a requirement that stored data does not. They share the page limit of the differences, and are
+	// not counted.
 	UnmetDifferences []*Difference `protobuf:"bytes,15,rep,name=unmet_differences,json=unmetDifferences,proto3" json:"unmet_differences,omitempty"`
 	// True if other principals may gain or lose access, because it depends on several groups that are
 	// sent with a request. The effect is then exact only for stored memberships, and more is true.
@@ -1325,9 +1325,13 @@ type Effect struct {
 	MoreRoles *bool `protobuf:"varint,20,opt,name=more_roles,json=moreRoles,proto3,oneof" json:"more_roles,omitempty"`
 	// True if a mapping owns one of the first 1,000 records that change. Its relay reverts that, unless
 	// the tables say the same.
-	Mapped        *bool `protobuf:"varint,21,opt,name=mapped,proto3,oneof" json:"mapped,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Mapped *bool `protobuf:"varint,21,opt,name=mapped,proto3,oneof" json:"mapped,omitempty"`
+	// True if other principals may gain or lose access through the parents that are sent with a request.
+	// A resource is closed, opened, stopped or started, and the resource types give it, or something below
+	// it, a parent outside. The effect is then exact only for stored links, and more is true.
+	DependsOnParents *bool `protobuf:"varint,22,opt,name=depends_on_parents,json=dependsOnParents,proto3,oneof" json:"depends_on_parents,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Effect) Reset() {
@@ -1503,6 +1507,13 @@ func (x *Effect) GetMoreRoles() bool {
 func (x *Effect) GetMapped() bool {
 	if x != nil && x.Mapped != nil {
 		return *x.Mapped
+	}
+	return false
+}
+
+func (x *Effect) GetDependsOnParents() bool {
+	if x != nil && x.DependsOnParents != nil {
+		return *x.DependsOnParents
 	}
 	return false
 }
@@ -1717,10 +1728,10 @@ type Difference struct {
 	OtherConditions []string `protobuf:"bytes,8,rep,name=other_conditions,json=otherConditions,proto3" json:"other_conditions,omitempty"`
 	// In moved_differences, the path before the move. resource_uri is the new path.
 	PreviousResourceUri *string `protobuf:"bytes,9,opt,name=previous_resource_uri,json=previousResourceUri,proto3,oneof" json:"previous_resource_uri,omitempty"`
-	// In expiry_differences, the new expiry, if any. gained is true if it is later than the previous
+	// If only the expiry changes, the new one, if any. gained is true if it is later than the previous
 	// one.
 	Until *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=until,proto3,oneof" json:"until,omitempty"`
-	// In expiry_differences, the previous expiry, if any.
+	// If only the expiry changes, the previous one, if any.
 	PreviousUntil *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=previous_until,json=previousUntil,proto3,oneof" json:"previous_until,omitempty"`
 	// In differences, the expiry of the gained permission, if any.
 	GainedUntil *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=gained_until,json=gainedUntil,proto3,oneof" json:"gained_until,omitempty"`
@@ -6288,7 +6299,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x0emore_to_revoke\x18\t \x01(\bH\x02R\fmoreToRevoke\x88\x01\x01B\t\n" +
 	"\a_effectB\x12\n" +
 	"\x10_mapping_warningB\x11\n" +
-	"\x0f_more_to_revoke\"\xcf\b\n" +
+	"\x0f_more_to_revoke\"\x99\t\n" +
 	"\x06Effect\x12\x18\n" +
 	"\againing\x18\x01 \x01(\x03R\againing\x12\x16\n" +
 	"\x06losing\x18\x02 \x01(\x03R\x06losing\x12\x12\n" +
@@ -6314,7 +6325,8 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x10role_differences\x18\x13 \x03(\v2\x1a.changes.v1.RoleDifferenceR\x0froleDifferences\x12\"\n" +
 	"\n" +
 	"more_roles\x18\x14 \x01(\bH\x06R\tmoreRoles\x88\x01\x01\x12\x1b\n" +
-	"\x06mapped\x18\x15 \x01(\bH\aR\x06mapped\x88\x01\x01B\r\n" +
+	"\x06mapped\x18\x15 \x01(\bH\aR\x06mapped\x88\x01\x01\x121\n" +
+	"\x12depends_on_parents\x18\x16 \x01(\bH\bR\x10dependsOnParents\x88\x01\x01B\r\n" +
 	"\v_paginationB\v\n" +
 	"\t_redactedB\x14\n" +
 	"\x12_too_large_to_undoB\x14\n" +
@@ -6323,7 +6335,8 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"_only_addsB\x0f\n" +
 	"\r_only_removesB\r\n" +
 	"\v_more_rolesB\t\n" +
-	"\a_mapped\"\xf8\x01\n" +
+	"\a_mappedB\x15\n" +
+	"\x13_depends_on_parents\"\xf8\x01\n" +
 	"\x0eRoleDifference\x12\x12\n" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x03R\x05count\x12\x16\n" +

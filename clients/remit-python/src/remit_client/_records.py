@@ -287,7 +287,7 @@ class Effect:
     """Whether the effect may be incomplete: too large, partly hidden from the API key, or interrupted by writes."""
     token: str
     unmet_differences: tuple[Difference, ...] = ()
-    """Grants that take effect or go only if a request supplies the parents or groups that meet a requirement."""
+    """Access that changes only if a request supplies the parents or groups that meet a requirement."""
     depends_on_groups: bool = False
     """Whether others may gain or lose access through several groups that are sent with a request."""
     only_adds: bool = False

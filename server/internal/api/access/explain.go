@@ -206,6 +206,10 @@ func giving(v convert.View, uri string, wanted *fsm.Permission) []*historyv1.Nam
 func (e *explanation) denial(c *rpc.Call, w *rpc.Work, v convert.View, uri string, wanted *fsm.Permission) *accessv1.Denial {
 	who, why := e.who, v.Project.WhyDeniedWithin(c.Subtree(v.Project, uri), e.who, uri, wanted, maxNear, maxNear)
 	d := &accessv1.Denial{Reason: convert.DenialReasons[why.Reason], HeldOn: why.HeldOn, HeldConditionally: convert.OnlyTrue(why.HeldConditionally)}
+	if why.UnmetRequirement != nil {
+		d.HeldOn = why.HeldWithParents
+		d.UnmetRequirement = new(why.UnmetRequirement.Name)
+	}
 	if why.SearchedBelow != "" {
 		d.SearchedBelow = &why.SearchedBelow
 	}

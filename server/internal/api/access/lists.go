@@ -257,6 +257,9 @@ func (s *Service) ListResources(ctx context.Context, req *accessv1.ListResources
 	}
 	resp := &accessv1.ListResourcesResponse{Pagination: next, Token: token}
 	resp.MoreClosedResources, resp.Redacted = moreClosed(holders), convert.OnlyTrue(redaction.Applied)
+	if req.IncludeSources && req.GetPagination().GetCursor() == "" && v.Project.HasRequirements() {
+		resp.DependsOnParents = convert.OnlyTrue(s.dependsOnParents(ctx, v, who, below, req.Permission))
+	}
 	if resp.ClosedResources, err = closedIn(holders, req.AcceptClosedResources); err != nil {
 		return nil, err
 	}
@@ -270,6 +273,18 @@ func (s *Service) ListResources(ctx context.Context, req *accessv1.ListResources
 		}
 	}
 	return resp, nil
+}
+
+// dependsOnParents reports whether a list of resources may lack access that a request's parents give to the subject, or to its actor. It
+// has its own budget, so it never fails the list.
+func (s *Service) dependsOnParents(ctx context.Context, v convert.View, who fsm.Subject, below, permission string) bool {
+	c, _ := rpc.InProject(ctx)
+	w := s.Work(ctx, c)
+	defer w.Done()
+	p := v.Project.WithBudget(w.Budget)
+	wanted, _ := permissionOrAny(v, permission) // the list has found it
+	own, actor := who.Apart()
+	return p.DependsOnParents(own, below, wanted) || who.Actor != "" && p.DependsOnParents(actor, below, wanted)
 }
 
 // recordUse returns a function that keeps a grant from being listed as unused.

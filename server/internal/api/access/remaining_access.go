@@ -8,6 +8,7 @@ import (
 	"github.com/remit-io/remit/index"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/internal/typecheck"
 )
 
 // maxRemaining limits the resources in a report of remaining access, the permissions of each, and the grants that heldByAnybody tries.
@@ -18,7 +19,7 @@ const maxRemaining = 100
 func remainingAccess(c *rpc.Call, w *rpc.Work, p *fsm.Project, stop fsm.ResourceStop) (all []*accessv1.RemainingAccess, more bool) {
 	isUsable, seen := c.UsablePermissions(), map[string]bool{}
 	for queue := []string{stop.URI}; len(queue) > 0; queue = queue[1:] {
-		more = more || hasRowsOutside(p.Schema(), queue[0])
+		more = more || typecheck.HasRowsOutside(p.Schema(), queue[0])
 		for link := range p.LinksTo(queue[0], fsm.Link{}) {
 			if len(all) == maxRemaining || w.Used() > rpc.PageSteps {
 				return all, true
@@ -53,14 +54,21 @@ func heldDespite(p *fsm.Project, stop fsm.ResourceStop, uri string) (held []stri
 	}
 	who := fsm.Subject{Principal: stop.Principal, OnConditions: true}
 	for _, permission := range left {
-		for _, holding := range p.Intersection(who, uri, permission).After("") {
-			if holding != nil {
-				held = append(held, permission.Name)
-				break
-			}
+		if isHeldWithin(p, who, uri, permission) {
+			held = append(held, permission.Name)
 		}
 	}
 	return held, true
+}
+
+// isHeldWithin reports whether a subject has a permission on a resource or below it, at least with the parents of a request.
+func isHeldWithin(p *fsm.Project, who fsm.Subject, uri string, permission *fsm.Permission) bool {
+	for _, holding := range p.Intersection(who, uri, permission).After("") {
+		if holding != nil {
+			return true
+		}
+	}
+	return p.DependsOnParents(who, uri, permission)
 }
 
 // heldByAnybody returns which of some permissions any principal has on a resource or below it. It modifies the slice.

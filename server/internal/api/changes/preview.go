@@ -12,6 +12,7 @@ import (
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/internal/typecheck"
 	"github.com/remit-io/remit/server/ownership"
 )
 
@@ -101,7 +102,26 @@ func (t *transaction) addImpacts(w *rpc.Work, c *rpc.Call, page *effectPage) {
 		if page.add(before, fsm.EffectOf(before, now, t.dryRun.Changes()).WithExpiries()); redaction.Applied {
 			page.More, page.Redacted = true, new(true)
 		}
+		if restrictsRequestParents(now, t.dryRun.Changes()) {
+			page.More, page.DependsOnParents = true, new(true)
+		}
 	}
+}
+
+// restrictsRequestParents reports whether some changes place or lift a restriction between a row and a parent that only requests name. No
+// stored link leads to the grants on that parent, so the preview cannot find their holders.
+func restrictsRequestParents(p *fsm.Project, changes []fsm.Change) bool {
+	if p.Schema() == nil {
+		return false
+	}
+	for i := range changes {
+		c := &changes[i]
+		isRestriction := c.Type == fsm.TypeResource || c.Type == fsm.TypeResourceStop
+		if isRestriction && c.Project == p.ID && typecheck.HasParentsOutside(p.Schema(), c.Grant.URI) {
+			return true
+		}
+	}
+	return false
 }
 
 // projects returns those in which something changes or moves, by name.
