@@ -141,6 +141,9 @@ func EffectLines(e *changesv1.Effect) []string {
 	if e.GetDependsOnGroups() {
 		lines = append(lines, "  … the preview covers stored memberships: others may be affected through several groups sent with a request")
 	}
+	if e.GetDependsOnParents() {
+		lines = append(lines, "  … the preview covers stored links: others may be affected through the parents sent with a request")
+	}
 	if e.GetRedacted() {
 		lines = append(lines, "  … the preview omits access through "+Unreadable)
 	}

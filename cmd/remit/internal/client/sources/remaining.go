@@ -92,13 +92,20 @@ func withAccessNotes(c *api.Connection, cmd *cobra.Command, collect func(*access
 	}
 }
 
-// holdings returns where a principal has any permission on a resource and below it, also on conditions.
+// holdings returns where a principal has any permission on a resource and below it, also on conditions. If that depends on the parents
+// of a request, it returns the stored grants instead.
 func (r *accessNotes) holdings(who cli.Holder, below string) []*accessv1.Holder {
-	answer, err := r.c.Access().ListResources(r.ctx, &accessv1.ListResourcesRequest{
+	request := &accessv1.ListResourcesRequest{
 		ProjectName: r.c.Project, PrincipalId: who.GetPrincipalId(), Everyone: who.GetEveryone(), Below: below,
 		IncludeSources: true, IncludeConditional: true, AcceptClosedResources: true,
 		Pagination: api.Page(notedResources), Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
-	})
+	}
+	answer, err := r.c.Access().ListResources(r.ctx, request)
+	if answer.GetDependsOnParents() {
+		request.Stored = true
+		answer, err = r.c.Access().ListResources(r.ctx, request)
+		r.partial = r.partial || err != nil
+	}
 	isUnknown := err != nil && (r.ctx.Err() != nil || reason.Of(err) == "NODE_ON_HOLD")
 	if answer.GetPagination().GetNextCursor() != "" || isUnknown {
 		r.partial = true

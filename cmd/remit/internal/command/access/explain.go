@@ -184,8 +184,8 @@ func (e *explainer) grantLines(who *subject, asked *accessv1.ExplainRequest, ans
 	case accessv1.DenialReason_HELD_ELSEWHERE:
 		held := cli.Map(d.GetHeldOn(), c.Shown)
 		lines = append(lines, fmt.Sprintf("%s has %s on %s", principal, permission, cli.NameList(held)))
-		if d.GetHeldConditionally() { // which remit where would not list
-			lines[0] += ", but only through a role with conditions"
+		if limits := heldOnly(d); limits != "" { // which remit where would not list
+			lines[0] += ", but only " + limits
 			if len(held) == maxHeld {
 				lines = append(lines, "and possibly elsewhere")
 			}
@@ -249,6 +249,18 @@ func (e *explainer) grantLines(who *subject, asked *accessv1.ExplainRequest, ans
 	}
 	return append(lines, remedy+": "+c.Command("grant", who.names(),
 		who.flags("--permission", asked.GetPermission(), "--on", c.Shown(asked.GetResourceUri()))...))
+}
+
+// heldOnly says what else a request needs on the other resources of a denial, if anything.
+func heldOnly(d *accessv1.Denial) string {
+	var limits []string
+	if d.GetHeldConditionally() {
+		limits = append(limits, "through a role with conditions")
+	}
+	if d.UnmetRequirement != nil {
+		limits = append(limits, "in requests that meet the requirement "+cli.Name(d.GetUnmetRequirement()))
+	}
+	return strings.Join(limits, ", and ")
 }
 
 // needs says which value of the question does not meet a condition.

@@ -92,12 +92,18 @@ supplies a link that remit does not store.` + listFilterText,
 					cmd.PrintErrln("note: THROUGH omits access through " + api.Unreadable + ". No resource is omitted.")
 				}
 				noteRowTypes(c, cmd, permission)
+				nothing := fmt.Sprintf("%s on %s or below it", asked.lacks(anyIfNone(permission)), cli.Name(cmp.Or(string(below), "/")))
+				if all.GetDependsOnParents() {
+					nothing += ", unless a request's parents meet a requirement"
+					cmd.PrintErrln("note: the list omits grants whose requirements only the parents of a request can meet: " +
+						"add --parent CHILD=PARENT, or see them with remit grants.")
+				}
 				if len(all.GetHolders()) == 0 {
 					defer namecheck.HintAtAlike(c, cmd, asked.principal, string(below))
 				}
 				return api.Table[*accessv1.Holder]{
 					Header:  []string{"RESOURCE", "[EXCEPT]", "THROUGH"},
-					Nothing: fmt.Sprintf("%s on %s or below it.", asked.lacks(anyIfNone(permission)), cli.Name(cmp.Or(string(below), "/"))),
+					Nothing: nothing + ".",
 					Row:     func(h *accessv1.Holder) []string { return holderRow(c, h, all.GetClosedResources()) },
 				}.Print(cmd, all.GetHolders())
 			})

@@ -105,7 +105,8 @@ func (w *writer) try(cmd *cobra.Command, definitions [][]*changesv1.Change, entr
 		api.MarkUntried(e, false)
 		cmd.PrintErrln("note: the file is too large to preview the effect of all its links, so the access shown is incomplete")
 	}
-	return e.GetGaining()+e.GetLosing() > 0 || len(e.GetDifferences())+len(e.GetUnmetDifferences()) > 0 || e.GetTimedOut(), w.c.Print(cmd, all, func() error {
+	isListed := e.GetGaining()+e.GetLosing() > 0 || len(e.GetDifferences())+len(e.GetUnmetDifferences()) > 0
+	return isListed || e.GetTimedOut() || e.GetDependsOnParents(), w.c.Print(cmd, all, func() error {
 		lines := api.EffectLines(e)
 		if cut {
 			lines = append(lines, api.MoreDifferences)
@@ -164,6 +165,9 @@ func add(all, tried *changesv1.ApplyResponse, limit int) (cut bool) {
 	e.TimedOut = e.TimedOut || more.GetTimedOut()
 	if more.GetDependsOnGroups() {
 		e.DependsOnGroups = new(true)
+	}
+	if more.GetDependsOnParents() {
+		e.DependsOnParents = new(true)
 	}
 	take := func(rows, further []*changesv1.Difference) []*changesv1.Difference {
 		n := min(len(further), limit-len(e.Differences)-len(e.ExpiryDifferences)-len(e.UnmetDifferences))
