@@ -286,6 +286,7 @@ export interface Denial {
   similar_principals: string[];
   held_on: string[];
   held_conditionally?: boolean | null;
+  unmet_requirement?: string | null;
   searched_below?: string | null;
   roles: Named[];
   revoked: Event | null;
@@ -331,6 +332,7 @@ export interface Effect {
   unmet_differences?: Difference[];
   /** Whether others may be affected, through several groups that are sent with a check. */
   depends_on_groups?: boolean | null;
+  depends_on_parents?: boolean | null;
   expiring_earlier?: string;
   expiring_later?: string;
   /** Whether the changes cannot take access away, or cannot give any. That holds even if there is more. */

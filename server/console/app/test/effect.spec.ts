@@ -410,3 +410,21 @@ test('a role counts only on its conditions', async ({ node, signedIn: page }) =>
   await expect(page.getByText('Pays back')).toBeVisible();
   await expect(page.getByRole('definition').filter({ hasText: 'amount <= 500' })).toBeVisible();
 });
+
+test('a requirement that only a parent can meet is no proof of a denial', async ({ node, signedIn: page }) => {
+  await apply(node, [
+    { create_permission: { name: 'gated.read' } },
+    { create_permission: { name: 'gated.enter' } },
+    { update_permission_rules: { permission: 'gated.read', add_requirements: [{ permission: 'gated.enter' }] } },
+    { create_role: { name: 'gated', permissions: ['gated.read'] } },
+    { grant: { user_id: 'gated dana', resource_uri: '/gated/gate', permissions: ['gated.enter'] } },
+    grant('gated dana', '/gated/team/1', ['gated']),
+  ]);
+  await open(page, 'check?principal=gated dana&permission=gated.read&uri=/gated/issue/8');
+  await expect(page.getByRole('main')).toContainText(
+    'has this permission on other resources, in checks whose parents provide the required gated.enter.',
+  );
+  await open(page, 'role?name=gated');
+  await page.getByRole('button', { name: 'Delete', exact: true }).click();
+  await expect(effect(page).getByRole('status')).toHaveText('Some principals may lose access');
+});

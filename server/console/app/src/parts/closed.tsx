@@ -94,7 +94,13 @@ export function useHolders(key: string, path: string, values: Values, sent?: Sen
     };
     const page = await readPage(api, path, asked, signal, sent);
     const { omitted, type_error, row_types, depends_on_parents } = page;
-    if (!signal?.aborted) setTyping({ omitted, type_error, row_types, depends_on_parents });
+    if (!signal?.aborted)
+      setTyping((before) => ({
+        omitted,
+        type_error,
+        row_types,
+        depends_on_parents: (!!cursor && before.depends_on_parents) || depends_on_parents,
+      }));
     if (!signal?.aborted) setRedacted((before) => (!!cursor && before) || !!page.redacted);
     if (!signal?.aborted)
       setPartial((old) => {
@@ -115,6 +121,7 @@ export function useHolders(key: string, path: string, values: Values, sent?: Sen
     isRedacted,
     partial,
     ...typing,
+    isOfResources: path === 'resources',
     isAboutOne: !!(values.permission || values.role),
     mayBeStopped: path === 'resources' && !values.stored,
   };

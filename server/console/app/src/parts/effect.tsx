@@ -45,7 +45,9 @@ function wordsOf(effect: Effect): string {
     if (isAll) return [`everyone ${verb}s access`];
     const groups = groupsAmong([...(effect.moved_differences ?? []), ...effect.differences], verb === 'gain');
     const who = n ? `${more ? 'at least ' : ''}${count(n, 'principal')}` : groups.join(' and ');
-    return who ? [`${who} ${verb}${(n || groups.length) === 1 ? 's' : ''} access`] : [];
+    if (who) return [`${who} ${verb}${(n || groups.length) === 1 ? 's' : ''} access`];
+    const isPossible = effect.unmet_differences?.some((one) => one.gained === (verb === 'gain'));
+    return isPossible ? [`some principals may ${verb} access`] : [];
   });
   for (const [n, when] of [
     [effect.expiring_earlier, 'earlier'],
@@ -132,6 +134,12 @@ export function Tried({ about, read }: { about: string; read: Try }) {
           are sent with a check.
         </p>
       )}
+      {pages.data && effect?.depends_on_parents && !isNeutral(effect) && (
+        <p class="warning">
+          This is exact only for stored links. Other principals may {others(effect)} access through parents that are
+          sent with a check.
+        </p>
+      )}
       {pages.data && effect?.too_large_to_undo && <p class="warning">{tooLarge(effect.too_large_to_undo)}</p>}
       {pages.data && effect && <Roles effect={effect} />}
       <Differences pages={pages} />
@@ -167,21 +175,28 @@ function Different({ one }: { one: Line }) {
       <If all={one.conditions} />
     </>
   );
-  if (one.unmet_requirement)
-    return (
-      <>
-        <Principal id={one.principal_id} /> would {one.gained ? 'gain' : 'lose'} {what} only in a check whose parents or
-        groups provide the required <PermissionName name={one.unmet_requirement} />
-      </>
-    );
+  const ifMet = one.unmet_requirement && (
+    <>
+      {' '}
+      only in a check whose parents or groups provide the required <PermissionName name={one.unmet_requirement} />
+    </>
+  );
   if (one.until || one.previous_until) {
     const expiry = (at?: string | null) => (at ? <Until at={at} /> : 'with no expiry');
     return (
       <>
         <Principal id={one.principal_id} /> has {what} {expiry(one.until)} (currently {expiry(one.previous_until)})
+        {ifMet}
       </>
     );
   }
+  if (ifMet)
+    return (
+      <>
+        <Principal id={one.principal_id} /> would {one.gained ? 'gain' : 'lose'} {what}
+        {ifMet}
+      </>
+    );
   return (
     <>
       <Principal id={one.principal_id} /> {one.gained ? 'gains' : 'loses'} {what}

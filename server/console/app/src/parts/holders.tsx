@@ -51,7 +51,11 @@ export function Holders({ list, empty, isExpanded, ...table }: HoldersProps) {
         </p>
       )}
       {list.depends_on_parents && (
-        <p class="muted">If your checks send parents, others may meet the requirements through those.</p>
+        <p class="muted">
+          {list.isOfResources
+            ? 'This list omits grants whose requirements only the parents of a check can meet.'
+            : 'If your checks send parents, others may meet the requirements through those.'}
+        </p>
       )}
       <Paged pages={pages} empty={empty}>
         {(items) => (

@@ -428,7 +428,14 @@ function Denial({ principal, permission, uri, denial, hidesRoles, isRequired }: 
         {principal !== everyone && ' Check the spelling of the name.'}
       </>
     ),
-    HELD_ELSEWHERE: <>{who} has this permission, but only on other resources.</>,
+    HELD_ELSEWHERE: denial.unmet_requirement ? (
+      <>
+        {who} has this permission on other resources, in checks whose parents provide the required{' '}
+        <PermissionName name={denial.unmet_requirement} />.
+      </>
+    ) : (
+      <>{who} has this permission, but only on other resources.</>
+    ),
     NOT_HELD: (
       <>
         {who} does not have this permission on any resource{below && ` in ${below}`}.{' '}

@@ -171,7 +171,7 @@ export function PrincipalView() {
           empty={
             <Empty
               title={
-                isOpen
+                isOpen || access.depends_on_parents
                   ? withNames`${id} has no known access`
                   : tenant
                     ? withNames`${id} has no access here`
