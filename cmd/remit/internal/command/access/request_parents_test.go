@@ -81,6 +81,15 @@ func TestOmittedParentsAreNoProof(t *testing.T) {
 	}
 }
 
+func TestOpeningAGateWarnsOfPublicGrants(t *testing.T) {
+	t.Parallel()
+	clitest.StartEmptyNode(t)
+	clitest.Stage(t, "permission create enter --reserved", "permission create read", "permission update read --add-requirement enter",
+		"grant --everyone --permission read --on /ws/1/team/1")
+	clitest.Says(t, cli.ExitOK, strings.Fields("grant --everyone --permission enter --on /ws/*/gate"),
+		"everyone is already granted read on /ws/1/team/1", "in requests with a parent in /ws/*/gate")
+}
+
 func TestPreviewsWithRequestParents(t *testing.T) {
 	t.Parallel()
 	clitest.StartEmptyNode(t)

@@ -107,19 +107,26 @@ func warnOfMet(ctx context.Context, c *api.Connection, cmd *cobra.Command, rules
 	}
 	waiting := slices.DeleteFunc(rules.Requiring(given...), rules.IsOnlyRequired)
 	below, _, _ := strings.Cut(uri+"/", "/"+index.Wildcard+"/") // a list takes no wildcards
+	below = cmp.Or(strings.TrimSuffix(below, "/"), "/")
 	held, err := c.Access().ListResources(ctx, &accessv1.ListResourcesRequest{
-		ProjectName: c.Project, Everyone: true, Below: cmp.Or(strings.TrimSuffix(below, "/"), "/"), Stored: true, Pagination: api.Page(api.MaxPage),
+		ProjectName: c.Project, Everyone: true, Below: below, Stored: true, Pagination: api.Page(api.MaxPage),
 	})
+	_, onSame := requiredWithin(rules, below)
+	parentCanMeet := slices.ContainsFunc(given, func(name string) bool { return onSame[name] })
 	for _, h := range held.GetHolders() {
 		on, overlaps := index.Meet(h.GetResourceUri(), uri)
-		if !overlaps {
+		when := ""
+		if !overlaps && !parentCanMeet {
 			continue
+		} else if !overlaps {
+			on = h.GetResourceUri()
+			when = ", in requests with a parent in " + cli.Name(uri)
 		}
 		for _, s := range h.GetSources() {
 			has, _ := rules.Given(ctx, ids(s.GetRoles()), cli.Names(s.GetPermissions()))
 			if has = slices.DeleteFunc(has, func(name string) bool { return !slices.Contains(waiting, name) }); len(has) > 0 {
-				cmd.PrintErrf("warning: everyone is already granted %s on %s, so meeting its requirement makes that public, including to anonymous users\n",
-					sources.FirstNames(has), cli.Name(on))
+				cmd.PrintErrf("warning: everyone is already granted %s on %s, so meeting its requirement makes that public, including to anonymous users%s\n",
+					sources.FirstNames(has), cli.Name(on), when)
 				return true
 			}
 		}
