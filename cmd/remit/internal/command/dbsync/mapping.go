@@ -63,7 +63,7 @@ func inMapping(cmd *cobra.Command, err error) error {
 func (e *endpoints) printMappingSQL(cmd *cobra.Command, db *outbox.Database, _ []string) error {
 	_, in, err := e.prepare(cmd, db)
 	if err == nil {
-		_, err = fmt.Fprint(cmd.OutOrStdout(), in.SQL)
+		_, err = fmt.Fprint(cmd.OutOrStdout(), in.MigrationSQL())
 	}
 	return err
 }
