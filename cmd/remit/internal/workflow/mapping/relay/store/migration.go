@@ -11,9 +11,10 @@ import (
 // Migration tools search a whole file for their own syntax, even within quotes, and users' text can have any of it. A trigger function has no
 // other spelling for a column's name. So a migration has the installation's SQL as a string with escapes, which PostgreSQL decodes and runs.
 
-// migrationFormat takes the escaped SQL, and the statements that decode it.
-const migrationFormat = `-- Installs a mapping for remit sync. Each <chrN> stands for a character that a migration tool would interpret.
-DO $remit_migration$
+const migrationComment = "-- Installs a mapping for remit sync. Each <chrN> stands for a character that a migration tool would interpret.\n"
+
+// migrationBlock takes the escaped SQL, and the statements that decode it.
+const migrationBlock = `
 DECLARE
     script text := $remit_script$
 %s$remit_script$;
@@ -25,7 +26,6 @@ EXCEPTION WHEN OTHERS OR query_canceled THEN -- the original error's context wou
     GET STACKED DIAGNOSTICS error_detail = PG_EXCEPTION_DETAIL, error_hint = PG_EXCEPTION_HINT;
     RAISE USING ERRCODE = SQLSTATE, MESSAGE = SQLERRM, DETAIL = error_detail, HINT = error_hint;
 END
-$remit_migration$;
 `
 
 var (
@@ -55,7 +55,9 @@ func (in *Installation) MigrationSQL() string {
 	for _, c := range append(slices.Sorted(maps.Keys(escaped)), '<') {
 		fmt.Fprintf(&decoding, "    script := replace(script, '<chr%[1]d>', chr(%[1]d));\n", c)
 	}
-	return fmt.Sprintf(migrationFormat, &script, &decoding)
+	block := fmt.Sprintf(migrationBlock, &script, &decoding)
+	// Within dollar quotes, Liquibase would split statements and strip comments.
+	return migrationComment + "DO '" + strings.ReplaceAll(block, "'", "''") + "';\n"
 }
 
 // needsEscape reports whether the byte at a position belongs to the syntax of a migration tool, or to that of MigrationSQL.
@@ -64,16 +66,16 @@ func needsEscape(sql string, i int) bool {
 	switch sql[i] {
 	case '\\': // Python's strings, and SQLAlchemy's escape for a colon
 		return true
-	case '"', '\'': // the end of a Python string
-		return strings.HasPrefix(rest, `"""`) || strings.HasPrefix(rest, `'''`)
+	case '"': // the end of a Python string
+		return strings.HasPrefix(rest, `"""`)
 	case ':':
 		return parameter.MatchString(rest) && !wordOrColon.MatchString(before[max(i-1, 0):])
 	case '%': // SQLAlchemy's parameters, with a driver that numbers them
 		return strings.HasPrefix(rest, "%(")
 	case '[': // SQLAlchemy's internal placeholders
 		return strings.HasSuffix(before, "__")
-	case '$': // the placeholders of Flyway and Liquibase, and the quotes in migrationFormat
-		return strings.HasPrefix(rest, "${") || strings.HasPrefix(rest, "$remit_")
+	case '$': // the placeholders of Flyway and Liquibase, and the quotes in migrationBlock
+		return strings.HasPrefix(rest, "${") || strings.HasPrefix(rest, "$remit_script$")
 	case '-':
 		return directive.MatchString(rest)
 	case '/': // Liquibase's rollback blocks

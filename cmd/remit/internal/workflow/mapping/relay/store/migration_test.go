@@ -16,13 +16,16 @@ var toolSyntax = map[string]*regexp.Regexp{
 	"a placeholder of Flyway or Liquibase": regexp.MustCompile(`\$\{`),
 	"a directive of Liquibase":             regexp.MustCompile(`(?im)^\s*--?\s*(changeset|rollback|comment|precondition|property|include)|/\*`),
 	"a breakpoint of drizzle-kit":          regexp.MustCompile(`--> statement-breakpoint`),
-	"the syntax of a Python string":        regexp.MustCompile(`\\|"""|'''`),
+	"the syntax of a Python string":        regexp.MustCompile(`\\|"""`),
 	"a control character":                  regexp.MustCompile(`[\x00-\x09\x0b-\x1f]`),
 }
 
+// oneStatement has only the quotes that every tool knows.
+var oneStatement = regexp.MustCompile(`^--[^\n']*\nDO '((?:[^']|'')*)';\n$`)
+
 var awkwardTexts = []string{
 	"", " :x", " :1", " :é", "é:é:é", `\:x`, ":::x", " :$x", "%(x)s", "%s ?", "__[POSTCOMPILE_x]", "$${x}", "--> statement-breakpoint",
-	"\n--rollback x", "\n- changeset a:b", "/* x", `""""`, "''''", `\n`, "\r\n\t", "<chr92>", `<chr60>chr92>\`, "$remit_script$", "$remit_migration$",
+	"\n--rollback x", "\n- changeset a:b", "/* x", `""""`, "''''", `\n`, "\r\n\t", "<chr92>", `<chr60>chr92>\`, "$remit_script$",
 }
 
 // checkMigration requires that no tool would change the migration, and that it decodes to the original.
@@ -34,8 +37,12 @@ func checkMigration(t *testing.T, sql string) {
 			t.Errorf("the migration has %s: %.60q", name, migration[at[0]:])
 		}
 	}
-	parts := strings.Split(migration, "$remit_script$")
-	if len(parts) != 3 || strings.Count(migration, "$remit_migration$") != 2 {
+	quoted := oneStatement.FindStringSubmatch(migration)
+	if quoted == nil {
+		t.Fatal("the migration is not one statement with one plain string")
+	}
+	parts := strings.Split(strings.ReplaceAll(quoted[1], "''", "'"), "$remit_script$")
+	if len(parts) != 3 {
 		t.Fatal("the script ends its own quotes")
 	}
 	script := parts[1]
