@@ -13,7 +13,7 @@ export GO FUZZTIME
 export GOFLAGS := -gcflags=all=-dwarf=false -ldflags=-w $(shell $(GO) env GOFLAGS)
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example test-adoption packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions bench-sync test-routine test-mapping-broken test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio test-runbooks chart release test-release test-packages nightly clean
+.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example test-adoption packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions test-migration-tools bench-sync test-routine test-mapping-broken test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio test-runbooks chart release test-release test-packages nightly clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -197,6 +197,18 @@ test-sync-versions: build bin/remit-f84dd6ac ## test remit sync on the oldest an
 		$$prefix/bin/postgres --version && PATH=$$prefix/bin:$$PATH REMIT_TEST_EARLIER=$(CURDIR)/bin/remit-f84dd6ac \
 			$(DATABASES) -vet=off -timeout 30m -run 'TestSync|TestReconcile|TestMapping' . || exit; \
 	done
+
+MIGRATION_TOOLS := scripts/tests/databases/testdata/migration_tools
+
+test-migration-tools: build bin/migration-tools/installed ## install a mapping with Django, Alembic, Prisma, drizzle-kit, Flyway and Liquibase (needs postgresql, libsqlite3-dev, Python, Node.js, a JDK and Maven; RUN=flyway)
+	REMIT_TEST_MIGRATION_TOOLS=$(CURDIR)/bin/migration-tools $(DATABASES) -vet=off -timeout 20m -run 'TestMigrationTools/$(RUN)' .
+
+bin/migration-tools/installed: $(addprefix $(MIGRATION_TOOLS)/,requirements.txt package.json package-lock.json)
+	python3 -m venv $(@D)/python
+	$(@D)/python/bin/pip install -q --no-compile -r $<
+	cp $(MIGRATION_TOOLS)/package*.json $(@D)
+	cd $(@D) && npm ci --no-audit --no-fund
+	touch $@
 
 bench-sync: build bin/remit-cef604d2 $(RELAY:%=bin/remit-%) ## measure the latency, throughput and cost of remit sync (needs the same; RUN=TestMappingCost/idle; RECORDS=1000000 for a mapping, ROWS=50000 for an outbox; 0 skips one; RELAY=cef604d2 maps with that release)
 	REMIT_TEST_RELAY=$(RELAY:%=$(CURDIR)/bin/remit-%) REMIT_TEST_AGAINST=$(CURDIR)/bin/remit-cef604d2 \

@@ -1,0 +1,1 @@
+// The tables come from a custom migration too.

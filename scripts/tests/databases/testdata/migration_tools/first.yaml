@@ -1,0 +1,4 @@
+tenant: /ws/{ws}
+tables:
+  members:
+    - grant: {to: "user:{name}", role: viewer, on: .}
