@@ -2,6 +2,7 @@ package dbsync
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -89,7 +90,8 @@ func (e *endpoints) newDiffCommand() *cobra.Command {
 		Use:   "diff",
 		Short: "Show what a mapping would change",
 		Long: `A dry run that compares the mapped tables with remit. Use it before you install or change a mapping.
-Changes that are on their way appear as differences.
+Changes that are on their way appear as differences. It also says if the file is not the installed mapping,
+for which only remit deploy --check fails.
 
 The exit code is 0 if both agree, 1 if there are differences or bad rows, and 2 on error.`,
 		Example: `  remit sync diff --mapping mapping.yaml
@@ -97,8 +99,9 @@ The exit code is 0 if both agree, 1 if there are differences or bad rows, and 2 
 		Args: cli.ExactArgs(),
 		RunE: e.withRemit(func(cmd *cobra.Command, o *outbox.Outbox) (err error) {
 			var m *mapping.Mapping
+			var in *store.Installation
 			if hasMapping(cmd) {
-				m, _, err = e.prepare(cmd, o.Database)
+				m, in, err = e.prepare(cmd, o.Database)
 			} else {
 				m, err = e.tables(o.Database).Installed(cmd.Context())
 			}
@@ -112,6 +115,11 @@ The exit code is 0 if both agree, 1 if there are differences or bad rows, and 2 
 			if err != nil {
 				return err
 			}
+			if in != nil {
+				if p.IsInstalled, err = e.isInstalled(cmd.Context(), o.Database, in); err != nil {
+					return err
+				}
+			}
 			if err := e.printPreview(cmd, p, o.Project); err != nil || len(p.Differences)+p.Bad == 0 {
 				return err
 			}
@@ -122,8 +130,24 @@ The exit code is 0 if both agree, 1 if there are differences or bad rows, and 2 
 	return cmd
 }
 
+// isInstalled reports whether the database has exactly this file.
+func (e *endpoints) isInstalled(ctx context.Context, db *outbox.Database, in *store.Installation) (*bool, error) {
+	hasAny, err := e.tables(db).IsInstalled(ctx)
+	if err != nil || !hasAny {
+		return new(false), err
+	}
+	state, err := e.tables(db).ReadState(ctx)
+	if errors.Is(err, store.ErrEmptyTables) {
+		return new(false), nil
+	}
+	return new(err == nil && state.Fingerprint.File == in.Digest), err
+}
+
 func (e *endpoints) printPreview(cmd *cobra.Command, p *relay.Preview, project string) error {
 	lines := describeBadRows(p.BadRows, p.Bad)
+	if p.IsInstalled != nil && !*p.IsInstalled {
+		lines = append(lines, "this file is not the installed mapping, so its rules are not in force: run remit deploy")
+	}
 	if n := len(p.Unclaimed); n > 0 {
 		outcome := "the relay will not lift any of them"
 		if p.Adopts {

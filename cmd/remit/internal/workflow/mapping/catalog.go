@@ -83,6 +83,7 @@ type Catalog map[string]*Relation
 // ReadCatalog takes no locks on the tables.
 func (m *Mapping) ReadCatalog(ctx context.Context, tx pgx.Tx) (c Catalog, err error) {
 	err = tx.QueryRow(ctx, m.CatalogSQL()).Scan(&c)
+	m.addFormerNames(c)
 	return c, err
 }
 
@@ -118,8 +119,15 @@ func (m *Mapping) CatalogSQL() string {
 		JOIN pg_namespace s ON s.nspname = w.schema::name JOIN pg_class c ON c.relnamespace = s.oid AND c.relname = w.name::name`
 }
 
-// Qualify splits the name of a table.
+// Qualify returns the current schema and name of a table of the file.
 func (m *Mapping) Qualify(table string) (schema, name string) {
+	if rename, isRenamed := m.Renamed[m.writtenName(table)]; isRenamed {
+		return rename.Schema, rename.Name
+	}
+	return m.split(table)
+}
+
+func (m *Mapping) split(table string) (schema, name string) {
 	if schema, name, isQualified := strings.Cut(table, "."); isQualified {
 		return schema, name
 	}

@@ -29,6 +29,10 @@ type File struct {
 	ExplicitPermissions []string `json:"explicit_permissions,omitempty"`
 	// Schema has the tables whose names do not include one.
 	Schema string `json:"schema"`
+
+	// No file has these. Transition is set during a deployment, and Renamed by Mapping.Follow.
+	Transition *Transition `json:"transition,omitempty"`
+	Renamed    Renames     `json:"renamed,omitempty"`
 }
 
 // A Table has the rules for each of its rows.

@@ -57,6 +57,10 @@ type Mapping struct {
 	// owned are the patterns in owns, and the rules of the kinds that have none there.
 	owned    map[planner.Kind][]*rule
 	declared map[planner.Kind]bool
+
+	// WithTransition sets these. owners are the versions whose ownership counts.
+	previous *Mapping
+	owners   []*Mapping
 }
 
 type rule struct {
@@ -214,6 +218,14 @@ func (m *Mapping) TenantOf(r planner.Record) string { return m.TenantAt(syncing.
 
 // Owns reports whether a stored record is deleted unless a row yields it. A restriction must also have been placed by the mapping.
 func (m *Mapping) Owns(record planner.Record) bool {
+	if m.owners == nil {
+		return m.covers(record)
+	}
+	return slices.ContainsFunc(m.owners, func(owner *Mapping) bool { return owner.covers(record) })
+}
+
+// covers is Owns for the mapping's own version.
+func (m *Mapping) covers(record planner.Record) bool {
 	if namesProviderGroup(record) || record.Kind == planner.Role && api.ScopeInName(record.Name) == "" {
 		return false
 	}

@@ -35,9 +35,15 @@ func Unmapped(r fsm.MappedRecord) planner.Record {
 // OwnedExpression is Owns as a regular expression for ownership.Line.
 func (m *Mapping) OwnedExpression() string {
 	var all []string
-	for kind, recordType := range recordTypes {
-		for _, r := range m.owned[kind] {
-			all = append(all, string(recordType)+"\n"+r.expression())
+	owners := m.owners
+	if owners == nil {
+		owners = []*Mapping{m}
+	}
+	for _, owner := range owners {
+		for kind, recordType := range recordTypes {
+			for _, r := range owner.owned[kind] {
+				all = append(all, string(recordType)+"\n"+r.expression())
+			}
 		}
 	}
 	return strings.Join(planner.SetOf(all), "|")

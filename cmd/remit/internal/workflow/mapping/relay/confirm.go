@@ -8,12 +8,17 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
 )
+
+// VerifyPairing fails with a fencing.Divergence unless an installed mapping may feed a project.
+func VerifyPairing(ctx context.Context, db *store.Database, project *remote.Project, state *store.State) error {
+	_, err := verifyPairing(ctx, db, project, state)
+	return err
+}
 
 // Confirm lets the relays continue with a database that has diverged, with a load that exceeds their limit, or with withheld records.
 // review shows why they wait and what would change, and fails unless the operator agrees. It is not called if nothing waits.
@@ -42,7 +47,7 @@ func Confirm(ctx context.Context, db *store.Database, project *remote.Project, r
 	default:
 		return nil
 	}
-	m, err := mapping.New(&state.File)
+	m, err := state.Mapping()
 	if err != nil {
 		return err
 	}

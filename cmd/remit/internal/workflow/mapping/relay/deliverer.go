@@ -117,7 +117,8 @@ func (d *deliverer) planClaims(ctx context.Context, batch *delivery.Batch) error
 		if err != nil {
 			return err
 		}
-		claim := delivery.Claim{Current: claimant, Own: fencing.CursorName(d.mapping.Name), Adopts: d.progress.AdoptsIn(it.Cause.Lane)}
+		adopts := d.progress.AdoptsIn(it.Cause.Lane) || d.mapping.Adopt && it.Cause.Note.Reason == ledger.DeploymentReason
+		claim := delivery.Claim{Current: claimant, Own: fencing.CursorName(d.mapping.Name), Adopts: adopts}
 		follows := it.PlanClaim(claim)
 		mayBeLifted := it.Cause.Note.Reason == ledger.FailoverReason || it.StandsFor != nil // by the lost rounds, or by a move
 		if !follows && !mayBeLifted {

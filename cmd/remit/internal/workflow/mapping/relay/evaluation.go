@@ -32,6 +32,10 @@ type evaluation struct {
 	rows      map[uuid.UUID]*ledger.Row
 	markersOf map[*ledger.Row][]*schedule.Marker
 	results   map[*ledger.Row]*mapping.Row
+	// oldResults are those of the old rules in a deployment. nextFrontier follows its selected steps, which are those of stepRows.
+	oldResults   map[*ledger.Row]ledger.Result
+	stepRows     []*ledger.Row
+	nextFrontier ledger.Frontier
 	// nextScans are where the scans continue, by source, if their selected rows can all be evaluated.
 	nextScans map[string]*schedule.Scan
 	// omittedLabels are the sources of which it has evaluated rows without their labels.
@@ -45,18 +49,19 @@ type evaluation struct {
 
 func newEvaluation(t *term, round *schedule.Round, snapshot *store.Snapshot) *evaluation {
 	return &evaluation{
-		round:     round,
-		snapshot:  snapshot,
-		format:    t.format,
-		mapping:   t.mapping,
-		progress:  t.progress,
-		backlog:   t.backlog,
-		sources:   t.sources,
-		log:       t.log,
-		rows:      map[uuid.UUID]*ledger.Row{},
-		markersOf: map[*ledger.Row][]*schedule.Marker{},
-		results:   map[*ledger.Row]*mapping.Row{},
-		nextScans: map[string]*schedule.Scan{},
+		round:      round,
+		snapshot:   snapshot,
+		format:     t.format,
+		mapping:    t.mapping,
+		progress:   t.progress,
+		backlog:    t.backlog,
+		sources:    t.sources,
+		log:        t.log,
+		rows:       map[uuid.UUID]*ledger.Row{},
+		markersOf:  map[*ledger.Row][]*schedule.Marker{},
+		results:    map[*ledger.Row]*mapping.Row{},
+		oldResults: map[*ledger.Row]ledger.Result{},
+		nextScans:  map[string]*schedule.Scan{},
 	}
 }
 
@@ -69,6 +74,7 @@ func (e *evaluation) run(ctx context.Context, observed ledger.Observed) (err err
 		return err
 	}
 	e.progress.AdvanceScans(e.nextScans)
+	e.advanceFrontier()
 	e.noteEvaluated()
 	for _, name := range e.omittedLabels {
 		e.progress.RescanForLabels(name)
@@ -176,6 +182,9 @@ func (e *evaluation) evaluateFirst(ctx context.Context, source *schedule.Source,
 	}
 	began := time.Now()
 	results, evaluated, err := e.snapshot.Evaluate(ctx, source.Bound, keys)
+	if err == nil {
+		evaluated, err = e.evaluateOld(ctx, source, rows[:evaluated], keys[:evaluated])
+	}
 	if err != nil {
 		return 0, e.suspendOrFail(source, err, time.Since(began))
 	}
@@ -230,7 +239,9 @@ func (e *evaluation) changedRows(ctx context.Context) (changed []*ledger.Row, er
 	}
 	mayHaveOtherCause := e.round.HasMore() || e.backlog.MayHaveMarkersIn(e.snapshot.Visibility)
 	for _, row := range e.rows {
-		if result := e.results[row]; result != nil {
+		if change, isChanging := e.mapping.ChangeOf(row.Source); isChanging {
+			e.setVersions(row, change)
+		} else if result := e.results[row]; result != nil {
 			row.SetResult(e.mapping, result, e.sources[row.Source].HasTenant())
 		}
 		if mayHaveOtherCause { // a sweep can reach a row before its marker does

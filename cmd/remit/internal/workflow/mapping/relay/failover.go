@@ -5,7 +5,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
@@ -40,7 +39,7 @@ func resume(ctx context.Context, c *Config, journal *fencing.Journal, state *sto
 // recoverLostRounds makes the records of those rounds dirty, and withholds the ones that they have revoked. Its time depends only on what
 // was lost. The repair is for a role or group whose deletion has taken other records with it.
 func recoverLostRounds(ctx context.Context, c *Config, state *store.State, cursor fencing.Cursor, lost map[uuid.UUID]ledger.Sent) error {
-	m, err := mapping.New(&state.File)
+	m, err := state.Mapping()
 	if err != nil {
 		return err
 	}

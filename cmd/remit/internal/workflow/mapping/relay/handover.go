@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
@@ -70,7 +69,7 @@ func retryIfStale(try func() error) (err error) {
 
 // interrupt begins a term as a relay would, in the database and then in remit. It is a handover if it has a source.
 func interrupt(ctx context.Context, db *store.Database, project *remote.Project, state *store.State, source *fencing.Identity) error {
-	m, err := mapping.New(&state.File)
+	m, err := state.Mapping()
 	if err != nil {
 		return err
 	}
@@ -120,7 +119,7 @@ func adoptHandover(ctx context.Context, c *Config, state *store.State) error {
 }
 
 func readTarget(ctx context.Context, db *store.Database, state *store.State) (t fencing.Target, err error) {
-	m, err := mapping.New(&state.File)
+	m, err := state.Mapping()
 	if err != nil {
 		return t, err
 	}

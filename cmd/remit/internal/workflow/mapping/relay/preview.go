@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
-
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
@@ -34,16 +32,30 @@ type Preview struct {
 	// Bad counts the bad rows, of which BadRows are the first 100.
 	Bad     int            `json:"bad"`
 	BadRows []store.BadRow `json:"bad_rows"`
+	// IsInstalled is set by a caller that has compared a file with the installed mapping.
+	IsInstalled *bool `json:"installed,omitempty"`
 
-	mapping   *mapping.Mapping
-	project   *remote.Project
-	stored    *stored.Project
+	mapping *mapping.Mapping
+	project *remote.Project
+	stored  *stored.Project
+	// policy has the definitions that will exist by then.
+	policy    planner.State
 	redirects *ledger.Redirects
 	desired   map[planner.Record]mapping.Value
 }
 
 // NewPreview compares the tables with remit, and writes to neither. The mapping need not be installed.
 func NewPreview(ctx context.Context, db *store.Database, project *remote.Project, m *mapping.Mapping) (*Preview, error) {
+	p, err := newPreview(ctx, project, m, planner.State{})
+	if err != nil {
+		return nil, err
+	}
+	_, err = p.compareAll(ctx, db)
+	return p, err
+}
+
+// newPreview reads remit's side.
+func newPreview(ctx context.Context, project *remote.Project, m *mapping.Mapping, policy planner.State) (*Preview, error) {
 	if m.Project != "" && m.Project != project.Name {
 		return nil, fmt.Errorf("the mapping is for project %q, not %q: check --project", m.Project, project.Name)
 	}
@@ -51,12 +63,14 @@ func NewPreview(ctx context.Context, db *store.Database, project *remote.Project
 	if err != nil {
 		return nil, err
 	}
-	p := &Preview{BadRows: []store.BadRow{}, mapping: m, project: project, stored: records, desired: map[planner.Record]mapping.Value{}}
+	p := &Preview{BadRows: []store.BadRow{}, mapping: m, project: project, stored: records, policy: policy, desired: map[planner.Record]mapping.Value{}}
 	p.redirects, err = project.ReadRedirects(ctx, m)
-	if err != nil {
-		return nil, err
-	}
-	if err := db.EvaluateAll(ctx, m, p.addRow); err != nil {
+	return p, err
+}
+
+// compareAll includes the known records of the installed mapping. Its successor deletes them, even if its own rules do not cover them.
+func (p *Preview) compareAll(ctx context.Context, db *store.Database) (isKnown func(planner.Record) bool, _ error) {
+	if err := db.EvaluateAll(ctx, p.mapping, p.addRow); err != nil {
 		return nil, err
 	}
 	p.desired = p.redirects.Expected(p.desired, p.storedValue)
@@ -64,10 +78,14 @@ func NewPreview(ctx context.Context, db *store.Database, project *remote.Project
 	if err != nil {
 		return nil, err
 	}
-	if err := p.addDifferences(ctx, p.compare(known, planner.ExpiryAt(time.Now()))); err != nil {
+	isKnown = func(r planner.Record) bool {
+		return slices.ContainsFunc(p.redirects.Sources(ledger.Record{Record: r}), func(source ledger.Record) bool { return known[source.ID()] })
+	}
+	isOurs := func(r planner.Record) bool { return p.desired[r].Exists() || isKnown(r) || p.redirects.Owns(r) }
+	if err := p.addDifferences(ctx, p.compare(isOurs, planner.ExpiryAt(time.Now()))); err != nil {
 		return nil, err
 	}
-	return p, p.findUnclaimed(ctx)
+	return isKnown, p.findUnclaimed(ctx)
 }
 
 // storedValue has no content, which decides nothing about a record's place.
@@ -114,18 +132,14 @@ func (p *Preview) checkName(r planner.Record) error {
 	if r.IsRole {
 		named.Kind = planner.Role
 	}
-	if r.Name == "" || api.ScopeInName(r.Name) != "" || p.stored.Has(named) || p.redirects.IsRenamed(ledger.Name{Text: r.Name, IsRole: r.IsRole}) {
+	isDefined := p.stored.Has(named) || p.policy.Has(named)
+	if r.Name == "" || api.ScopeInName(r.Name) != "" || isDefined || p.redirects.IsRenamed(ledger.Name{Text: r.Name, IsRole: r.IsRole}) {
 		return nil
 	}
 	return fmt.Errorf("%s %.256q does not exist", named.Kind, r.Name)
 }
 
-// compare includes the known records of the installed mapping. Its successor deletes them, even if its own rules do not cover them.
-func (p *Preview) compare(known map[uuid.UUID]bool, now planner.Expiry) []*planner.Difference {
-	isKnown := func(r ledger.Record) bool { return known[r.ID()] }
-	isOurs := func(r planner.Record) bool {
-		return p.desired[r].Exists() || slices.ContainsFunc(p.redirects.Sources(ledger.Record{Record: r}), isKnown) || p.redirects.Owns(r)
-	}
+func (p *Preview) compare(isOurs planner.Boundary, now planner.Expiry) []*planner.Difference {
 	c := planner.Comparison{Stored: p.stored.State, Desired: planner.NewState(), Boundary: isOurs}
 	for r, v := range p.desired {
 		if v.Until > now {

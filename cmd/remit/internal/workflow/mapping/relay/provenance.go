@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
@@ -66,7 +65,7 @@ func NewTracer(ctx context.Context, db *store.Database, project *remote.Project)
 	if _, err := verifyPairing(ctx, db, project, state); err != nil {
 		return nil, err
 	}
-	m, err := mapping.New(&state.File)
+	m, err := state.Mapping()
 	if err != nil {
 		return nil, err
 	}

@@ -82,7 +82,7 @@ func NewRemovalOf(ctx context.Context, project *remote.Project, db *store.Databa
 	if divergence, hasDiverged := errors.AsType[*fencing.Divergence](p.evidence.Verify()); hasDiverged {
 		return nil, fmt.Errorf("%s, so nothing was removed: check --database, --addr and --project", divergence.Why)
 	}
-	m, err := mapping.New(&state.File)
+	m, err := state.Mapping()
 	r := &Removal{project: project, name: state.File.Name, db: db, installed: m}
 	isFirstLoad := state.Progress.Load != nil && state.Progress.Load.IsFirst
 	r.isFeeding = p.cursor.Value != "" && !isFirstLoad
@@ -254,4 +254,19 @@ func (r *Removal) deleteRecords(ctx context.Context) (deleted int, err error) {
 		deleted += len(batch)
 	}
 	return deleted, nil
+}
+
+// Forget deletes all mappings of a project with their records, whatever their databases are doing. It is for a development node.
+func Forget(ctx context.Context, project *remote.Project, name string) error {
+	names, err := project.Mappings(ctx)
+	if err != nil {
+		return err
+	}
+	for _, name := range planner.SetOf(names, []string{name}) {
+		r := &Removal{project: project, name: name}
+		if _, err := r.Run(ctx, true); err != nil && !remote.IsUnregistered(err) {
+			return err
+		}
+	}
+	return nil
 }

@@ -37,6 +37,9 @@ func (t *term) step(ctx context.Context) error {
 	if err := t.runRound(ctx, round); err != nil {
 		return err
 	}
+	if t.mapping.Previous() != nil && !t.progress.IsDeploying() { // the next term has only the new version
+		return fencing.ErrStale
+	}
 	t.pacer.Finish(round, time.Now(), t.progress.IsRepairing())
 	if t.follower.isEager(now) {
 		t.pacer.TickBy(now.Add(eagerInterval))

@@ -66,7 +66,9 @@ func (e *evaluation) continueScan(ctx context.Context, name string, budget int) 
 
 // readDigests leaves no budget until it has read all.
 func (e *evaluation) readDigests(ctx context.Context, name string, scan *schedule.Scan, budget int) (int, error) {
-	if scan.Digests == nil && !scan.IsFirst && !scan.InLedger {
+	_, isChanging := e.mapping.ChangeOf(name)
+	canSkipRows := !isChanging || scan.TrustsLedger // digests compare only one version
+	if scan.Digests == nil && canSkipRows && !scan.IsFirst && !scan.InLedger {
 		scan.Digests = ledger.NewDigests()
 	}
 	if !scan.Digests.WantsMore() {

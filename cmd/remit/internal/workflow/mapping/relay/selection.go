@@ -9,12 +9,15 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
 )
 
-// selectRows selects the rows that markers stand for, and the next ones of the scans.
+// selectRows selects the rows that markers stand for, and the next ones of a deployment and of the scans.
 func (e *evaluation) selectRows(ctx context.Context) error {
 	if err := e.takeMarkers(ctx); err != nil {
 		return err
 	}
 	if err := e.followMarkers(ctx); err != nil {
+		return err
+	}
+	if err := e.selectSteps(ctx); err != nil {
 		return err
 	}
 	return e.continueScans(ctx)

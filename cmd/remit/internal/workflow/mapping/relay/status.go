@@ -22,6 +22,8 @@ const (
 	// maxRepair is how long a search for drift may take. It starts its comparison again in each term.
 	maxRepair  = 12 * time.Hour
 	maxBadRows = 100
+	// maxUnreleased is how long after its start a prepared deployment counts as interrupted.
+	maxUnreleased = 15 * time.Minute
 )
 
 // Status says how far remit is behind the tables, and why.
@@ -50,6 +52,8 @@ type Status struct {
 
 // loading begins the activity and the problem of a load, by which a report tells of one.
 const loading = "loading the mapping"
+
+const unfinishedDeployment = "a deployment of the mapping is unfinished: unless it is still running, run remit deploy again"
 
 const restoredProblem = "remit has been restored, and can allow revoked access until a running relay has repaired it"
 
@@ -119,6 +123,12 @@ func ReadStatus(ctx context.Context, db *store.Database) (*Status, error) {
 	if state.Format != store.CurrentFormat {
 		s.Warnings = append(s.Warnings, earlierFormatWarning)
 	}
+	for _, rename := range DescribeRenames(state.Fingerprint.Renames) {
+		s.Warnings = append(s.Warnings, rename+": the relay follows that, but requests are slower until you deploy a mapping with the new name")
+	}
+	if state.File.Transition != nil && !state.Frontier().IsSwitching() {
+		s.Warnings = append(s.Warnings, unfinishedDeployment)
+	}
 	triggerProblems, err := db.TriggerProblems(ctx)
 	if err != nil {
 		return nil, err
@@ -187,6 +197,10 @@ func (s *Status) describeProgress(p *schedule.Progress, current schedule.Fingerp
 		s.Activity = "repairing remit after a restore"
 	case p.HasUntrackedRevocations() || current.NeedsRescan(p.Fingerprint):
 		s.Activity = "new access waits until the tables that have changed without a trigger are read again"
+	case p.IsSwitching():
+		s.Activity = "deploying the mapping"
+	case p.IsDeploying() && p.HasAllSteps() && now.Sub(p.Deployment.Began) > maxUnreleased:
+		s.Problems = append(s.Problems, unfinishedDeployment+"; until then, rejected records are not retried")
 	case p.HasUnfinishedRepair() && now.Sub(p.RepairBegan) > maxRepair:
 		s.Problems = append(s.Problems, "the search for drift that began at "+p.RepairBegan.UTC().Format(time.RFC3339)+
 			" has not ended: check whether the relays are overloaded, or keep restarting")

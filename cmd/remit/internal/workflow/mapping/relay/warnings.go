@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -81,4 +82,18 @@ func RecordedConflicts(state *store.State, m *mapping.Mapping) []mapping.Declara
 		return nil
 	}
 	return state.Progress.TypeConflicts
+}
+
+// DescribeRenames has a sentence for each.
+func DescribeRenames(renames mapping.Renames) (all []string) {
+	for _, table := range slices.Sorted(maps.Keys(renames)) {
+		rename := renames[table]
+		if current := rename.Schema + "." + rename.Name; current != table {
+			all = append(all, fmt.Sprintf("the table %s has been renamed to %s", table, current))
+		}
+		for _, column := range slices.Sorted(maps.Keys(rename.Columns)) {
+			all = append(all, fmt.Sprintf("the column %s of %s has been renamed to %s", column, table, rename.Columns[column]))
+		}
+	}
+	return all
 }

@@ -23,9 +23,10 @@ const (
 
 // The history shows these reasons for the relay's own work.
 const (
-	LoadReason     = "Load of the mapping"
-	DriftReason    = "Repair of drift"
-	FailoverReason = "Failover of the database"
+	DeploymentReason = "Deployment of the mapping"
+	LoadReason       = "Load of the mapping"
+	DriftReason      = "Repair of drift"
+	FailoverReason   = "Failover of the database"
 )
 
 // A Note is what the history records about a change. It never affects whether the change is delivered.

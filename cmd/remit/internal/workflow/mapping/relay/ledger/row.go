@@ -9,11 +9,12 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 )
 
-// An Entry of the ledger is one of three things that a row has yielded:
+// An Entry of the ledger is one of four things about a row:
 //
 //   - A record with its value, under the record's ID.
 //   - A probe, which is a value that the row has looked up, under its ProbeID. It has only a tenant.
 //   - The error of a bad row, under its RowID. Value.Content is then the only principal whose stop may be missing, if that is known.
+//   - A Step of a deployment. Its value has StepUntil and the position.
 type Entry struct {
 	Record Record
 	Value  mapping.Value

@@ -20,6 +20,8 @@ type Fingerprint struct {
 	Timeline fencing.Timeline `json:"timeline,omitempty"`
 	// Tables are those that the mapping reads, by schema and name.
 	Tables map[string]TableFingerprint `json:"tables"`
+	// Renames are those since the mapping was installed. Tables has the current names.
+	Renames mapping.Renames `json:"renames,omitempty"`
 	// Baseline is what the database will compare the catalog with, once a term has stored it. Format 1 has none.
 	Baseline json.RawMessage `json:"baseline,omitempty"`
 }
@@ -75,6 +77,16 @@ func (f Fingerprint) NeedsRescan(recorded Fingerprint) bool {
 	return slices.ContainsFunc(tables, func(table string) bool { return f.ChangeSince(recorded, table) != Unchanged })
 }
 
+// TracksAll reports whether each mapped table exists, and has its trigger.
+func (f Fingerprint) TracksAll() bool {
+	for _, table := range f.Tables {
+		if !table.IsTracked {
+			return false
+		}
+	}
+	return true
+}
+
 // RequireTriggers fails if a change of a source could go unnoticed.
 func (f Fingerprint) RequireTriggers(s *mapping.Source) error {
 	for _, w := range s.Watches {
@@ -107,9 +119,14 @@ func (p *Progress) FollowCatalog(m *mapping.Mapping, sources Sources, current Fi
 }
 
 func (p *Progress) rescanIfChanged(m *mapping.Mapping, s *Source, current Fingerprint) {
-	for i, table := range s.Table.Reads() {
-		schema, name := m.Qualify(table)
-		change := current.ChangeSince(p.Fingerprint, schema+"."+name)
+	relations := s.relations
+	if relations == nil {
+		for _, table := range s.Table.Reads() {
+			relations = append(relations, m.RelationName(table))
+		}
+	}
+	for i, relation := range relations {
+		change := current.ChangeSince(p.Fingerprint, relation)
 		if change != Unchanged {
 			p.Rescan(s.Table.Name, s.effectOf(change, i))
 		}
@@ -123,7 +140,7 @@ func (s *Source) effectOf(change Change, table int) ledger.Effect {
 		return ledger.Effect{}
 	case change == NewColumns && s.anyBinding() == nil: // while only a column is missing, the triggers still say which rows have changed
 		return ledger.Effect{}
-	case change == Insertions && s.Bound != nil:
+	case change == Insertions && s.Bound != nil && s.relations == nil:
 		return ledger.Effect{Revokes: s.Bound.Watches[table].InsertRevokes, Adds: true}
 	default:
 		return ledger.Effect{Revokes: true, Adds: true}

@@ -24,6 +24,10 @@ type Progress struct {
 	Sources []string         `json:"sources"`
 	Scans   map[string]*Scan `json:"scans,omitempty"`
 	Load    *Load            `json:"load,omitempty"`
+	// Deployment is set while the installed mapping has a transition.
+	Deployment *Deployment `json:"deployment,omitempty"`
+	// User is the relays' database user. Those of earlier releases do not record it.
+	User string `json:"user,omitempty"`
 	// Adopts means that the latest load claims the restrictions that exist already.
 	Adopts bool `json:"adopts,omitempty"`
 	// IsRestored means that remit has lost deliveries, and has not been compared with the ledger since.

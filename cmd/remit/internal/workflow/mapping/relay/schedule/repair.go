@@ -13,12 +13,12 @@ func (p *Progress) HasUnfinishedRepair() bool { return p.RepairBegan.After(p.Rep
 
 // IsRepairing reports whether a repair is under way, and can make progress.
 func (p *Progress) IsRepairing() bool {
-	return (p.HasUnfinishedRepair() || p.NeedsAudit) && p.Load == nil && p.Problems[AuditProblem] == ""
+	return (p.HasUnfinishedRepair() || p.NeedsAudit) && p.Load == nil && !p.IsSwitching() && p.Problems[AuditProblem] == ""
 }
 
 // StartRepairIfDue waits for the interval after the previous repair, and up to an hour longer if that was slow.
 func (p *Progress) StartRepairIfDue(round *Round, sources Sources, interval time.Duration) {
-	if round.Kind != Repair || p.Load != nil || p.HasUnfinishedRepair() {
+	if round.Kind != Repair || p.Load != nil || p.IsSwitching() || p.HasUnfinishedRepair() {
 		return
 	}
 	took := p.RepairEnded.Sub(p.RepairBegan)
@@ -56,6 +56,8 @@ func (p *Progress) AuditPriority(round *Round, sources Sources) AuditPriority {
 	case p.IsRestored || p.mustAuditLoad():
 		return UrgentAudit
 	case round.Kind != Repair || p.Load != nil:
+		return NoAudit
+	case p.IsSwitching(): // it would delete a record that the new version owns, but has yet to yield
 		return NoAudit
 	case p.NeedsAudit:
 		return RoutineAudit

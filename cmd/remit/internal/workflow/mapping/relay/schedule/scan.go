@@ -25,6 +25,8 @@ type Scan struct {
 	IsSweep bool `json:"sweep,omitempty"`
 	// IsFirst means that the ledger was empty.
 	IsFirst bool `json:"first,omitempty"`
+	// TrustsLedger means that the ledger has what the old rules of a deployment yield. A row for which the new ones yield that too has no steps.
+	TrustsLedger bool `json:"trusts_ledger,omitempty"`
 	// Repeats means that another scan follows, which holds nothing.
 	Repeats bool `json:"repeats,omitempty"`
 	// Digests let it skip unchanged rows. They are only in memory, so each term reads them again.

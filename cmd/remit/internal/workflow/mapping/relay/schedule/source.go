@@ -14,6 +14,10 @@ type Source struct {
 	Bound *mapping.Source
 	// WithoutLabels stands in for it while it is suspended, because the cause may be only in a display name. It has no fallback itself.
 	WithoutLabels *Source
+	// Previous has the old rules of a source that has both versions in a deployment.
+	Previous *mapping.Source
+	// relations are the tables that a changing source reads. They are nil for any other.
+	relations []string
 	// Queue is the XID under which its postponed markers wait.
 	Queue int64
 
@@ -69,6 +73,21 @@ func (all Sources) Add(table *mapping.Table, bound, withoutLabels *mapping.Sourc
 		Queue:         ResendQueue - 1 - int64(len(all)),
 		page:          MaxBudget,
 	}
+}
+
+// AddChanging is Add for a source that a deployment changes. Without new rules, it is bound to the old ones.
+func (all Sources) AddChanging(table *mapping.Table, pair mapping.Pair, relations []string) {
+	bind := func(s *Source, pair mapping.Pair) {
+		s.Bound = cmp.Or(pair.To, pair.From)
+		if pair.To != nil {
+			s.Previous = pair.From
+		}
+	}
+	all.Add(table, nil, nil)
+	s := all[table.Name]
+	s.relations = relations
+	bind(s, pair)
+	bind(s.WithoutLabels, pair.WithoutLabels())
 }
 
 // IsSuspended is false for a source of an earlier mapping.

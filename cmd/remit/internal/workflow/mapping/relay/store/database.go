@@ -29,6 +29,8 @@ const QueryTimeout = 2 * time.Minute
 const (
 	uniqueViolation       = "23505"
 	readOnly              = "25006"
+	serializationFailure  = "40001"
+	deadlock              = "40P01"
 	insufficientPrivilege = "42501"
 	undefinedTable        = "42P01"
 	lockTimeout           = "55P03"

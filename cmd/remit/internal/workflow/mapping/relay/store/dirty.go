@@ -165,15 +165,20 @@ func (s *statement) expediteRevocations(rows []uuid.UUID, upserted []*ledger.Dir
 		ledger.SmallLane, uuids(rows), idsOf(upserted))
 }
 
-func (s *statement) retryRejected(limit int, upserted []*ledger.Dirty) {
+// retryRejected leaves stuck additions alone during a deployment. Its policy can define what they lack before its rules take them away.
+func (s *statement) retryRejected(limit int, upserted []*ledger.Dirty, isDeploying bool) {
 	if limit == 0 {
 		return
+	}
+	var unlessStuck string
+	if isDeploying {
+		unlessStuck = ` AND (narrow OR attempts < 2)`
 	}
 	s.add(`UPDATE mapping_dirty
 		SET lane = ?
 		WHERE ctid = ANY (ARRAY(
 			SELECT ctid FROM mapping_dirty
-			WHERE`+inLane(ledger.RejectedLane)+`AND retry_at <= now()
+			WHERE`+inLane(ledger.RejectedLane)+`AND retry_at <= now()`+unlessStuck+`
 			ORDER BY retry_at
 			LIMIT ?
 		)) AND`+notUpserted+`AND`+guarded, ledger.BulkLane, limit, idsOf(upserted))

@@ -26,7 +26,7 @@ func (f Format) ifTracking(sql string) string {
 }
 
 // baselineColumns are those of mapping_file that the SQL function mapping_baseline returns.
-const baselineColumns = "facts, own_files, context, xmins, schemas, classes, attributes, triggers, parents, enums, timeline"
+const baselineColumns = "facts, own_files, context, xmins, schemas, classes, attributes, triggers, parents, enums, timeline, identities"
 
 // sameCatalog returns the condition that the catalog has not changed since the term began.
 func (s *statement) sameCatalog(p *schedule.Progress) string {

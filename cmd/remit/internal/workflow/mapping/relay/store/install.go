@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"text/template"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 )
 
@@ -21,17 +23,31 @@ var templates embed.FS
 // validationSettings keep a command from waiting for a long migration.
 const validationSettings = mapping.Settings + "; SET LOCAL lock_timeout = '3s'"
 
+// These are the timeouts of an installation's attempts to block writes. Only the last of the patient ones can abort a transaction of the
+// application in a deadlock.
+const (
+	gentleLocks  = "100ms,200ms,400ms,800ms"
+	patientLocks = gentleLocks + ",3s"
+)
+
 // An Installation is a mapping that fits the database.
 type Installation struct {
 	// SQL is one statement that installs it.
-	SQL      string
+	SQL string
+	// Digest is what Fingerprint.File becomes.
+	Digest   string
 	Warnings []string
 	Waits    []mapping.Wait
 	Catalog  mapping.Catalog
 
 	mapping  *mapping.Mapping
 	triggers []*trigger
+	// gentleSQL is SQL for a caller that tries again.
+	gentleSQL string
 }
+
+// Mapping returns the one that it installs.
+func (in *Installation) Mapping() *mapping.Mapping { return in.mapping }
 
 // Prepare validates a mapping against the application's tables, and changes nothing.
 func (d *Database) Prepare(ctx context.Context, m *mapping.Mapping) (*Installation, error) {
@@ -44,11 +60,11 @@ func (d *Database) Prepare(ctx context.Context, m *mapping.Mapping) (*Installati
 	if err != nil {
 		return nil, err
 	}
-	in := &Installation{Catalog: catalog, mapping: m, triggers: triggersOf(sources)}
-	in.SQL, err = d.installSQL(m, sources, in.triggers)
+	in, err := d.newInstallation(m, sources)
 	if err != nil {
 		return nil, err
 	}
+	in.Catalog = catalog
 	for _, s := range sources {
 		in.Warnings = append(in.Warnings, s.Warnings...)
 		in.Waits = append(in.Waits, s.Waits()...)
@@ -61,29 +77,21 @@ func (d *Database) Prepare(ctx context.Context, m *mapping.Mapping) (*Installati
 	return in, nil
 }
 
-func (d *Database) installSQL(m *mapping.Mapping, sources []*mapping.Source, triggers []*trigger) (string, error) {
+func (d *Database) newInstallation(m *mapping.Mapping, sources []*mapping.Source) (_ *Installation, err error) {
+	in := &Installation{mapping: m, triggers: triggersOf(sources)}
 	content := asJSON(m.File)
-	tables := asJSON(triggers)
+	tables := asJSON(in.triggers)
 	if strings.Contains(tables, "$remit$") || strings.Contains(tables, "$function$") {
-		return "", errors.New("the name of a mapped table or column cannot contain $remit$ or $function$")
+		return nil, errors.New("the name of a mapped table or column cannot contain $remit$ or $function$")
 	}
-	if slices.ContainsFunc(triggers, func(t *trigger) bool { return t.Schema == d.schema }) {
-		return "", fmt.Errorf("the schema %s has mapped tables, but remit's need their own: change --mapping-schema", d.schema)
+	if slices.ContainsFunc(in.triggers, func(t *trigger) bool { return t.Schema == d.schema }) {
+		return nil, fmt.Errorf("the schema %s has mapped tables, but remit's need their own: change --mapping-schema", d.schema)
 	}
-	functions := template.FuncMap{
-		"literal":       mapping.Literal,
-		"changed":       changedSQL,
-		"changesAccess": changesAccessSQL,
-		"marks":         marksSQL,
-		"fallbacks":     fallbacksSQL,
-		"functionNames": functionNames,
-	}
-	install := template.Must(template.New("install.sql.tmpl").Funcs(functions).ParseFS(templates, "sql/*.tmpl"))
-	var sql strings.Builder
-	err := install.Execute(&sql, map[string]any{
+	in.Digest = ledger.Hash(content, tables).String()
+	values := map[string]any{
 		"Schema":          pgx.Identifier{d.schema}.Sanitize(),
 		"SchemaLiteral":   mapping.Literal(d.schema),
-		"Triggers":        triggers,
+		"Triggers":        in.triggers,
 		"Format":          CurrentFormat,
 		"TruncateTrigger": mapping.Literal(truncateTrigger(d.schema)),
 		"BaselineColumns": baselineColumns,
@@ -93,13 +101,44 @@ func (d *Database) installSQL(m *mapping.Mapping, sources []*mapping.Source, tri
 		"Restricting":     namesSQL(sources, (*mapping.Source).Restricts),
 		"Watches":         watchesSQL(sources),
 		"Content":         mapping.Literal(content),
-		"Digest":          ledger.Hash(content, tables),
+		"Digest":          in.Digest,
 		"Tables":          mapping.Literal(tables),
 		"Name":            m.Name,
 		"Tenant":          mapping.Literal(m.TenantPattern),
 		"MaxTenantBytes":  mapping.MaxTenantBytes,
 		"EmptyTables":     ErrEmptyTables,
-	})
+	}
+	for _, t := range in.triggers {
+		values["Trigger"] = t
+		if t.Body, err = render("trigger_body.sql.tmpl", values); err != nil {
+			return nil, err
+		}
+		t.Version = ledger.Hash(t.Body, fmt.Sprint(t.IsDateless)).String()
+	}
+	values["LockTimeouts"] = gentleLocks
+	if in.gentleSQL, err = render("install.sql.tmpl", values); err != nil {
+		return nil, err
+	}
+	values["LockTimeouts"] = patientLocks
+	in.SQL, err = render("install.sql.tmpl", values)
+	return in, err
+}
+
+var parsedTemplates = sync.OnceValue(func() *template.Template {
+	functions := template.FuncMap{
+		"literal":       mapping.Literal,
+		"changed":       changedSQL,
+		"changesAccess": changesAccessSQL,
+		"marks":         marksSQL,
+		"fallbacks":     fallbacksSQL,
+		"functionNames": functionNames,
+	}
+	return template.Must(template.New("").Funcs(functions).ParseFS(templates, "sql/*.tmpl"))
+})
+
+func render(name string, values map[string]any) (string, error) {
+	var sql strings.Builder
+	err := parsedTemplates().ExecuteTemplate(&sql, name, values)
 	return sql.String(), err
 }
 
@@ -107,10 +146,10 @@ func namesSQL(sources []*mapping.Source, isWanted func(*mapping.Source) bool) st
 	var names []string
 	for _, s := range sources {
 		if isWanted(s) {
-			names = append(names, mapping.Literal(s.Name))
+			names = append(names, mapping.Literal(s.Watches[0].Source))
 		}
 	}
-	return arraySQL(names...)
+	return arraySQL(slices.Compact(names)...) // the two versions of a source are neighbours
 }
 
 // watchesSQL tells mapping_untracked which sources a change of each table affects.
@@ -121,7 +160,7 @@ func watchesSQL(sources []*mapping.Source) string {
 			continue
 		}
 		for _, w := range s.Watches {
-			all = append(all, map[string]any{"source": s.Name, "mapped": w.Relation.Schema + "." + w.Relation.Name, "insert_revokes": w.InsertRevokes})
+			all = append(all, map[string]any{"source": w.Source, "mapped": w.Relation.Schema + "." + w.Relation.Name, "insert_revokes": w.InsertRevokes})
 		}
 	}
 	return mapping.Literal(asJSON(all))
@@ -129,11 +168,25 @@ func watchesSQL(sources []*mapping.Source) string {
 
 // Install creates the tables and the triggers. A running relay then loads the mapping.
 func (d *Database) Install(ctx context.Context, in *Installation) error {
-	// The application's writes queue behind a statement that waits for a lock on their table.
-	_, err := d.pool.Exec(ctx, begin+"; SET LOCAL lock_timeout = '3s';"+in.SQL+"COMMIT")
+	return d.install(ctx, in.SQL)
+}
+
+// InstallGently is Install for a caller that tries again after ErrLocked.
+func (d *Database) InstallGently(ctx context.Context, in *Installation) error {
+	return d.install(ctx, in.gentleSQL)
+}
+
+// ErrLocked means that an installation has changed nothing, because it could not lock a table.
+var ErrLocked = errors.New("another transaction is writing to a mapped table, so try again when it has ended")
+
+// install takes one round trip, so a process that hangs holds no lock. The SQL has its own timeouts.
+func (d *Database) install(ctx context.Context, sql string) error {
+	_, err := d.pool.Exec(ctx, begin+"; SET LOCAL lock_timeout = 0;"+sql+"COMMIT")
 	switch code(err) {
-	case lockTimeout:
-		return fmt.Errorf("database: %w: another transaction is writing to a mapped table, so try again when it has ended", err)
+	case lockTimeout, deadlock:
+		return fmt.Errorf("database: %w: %w", err, ErrLocked)
+	case serializationFailure:
+		return fencing.ErrStale
 	case insufficientPrivilege:
 		return fmt.Errorf("database: %w: remit sync validate lists the privileges that this user lacks", err)
 	}

@@ -87,11 +87,11 @@ func TestMigrationOfAwkwardMapping(t *testing.T) {
 		t.Fatal(err)
 	}
 	sources := []*mapping.Source{source}
-	sql, err := New(nil, `own :x "`).installSQL(m, sources, triggersOf(sources))
+	in, err := New(nil, `own :x "`).newInstallation(m, sources)
 	if err != nil {
 		t.Fatal(err)
 	}
-	checkMigration(t, sql)
+	checkMigration(t, in.SQL)
 }
 
 // An escape changes the neighbors of the next character, which must not make that part of a tool's syntax.

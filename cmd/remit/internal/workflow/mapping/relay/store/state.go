@@ -26,6 +26,8 @@ type State struct {
 	// Fingerprint and Server are the current ones, whereas Progress has the recorded ones.
 	Fingerprint schedule.Fingerprint
 	Server      string
+	// User is the current database user.
+	User string
 
 	term  string
 	round int64
@@ -37,10 +39,10 @@ func (d *Database) ReadState(ctx context.Context) (*State, error) {
 	var found bool
 	read := each(func() { found = true },
 		&s.term, &s.round, &s.Leader, &s.Acknowledged.Value, &s.Acknowledged.Token, &s.Progress,
-		&s.Format, &s.File, &s.Fingerprint, &s.Server, &s.IsLeaderUp)
+		&s.Format, &s.File, &s.Fingerprint, &s.Server, &s.User, &s.IsLeaderUp)
 	err := d.query(ctx, read, `
 		SELECT term, round, leader, cursor, token, progress,
-			format, content, mapping_fingerprint(), (pg_control_system()).system_identifier::text,
+			format, content, mapping_fingerprint(), (pg_control_system()).system_identifier::text, current_user::text,
 			EXISTS (
 				SELECT FROM mapping_relays
 				WHERE name = leader AND error = '' AND clock_timestamp() - seen_at BETWEEN '-1 s'
@@ -71,7 +73,23 @@ func (d *Database) Installed(ctx context.Context) (*mapping.Mapping, error) {
 	if err != nil {
 		return nil, err
 	}
-	return mapping.New(&s.File)
+	return s.Mapping()
+}
+
+// Mapping returns the installed one, with the current names of its tables. During a deployment, that is the new version.
+func (s *State) Mapping() (*mapping.Mapping, error) {
+	file := s.File
+	file.Transition = nil
+	return s.followed(&file)
+}
+
+func (s *State) followed(file *mapping.File) (*mapping.Mapping, error) {
+	m, err := mapping.New(file)
+	if err != nil {
+		return nil, err
+	}
+	m.Follow(s.Fingerprint.Renames)
+	return m, nil
 }
 
 // Knows reports whether this database has had a round in a term. It reads the state again, because another relay may have continued.

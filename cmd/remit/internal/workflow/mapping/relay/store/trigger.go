@@ -22,6 +22,9 @@ type trigger struct {
 	Watches  []*mapping.Watch `json:"-"`
 	// IsDateless saves the settings for dates, which would be a third of what an update of another column pays.
 	IsDateless bool `json:"dateless,omitempty"`
+	// Body is that of its function. Version is a digest of that, by which an installation tells whether it must lock the table.
+	Body    string `json:"-"`
+	Version string `json:"-"`
 }
 
 func triggersOf(sources []*mapping.Source) (all []*trigger) {
@@ -73,7 +76,7 @@ func marksSQL(w *mapping.Watch, before, after string) string {
 
 // fallbacksSQL returns the expressions for mapping_first_readable: the marks with their user, and without.
 func fallbacksSQL(w *mapping.Watch) string {
-	const before, after = "($1)", "($2)"
+	const before, after = "old_row", "new_row"
 	withoutUser := arraySQL(w.KeySQL(before), w.TenantSQL(before), "''", w.KeySQL(after), w.TenantSQL(after), "''")
 	return mapping.Literal(marksSQL(w, before, after)) + ", " + mapping.Literal(withoutUser)
 }

@@ -42,7 +42,7 @@ func (d *Database) RequireOwner(ctx context.Context) error {
 
 // Uninstall drops the mapping's triggers, functions and tables.
 func (d *Database) Uninstall(ctx context.Context) error {
-	const attempts, deadlock = 10, "40P01"
+	const attempts = 10
 	var sql strings.Builder
 	uninstall := template.Must(template.ParseFS(templates, "sql/uninstall.sql.tmpl"))
 	values := struct{ Schema, Functions string }{pgx.Identifier{d.schema}.Sanitize(), functionNames()}

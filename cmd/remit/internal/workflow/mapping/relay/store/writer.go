@@ -146,7 +146,7 @@ func (w *Writer) commit(ctx context.Context, o *Outcome, isInserted func(*ledger
 	s.insertDirty(inserted, w.round+1, o.Since, "")
 	s.upsertDirty(upserted, w.round+1, o.Since)
 	s.expediteRevocations(o.UrgentRows, upserted)
-	s.retryRejected(o.Retries, upserted)
+	s.retryRejected(o.Retries, upserted, o.Progress.IsDeploying())
 	s.deleteWithheld(o.Released)
 	if err := w.db.write(ctx, s); err != nil {
 		return err
