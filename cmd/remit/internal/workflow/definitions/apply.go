@@ -142,8 +142,10 @@ type maker struct {
 	cmd        *cobra.Command
 	client     changesv1.ChangesServiceClient
 	everywhere bool
-	tokens     []string // of the answers
-	last       *changesv1.ApplyResponse
+	// surround can add changes to each call.
+	surround func(part []*changesv1.Change) []*changesv1.Change
+	tokens   []string // of the answers
+	last     *changesv1.ApplyResponse
 }
 
 // apply makes all changes in one call or, if that has no room for them, in a few that are one operation. A saved plan always has room.
@@ -156,6 +158,9 @@ func (m *maker) apply() error {
 		}
 	}
 	for i, part := range parts {
+		if m.surround != nil {
+			part = m.surround(part)
+		}
 		send := func(conditions ...*changesv1.Change) (*changesv1.ApplyResponse, error) {
 			return m.client.Apply(m.cmd.Context(), &changesv1.ApplyRequest{
 				ProjectName: m.project, Changes: append(conditions, part...), Everywhere: m.everywhere, Operation: operation,

@@ -31,7 +31,7 @@ func firstCall(changes []*changesv1.Change) []*changesv1.Change {
 
 // parts returns the changes of each call that applies a plan. If it takes several, they are in an order that is safe to interrupt.
 func (p *plan) parts() (all [][]*changesv1.Change) {
-	if len(p.changes) > 0 && fitsOneCall(p.changes) {
+	if len(p.changes) > 0 && fitsOneCall(p.changes) && len(p.changes)+p.reserve <= maxChanges {
 		return [][]*changesv1.Change{p.changes}
 	}
 	o := p.comparison.Order(p.differences)
@@ -39,9 +39,9 @@ func (p *plan) parts() (all [][]*changesv1.Change) {
 	// The replacements start a call, so that they are atomic if it has room for them. The types go with them, after the restrictions: new ones
 	// can admit checks that were rejected.
 	if first := p.types.first(); len(first)+len(o.Replacements) == 0 {
-		all = mapped(inCalls(p.strays, o.All()), p.types.admitted)
+		all = mapped(inCalls(p.strays, o.All(), p.reserve), p.types.admitted)
 	} else {
-		all = append(mapped(inCalls(p.strays, early), p.types.admittedEarly), mapped(inCalls(first, late), p.types.admitted)...)
+		all = append(mapped(inCalls(p.strays, early, p.reserve), p.types.admittedEarly), mapped(inCalls(first, late, p.reserve), p.types.admitted)...)
 	}
 	if len(all) > 0 {
 		all[len(all)-1] = slices.Concat(all[len(all)-1], p.types.last())
@@ -49,12 +49,12 @@ func (p *plan) parts() (all [][]*changesv1.Change) {
 	return all
 }
 
-// inCalls splits some first changes, and those of ordered differences, into calls.
-func inCalls(first []*changesv1.Change, ordered []*planner.Difference) (all [][]*changesv1.Change) {
+// inCalls splits some first changes, and those of ordered differences, into calls. Each keeps room for some more.
+func inCalls(first []*changesv1.Change, ordered []*planner.Difference, reserve int) (all [][]*changesv1.Change) {
 	changes, sources := planner.Changes(ordered, limits)
 	changes = slices.Concat(first, changes)
 	for done := 0; done < len(changes); {
-		room := min(len(withFewDefinitions(firstCall(changes[done:]))), maxChanges-typeSwitches)
+		room := min(len(withFewDefinitions(firstCall(changes[done:]))), maxChanges-typeSwitches-reserve)
 		n := planner.Cut(room, len(changes)-done, func(i int) bool {
 			return done+i >= len(first) && sources[done+i-len(first)].Joined
 		})

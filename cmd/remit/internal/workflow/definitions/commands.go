@@ -73,48 +73,59 @@ func dialled(c *api.Connection, call api.Call[grpc.ClientConnInterface]) func(*c
 	return api.Dialled(c, func(node grpc.ClientConnInterface) grpc.ClientConnInterface { return node }, api.OfProject(c, call))
 }
 
-// makePlan compares a file with its project.
-func makePlan(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInterface, f *file, prune bool) (*plan, error) {
+// readProject reads what a file is about, and fails if the file does not fit that. It returns the warnings about the grants that it has dropped.
+func readProject(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInterface, f *file, prune bool) (looker, mistakes, error) {
 	if c.Project == api.AdminProject {
-		return nil, &cli.Failure{Message: "a policy file cannot define the project " + api.AdminProject, Hint: "remit admin --help shows how to manage keys and their admin permissions"}
+		return looker{}, nil, &cli.Failure{Message: "a policy file cannot define the project " + api.AdminProject, Hint: "remit admin --help shows how to manage keys and their admin permissions"}
 	}
 	var wrong mistakes
 	ctx, outside := cmd.Context(), f.references()
 	for _, g := range slices.Concat(outside.groups, mapped(f.groups, func(g group) name { return g.name })) {
 		provider, err := c.ProviderOf(ctx, g.text)
 		if err != nil {
-			return nil, err
+			return looker{}, nil, err
 		}
 		if provider != "" {
 			wrong.add(g.at, "%s is managed by the identity provider %s: a policy file can grant to it, but cannot define it or add it to a group", cli.Name(g.text), provider)
 		}
 	}
 	if err := wrong.failure(cmd, f.path); err != nil {
-		return nil, err
+		return looker{}, nil, err
 	}
 	l := newLooker(ctx, node, c.Project)
 	if err := l.lookAndCheck(cmd, f, prune); err != nil {
-		return nil, err
+		return looker{}, nil, err
 	}
 	if err := l.lookAtTypes(f.types); err != nil {
-		return nil, err
+		return looker{}, nil, err
 	}
 	now := l.project
 	dangling := f.dropDangling(now)
 	if err := f.resolve("project "+cli.Name(c.Project), now).failure(cmd, f.path); err != nil {
-		return nil, err
+		return looker{}, nil, err
 	}
 	if err := f.reservedInScopes(now).failure(cmd, f.path); err != nil {
-		return nil, err
+		return looker{}, nil, err
 	}
 	if outside.areMany() {
 		if err := newModel(f, time.Now()).failure(cmd, f.path); err != nil {
-			return nil, err
+			return looker{}, nil, err
 		}
 	}
+	return l, dangling, nil
+}
+
+// makePlan compares a file with its project.
+func makePlan(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInterface, f *file, prune bool) (*plan, error) {
+	l, dangling, err := readProject(c, cmd, node, f, prune)
+	if err != nil {
+		return nil, err
+	}
+	ctx, now := cmd.Context(), l.project
 	slices.Concat(dangling, f.uncompared(now, prune), f.uncomparedRules(now, prune), l.cutOffRequired(f), f.warnings(ctx, c, node, now, prune)).warn(cmd, f.path)
 	p := newPlan(f, now, prune, time.Now())
 	p.project = c.Project
+	p.keepsRules = prune && len(f.omittedRules(now)) > 0
 	if err := l.requireRules(p); err != nil {
 		return nil, err
 	}

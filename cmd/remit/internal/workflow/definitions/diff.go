@@ -85,6 +85,9 @@ func (p *plan) print(cmd *cobra.Command) error {
 	if len(p.changes) == 0 && p.isSaved { // the project may have changed since
 		return cli.WriteLines(cmd, []string{"the plan for project " + cli.Name(p.project) + " is empty: nothing to change"})
 	}
+	if len(p.changes) == 0 && p.keepsRules {
+		return cli.WriteLines(cmd, []string{"nothing to change, but project " + cli.Name(p.project) + " keeps requirements or reservations that the file omits"})
+	}
 	if len(p.changes) == 0 {
 		return cli.WriteLines(cmd, []string{"project " + cli.Name(p.project) + " matches the file: nothing to change"})
 	}

@@ -22,6 +22,8 @@ type plan struct {
 	onlyAdds bool
 
 	// A saved plan has none of these.
+	reserve     int                 // how many changes each call must have room for, beside its own
+	keepsRules  bool                // whether permissions keep rules that the file omits
 	strays      []*changesv1.Change // those that delete stray groups
 	types       typesPlan
 	comparison  planner.Comparison
@@ -46,6 +48,12 @@ func newPlan(f *file, now *project, prune bool, today time.Time) *plan {
 		return (declared[declaration(r)] > 0 || prune && isPrunable(r)) && !isLeft(r)
 	}}
 	omitInherited(&p.comparison, textsOf(f.roles))
+	p.compare(declared)
+	return p
+}
+
+// compare adds the differences of its comparison, with their lines and changes. It takes the position of each list in the file.
+func (p *plan) compare(declared map[planner.Record]int) {
 	p.differences = p.comparison.Differences()
 	p.onlyAdds = len(p.strays) == 0 && !slices.ContainsFunc(p.comparison.SplitRoles(p.differences), (*planner.Difference).Restricts)
 	sortAsListed(p.differences, declared)
@@ -55,7 +63,6 @@ func newPlan(f *file, now *project, prune bool, today time.Time) *plan {
 	p.lines = append(p.lines, p.types.modeLines()...)
 	p.changes = slices.Concat(p.types.first(), p.strays, changesOf(p.comparison.Atomic(p.differences)))
 	p.changes = append(p.types.admitted(p.changes), p.types.last()...)
-	return p
 }
 
 func changesOf(differences []*planner.Difference) []*changesv1.Change {

@@ -31,6 +31,20 @@ func ReadPolicy(cmd *cobra.Command, path string) (*Policy, error) {
 	return &Policy{records, f.path, f.types.schema, f}, nil
 }
 
+// Validate fails for a file that no project would accept, and prints its errors.
+func (p *Policy) Validate(cmd *cobra.Command) error {
+	if p.file.references().areMany() {
+		return nil
+	}
+	return newModel(p.file, time.Now()).failure(cmd, p.file.path)
+}
+
+// Project returns the one that the file names, or nothing.
+func (p *Policy) Project() string { return p.file.project.text }
+
+// Choose makes a command about that project, and fails if a flag names another.
+func (p *Policy) Choose(cmd *cobra.Command) error { return choose(cmd, p.Path, p.Project()) }
+
 // EnforcesTypes reports whether the file has enforce_types: true. Without that, a project can still enforce them.
 func (p *Policy) EnforcesTypes() bool { return p.file.types.enforces() }
 

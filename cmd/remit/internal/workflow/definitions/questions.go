@@ -190,6 +190,8 @@ func whyAlone(p *fsm.Project, q question, who fsm.Subject) string {
 		who.OnConditions = true
 		all := sources(p.WithoutRequirements(), who, uri, permission)
 		return "has it only through " + strings.Join(all[:min(len(all), maxNear)], ", and through ")
+	case denial.UnmetRequirement != nil:
+		return "has it on " + firstPlaces(denial.HeldWithParents) + ", but only in requests that meet the requirement " + cli.Name(denial.UnmetRequirement.Name)
 	case len(denial.HeldOn) > 0:
 		text, anyValues := "has it on "+firstPlaces(denial.HeldOn), who
 		anyValues.OnConditions = true

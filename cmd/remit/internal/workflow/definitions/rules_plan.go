@@ -173,6 +173,20 @@ func (l looker) usesRequirements(f *file) bool {
 	return err != nil || l.UsesRequirements
 }
 
+// omittedRules returns the stored rules of the file's permissions that it says nothing about.
+func (f *file) omittedRules(now *project) (all []planner.Record) {
+	for _, p := range f.permissions {
+		stored := now.permissions[p.text]
+		if !p.hasRequires {
+			all = append(all, mapped(requirementsOf(stored.GetRequirements()), p.record)...)
+		}
+		if !p.hasReserved && stored.GetReserved() {
+			all = append(all, reservation(p.text))
+		}
+	}
+	return all
+}
+
 // uncomparedRules warns about the reserved grants and the permissions that stay, although the file does not have them.
 func (f *file) uncomparedRules(now *project, prune bool) (warnings mistakes) {
 	isLeft, left, lists := f.leftReserved(now), map[string]planner.Record{}, map[planner.Record]bool{}
@@ -188,7 +202,17 @@ func (f *file) uncomparedRules(now *project, prune bool) (warnings mistakes) {
 		warnings.add(place{}, "the file never grants the reserved permission %s, so its grants are kept, such as that to %s on %s: remit revoke removes them",
 			cli.Name(permission), cli.Holder(left[permission].Principal), cli.Name(left[permission].Resource))
 	}
-	if !prune || !f.ownsPermissions {
+	if !prune {
+		return warnings
+	}
+	for _, rule := range f.omittedRules(now) {
+		advice := "give it a requires list, which can be empty"
+		if rule.Kind == planner.Reserved {
+			advice = "give it reserved: true or false"
+		}
+		warnings.add(place{}, "%s, which the file omits and --prune keeps: %s", subject(rule), advice)
+	}
+	if !f.ownsPermissions {
 		return warnings
 	}
 	named := setOfNames(f.permissions)

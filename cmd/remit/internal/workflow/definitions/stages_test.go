@@ -36,7 +36,7 @@ func (s testProject) applyInSteps(text string) {
 		}
 	}
 	p := newPlan(f, now, true, time.Now())
-	changes := slices.Concat(inCalls(p.strays, p.comparison.Order(p.differences).All())...)
+	changes := slices.Concat(inCalls(p.strays, p.comparison.Order(p.differences).All(), 0)...)
 	states := [][]bool{s.check(questions)}
 	for _, change := range changes {
 		request := &changesv1.ApplyRequest{ProjectName: s.project, Changes: []*changesv1.Change{change}}

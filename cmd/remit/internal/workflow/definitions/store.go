@@ -173,7 +173,7 @@ func (s *Store) Define(ctx context.Context, c *api.Connection, node grpc.ClientC
 	}
 	ordered := p.comparison.Order(p.differences).All()
 	if i := slices.IndexFunc(ordered, func(d *planner.Difference) bool { return d.Action == planner.Widen }); i >= 0 {
-		d.Narrowed, d.Widenings = inCalls(nil, ordered[:i]), inCalls(nil, ordered[i:])
+		d.Narrowed, d.Widenings = inCalls(nil, ordered[:i], 0), inCalls(nil, ordered[i:], 0)
 	}
 	d.Calls = p.parts()
 	return d, nil
