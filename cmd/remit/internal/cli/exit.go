@@ -2,7 +2,10 @@
 // JSON, questions, and progress.
 package cli
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // The exit codes. A script can tell a denied check from a check that failed.
 const (
@@ -10,6 +13,11 @@ const (
 	ExitDenied = 1
 	ExitError  = 2
 )
+
+// An ExitCode is the error of a command that passes on how another program has exited. It is not printed.
+type ExitCode int
+
+func (c ExitCode) Error() string { return fmt.Sprint("exit code ", int(c)) }
 
 // ErrDenied is the error of a check whose answer is no.
 var ErrDenied = errors.New("denied")

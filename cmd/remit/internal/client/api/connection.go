@@ -336,7 +336,7 @@ func (c *Connection) intercept(ctx context.Context, method string, request, answ
 	}
 	switch {
 	case err == nil:
-		c.noteMappingWarning(answer)
+		c.noteMappingWarning(ctx, answer)
 		return nil
 	case errors.Is(ctx.Err(), context.Canceled):
 		return &cli.Failure{Message: "interrupted", Cause: err}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strings"
 
@@ -15,10 +16,17 @@ import (
 // A mappedResponse is that to a write which can change a mapping's records.
 type mappedResponse interface{ GetMappingWarning() string }
 
+type noMappingWarnings struct{}
+
+// WithoutMappingWarnings is for a call that changes a mapping's records on purpose.
+func WithoutMappingWarnings(ctx context.Context) context.Context {
+	return context.WithValue(ctx, noMappingWarnings{}, true)
+}
+
 // noteMappingWarning prints each warning of a command's responses once.
-func (c *Connection) noteMappingWarning(response any) {
+func (c *Connection) noteMappingWarning(ctx context.Context, response any) {
 	r, canWarn := response.(mappedResponse)
-	if !canWarn || r.GetMappingWarning() == "" || c.tell == nil {
+	if !canWarn || r.GetMappingWarning() == "" || c.tell == nil || ctx.Value(noMappingWarnings{}) != nil {
 		return
 	}
 	_, isRepeated := c.mappingWarnings.LoadOrStore(r.GetMappingWarning(), true)

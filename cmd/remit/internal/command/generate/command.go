@@ -10,6 +10,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/definitions"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/deploy"
 	"github.com/remit-io/remit/fsm"
 )
 
@@ -55,40 +56,59 @@ The exit code is 0 on success, 1 if --check finds that the file is not current, 
 }
 
 func (o *options) run(cmd *cobra.Command, path string) error {
-	render, err := o.renderer(path)
-	if err != nil {
-		return err
-	}
-	if len(o.policies) == 0 {
-		return cli.Usagef("-f is required: specify a policy file")
-	}
-	schema, roles, err := definitions.ReadTypes(cmd, o.policies...)
-	if err != nil {
-		return err
-	}
-	if schema == nil {
-		return &cli.Failure{Message: "the policy declares no resource types", Hint: `add a section such as: types: {doc: "/doc/{id:int}"}`}
-	}
-	text, err := render(schema, roles)
-	if err != nil {
-		return err
-	}
-	withoutRoles := text // as earlier releases write it, whose users' CI must keep passing
-	text += renderRoles(filepath.Ext(path), roles, text)
-	file, err := readOutput(path)
+	types, wasCurrent, err := o.update(cmd, path)
 	switch {
 	case err != nil:
 		return err
-	case file.has(text), o.check && file.has(withoutRoles):
+	case wasCurrent:
 		return cli.Printf(cmd, "%s is current\n", cli.Name(path))
 	case o.check:
 		cmd.PrintErrf("%s is not current: run this command without --check\n", cli.Name(path))
 		return cli.ErrDiffers
 	}
-	if err := file.replace(text); err != nil {
-		return fmt.Errorf("cannot write %s: %w", cli.Name(path), err)
+	return cli.Printf(cmd, "wrote %s with %s\n", cli.Name(path), cli.Count(types, "type"))
+}
+
+// File is the command for a file that a project file lists. It reports whether that was current, and otherwise writes it unless it only checks.
+func File(cmd *cobra.Command, policy string, file deploy.Generated, onlyChecks bool) (wasCurrent bool, err error) {
+	o := options{policies: []string{policy}, check: onlyChecks, camelCase: file.CamelCase, packageName: file.Package}
+	_, wasCurrent, err = o.update(cmd, file.File)
+	return wasCurrent, err
+}
+
+func (o *options) update(cmd *cobra.Command, path string) (types int, wasCurrent bool, _ error) {
+	render, err := o.renderer(path)
+	if err != nil {
+		return 0, false, err
 	}
-	return cli.Printf(cmd, "wrote %s with %s\n", cli.Name(path), cli.Count(len(schema.Types()), "type"))
+	if len(o.policies) == 0 {
+		return 0, false, cli.Usagef("-f is required: specify a policy file")
+	}
+	schema, roles, err := definitions.ReadTypes(cmd, o.policies...)
+	if err != nil {
+		return 0, false, err
+	}
+	if schema == nil {
+		return 0, false, &cli.Failure{Message: "the policy declares no resource types", Hint: `add a section such as: types: {doc: "/doc/{id:int}"}`}
+	}
+	text, err := render(schema, roles)
+	if err != nil {
+		return 0, false, err
+	}
+	withoutRoles := text // as earlier releases write it, whose users' CI must keep passing
+	text += renderRoles(filepath.Ext(path), roles, text)
+	file, err := readOutput(path)
+	if err != nil {
+		return 0, false, err
+	}
+	wasCurrent = file.has(text) || o.check && file.has(withoutRoles)
+	if wasCurrent || o.check {
+		return len(schema.Types()), wasCurrent, nil
+	}
+	if err := file.replace(text); err != nil {
+		return 0, false, fmt.Errorf("cannot write %s: %w", cli.Name(path), err)
+	}
+	return len(schema.Types()), false, nil
 }
 
 // renderer chooses the language.

@@ -13,6 +13,8 @@ import (
 
 func newServeCommand() *cobra.Command { return elsewhere("serve") }
 
+func newDevCommand() *cobra.Command { return elsewhere("dev") }
+
 func newRecoverCommand(c *api.Connection) *cobra.Command {
 	cmd := elsewhere("recover")
 	cmd.AddCommand(restore.NewRevocationsCommand(c))

@@ -13,6 +13,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/command/access"
 	"github.com/remit-io/remit/cmd/remit/internal/command/dbsync"
+	"github.com/remit-io/remit/cmd/remit/internal/command/deploy"
 	"github.com/remit-io/remit/cmd/remit/internal/command/generate"
 	"github.com/remit-io/remit/cmd/remit/internal/command/group"
 	"github.com/remit-io/remit/cmd/remit/internal/command/history"
@@ -49,6 +50,9 @@ func sections() []section {
 	}
 	return []section{
 		{"Server setup:", commands{"serve": newServeCommand, "setup": setup.NewCommand, "cert": setup.NewCertCommand}},
+		{"Development and deployment:", commands{
+			"dev": newDevCommand, "deploy": func() *cobra.Command { return deploy.NewCommand(&api.Connection{}, generate.File) },
+		}},
 		{"Permissions and roles:", commands{
 			"permission": with(role.NewPermissionCommand), "role": with(role.NewCommand), "type": with(resourcetype.NewCommand),
 		}},

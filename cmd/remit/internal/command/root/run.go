@@ -21,7 +21,10 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	// If this were nil, cobra would read os.Args.
 	root.SetArgs(append([]string{}, args...))
 	cmd, err := root.ExecuteContextC(ctx)
+	code, isPassedOn := errors.AsType[cli.ExitCode](err)
 	switch {
+	case isPassedOn:
+		return int(code)
 	case err == nil:
 		return cli.ExitOK
 	case errors.Is(err, cli.ErrDenied), errors.Is(err, cli.ErrDisagree), errors.Is(err, cli.ErrUnhealthy), errors.Is(err, cli.ErrDiffers), errors.Is(err, cli.ErrMismatches):

@@ -50,6 +50,8 @@ type Options struct {
 	Schema string
 	// Writable rejects connections to a standby.
 	Writable bool
+	// Admit is optional. It can reject each new connection.
+	Admit func(context.Context, *pgx.Conn) error
 }
 
 // ambiguousURL matches if a part of the password could be taken for the host or the database, which connection errors name.
@@ -87,7 +89,12 @@ func Open(ctx context.Context, url string, options Options) (*Database, error) {
 	if conn.RuntimeParams["application_name"] == "" {
 		conn.RuntimeParams["application_name"] = "remit sync"
 	}
-	config.AfterConnect = acceptAnyBytes
+	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
+		if err := acceptAnyBytes(ctx, conn); err != nil || options.Admit == nil {
+			return err
+		}
+		return options.Admit(ctx, conn)
+	}
 	d.pool, err = pgxpool.NewWithConfig(ctx, config)
 	return d, err
 }

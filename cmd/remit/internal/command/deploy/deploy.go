@@ -1,0 +1,273 @@
+// Package deploy has remit deploy and remit dev, which make a cluster and a database match an application's files.
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/deploy"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/outbox"
+)
+
+type deployOptions struct {
+	connection *api.Connection
+	generate   deploy.Generator
+
+	dir, database   string
+	dryRun, check   bool
+	confirm         cli.Confirmation
+	acceptsDataLoss bool
+	maxDeletions    uint
+	wait            time.Duration
+}
+
+// NewCommand returns remit deploy.
+func NewCommand(c *api.Connection, generate deploy.Generator) *cobra.Command {
+	o := &deployOptions{connection: c, generate: generate, confirm: cli.Confirmation{Verb: "deploy"}}
+	cmd := &cobra.Command{
+		Use:        "deploy",
+		SuggestFor: []string{"migrate", "push", "rollback"},
+		Short:      "Make the cluster and the database match the policy and the mapping",
+		Long: `Applies policy.yaml and installs mapping.yaml, or the files that remit.yaml names. Run it after your
+migrations, as the owner of the mapped tables. It shows one plan, and returns when all is in force.
+
+No step allows what neither the old nor the new files allow, and requests go on meanwhile unless the plan
+says otherwise. You can repeat or interrupt it, and run two at once. To roll back, deploy the previous files.
+Of the policy, it removes only what an earlier deployment has declared, and lists other differences.
+
+In a terminal, it asks if anybody loses access. Without one, it needs --yes only for more than
+--max-deletions, or if requests would fail. A deletion that no rollback restores needs --accept-data-loss.
+
+The exit code is 0 on success, 1 if --check finds a difference, and 2 on error.`,
+		Example: `  remit deploy --dry-run
+  remit deploy --reason "release 4.2"
+  remit deploy --check`,
+		Args: cli.ExactArgs(),
+		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
+	}
+	c.AddFlags(cmd)
+	c.AddReasonFlags(cmd)
+	addDirFlag(cmd, &o.dir)
+	addDatabaseFlag(cmd, &o.database)
+	flags := cmd.Flags()
+	flags.BoolVar(&o.dryRun, "dry-run", false, "show the plan, and who would gain or lose access, without changing anything")
+	flags.BoolVar(&o.check, "check", false, "change nothing, and fail if the project, the database or the generated code differs from the files")
+	o.confirm.AddFlag(cmd)
+	flags.BoolVar(&o.acceptsDataLoss, "accept-data-loss", false, "also delete what no rollback restores, such as hand-made grants of a deleted role")
+	flags.UintVar(&o.maxDeletions, "max-deletions", 100, "ask for confirmation if more than this `number` of records would be deleted")
+	flags.DurationVar(&o.wait, "wait", time.Hour, "give up after this long")
+	return cmd
+}
+
+func addDirFlag(cmd *cobra.Command, dir *string) {
+	cmd.Flags().StringVar(dir, "dir", ".", "the application's `directory`, which has its files or remit.yaml")
+	cli.MarkDirectory(cmd, "dir")
+}
+
+func addDatabaseFlag(cmd *cobra.Command, url *string) {
+	cmd.Flags().StringVar(url, "database", "", "PostgreSQL `URL`; prefer the environment variable, because other users of this machine can see flags")
+	cli.OfferEnv(cmd.Flags(), "database")
+}
+
+func (o *deployOptions) run(cmd *cobra.Command) error {
+	if o.wait <= 0 {
+		return cli.Usagef("invalid --wait %s: expected a positive duration, such as 10m", o.wait)
+	}
+	layout, err := deploy.ReadLayout(cmd, o.dir)
+	if err != nil {
+		return err
+	}
+	files, err := deploy.ReadFiles(cmd, layout)
+	if err != nil {
+		return err
+	}
+	if err := chooseProject(cmd, files); err != nil {
+		return err
+	}
+	outdated, err := o.outdatedCode(cmd, files)
+	if err != nil {
+		return err
+	}
+	d := &deploy.Deployer{Cmd: cmd, Connection: o.connection, Files: files, Say: func(line string) { cmd.PrintErrln(line) }}
+	if files.HasMapping() {
+		if o.database == "" {
+			return cli.Usagef("%s needs a PostgreSQL URL: set REMIT_DATABASE or --database", cli.Name(files.Mapping))
+		}
+		db, err := outbox.Open(cmd.Context(), o.database, outbox.Options{})
+		if err != nil {
+			return cli.Usagef("%v", err)
+		}
+		defer db.Close()
+		d.Database = store.New(db.Pool(), files.MappingSchema)
+	}
+	asIs := func(node grpc.ClientConnInterface) grpc.ClientConnInterface { return node }
+	return api.Dialled(o.connection, asIs, api.OfProject(o.connection, func(cmd *cobra.Command, node grpc.ClientConnInterface, _ []string) error {
+		d.Node = node
+		if o.dryRun || o.check {
+			return o.show(cmd, d, outdated)
+		}
+		return o.deploy(cmd, d, outdated)
+	}))(cmd, nil)
+}
+
+func chooseProject(cmd *cobra.Command, files *deploy.Files) error {
+	if err := files.Policy.Choose(cmd); err != nil {
+		return err
+	}
+	if project := files.Project(); project != "" && !cmd.Flag("project").Changed {
+		return cmd.Flags().Set("project", project)
+	}
+	return nil
+}
+
+func (o *deployOptions) outdatedCode(cmd *cobra.Command, files *deploy.Files) (paths []string, _ error) {
+	for _, file := range files.Generate {
+		isCurrent, err := o.generate(cmd, files.Layout.Policy, file, true)
+		if err != nil {
+			return nil, err
+		}
+		if !isCurrent {
+			paths = append(paths, cli.Name(file.File))
+		}
+	}
+	return paths, nil
+}
+
+func (o *deployOptions) show(cmd *cobra.Command, d *deploy.Deployer, outdated []string) error {
+	purpose := deploy.Check
+	if o.dryRun {
+		purpose = deploy.DryRun
+	}
+	p, err := d.Plan(cmd.Context(), purpose)
+	if err != nil {
+		return err
+	}
+	report := o.describe(cmd, p, outdated)
+	summary := unchangedSummary(p, report)
+	if p.HasChanges() {
+		summary = "remit deploy would change project " + cli.Name(report.Project) + o.neededFlags(p)
+	}
+	if err := o.conclude(cmd, report, summary); err != nil {
+		return err
+	}
+	if o.check && (p.Differs() || len(outdated) > 0) {
+		return cli.ErrDiffers
+	}
+	return nil
+}
+
+func unchangedSummary(p *deploy.Plan, report *deploy.Report) string {
+	if p.Differs() || len(report.Outdated) > 0 {
+		return "nothing to deploy to project " + cli.Name(report.Project) + ", but the differences above remain"
+	}
+	return "project " + cli.Name(report.Project) + " matches the files: nothing to deploy"
+}
+
+func (o *deployOptions) neededFlags(p *deploy.Plan) string {
+	switch {
+	case len(p.Unrestorable) > 0 && o.risk(p) != "":
+		return ", and needs --yes and --accept-data-loss"
+	case len(p.Unrestorable) > 0:
+		return ", and needs --accept-data-loss"
+	case o.risk(p) != "":
+		return ", and needs --yes"
+	default:
+		return ""
+	}
+}
+
+// describe prints a plan for people.
+func (o *deployOptions) describe(cmd *cobra.Command, p *deploy.Plan, outdated []string) *deploy.Report {
+	report := p.Report()
+	report.Outdated = append(report.Outdated, outdated...)
+	for _, warning := range report.Warnings {
+		cmd.PrintErrln("warning:", cli.Printable(warning))
+	}
+	if o.connection.Output != cli.AsJSON {
+		_ = cli.WriteLines(cmd, report.Lines()) // conclude fails then too
+	}
+	return report
+}
+
+func (o *deployOptions) conclude(cmd *cobra.Command, report *deploy.Report, summary string) error {
+	if o.connection.Output == cli.AsJSON {
+		return cli.WriteIndented(cmd.OutOrStdout(), report)
+	}
+	return cli.WriteLines(cmd, []string{summary})
+}
+
+func (o *deployOptions) deploy(cmd *cobra.Command, d *deploy.Deployer, outdated []string) error {
+	standIn := &deploy.LocalRelay{Config: deploy.RelayConfig(d.Database, &remote.Project{Conn: d.Node, Name: o.connection.Project}, "deploy/"+rand.Text()[:8])}
+	standIn.Config.IsTemporary = true
+	standIn.Config.Logger = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelError}))
+	defer standIn.Stop()
+	d.Relay = standIn
+
+	ctx, cancel := context.WithTimeout(cmd.Context(), o.wait)
+	defer cancel()
+	var report *deploy.Report
+	p, err := d.Run(ctx, func(p *deploy.Plan) error {
+		report = o.describe(cmd, p, outdated)
+		return o.review(cmd, p)
+	})
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return &cli.Failure{Message: fmt.Sprintf("--wait %s is over: %v", o.wait, err), Hint: "run remit deploy again to continue", Cause: err}
+	}
+	if err != nil {
+		return err
+	}
+	if standIn.IsAlone(ctx) {
+		cmd.PrintErrln("warning: no relay was running, so this command stood in for one: run remit sync, or changed rows will not reach remit")
+	}
+	report.IsDeployed = true
+	summary := unchangedSummary(p, report)
+	if p.HasChanges() {
+		summary = "deployed to project " + cli.Name(report.Project)
+	}
+	return o.conclude(cmd, report, summary)
+}
+
+// risk says what needs a confirmation even without a terminal.
+func (o *deployOptions) risk(p *deploy.Plan) string {
+	if deletions := p.Deletions(); uint(deletions) > o.maxDeletions {
+		return fmt.Sprintf("this deletes or narrows %s, more than --max-deletions %d", cli.Count(deletions, "record"), o.maxDeletions)
+	}
+	if disruptions := p.Disruptions(); len(disruptions) > 0 {
+		return disruptions[0]
+	}
+	return ""
+}
+
+func (o *deployOptions) review(cmd *cobra.Command, p *deploy.Plan) error {
+	isTerminal := cli.IsTerminal(cmd.InOrStdin())
+	if len(p.Unrestorable) > 0 && !o.acceptsDataLoss {
+		deed := fmt.Sprintf("this deletes %s that no rollback restores, such as %s", cli.Count(len(p.Unrestorable), "record"), p.Unrestorable[0])
+		if !isTerminal {
+			return &cli.Failure{Message: "nothing was changed: " + deed, Hint: "remit export saves them, and --accept-data-loss deletes them"}
+		}
+		question := "Delete " + cli.Count(len(p.Unrestorable), "record") + " for good?"
+		if err := new(cli.Confirmation).Agree(cmd, question, deed); err != nil {
+			return &cli.Failure{Message: "not confirmed, so nothing was changed: " + deed, Cause: err}
+		}
+	}
+	deed := o.risk(p)
+	if isTerminal && p.HasChanges() && p.MayTakeAccess() {
+		deed = cmp.Or(deed, "some principals may lose access")
+	}
+	if deed == "" {
+		return nil
+	}
+	return o.confirm.Agree(cmd, "Deploy, although "+deed+"?", deed)
+}

@@ -1,0 +1,189 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/client/api"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/definitions"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+)
+
+// A Deployer has the files, and the two sides that are to match them.
+type Deployer struct {
+	Cmd        *cobra.Command
+	Connection *api.Connection
+	Node       grpc.ClientConnInterface
+	Files      *Files
+	// Database is nil if only the policy is to be deployed.
+	Database *store.Database
+	// Relay delivers the mapping's records while no other does.
+	Relay StandIn
+	// Say gets a line for each step that can take a while.
+	Say func(line string)
+}
+
+func (d *Deployer) project() *remote.Project {
+	return &remote.Project{Conn: d.Node, Name: d.Connection.Project}
+}
+
+// A Purpose says how much a plan must find out.
+type Purpose int
+
+const (
+	// Check only compares definitions, and reads no mapped row.
+	Check Purpose = iota
+	// DryRun also finds the effect on access.
+	DryRun
+	// Execution also requires the privileges for each step.
+	Execution
+)
+
+// A Plan is all that a deployment would do.
+type Plan struct {
+	project string
+	earlier declared
+	policy  *definitions.Deployment
+	// mapping is nil without a database.
+	mapping *mappingPlan
+	// narrowing is the part of the policy that precedes a change of the mapping's records, or nil.
+	narrowing *definitions.Deployment
+	// usedRoles are those that something names once the mapping's records have changed.
+	usedRoles map[string]bool
+	// effect is nil if the node cannot tell. effectNote then says why.
+	effect     *changesv1.Effect
+	effectNote string
+	// others are the differences that it leaves.
+	others []string
+	// Unrestorable describes the deletions that deploying the previous files would not undo.
+	Unrestorable []string
+}
+
+// HasChanges reports whether the project or the database would change.
+func (p *Plan) HasChanges() bool { return len(p.policy.Changes()) > 0 || p.mapping.hasChanges() }
+
+// Differs also counts the differences that a deployment leaves.
+func (p *Plan) Differs() bool { return p.HasChanges() || len(p.others) > 0 }
+
+// mapped returns the records that the mapping's part changes.
+func (p *Plan) mapped() []*planner.Difference {
+	if p.mapping == nil || p.mapping.preview == nil {
+		return nil
+	}
+	return p.mapping.preview.Differences
+}
+
+// handMade returns those of them that are neither the mapping's nor the policy's.
+func (p *Plan) handMade() []*planner.Difference {
+	if p.mapping == nil || p.mapping.preview == nil {
+		return nil
+	}
+	isOfPolicy := func(d *planner.Difference) bool { return p.policy.Removes(d.Record) }
+	return slices.DeleteFunc(slices.Clone(p.mapping.preview.HandMade), isOfPolicy)
+}
+
+// Deletions counts the records that it deletes or narrows, and the restrictions that it lifts.
+func (p *Plan) Deletions() (n int) {
+	for _, d := range slices.Concat(p.policy.Differences(), p.mapped()) {
+		if syncing.IsDeletion(d) || d.Action == planner.Lift {
+			n++
+		}
+	}
+	return n
+}
+
+// Disruptions says whose requests fail or are denied meanwhile, although both versions would allow them.
+func (p *Plan) Disruptions() []string {
+	if p.mapping == nil {
+		return nil
+	}
+	return p.mapping.disruptions()
+}
+
+// MayTakeAccess reports whether anybody may lose some.
+func (p *Plan) MayTakeAccess() bool {
+	if p.effect != nil && !p.effect.GetMore() && !p.effect.GetRedacted() {
+		return api.Loses(p.effect)
+	}
+	return slices.ContainsFunc(slices.Concat(p.policy.Differences(), p.mapped()), (*planner.Difference).Restricts)
+}
+
+// Plan changes nothing.
+func (d *Deployer) Plan(ctx context.Context, purpose Purpose) (_ *Plan, err error) {
+	p := &Plan{project: d.project().Name}
+	if p.earlier, err = readDeclared(ctx, d.project()); err != nil {
+		return nil, err
+	}
+	if d.Database != nil {
+		if p.mapping, err = d.planMapping(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if p.mapping.hasChanges() && purpose != Check {
+		if err := d.requirePrivileges(ctx, p.mapping, purpose == DryRun); err != nil {
+			return nil, err
+		}
+		if err := d.previewMapping(ctx, p.mapping); err != nil {
+			return nil, err
+		}
+	}
+	if p.policy, err = d.planPolicy(p); err != nil {
+		return nil, err
+	}
+	if _, err := encodeDeclarations(p.earlier.Union(p.policy.Declares)); err != nil {
+		return nil, err
+	}
+	if p.others, err = d.otherDifferences(ctx, p); err != nil || purpose == Check || !p.HasChanges() {
+		return p, err
+	}
+	if err := d.findUnrestorable(ctx, p); err != nil {
+		return nil, err
+	}
+	if p.mapping.changesRecords() {
+		p.narrowing = p.policy.Narrowing(p.isStillUsed)
+	}
+	return p, d.tryChanges(ctx, p, purpose)
+}
+
+func (p *Plan) isStillUsed(role string) bool { return p.usedRoles[role] }
+
+// planPolicy compares the policy with the project as it is now. Once the plan has its policy, that limits what may be deleted.
+func (d *Deployer) planPolicy(p *Plan) (*definitions.Deployment, error) {
+	isLifted := map[planner.Record]bool{}
+	for _, difference := range p.mapped() {
+		isLifted[difference.Record] = difference.Action == planner.Start && p.policy == nil
+	}
+	return d.Files.Policy.PlanDeployment(definitions.Target{
+		Cmd:        d.Cmd,
+		Connection: d.Connection,
+		Node:       d.Node,
+		Earlier:    p.earlier.Declarations,
+		IsLifted:   func(r planner.Record) bool { return isLifted[r] },
+		Reviewed:   p.policy,
+	})
+}
+
+// otherDifferences includes the mappings that the files lack. Removing one would fail the authorizers that still use it.
+func (d *Deployer) otherDifferences(ctx context.Context, p *Plan) ([]string, error) {
+	others := slices.Clone(p.policy.Others)
+	if d.Files.HasMapping() {
+		return others, nil
+	}
+	names, err := d.project().Mappings(ctx)
+	if err != nil && !api.IsDenied(err) {
+		return nil, err
+	}
+	if len(names) > 0 {
+		others = append(others, fmt.Sprintf("%s, which only remit sync remove retires", cli.Count(len(names), "mapping")))
+	}
+	return others, nil
+}

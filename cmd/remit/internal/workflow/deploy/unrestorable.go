@@ -1,0 +1,148 @@
+package deploy
+
+import (
+	"context"
+	"slices"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/definitions"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
+)
+
+// findUnrestorable finds the hand-made records that the new mapping owns, and those that go with a deleted role, permission or group.
+func (d *Deployer) findUnrestorable(ctx context.Context, p *Plan) error {
+	for _, difference := range p.handMade() {
+		p.Unrestorable = append(p.Unrestorable, describe(difference.Record))
+	}
+	deleted := map[planner.Record]bool{}
+	changed := map[planner.Record]*planner.Difference{}
+	for _, difference := range slices.Concat(p.policy.Differences(), p.mapped()) {
+		changed[difference.Record] = difference
+		if isDefinition(difference.Kind) && difference.Action == planner.Remove {
+			deleted[difference.Record] = true
+		}
+	}
+	if len(deleted) == 0 {
+		return nil
+	}
+	stored, err := d.storedRecords(ctx, p)
+	if err != nil {
+		return err
+	}
+	isMapped, err := d.mappedRecords(ctx, p)
+	if err != nil {
+		return err
+	}
+	var lost []string
+	for r, v := range stored.Records {
+		if isMapped(r) {
+			continue
+		}
+		isDeleted := func(definition planner.Record) bool { return deleted[definition] }
+		if changed[r] == nil && slices.ContainsFunc(definitionsOf(r), isDeleted) {
+			lost = append(lost, describe(r))
+		}
+		if r.Kind == planner.Role {
+			lost = append(lost, lostParts(r, v.Definition, deleted, p.earlier.Declarations)...)
+		}
+	}
+	slices.Sort(lost)
+	p.Unrestorable = append(p.Unrestorable, lost...)
+	p.usedRoles = usedRoles(stored, changed)
+	return nil
+}
+
+func describe(r planner.Record) string {
+	switch r.Kind {
+	case planner.Requirement:
+		return "permission " + cli.Name(r.Name) + " requires " + r.Required()
+	case planner.Reserved:
+		return "permission " + cli.Name(r.Name) + " is reserved"
+	default:
+		return r.Kind.Noun() + " " + syncing.DescribeRecord(r)
+	}
+}
+
+func isDefinition(kind planner.Kind) bool {
+	return kind == planner.Role || kind == planner.Permission || kind == planner.Group
+}
+
+func (d *Deployer) storedRecords(ctx context.Context, p *Plan) (planner.State, error) {
+	if p.mapping != nil && p.mapping.preview != nil {
+		return p.mapping.preview.Stored(), nil
+	}
+	project, err := d.project().ReadAll(ctx)
+	if err != nil {
+		return planner.State{}, err
+	}
+	return project.State, nil
+}
+
+// mappedRecords returns what tells whether a relay would bring a record back.
+func (d *Deployer) mappedRecords(ctx context.Context, p *Plan) (func(planner.Record) bool, error) {
+	if p.mapping == nil || p.mapping.state == nil {
+		return func(planner.Record) bool { return false }, nil
+	}
+	m, err := p.mapping.state.MappingInForce()
+	if err != nil {
+		return nil, err
+	}
+	redirects, err := d.project().ReadRedirects(ctx, m)
+	return redirects.Owns, err
+}
+
+// definitionsOf returns those whose deletion takes a record along.
+func definitionsOf(r planner.Record) []planner.Record {
+	holder := planner.Record{Kind: planner.Group, Name: r.Principal}
+	switch {
+	case r.Kind == planner.Membership:
+		return []planner.Record{holder, {Kind: planner.Group, Name: r.Name}}
+	case r.Kind == planner.Grant && r.IsRole:
+		return []planner.Record{holder, {Kind: planner.Role, Name: r.Name}}
+	case r.Kind == planner.Grant:
+		return []planner.Record{holder, {Kind: planner.Permission, Name: r.Name}}
+	case r.Kind == planner.Requirement || r.Kind == planner.Reserved:
+		return []planner.Record{{Kind: planner.Permission, Name: r.Name}}
+	default:
+		return nil
+	}
+}
+
+// lostParts describes what a role loses with the deleted definitions, unless a deployment has declared that.
+func lostParts(role planner.Record, stored *planner.Definition, deleted map[planner.Record]bool, earlier definitions.Declarations) (lost []string) {
+	if deleted[role] && !earlier[definitions.Declaration{Record: role}] { // it is among the hand-made records
+		return nil
+	}
+	for _, part := range definitions.PartsOf(role, stored) {
+		named, namesOne := part.Names()
+		if !earlier[part] && (deleted[role] || namesOne && deleted[named]) {
+			lost = append(lost, describe(role)+": "+cli.Printable(part.Part))
+		}
+	}
+	return lost
+}
+
+// usedRoles returns those that a grant or another role names after some changes.
+func usedRoles(stored planner.State, changed map[planner.Record]*planner.Difference) map[string]bool {
+	isUsed := map[string]bool{}
+	use := func(r planner.Record, v planner.Value) {
+		if r.IsRole && v.Until > 0 {
+			isUsed[r.Name] = true
+		}
+		if r.Kind == planner.Role && v.Definition != nil {
+			for _, included := range v.Definition.Includes {
+				isUsed[included] = true
+			}
+		}
+	}
+	for r, v := range stored.Records {
+		if changed[r] == nil {
+			use(r, v)
+		}
+	}
+	for r, difference := range changed {
+		use(r, difference.Value)
+	}
+	return isUsed
+}

@@ -1,0 +1,84 @@
+// Package dev runs a node and a relay for an application on a developer's machine, and keeps them matching its files.
+package dev
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+)
+
+// stateName is the directory beside the application's files that has what outlasts a run.
+const stateName = ".remit"
+
+// A stateDir is that directory.
+type stateDir string
+
+func openState(dir string) (stateDir, error) {
+	s := stateDir(filepath.Join(dir, stateName))
+	if err := os.MkdirAll(string(s), 0o700); err != nil {
+		return s, err
+	}
+	return s, s.write(".gitignore", "*\n")
+}
+
+func (s stateDir) path(name string) string { return filepath.Join(string(s), name) }
+
+// read returns nothing for a missing file.
+func (s stateDir) read(name string) (string, error) {
+	content, err := os.ReadFile(s.path(name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	return string(content), err
+}
+
+func (s stateDir) write(name, text string) error {
+	if err := os.WriteFile(s.path(name+".new"), []byte(text), 0o600); err != nil {
+		return err
+	}
+	return os.Rename(s.path(name+".new"), s.path(name))
+}
+
+// key returns the node's root key, which stays the same so that other terminals and the console keep working.
+func (s stateDir) key() (string, error) {
+	key, err := s.read("key")
+	if err != nil || key != "" {
+		return strings.TrimSpace(key), err
+	}
+	key = "remit_dev_" + rand.Text()
+	return key, s.write("key", key+"\n")
+}
+
+// writeSettings saves variables for a shell to read.
+func (s stateDir) writeSettings(variables []string) error {
+	var text strings.Builder
+	for _, variable := range variables {
+		name, value, _ := strings.Cut(variable, "=")
+		fmt.Fprintf(&text, "export %s=%s\n", name, cli.ShellWord(value))
+	}
+	return s.write("env", text.String())
+}
+
+const trustedFile = "databases"
+
+func trustedLine(d database) string { return fmt.Sprintf("%s %q\n", d.server, d.name) }
+
+func (s stateDir) isTrusted(d database) (bool, error) {
+	text, err := s.read(trustedFile)
+	return slices.Contains(slices.Collect(strings.Lines(text)), trustedLine(d)), err
+}
+
+func (s stateDir) trust(d database) error {
+	text, err := s.read(trustedFile)
+	if err != nil {
+		return err
+	}
+	return s.write(trustedFile, text+trustedLine(d))
+}
