@@ -29,12 +29,15 @@ func routineOperations() []routineOperation {
 		{name: "read-replica", run: (*routineRig).readFromStandby},
 		{name: "logical-subscriber", run: (*routineRig).feedSubscriber},
 
-		{name: "add-rule", run: (*routineRig).addRule, promise: onlyFailsClosed},
-		{name: "add-table", run: (*routineRig).addTable, promise: onlyFailsClosed},
-		{name: "add-table-before-grant", run: (*routineRig).addTableBeforeGrant, promise: onlyFailsClosed},
-		{name: "narrow-rule", run: (*routineRig).narrowRule, promise: onlyFailsClosed},
-		{name: "rename-expand-contract", run: (*routineRig).replaceColumn, promise: onlyFailsClosed},
-
+		{name: "add-rule", run: (*routineRig).addRule},
+		{name: "add-table", run: (*routineRig).addTable},
+		{name: "add-table-before-grant", run: (*routineRig).addTableBeforeGrant},
+		{name: "remove-table", run: (*routineRig).removeTable},
+		{name: "narrow-rule", run: (*routineRig).narrowRule},
+		{name: "replace-role", run: (*routineRig).replaceRole},
+		{name: "rename-table", run: (*routineRig).renameTable},
+		{name: "rename-expand-contract", run: (*routineRig).replaceColumn},
+		{name: "init-changed", run: (*routineRig).initChanged, promise: onlyFailsClosed},
 		{name: "switchover", run: (*routineRig).switchOver, disconnects: true},
 		{name: "failover-async", run: (*routineRig).failOverWithLoss, promise: resumesSoon, disconnects: true},
 		{name: "old-clone", run: (*routineRig).meetOldClone, promise: onlyFailsClosed, disconnects: true},
@@ -56,7 +59,7 @@ func routineOperations() []routineOperation {
 // maintenanceOperations change no mapped value, and can be repeated.
 var maintenanceOperations = []routineOperation{
 	{name: "nothing", run: (*routineRig).serve},
-	{name: "init-unchanged", run: func(r *routineRig) { r.deploy(r.mapping) }},
+	{name: "init-unchanged", run: func(r *routineRig) { r.initialize(r.mapping) }},
 	{name: "add-column", run: migration(`ALTER TABLE members ADD plan_:serial text NOT NULL DEFAULT 'free'`)},
 	{name: "create-index-concurrently", run: migration(`CREATE INDEX CONCURRENTLY ON members (workspace_id)`)},
 	{name: "reindex", run: migration(`REINDEX TABLE CONCURRENTLY members`, `REINDEX TABLE page_shares`)},

@@ -179,7 +179,7 @@ func (r *routineRig) moveOwnTables() {
 		r.cutOver(subscriber)
 	})
 	r.serve()
-	r.deploy(r.mapping)
+	r.initialize(r.mapping)
 	r.traffic.note("needs sync init")
 	r.settleAsOperator()
 }

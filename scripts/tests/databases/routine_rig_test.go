@@ -58,7 +58,7 @@ func newRoutineRig(t *testing.T, rows int) *routineRig {
 
 	a := routineApplication(t, rows)
 	r.migrate(a.schema + probedUsers)
-	r.deploy(a.mapping)
+	r.initialize(a.mapping)
 	r.migrate(routinePrivileges)
 	r.startRelay()
 	r.settle()
@@ -100,20 +100,13 @@ func (r *routineRig) sync(line string) (string, error) {
 	return harness.Run(r.as("owner").command(ctx, "sync "+line))
 }
 
-// deploy tries again, because init gives up on a lock rather than block the application.
-func (r *routineRig) deploy(mapping string) {
+// initialize tries again, because init gives up on a lock rather than block the application.
+func (r *routineRig) initialize(mapping string) {
 	r.mapping = mapping
 	r.eventually(func() error {
 		_, err := r.sync("init --mapping " + r.file(mapping))
 		return err
 	})
-}
-
-func (r *routineRig) deployWith(old, replacement string) {
-	if !strings.Contains(r.mapping, old) {
-		r.t.Fatalf("the mapping lacks %s", old)
-	}
-	r.deploy(strings.Replace(r.mapping, old, replacement, 1))
 }
 
 func (r *routineRig) startRelay() { r.running = r.as("relay").relay() }

@@ -1,0 +1,165 @@
+package databases
+
+import (
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/remit-io/remit/scripts/framework/harness"
+)
+
+func TestDev(t *testing.T) {
+	t.Parallel()
+	pg := newPostgres(t, memoryDir(t), "fsync=off")
+	var all sync.WaitGroup // they mostly wait
+	defer all.Wait()
+	for name, test := range map[string]func(*devRig){
+		"files":      (*devRig).testFiles,
+		"database":   (*devRig).testDatabaseEvents,
+		"production": (*devRig).testProduction,
+		"tunnel":     (*devRig).testTunnel,
+	} {
+		all.Go(func() { t.Run(name, func(t *testing.T) { test(newDevRig(t, pg)) }) })
+	}
+}
+
+const onlyEditors = `
+tenant: /ws/{ws}
+tables:
+  members: [grant: {to: "user:{id}", role: editor, on: ./root, if: role = 'editor'}]
+`
+
+func (s *devRig) testFiles() {
+	s.exec(devTables)
+	s.fails("you have not agreed to the database "+s.name, "dev --port 0 --dir "+s.dir)
+	s.awaitValue("0", `SELECT count(*) FROM pg_namespace WHERE nspname = 'remit_sync'`)
+	s.start("--yes")
+	s.reaches("read", "12")
+	s.contains(s.read("src/types.ts"), "rootType")
+	s.contains(s.running.Stderr.String(), s.settings["REMIT_URL"]+"/console/")
+	if _, err := harness.Request(s.t.Context(), http.DefaultClient, http.MethodGet, s.settings["REMIT_URL"]+"/console/", "", ""); err != nil {
+		s.t.Error(err)
+	}
+	isInherited := s.settings["REMIT_ADDR"] == s.node.GRPC || s.settings["REMIT_TLS_CA"] != "" || s.settings["REMIT_PROJECT"] != "production"
+	if _, err := os.Stat(filepath.Join(s.dir, "backup")); err == nil || isInherited || !strings.HasPrefix(s.settings["REMIT_ADDR"], "127.0.0.1:") {
+		s.t.Errorf("inherited settings are in use: %v", s.settings)
+	}
+	s.fails("already running", "dev --port 0 --dir "+s.dir)
+
+	wider := strings.Replace(devPolicy, "viewer: [read]", "viewer: [read, write]", 1)
+	s.save("policy.yaml", strings.Replace(wider, "{root:", `{page: "/ws/{ws:int}/page/{id:int}", root:`, 1))
+	s.reaches("write", "12")
+	s.contains(s.read("src/types.ts"), "pageType")
+	s.save("mapping.yaml", onlyEditors)
+	s.reaches("read", "2")
+
+	s.says("policy.yaml:5:", func() { s.save("policy.yaml", strings.Replace(devPolicy, "viewer: [read]", "viewer: [reed]]", 1)) })
+	s.says("raed", func() { s.save("policy.yaml", strings.Replace(devPolicy, "viewer: [read]", "viewer: [raed]", 1)) })
+	s.save("policy.yaml", devPolicy)
+	s.says("line 4", func() { s.save("mapping.yaml", strings.Replace(onlyEditors, "role = ", "rank = ", 1)) })
+	s.exec(`INSERT INTO members VALUES (3, 1, 'editor'), (4, 1, 'viewer')`)
+	s.reaches("read", "23")
+	s.exec(`ALTER TABLE members ADD rank text; UPDATE members SET rank = 'editor' WHERE id = 4`) // the migration that the file was waiting for
+	s.reaches("read", "4")
+
+	// A branch without a mapping, on which the application writes to remit, and the way back.
+	s.says("applied", func() {
+		must(s.t, os.Remove(filepath.Join(s.dir, "mapping.yaml")))
+		s.save("policy.yaml", devPolicy+"everyone: {}\n"+"groups: {admins: []}\n")
+	})
+	s.cli("grant service:1 --role viewer --on /ws/1/root")
+	s.exec(`DELETE FROM members WHERE id = 4`)
+	s.save("policy.yaml", devPolicy)
+	s.save("mapping.yaml", baseMapping)
+	s.reaches("read", "123")
+
+	s.stop()
+	s.exec(`DELETE FROM members WHERE id = 1`)
+	s.start("")
+	s.reaches("read", "23")
+	s.cli("check service:1 read --on /ws/1/root")
+}
+
+func (s *devRig) testDatabaseEvents() {
+	s.start("--yes") // before the first migration
+	s.contains(s.running.Stderr.String(), `table "members" does not exist`)
+	s.exec(devTables)
+	s.reaches("read", "12")
+	dump := filepath.Join(memoryDir(s.t), "dump")
+	s.postgresTool("pg_dump", "--no-sync", "-Fc", "-f", dump, s.url)
+
+	s.exec(`ALTER TABLE members RENAME role TO kind; UPDATE members SET kind = 'editor'`)
+	s.reaches("write", "12")
+	s.exec(`DROP SCHEMA public CASCADE; CREATE SCHEMA public;` + devTables + `; DELETE FROM members WHERE id = 2`) // as prisma migrate reset does
+	s.reaches("read", "1")
+
+	s.recreate()
+	s.exec(devTables + `; UPDATE members SET id = id + 2`)
+	s.reaches("read", "34")
+
+	s.recreate()
+	s.postgresTool("pg_restore", "--exit-on-error", "-d", s.url, dump)
+	s.reaches("read", "12")
+	s.exec(`DELETE FROM members WHERE id = 1`)
+	s.reaches("read", "2")
+
+	s.recreate()
+	s.postgresTool("pg_restore", "--exit-on-error", "--schema-only", "-d", s.url, dump)
+	s.exec(`INSERT INTO members VALUES (3, 1, 'viewer')`)
+	s.reaches("read", "3")
+}
+
+// ownTables is all that remit dev could write to in a database that it must not use.
+const ownTables = `
+	SELECT concat((SELECT digest FROM remit_sync.mapping_file), (SELECT concat(term, cursor) FROM remit_sync.mapping_state),
+		(SELECT string_agg(name, ' ') FROM remit_sync.mapping_relays))`
+
+func (s *devRig) testProduction() {
+	s.exec(devTables)
+	s.deploy(standardPolicy, onlyEditors)
+	relay := s.relay()
+	s.awaitValue("true", `SELECT leader NOT LIKE 'deploy/%' FROM remit_sync.mapping_state`)
+	s.fails("another relay is running", "dev --port 0 --take-over --dir "+s.dir)
+	must(s.t, relay.Stop())
+	before := s.value(ownTables)
+	s.fails("another cluster has followed", "dev --port 0 --yes --dir "+s.dir)
+	s.awaitValue(before, ownTables)
+
+	// A logical copy needs only the usual agreement.
+	dump := filepath.Join(memoryDir(s.t), "dump")
+	s.postgresTool("pg_dump", "--no-sync", "-Fc", "-f", dump, s.url)
+	s.recreate()
+	s.postgresTool("pg_restore", "-d", s.url, dump)
+	s.start("--yes")
+	s.reaches("read", "12")
+}
+
+// testTunnel has the same address lead to a physical copy, and then to its original, whose relay is down.
+func (s *devRig) testTunnel() {
+	original := newDeployRig(s.t, newPostgres(s.t, memoryDir(s.t), "fsync=off"))
+	original.exec(devTables)
+	original.deploy(standardPolicy, onlyEditors)
+	before := original.value(ownTables)
+	copied := original.pg.physicalCopy(s.t)
+
+	tunnel := filepath.Join(memoryDir(s.t), "tunnel")
+	must(s.t, os.Symlink(copied.dir, tunnel))
+	s.syncRig = original.at(original.pg.dir, tunnel)
+	s.db = open(s.t, "pgx", s.url)
+	s.db.SetMaxIdleConns(0)
+	s.fails("another cluster has followed", "dev --port 0 --yes --dir "+s.dir)
+	s.start("--take-over")
+	s.reaches("read", "12")
+
+	s.says("another cluster has followed", func() {
+		must(s.t, os.Remove(tunnel))
+		must(s.t, os.Symlink(original.pg.dir, tunnel))
+		execute(s.t, copied.db, `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'remit dev'`)
+	})
+	s.stop()
+	s.fails("another cluster has followed", "dev --port 0 --yes --dir "+s.dir)
+	original.awaitValue(before, ownTables)
+}
