@@ -13,6 +13,26 @@ import (
 type Transition struct {
 	From    *File          `json:"from"`
 	Changes []SourceChange `json:"changes"`
+	Precautions
+}
+
+// Precautions interrupt access, so a transition takes only those that a preview of its rows calls for.
+type Precautions struct {
+	// NarrowsFirst are the tenants, sorted, in which nobody gains access before everybody has lost theirs. A request with an actor depends
+	// on two users, so switching one user after the other could allow what neither version does.
+	NarrowsFirst []string `json:"narrows_first,omitempty"`
+	// HoldsBroken makes the requests that depend on a broken source wait until it has been read. No trigger tells when its old records end.
+	HoldsBroken bool `json:"holds_broken,omitempty"`
+}
+
+// BrokenSources returns the names of those whose old rules cannot be evaluated.
+func (t *Transition) BrokenSources() (names []string) {
+	for _, c := range t.Changes {
+		if c.IsBroken {
+			names = append(names, c.Source)
+		}
+	}
+	return names
 }
 
 // A SourceChange is a source that a deployment adds, removes or changes.
@@ -33,6 +53,9 @@ func (c SourceChange) Retires() bool { return c.Source != c.To }
 
 // ReadsOld reports whether the old rules are evaluated.
 func (c SourceChange) ReadsOld() bool { return c.From != "" && !c.IsBroken }
+
+// IsUnbound reports whether neither version has rules to evaluate.
+func (c SourceChange) IsUnbound() bool { return !c.ReadsOld() && c.To == "" }
 
 // A NeedsLoad error says why there is no transition between two mappings.
 type NeedsLoad struct{ Why string }
@@ -239,7 +262,7 @@ func (m *Mapping) BindChange(c SourceChange, previous, catalog Catalog) (p Pair,
 	for _, s := range p.Sources() {
 		for _, w := range s.Watches {
 			w.Source = c.Source
-			w.InsertRevokes = w.InsertRevokes || restricts
+			w.InsertRevokes = w.InsertRevokes || restricts && s.AffectsAccess()
 			if c.IsBroken { // the old rules may have named another one
 				w.user = nil
 			}

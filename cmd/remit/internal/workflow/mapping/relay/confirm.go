@@ -47,7 +47,7 @@ func Confirm(ctx context.Context, db *store.Database, project *remote.Project, r
 	default:
 		return nil
 	}
-	m, err := state.Mapping()
+	m, err := state.MappingInForce()
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -20,8 +21,43 @@ type DeploymentPreview struct {
 	*Preview
 	// HandMade are the differences that delete or narrow what no row has yielded. No earlier mapping brings that back.
 	HandMade []*planner.Difference
-	// Interrupted is that of ledger.Forecast.
-	Interrupted []string
+	// Adopted are the hand-made records that rows yield too. They go with their rows from now on, and with a rollback.
+	Adopted []planner.Record
+
+	// forecast is nil for a load.
+	forecast *ledger.Forecast
+	// Covers reports whether it has compared a record.
+	Covers func(planner.Record) bool
+}
+
+// Interrupted is that of ledger.Forecast.
+func (p *DeploymentPreview) Interrupted() []string {
+	if p.forecast == nil {
+		return nil
+	}
+	return p.forecast.Interrupted()
+}
+
+// Precautions returns those that a transition needs. It takes the roles of the new policy.
+func (p *DeploymentPreview) Precautions(policy planner.Roles) mapping.Precautions {
+	isChanging := map[string]bool{}
+	for _, d := range p.Differences {
+		if d.Kind == planner.Role {
+			isChanging[d.Name] = true
+		}
+	}
+	after := func(name string) *planner.Definition {
+		if isChanging[name] {
+			return nil
+		}
+		return cmp.Or(policy(name), p.stored.Role(name))
+	}
+	narrows := slices.ContainsFunc(p.Differences, (*planner.Difference).Restricts)
+	isUnbound := slices.ContainsFunc(p.mapping.Changes(), mapping.SourceChange.IsUnbound)
+	return mapping.Precautions{
+		NarrowsFirst: p.forecast.Exchanges(p.Differences, p.stored.Role, after),
+		HoldsBroken:  isUnbound || narrows && len(p.mapping.Transition.BrokenSources()) > 0,
+	}
 }
 
 // Stored returns the records that remit had.
@@ -37,7 +73,8 @@ func PreviewLoad(ctx context.Context, db *store.Database, project *remote.Projec
 	if err != nil {
 		return nil, err
 	}
-	return &DeploymentPreview{Preview: p, HandMade: p.handMade(isKnown)}, nil
+	coversAll := func(planner.Record) bool { return true }
+	return &DeploymentPreview{Preview: p, HandMade: p.handMade(isKnown), Adopted: p.adopted(isKnown), Covers: coversAll}, nil
 }
 
 // PreviewTransition reads only the sources that change. It omits drift and pending changes, unless the transition concerns their records.
@@ -65,7 +102,9 @@ func PreviewTransition(ctx context.Context, db *store.Database, project *remote.
 	if err := p.findUnclaimed(ctx); err != nil {
 		return nil, err
 	}
-	return &DeploymentPreview{Preview: p, HandMade: p.handMade(t.wasMapped), Interrupted: t.forecast.Interrupted()}, nil
+	return &DeploymentPreview{
+		Preview: p, HandMade: p.handMade(t.wasMapped), Adopted: p.adopted(t.wasMapped), Covers: t.isConcerned, forecast: t.forecast,
+	}, nil
 }
 
 func (p *Preview) handMade(wasMapped func(planner.Record) bool) (all []*planner.Difference) {
@@ -75,6 +114,17 @@ func (p *Preview) handMade(wasMapped func(planner.Record) bool) (all []*planner.
 			all = append(all, d)
 		}
 	}
+	return all
+}
+
+// adopted omits restrictions, which have their claims, and names, which give no access.
+func (p *Preview) adopted(wasMapped func(planner.Record) bool) (all []planner.Record) {
+	for r, v := range p.desired {
+		if v.Exists() && !r.Kind.IsRestriction() && !r.Kind.IsName() && p.stored.Has(r) && !wasMapped(r) {
+			all = append(all, r)
+		}
+	}
+	slices.SortFunc(all, planner.Record.Compare)
 	return all
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/planner/stored"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/fencing"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
@@ -156,11 +155,11 @@ func (p *Preview) compare(isOurs planner.Boundary, now planner.Expiry) []*planne
 func (p *Preview) addDifferences(ctx context.Context, all []*planner.Difference) error {
 	for _, d := range all {
 		if d.Kind.IsRestriction() && !d.Restricts() {
-			claimant, err := p.project.Claimant(ctx, d.Record, p.stored.Token)
+			isOnlyOurs, err := p.project.HasSoleClaim(ctx, p.mapping.Name, d.Record, p.stored.Token)
 			if err != nil {
 				return err
 			}
-			if claimant != fencing.CursorName(p.mapping.Name) {
+			if !isOnlyOurs {
 				continue
 			}
 		}

@@ -197,6 +197,8 @@ func (s *Status) describeProgress(p *schedule.Progress, current schedule.Fingerp
 		s.Activity = "repairing remit after a restore"
 	case p.HasUntrackedRevocations() || current.NeedsRescan(p.Fingerprint):
 		s.Activity = "new access waits until the tables that have changed without a trigger are read again"
+	case p.TransitionProblem != "":
+		s.Problems = append(s.Problems, unfinishedDeployment+"; "+p.TransitionProblem)
 	case p.IsSwitching():
 		s.Activity = "deploying the mapping"
 	case p.IsDeploying() && p.HasAllSteps() && now.Sub(p.Deployment.Began) > maxUnreleased:

@@ -9,9 +9,38 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
 )
 
 // This file has the relay's part of a deployment. ledger/frontier.go has the order of its steps.
+
+// mappingForTerm leaves out a new version that is not released and no longer fits the tables, as after its migration was rolled back. It
+// would otherwise suspend the rules in force. Broken ones among these have lost their triggers, so there is no way back to them.
+func mappingForTerm(ctx context.Context, db *store.Database, state *store.State) (*mapping.Mapping, error) {
+	state.Progress.TransitionProblem = ""
+	m, err := state.MappingWithTransition()
+	if err != nil || state.Frontier() != ledger.Unreleased || len(m.Transition.BrokenSources()) > 0 {
+		return m, err
+	}
+	catalog, err := db.ReadCatalog(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	for _, change := range m.Changes() {
+		if change.To == "" {
+			continue
+		}
+		source, err := m.Bind(m.Table(change.To), catalog)
+		if err == nil {
+			err = state.Fingerprint.RequireTriggers(source)
+		}
+		if err != nil {
+			state.Progress.TransitionProblem = fmt.Sprintf("the new rules of %s no longer fit the tables: %v", change.To, err)
+			return state.MappingInForce()
+		}
+	}
+	return m, nil
+}
 
 // bindChanges adds the sources that a deployment changes. One whose old rules are broken, and that has no new ones, counts as having no rows.
 func (t *term) bindChanges(ctx context.Context, catalog mapping.Catalog, fingerprint schedule.Fingerprint) error {
@@ -23,7 +52,7 @@ func (t *term) bindChanges(ctx context.Context, catalog mapping.Catalog, fingerp
 		return err
 	}
 	for _, change := range t.mapping.Changes() {
-		if !change.ReadsOld() && change.To == "" {
+		if change.IsUnbound() {
 			continue
 		}
 		pair, err := t.mapping.BindChange(change, previous, catalog)

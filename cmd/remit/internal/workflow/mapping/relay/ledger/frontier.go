@@ -14,7 +14,7 @@ import (
 // record has two steps. The first narrows it to what both versions give, and the second widens it to the new version.
 //
 // A widening follows every narrowing that can affect the same user. To keep the time between them short, the order goes tenant by tenant,
-// and within a tenant user by user.
+// and within a tenant user by user. See mapping.Precautions for the exception.
 
 // A Position is the place of a step in that order. Positions compare as bytes, and are stored.
 type Position string
@@ -101,8 +101,9 @@ func stepsOf(m *mapping.Mapping, e Entry) (narrow, widen step) {
 	}
 	dirty := Dirty{Record: e.Record}
 	user, isPersonal := dirty.OnlyUser()
+	_, narrowsFirst := slices.BinarySearch(m.Transition.NarrowsFirst, narrow.tenant)
 	switch {
-	case isPersonal:
+	case isPersonal && !narrowsFirst:
 		narrow.stage, narrow.user = switchUser, user.Name
 		widen.stage, widen.user = switchUser, user.Name
 	case e.Record.Kind == planner.Role:

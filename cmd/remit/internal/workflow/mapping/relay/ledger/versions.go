@@ -28,16 +28,19 @@ func (r *Row) SetVersions(m *mapping.Mapping, change mapping.SourceChange, front
 	s := switchover{mapping: m, frontier: frontier, row: r.ID, entries: Entries{}}
 	switch {
 	case change.IsSuccessor:
-		if s.hasPassed(step{phase: takeOver}, len(after) > 0) {
+		hasTakenOver := s.takeOrDefer(step{phase: takeOver}, len(after) > 0)
+		if hasTakenOver {
 			s.entries = after
 		}
 	case change.Retires():
-		if !s.hasPassed(step{phase: retire}, len(before)+len(after) > 0) {
+		hasRetired := s.takeOrDefer(step{phase: retire}, len(before)+len(after) > 0)
+		if !hasRetired {
 			s.combine(before, after)
 		}
 	default:
 		s.combine(before, after)
-		if s.hasPassed(step{phase: retire}, !maps.Equal(s.entries.notes(), after.notes())) {
+		hasRetired := s.takeOrDefer(step{phase: retire}, !maps.Equal(s.entries.notes(), after.notes()))
+		if hasRetired {
 			maps.DeleteFunc(s.entries, func(_ uuid.UUID, e Entry) bool { return e.isNote() })
 			maps.Copy(s.entries, after.notes())
 		}
@@ -101,8 +104,8 @@ type switchover struct {
 	entries  Entries
 }
 
-// hasPassed leaves an entry for a step that is still to come, if that makes a difference.
-func (s *switchover) hasPassed(at step, makesDifference bool) bool {
+// takeOrDefer leaves an entry for a step that is beyond the frontier. One that makes no difference counts as taken.
+func (s *switchover) takeOrDefer(at step, makesDifference bool) (isTaken bool) {
 	if !makesDifference || s.frontier == Finished {
 		return true
 	}
@@ -137,8 +140,8 @@ func (s *switchover) combine(before, after Entries) {
 func (s *switchover) record(old, next Entry) Entry {
 	narrow, widen := stepsOf(s.mapping, cmp.Or(old, next))
 	between := meet(old, next)
-	isNarrowed := s.hasPassed(narrow, old != between)
-	isWidened := s.hasPassed(widen, between != next)
+	isNarrowed := s.takeOrDefer(narrow, old != between)
+	isWidened := s.takeOrDefer(widen, between != next)
 	switch {
 	case !isNarrowed:
 		return old
@@ -151,9 +154,13 @@ func (s *switchover) record(old, next Entry) Entry {
 
 // rowError treats the error of a bad row like a restriction, for which it can stand. That of the old version stays until the end.
 func (s *switchover) rowError(old, next Entry) Entry {
+	if next.Error == "" {
+		return old
+	}
 	narrow, _ := stepsOf(s.mapping, next)
+	isNarrowed := s.takeOrDefer(narrow, true)
 	switch {
-	case next.Error == "" || !s.hasPassed(narrow, true):
+	case !isNarrowed:
 		return old
 	case !old.LacksRestriction:
 		return next

@@ -56,6 +56,16 @@ func (p *Project) Claimant(ctx context.Context, r planner.Record, token string) 
 	return p.cursorValue(ctx, delivery.ClaimName(r), token)
 }
 
+// HasSoleClaim reports whether a mapping has placed a restriction, and nobody else has too.
+func (p *Project) HasSoleClaim(ctx context.Context, name string, r planner.Record, token string) (bool, error) {
+	claimant, err := p.Claimant(ctx, r, token)
+	if err != nil || claimant != fencing.CursorName(name) {
+		return false, err
+	}
+	other, err := p.cursorValue(ctx, fsm.OtherPlacerName(r.Principal, r.Resource, r.Name), token)
+	return other == "" && err == nil, err
+}
+
 // Roles returns those of some roles that exist, by name.
 func (p *Project) Roles(ctx context.Context, names []string) (map[string]mapping.Value, error) {
 	roles := catalogue.New(ctx, p.Conn, p.Name).Roles

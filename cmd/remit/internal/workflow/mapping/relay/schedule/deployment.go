@@ -10,9 +10,10 @@ import (
 )
 
 // A Deployment is the progress of a mapping.Transition. Scans first put the steps of the changed sources into the ledger. Once
-// remit deploy has released it, each round takes some of those. The ledger is right at every moment, so no request waits for it.
+// remit deploy has released it, each round takes some of those. The ledger is right at every moment, so no request waits for it, except
+// for broken sources. Those lose what the new rules do not give even before the release.
 type Deployment struct {
-	// File is the digest of the mapping that has the transition. Installing another one clears it.
+	// File is the digest of the mapping that has the transition. The SQL that installs another one clears it.
 	File     string          `json:"file,omitempty"`
 	Sources  []string        `json:"sources"`
 	Frontier ledger.Frontier `json:"frontier"`
@@ -30,7 +31,8 @@ func (p *Progress) FrontierOf(file string) ledger.Frontier {
 // FollowDeployment starts that of the installed mapping, and cleans up after one that was abandoned.
 func (p *Progress) FollowDeployment(m *mapping.Mapping, sources Sources, now time.Time) {
 	previous := p.Deployment
-	if previous != nil && previous.File == p.Fingerprint.File {
+	isSetAside := p.TransitionProblem != ""
+	if previous != nil && previous.File == p.Fingerprint.File && !isSetAside {
 		return
 	}
 	if previous != nil && previous.Frontier != ledger.Finished {
@@ -62,8 +64,7 @@ func sortedNames(lists ...[]string) []string {
 
 func (p *Progress) prepare(change mapping.SourceChange) {
 	unfinished := p.Scans[change.Source]
-	isUnwatched := change.IsBroken && change.To == ""
-	p.Rescan(change.Source, ledger.Effect{Revokes: isUnwatched})
+	p.Rescan(change.Source, ledger.Effect{Revokes: change.IsUnbound()})
 	p.Scans[change.Source].TrustsLedger = !change.Retires() && (unfinished == nil || unfinished.IsSweep)
 }
 

@@ -60,11 +60,16 @@ func (p *Progress) AwaitsConfirmation() bool { return p.Load != nil && p.Load.De
 
 // AfterConfirmation returns the progress with which a diverged database starts over. It has no fingerprint, so the next term loads.
 func (p *Progress) AfterConfirmation(project string, deletions int64) *Progress {
-	return &Progress{
+	next := &Progress{
 		Project: project,
 		Sources: slices.AppendSeq(slices.Clone(p.Sources), maps.Keys(p.Scans)),
 		Load:    &Load{Confirmed: deletions},
 	}
+	if p.Deployment != nil && p.Deployment.Frontier != ledger.Unreleased { // the load is then one of the new version
+		next.Deployment = new(*p.Deployment)
+		next.Deployment.Frontier = ledger.Finished
+	}
+	return next
 }
 
 // AdoptsIn reports whether a dirty restriction in a lane claims one that somebody else has placed.

@@ -26,6 +26,8 @@ type Progress struct {
 	Load    *Load            `json:"load,omitempty"`
 	// Deployment is set while the installed mapping has a transition.
 	Deployment *Deployment `json:"deployment,omitempty"`
+	// TransitionProblem says why the relay has set that transition aside, and evaluates only the old version.
+	TransitionProblem string `json:"transition_problem,omitempty"`
 	// User is the relays' database user. Those of earlier releases do not record it.
 	User string `json:"user,omitempty"`
 	// Adopts means that the latest load claims the restrictions that exist already.

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
@@ -74,6 +75,26 @@ func (d *Database) RecordsOf(ctx context.Context, source string) (all []ledger.R
 	var record ledger.Record
 	err = d.query(ctx, each(func() { all = append(all, record) }, &record),
 		`SELECT record FROM mapping_ledger WHERE source = $1 AND record IS NOT NULL`, source)
+	return all, err
+}
+
+// GrantsOf returns those that the ledger has of some roles and permissions, with their expiries.
+func (d *Database) GrantsOf(ctx context.Context, definitions []planner.Record) (map[planner.Record]planner.Expiry, error) {
+	var names []string
+	isWanted := map[planner.Record]bool{}
+	for _, definition := range definitions {
+		names = append(names, definition.Name)
+		isWanted[planner.Record{Kind: planner.Grant, IsRole: definition.Kind == planner.Role, Name: definition.Name}] = true
+	}
+	all := map[planner.Record]planner.Expiry{}
+	var record ledger.Record
+	var until planner.Expiry
+	add := func() {
+		if isWanted[planner.Record{Kind: record.Kind, IsRole: record.IsRole, Name: record.Name}] {
+			all[record.Record] = max(all[record.Record], until)
+		}
+	}
+	err := d.query(ctx, each(add, &record, &until), `SELECT record, until FROM mapping_ledger WHERE split_part(record, chr(9), 4) = ANY ($1)`, names)
 	return all, err
 }
 

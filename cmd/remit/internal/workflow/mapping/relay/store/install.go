@@ -97,8 +97,8 @@ func (d *Database) newInstallation(m *mapping.Mapping, sources []*mapping.Source
 		"BaselineColumns": baselineColumns,
 		"AllRows":         allRows,
 		"LinksTenants":    m.LinksTenants,
-		"Sources":         namesSQL(sources, (*mapping.Source).AffectsAccess),
-		"Restricting":     namesSQL(sources, (*mapping.Source).Restricts),
+		"Sources":         arraySQL(append(sourceNames(sources, (*mapping.Source).AffectsAccess), unboundNames(m)...)...),
+		"Restricting":     arraySQL(sourceNames(sources, (*mapping.Source).Restricts)...),
 		"Watches":         watchesSQL(sources),
 		"Content":         mapping.Literal(content),
 		"Digest":          in.Digest,
@@ -142,14 +142,24 @@ func render(name string, values map[string]any) (string, error) {
 	return sql.String(), err
 }
 
-func namesSQL(sources []*mapping.Source, isWanted func(*mapping.Source) bool) string {
-	var names []string
+// sourceNames returns SQL literals.
+func sourceNames(sources []*mapping.Source, isWanted func(*mapping.Source) bool) (names []string) {
 	for _, s := range sources {
 		if isWanted(s) {
 			names = append(names, mapping.Literal(s.Watches[0].Source))
 		}
 	}
-	return arraySQL(slices.Compact(names)...) // the two versions of a source are neighbours
+	return slices.Compact(names) // the two versions of a source are neighbours
+}
+
+// unboundNames is sourceNames for the sources of which a transition has only the ledger's entries.
+func unboundNames(m *mapping.Mapping) (names []string) {
+	for _, change := range m.Changes() {
+		if change.IsUnbound() {
+			names = append(names, mapping.Literal(change.Source))
+		}
+	}
+	return names
 }
 
 // watchesSQL tells mapping_untracked which sources a change of each table affects.
@@ -177,7 +187,7 @@ func (d *Database) InstallGently(ctx context.Context, in *Installation) error {
 }
 
 // ErrLocked means that an installation has changed nothing, because it could not lock a table.
-var ErrLocked = errors.New("another transaction is writing to a mapped table, so try again when it has ended")
+var ErrLocked = errors.New("another transaction is writing to a mapped table, or indexing or vacuuming it, so try again when it has ended")
 
 // install takes one round trip, so a process that hangs holds no lock. The SQL has its own timeouts.
 func (d *Database) install(ctx context.Context, sql string) error {

@@ -20,8 +20,8 @@ func (s *State) Frontier() ledger.Frontier {
 	return s.Progress.FrontierOf(s.Fingerprint.File)
 }
 
-// MappingInUse is Mapping for a relay. It has both versions of an unfinished transition.
-func (s *State) MappingInUse() (*mapping.Mapping, error) {
+// MappingWithTransition is Mapping with both versions of an unfinished transition.
+func (s *State) MappingWithTransition() (*mapping.Mapping, error) {
 	if s.Frontier() == ledger.Finished {
 		return s.Mapping()
 	}
@@ -29,8 +29,9 @@ func (s *State) MappingInUse() (*mapping.Mapping, error) {
 	if err != nil {
 		return nil, err
 	}
-	from := *s.File.Transition.From // Follow changes it
-	m, err = m.WithTransition(&mapping.Transition{From: &from, Changes: s.File.Transition.Changes}, s.Frontier().IsSwitching())
+	transition := *s.File.Transition
+	transition.From = new(*transition.From) // Follow changes it
+	m, err = m.WithTransition(&transition, s.Frontier().IsSwitching())
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +54,7 @@ func (s *State) IsLoading() bool {
 }
 
 // PrepareTransition returns the installation that leads from the mapping in force to a prepared one. It can fail with mapping.NeedsLoad.
-func (d *Database) PrepareTransition(ctx context.Context, state *State, target *Installation) (in *Installation, _ error) {
+func (d *Database) PrepareTransition(ctx context.Context, state *State, target *Installation, precautions mapping.Precautions) (in *Installation, _ error) {
 	from, err := state.MappingInForce()
 	if err != nil {
 		return nil, err
@@ -72,6 +73,7 @@ func (d *Database) PrepareTransition(ctx context.Context, state *State, target *
 		if err != nil {
 			return err
 		}
+		transition.Precautions = precautions
 		both, err := target.mapping.WithTransition(transition, true)
 		if err != nil {
 			return err
@@ -127,23 +129,28 @@ func bindBoth(m *mapping.Mapping, previous, catalog mapping.Catalog) (all []*map
 	return all, nil
 }
 
-// Replace installs a transition, or the version of the installed one that is in force. Unlike Install, it causes no load, and no request
-// waits. It fails with fencing.ErrStale if the state has changed, or the tables have since a relay has last looked, and with ErrLocked.
+// Replace installs a transition, or the version of the installed one that is in force. Unlike Install, it causes no load. It fails with
+// fencing.ErrStale if the state has changed, or the tables have since a relay has last looked, and with ErrLocked.
+//
+// It ends the term, and with that the relay's journal. A failover that loses this commit therefore waits for remit sync confirm.
 func (d *Database) Replace(ctx context.Context, state *State, in *Installation) error {
-	var frontier ledger.Frontier
+	var frontier ledger.Frontier // the stored one, which can be that of a transition that is no longer installed
 	if state.Progress.Deployment != nil {
 		frontier = state.Progress.Deployment.Frontier
 	}
 	if frontier.IsSwitching() {
 		return errors.New("a deployment of the mapping is under way: try again when it has finished")
 	}
-	var tables []string
-	for _, t := range in.triggers {
-		tables = append(tables, mapping.Literal(t.Table))
+	var unwatched []string
+	for _, source := range unwatchedSources(state, in.mapping.Transition) {
+		unwatched = append(unwatched, mapping.Literal(source))
 	}
 	sql, err := render("replace.sql.tmpl", map[string]any{
 		"Schema":          pgx.Identifier{d.schema}.Sanitize(),
-		"TableNames":      arraySQL(tables...),
+		"SchemaLiteral":   mapping.Literal(d.schema),
+		"Triggers":        in.triggers,
+		"Unwatched":       arraySQL(unwatched...),
+		"AllRows":         allRows,
 		"Expected":        state.Fingerprint.File,
 		"Frontier":        string(frontier),
 		"Install":         in.gentleSQL,
@@ -159,7 +166,18 @@ func (d *Database) Replace(ctx context.Context, state *State, in *Installation) 
 	return d.wakeRelay(ctx)
 }
 
-// Release lets the relay switch to the new version of a transition, by its digest. It ends the term, which has read the frontier.
+// unwatchedSources returns those that can lack a revocation without a marker once a transition, or nil, replaces the installed mapping.
+func unwatchedSources(state *State, next *mapping.Transition) (all []string) {
+	if next != nil && next.HoldsBroken {
+		all = next.BrokenSources()
+	}
+	if state.Frontier() == ledger.Unreleased { // its old rules return, whose tables no trigger has watched for them
+		all = append(all, state.File.Transition.BrokenSources()...)
+	}
+	return all
+}
+
+// Release lets the relay switch to the new version of a transition, by its digest. It ends the term as Replace does.
 func (d *Database) Release(ctx context.Context, digest string) error {
 	w := new(statement)
 	w.add(`UPDATE mapping_state
@@ -209,6 +227,18 @@ func (d *Database) CountUndelivered(ctx context.Context, round int64) (u Undeliv
 		FROM mapping_dirty
 		WHERE round <= $1 OR reason IN ($2, $3) OR retry_at = '-infinity'`, round, ledger.DeploymentReason, ledger.LoadReason)
 	return u, err
+}
+
+// RequestAudit has the next term compare remit with the ledger.
+func (d *Database) RequestAudit(ctx context.Context, digest string) error {
+	w := new(statement)
+	w.add(`UPDATE mapping_state
+		SET term = 'audit requested at ' || clock_timestamp(), progress = jsonb_set(progress, '{needs_audit}', 'true')
+		WHERE`+isReviewed, digest)
+	if err := d.write(ctx, w); err != nil {
+		return err
+	}
+	return d.wakeRelay(ctx)
 }
 
 // RetryRejected makes all rejected records due, as after a change of the policy.
