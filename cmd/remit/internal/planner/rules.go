@@ -36,7 +36,8 @@ func (r Record) Requirement() *permissionsv1.Requirement {
 	return &permissionsv1.Requirement{Permission: r.Principal, On: r.Resource}
 }
 
-func (r Record) requiredNames() []string {
+// RequiredNames returns the permissions in a requirement.
+func (r Record) RequiredNames() []string {
 	return cli.Map(conditions.Permissions(r.Requirement()), (*permissionsv1.Requirement).GetPermission)
 }
 
@@ -106,7 +107,7 @@ func (c *Comparison) orderRules(differences []*Difference) (o ruleOrder, rest []
 	for _, d := range differences {
 		switch {
 		case d.Kind == Requirement && d.Action == Lift:
-			inUse, lifts = append(inUse, d.requiredNames()...), true
+			inUse, lifts = append(inUse, d.RequiredNames()...), true
 		case d.Kind == Requirement:
 			adds = true
 		case d.Kind == StoppedOn && d.Action == Start && d.Name != "":
@@ -204,7 +205,7 @@ func (s State) required() func(permission string) []string {
 	all := map[string][]string{}
 	for r := range s.Records {
 		if r.Kind == Requirement {
-			all[r.Name] = append(all[r.Name], r.requiredNames()...)
+			all[r.Name] = append(all[r.Name], r.RequiredNames()...)
 		}
 	}
 	return func(permission string) []string { return SetOf(all[permission]) }

@@ -222,6 +222,9 @@ func (o *deployOptions) deploy(cmd *cobra.Command, d *deploy.Deployer, outdated 
 		report = o.describe(cmd, p, outdated)
 		return o.review(cmd, p)
 	})
+	if err != nil && report != nil && o.connection.Output == cli.AsJSON { // a pipeline can then show what needs approval
+		_ = o.conclude(cmd, report, "") // the first error matters more
+	}
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return &cli.Failure{Message: fmt.Sprintf("--wait %s is over: %v", o.wait, err), Hint: "run remit deploy again to continue", Cause: err}
 	}
@@ -243,6 +246,9 @@ func (o *deployOptions) deploy(cmd *cobra.Command, d *deploy.Deployer, outdated 
 func (o *deployOptions) risk(p *deploy.Plan) string {
 	if deletions := p.Deletions(); uint(deletions) > o.maxDeletions {
 		return fmt.Sprintf("this deletes or narrows %s, more than --max-deletions %d", cli.Count(deletions, "record"), o.maxDeletions)
+	}
+	if p.MayBeOfAnotherApplication() {
+		return "this replaces all that the previous deployment has declared; if that was another application's, give each a name in " + deploy.ProjectFile
 	}
 	if disruptions := p.Disruptions(); len(disruptions) > 0 {
 		return disruptions[0]

@@ -12,7 +12,7 @@ import (
 // A Declaration is one thing that a deployment has put into a project, and that a later one may therefore remove.
 type Declaration struct {
 	planner.Record
-	// Part is a permission, included role or condition of a role, after one of the prefixes below. The types have only that.
+	// Part is a permission, included role or condition of a role, after one of the prefixes below, or a limit. The types have only that.
 	Part string
 }
 
@@ -21,11 +21,15 @@ const (
 	permissionPart = "permission "
 	includePart    = "role "
 	conditionPart  = "if "
+	expiryPart     = "until "
+	sensitivePart  = "sensitive"
 )
 
 var (
 	typesDeclaration       = Declaration{Part: "types"}
 	enforcementDeclaration = Declaration{Part: "enforce_types"}
+	// MappingDeclaration says that a mapping was deployed with the policy.
+	MappingDeclaration = Declaration{Part: "mapping"}
 )
 
 // Declarations are those of a deployment. They are nil before the first.
@@ -42,6 +46,14 @@ func (all Declarations) Union(other Declarations) Declarations {
 // Equal tells no declarations from no deployment.
 func (all Declarations) Equal(other Declarations) bool {
 	return (all == nil) == (other == nil) && maps.Equal(all, other)
+}
+
+// IsUnrelatedTo reports whether both have records, but none in common.
+func (all Declarations) IsUnrelatedTo(other Declarations) bool {
+	isRecord := func(d Declaration) bool { return d.Part == "" }
+	records := slices.DeleteFunc(slices.Collect(maps.Keys(all)), func(d Declaration) bool { return !isRecord(d) })
+	isShared := func(d Declaration) bool { return other[d] }
+	return len(records) > 0 && slices.ContainsFunc(slices.Collect(maps.Keys(other)), isRecord) && !slices.ContainsFunc(records, isShared)
 }
 
 const declarationFormat = "%s %t %q %q %q %q\n"
@@ -98,11 +110,25 @@ func (d Declaration) Names() (_ planner.Record, namesOne bool) {
 	return planner.Record{Kind: planner.Role, Name: name}, isRole
 }
 
+// limitOf returns the part for a record's expiry, or for a permission's being sensitive.
+func limitOf(r planner.Record, v planner.Value) (_ Declaration, hasOne bool) {
+	if r.Kind == planner.Permission {
+		return Declaration{r, sensitivePart}, v.Definition.Sensitive
+	}
+	if v.Until == planner.Never {
+		return Declaration{}, false
+	}
+	return Declaration{r, expiryPart + v.Until.String()}, true
+}
+
 // declarationsOf returns all that a state has.
 func declarationsOf(s planner.State) Declarations {
 	all := Declarations{}
 	for r, v := range s.Records {
 		all[Declaration{Record: r}] = true
+		if limit, hasLimit := limitOf(r, v); hasLimit {
+			all[limit] = true
+		}
 		if r.Kind != planner.Role {
 			continue
 		}
@@ -121,7 +147,8 @@ func declarationsOf(s planner.State) Declarations {
 
 // isRestriction is true of what an operator may have added to take access away.
 func (d Declaration) isRestriction() bool {
-	return d == enforcementDeclaration || strings.HasPrefix(d.Part, conditionPart) || d.Part == "" && d.Kind.IsRestriction()
+	isLimit := d.Part == sensitivePart || strings.HasPrefix(d.Part, expiryPart)
+	return isLimit || d == enforcementDeclaration || strings.HasPrefix(d.Part, conditionPart) || d.Part == "" && d.Kind.IsRestriction()
 }
 
 // fileWith returns a file that names some records, so that a looker reads them.

@@ -13,7 +13,6 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
-	"github.com/remit-io/remit/server/conditions"
 )
 
 // A Target is the project to which a policy is deployed.
@@ -35,6 +34,10 @@ type Deployment struct {
 	Declares Declarations
 	// Others describes where the project will still differ from the file.
 	Others []string
+	// Adopted describes what exists already, and is declared for the first time. The first deployment lists only restrictions.
+	Adopted []string
+	// Unrestorable describes what it replaces although no earlier deployment has declared it.
+	Unrestorable []string
 
 	target Target
 	file   *file
@@ -62,13 +65,15 @@ func (p *Policy) PlanDeployment(t Target) (*Deployment, error) {
 	if d.claims, err = l.readClaims(stored, desired, t.Earlier); err != nil {
 		return nil, err
 	}
-	isRemoved, err := d.removals(stored, desired)
+	isRemoved, err := d.removals(stored)
 	if err != nil {
 		return nil, err
 	}
 	types := d.planTypes()
 	d.leaveOperatorsRestrictions(stored)
 	d.keepOthersParts(stored, desired)
+	d.keepOthersLimits(stored, desired)
+	d.addAdopted(stored)
 
 	comparison := planner.Comparison{Stored: stored, Desired: desired, Boundary: func(r planner.Record) bool {
 		return isRemoved[r] || desired.Has(r) || r.Kind.IsName() && desired.Label(r).Text != ""
@@ -121,7 +126,7 @@ func (d *Deployment) lookAtDropped() error {
 }
 
 // removals returns the dropped records that can go. A definition that must stay is still declared, so that a later deployment deletes it.
-func (d *Deployment) removals(stored, desired planner.State) (map[planner.Record]bool, error) {
+func (d *Deployment) removals(stored planner.State) (map[planner.Record]bool, error) {
 	isRemoved := map[planner.Record]bool{}
 	var definitions []planner.Record
 	for _, r := range d.dropped() {
@@ -136,18 +141,37 @@ func (d *Deployment) removals(stored, desired planner.State) (map[planner.Record
 		}
 	}
 	for _, r := range definitions {
-		why, err := d.whyKept(r, stored, desired, isRemoved)
-		if err != nil {
+		isRemoved[r] = true
+	}
+	for hasKept := true; hasKept; { // a permission that stays can require another
+		var err error
+		if hasKept, err = d.keepNeeded(definitions, stored, isRemoved); err != nil {
 			return nil, err
-		}
-		isRemoved[r] = why == ""
-		if why != "" {
-			d.Declares[Declaration{Record: r}] = true
-			d.Others = append(d.Others, subject(r)+", because "+why)
-			d.keepRules(r, stored, isRemoved)
 		}
 	}
 	return isRemoved, nil
+}
+
+// keepNeeded reports whether it has found a further one of some definitions that must stay.
+func (d *Deployment) keepNeeded(definitions []planner.Record, stored planner.State, isRemoved map[planner.Record]bool) (hasKept bool, _ error) {
+	for _, r := range definitions {
+		if !isRemoved[r] {
+			continue
+		}
+		why, err := d.whyKept(r, stored, isRemoved)
+		if err != nil {
+			return false, err
+		}
+		if why == "" {
+			continue
+		}
+		hasKept = true
+		isRemoved[r] = false
+		d.Declares[Declaration{Record: r}] = true
+		d.Others = append(d.Others, subject(r)+", because "+why)
+		d.keepRules(r, stored, isRemoved)
+	}
+	return hasKept, nil
 }
 
 // keepRules leaves a permission that stays as restricted as it is.
@@ -164,12 +188,14 @@ func (d *Deployment) keepRules(definition planner.Record, stored planner.State, 
 }
 
 // whyKept returns nothing if a definition can be deleted.
-func (d *Deployment) whyKept(r planner.Record, stored, desired planner.State, isRemoved map[planner.Record]bool) (why string, _ error) {
+func (d *Deployment) whyKept(r planner.Record, stored planner.State, isRemoved map[planner.Record]bool) (why string, _ error) {
 	used := d.file.references()
 	names := map[planner.Kind][]name{planner.Permission: used.permissions, planner.Role: used.roles, planner.Group: used.groups}
 	switch {
-	case setOfNames(names[r.Kind])[r.Name] || r.Kind == planner.Group && d.file.principals()[r.Name]:
+	case setOfNames(names[r.Kind])[r.Name]:
 		return "the file still uses it", nil
+	case r.Kind == planner.Group && d.file.principals()[r.Name]:
+		return "the file still grants to it", nil
 	case d.target.Reviewed != nil && !d.target.Reviewed.Removes(r):
 		return "the plan has not shown its deletion", nil
 	case r.Kind != planner.Permission:
@@ -177,8 +203,8 @@ func (d *Deployment) whyKept(r planner.Record, stored, desired planner.State, is
 	}
 	for other := range stored.Records {
 		owner := planner.Record{Kind: planner.Permission, Name: other.Name}
-		stays := !isRemoved[other] && (desired.Has(owner) || !d.target.Earlier[Declaration{Record: owner}])
-		if other.Kind == planner.Requirement && stays && slices.Contains(conditions.Required(other.Requirement()), r.Name) {
+		stays := !isRemoved[other] && !isRemoved[owner]
+		if other.Kind == planner.Requirement && stays && slices.Contains(other.RequiredNames(), r.Name) {
 			return cli.Name(other.Name) + " requires it", nil
 		}
 	}
@@ -209,53 +235,22 @@ func (d *Deployment) planTypes() typesPlan {
 		d.Others = append(d.Others, "enforce types: true")
 	}
 	isDropped := earlier[typesDeclaration] && !declared.isDeclared
-	if isDropped && declared.plan(stored).desired.enforced {
+	declared.isDeclared = declared.isDeclared || isDropped
+	staysEnforced := stored.enforced && (declared.enforced == nil || *declared.enforced)
+	if staysEnforced && declared.plan(stored).desired.schema == nil {
+		declared.isDeclared = false
 		d.Declares[typesDeclaration] = true
 		d.Others = append(d.Others, "the resource types, because an operator enforces them")
-	} else if isDropped {
-		declared.isDeclared = true
 	}
-	return declared.plan(stored)
-}
-
-// leaveOperatorsRestrictions does not declare a restriction that somebody has placed before the file had it, so no rollback lifts it.
-// The first deployment does, because those are from remit apply. Stops and closed resources have their claims for that.
-func (d *Deployment) leaveOperatorsRestrictions(stored planner.State) {
-	if d.target.Earlier == nil {
-		return
-	}
-	existing := declarationsOf(stored)
-	existing[enforcementDeclaration] = d.looker.types.enforced
-	maps.DeleteFunc(d.Declares, func(one Declaration, _ bool) bool {
-		return one.isRestriction() && !isClaimable(one.Record) && existing[one] && !d.target.Earlier[one]
-	})
-}
-
-// keepOthersParts adds to each desired role what somebody else has added to the stored one.
-func (d *Deployment) keepOthersParts(stored, desired planner.State) {
-	for _, role := range d.file.roles {
-		record := planner.Record{Kind: planner.Role, Name: role.text}
-		was := stored.Role(role.text)
-		if was == nil {
-			continue
-		}
-		for prefix, wanted := range listsOf(desired.Role(role.text)) {
-			for _, text := range listsOf(was)[prefix].Minus(*wanted) {
-				part := Declaration{record, prefix + text}
-				if d.target.Earlier[part] || d.namesDeleted(part) {
-					continue
-				}
-				*wanted = planner.SetOf(*wanted, []string{text})
-				d.Others = append(d.Others, subject(record)+": "+cli.Printable(part.Part))
-			}
+	types := declared.plan(stored)
+	if earlier != nil && !earlier[typesDeclaration] && stored.schema != nil && declared.isDeclared {
+		if types.replaces() {
+			d.Unrestorable = append(d.Unrestorable, "the resource types, which no deployment has declared")
+		} else {
+			d.Adopted = append(d.Adopted, "the resource types")
 		}
 	}
-}
-
-// namesDeleted reports whether a part of a role goes with a dropped definition.
-func (d *Deployment) namesDeleted(part Declaration) bool {
-	named, namesOne := part.Names()
-	return namesOne && d.target.Earlier[Declaration{Record: named}] && !d.Declares[Declaration{Record: named}]
+	return types
 }
 
 // addOthers adds what remit apply --prune would remove too, and the rules that even that would keep.
@@ -275,6 +270,11 @@ func (d *Deployment) addOthers(pruning *plan, isRemoved map[planner.Record]bool)
 			d.Others = append(d.Others, subject(r))
 		}
 	}
+	for group := range d.looker.strays {
+		if r := (planner.Record{Kind: planner.Group, Name: group}); !d.target.Earlier[Declaration{Record: r}] {
+			d.Others = append(d.Others, subject(r)+", whose members get what the file grants to that name")
+		}
+	}
 	slices.Sort(d.Others)
 }
 
@@ -289,6 +289,11 @@ func (d *Deployment) Differences() []*planner.Difference {
 	return d.plan.comparison.SplitRoles(d.plan.differences)
 }
 
+// FinalRole returns a role as it will be, or nil if it has not read that one.
+func (d *Deployment) FinalRole(name string) *planner.Definition {
+	return d.plan.comparison.FinalRole(name)
+}
+
 // Removes reports whether it deletes a record, or lifts it.
 func (d *Deployment) Removes(r planner.Record) bool {
 	c := d.plan.comparison
@@ -300,18 +305,28 @@ func (d *Deployment) Removes(r planner.Record) bool {
 
 // Narrowing returns the part that precedes a change of the mapping. It takes away what the file does not give, and creates the definitions
 // that the new mapping may name. A dropped role stays until the mapping has replaced its grants, but is emptied if others are left.
-func (d *Deployment) Narrowing(isStillUsed func(role string) bool) *Deployment {
+// A new definition that the old mapping grants already must give nothing yet, so such a role is empty, and such a permission comes later.
+func (d *Deployment) Narrowing(isStillUsed map[string]bool, isGranted map[planner.Record]bool) *Deployment {
 	whole := d.plan
 	desired := planner.NewState()
 	isChanged := map[planner.Record]bool{}
+	isPostponed := func(permission string) bool {
+		return isGranted[planner.Record{Kind: planner.Permission, Name: permission}]
+	}
 	for _, difference := range d.Differences() {
 		r, value := difference.Record, difference.Value
 		isDefinition := r.Kind == planner.Permission || r.Kind == planner.Role || r.Kind == planner.Group
 		switch {
-		case r.Kind == planner.Role && difference.Action == planner.Remove && isStillUsed(r.Name):
-			empty := *difference.StoredDefinition
-			empty.Permissions, empty.Includes = nil, nil
-			value = planner.Value{Until: planner.Never, Definition: &empty}
+		case r.Kind == planner.Role && difference.Action == planner.Remove && isStillUsed[r.Name]:
+			value = emptied(difference.StoredDefinition)
+		case r.Kind == planner.Role && isGranted[r]:
+			value = emptied(difference.Definition)
+		case r.Kind == planner.Role && difference.Action == planner.Add:
+			role := *difference.Definition
+			role.Permissions = slices.DeleteFunc(slices.Clone(role.Permissions), isPostponed)
+			value.Definition = &role
+		case (r.Kind == planner.Permission || r.Kind == planner.Requirement || r.Kind == planner.StoppedOn) && isPostponed(r.Name):
+			continue
 		case isDefinition && difference.Action == planner.Add:
 		case isDefinition && difference.Action == planner.Remove && r.Kind != planner.Group:
 			continue
@@ -333,6 +348,12 @@ func (d *Deployment) Narrowing(isStillUsed func(role string) bool) *Deployment {
 	part := *d
 	part.plan = d.newPlan(comparison, types, nil)
 	return &part
+}
+
+func emptied(role *planner.Definition) planner.Value {
+	empty := *role
+	empty.Permissions, empty.Includes = nil, nil
+	return planner.Value{Until: planner.Never, Definition: &empty}
 }
 
 // Apply makes the changes. Each transaction includes the guard, and fails if that does.

@@ -49,10 +49,11 @@ func TestRulesInFiles(t *testing.T) {
 	s.says("diff", tracker, nil, matches, "never grants the reserved permission plan")
 	s.says("diff", tracker, prune, matches, "never grants the reserved permission plan", "keeps permission export, because a stop on /ws/1 names it")
 
-	// A file from before the rules changes nothing.
+	// A file from before the rules changes nothing, but does not match.
 	old := `{owns: [permissions, roles, /ws], permissions: {edit: , read: , insights: , visible: }, roles: {member: [read, edit, insights], open: [visible]},
   everyone: {/ws: open}, grants: {/ws/1: {anna: member}}}`
-	s.says("apply", old, prune, matches, "keeps permission plan and its grants, because it is reserved")
+	s.says("apply", old, prune, "keeps requirements or reservations that the file omits", "edit requires read, which the file omits",
+		"keeps permission plan and its grants, because it is reserved")
 	if !s.allows("anna", "insights", "/ws/1/a") {
 		t.Error("the plan is gone")
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/definitions"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay"
@@ -51,6 +52,14 @@ func (p *mappingPlan) hasChanges() bool {
 
 func (p *mappingPlan) changesRecords() bool {
 	return p != nil && (p.method == byTransition || p.method == byLoad)
+}
+
+// digestInForce is that of the installed mapping once the new version is in force.
+func (p *mappingPlan) digestInForce() string {
+	if p.method == byTransition {
+		return p.transition.Digest
+	}
+	return p.target.Digest
 }
 
 func (p *mappingPlan) changes() []mapping.SourceChange {
@@ -140,7 +149,7 @@ func (d *Deployer) chooseMethod(ctx context.Context, p *mappingPlan) (err error)
 	case p.state.Fingerprint.File == p.target.Digest && len(p.state.Fingerprint.Renames) == 0:
 		return nil
 	}
-	p.transition, err = d.Database.PrepareTransition(ctx, p.state, p.target)
+	p.transition, err = d.Database.PrepareTransition(ctx, p.state, p.target, mapping.Precautions{})
 	if needsLoad, isOne := errors.AsType[*mapping.NeedsLoad](err); isOne {
 		p.method = byLoad
 		p.whyLoad = needsLoad.Why
@@ -243,6 +252,25 @@ func (d *Deployer) previewMapping(ctx context.Context, p *mappingPlan) (err erro
 	return err
 }
 
+// takePrecautions follows the preview.
+func (d *Deployer) takePrecautions(ctx context.Context, p *mappingPlan, policy *definitions.Deployment) (err error) {
+	if p == nil || p.method != byTransition {
+		return nil
+	}
+	precautions := p.preview.Precautions(policy.FinalRole)
+	if precautions.HoldsBroken || len(precautions.NarrowsFirst) > 0 {
+		p.transition, err = d.Database.PrepareTransition(ctx, p.state, p.target, precautions)
+	}
+	return err
+}
+
+func (p *mappingPlan) precautions() mapping.Precautions {
+	if p.method != byTransition {
+		return mapping.Precautions{}
+	}
+	return p.transition.Mapping().Transition.Precautions
+}
+
 // lines describes what changes in the database.
 func (p *mappingPlan) lines() (all []string) {
 	if p.repair != nil {
@@ -277,26 +305,32 @@ func (p *mappingPlan) lines() (all []string) {
 
 // disruptions says whose requests fail, or are denied for a while, although both versions would allow them.
 func (p *mappingPlan) disruptions() (all []string) {
+	const untilRead = "users with records from that table wait until it has been read; everybody does if its rules restrict"
 	if p.method == byLoad && p.state != nil && p.state.Acknowledged.Token != "" {
 		all = append(all, "all requests of authorizers fail until all mapped rows have been read, because "+p.whyLoad)
 	}
 	if p.repair != nil && p.state.Format == store.CurrentFormat {
-		all = append(all, "users with records from a table whose trigger was disabled wait until it has been read; everybody does if its rules restrict")
+		all = append(all, "a table has lost its trigger, so "+untilRead)
 	}
 	for _, c := range p.changes() {
-		if c.IsBroken {
-			all = append(all, "the installed rules of "+cli.Name(c.From)+" no longer fit the tables, so access from them pauses unless the same row gives it now")
+		if c.IsBroken && p.precautions().HoldsBroken {
+			all = append(all, "the installed rules of "+cli.Name(c.From)+" no longer fit the tables, so "+untilRead)
+		}
+	}
+	if p.state != nil && p.state.Frontier() == ledger.Unreleased {
+		for _, source := range p.state.File.Transition.BrokenSources() {
+			all = append(all, "an interrupted deployment has left "+cli.Name(source)+" unwatched, so "+untilRead)
 		}
 	}
 	if p.preview == nil {
 		return all
 	}
-	if tenants := p.preview.Interrupted; len(tenants) > 0 {
+	if tenants := planner.SetOf(p.preview.Interrupted(), p.precautions().NarrowsFirst); len(tenants) > 0 {
 		where := cli.NameList(tenants)
 		if tenants[0] == ledger.AnyTenant {
 			where = "all tenants"
 		}
-		all = append(all, "in "+where+", too many links, groups, roles or restrictions change at once, so access that they replace pauses briefly")
+		all = append(all, "in "+where+", too many records change to replace them at once, so access that they replace pauses briefly")
 	}
 	for _, row := range p.preview.BadRows {
 		if row.Holds {

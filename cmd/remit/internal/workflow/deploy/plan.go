@@ -59,6 +59,8 @@ type Plan struct {
 	narrowing *definitions.Deployment
 	// usedRoles are those that something names once the mapping's records have changed.
 	usedRoles map[string]bool
+	// revived are the installed mapping's grants of what the policy adds.
+	revived []*planner.Difference
 	// effect is nil if the node cannot tell. effectNote then says why.
 	effect     *changesv1.Effect
 	effectNote string
@@ -77,9 +79,10 @@ func (p *Plan) Differs() bool { return p.HasChanges() || len(p.others) > 0 }
 // mapped returns the records that the mapping's part changes.
 func (p *Plan) mapped() []*planner.Difference {
 	if p.mapping == nil || p.mapping.preview == nil {
-		return nil
+		return p.revived
 	}
-	return p.mapping.preview.Differences
+	isPreviewed := func(d *planner.Difference) bool { return p.mapping.preview.Covers(d.Record) }
+	return slices.Concat(p.mapping.preview.Differences, slices.DeleteFunc(slices.Clone(p.revived), isPreviewed))
 }
 
 // handMade returns those of them that are neither the mapping's nor the policy's.
@@ -120,7 +123,7 @@ func (p *Plan) MayTakeAccess() bool {
 // Plan changes nothing.
 func (d *Deployer) Plan(ctx context.Context, purpose Purpose) (_ *Plan, err error) {
 	p := &Plan{project: d.project().Name}
-	if p.earlier, err = readDeclared(ctx, d.project()); err != nil {
+	if p.earlier, err = readDeclared(ctx, d.project(), d.Files.Name); err != nil {
 		return nil, err
 	}
 	if d.Database != nil {
@@ -139,22 +142,46 @@ func (d *Deployer) Plan(ctx context.Context, purpose Purpose) (_ *Plan, err erro
 	if p.policy, err = d.planPolicy(p); err != nil {
 		return nil, err
 	}
+	p.others = slices.Clone(p.policy.Others)
+	if err := d.declareMapping(ctx, p, purpose); err != nil {
+		return nil, err
+	}
 	if _, err := encodeDeclarations(p.earlier.Union(p.policy.Declares)); err != nil {
 		return nil, err
 	}
-	if p.others, err = d.otherDifferences(ctx, p); err != nil || purpose == Check || !p.HasChanges() {
-		return p, err
+	if purpose == Check || !p.HasChanges() {
+		return p, nil
 	}
-	if err := d.findUnrestorable(ctx, p); err != nil {
-		return nil, err
-	}
-	if p.mapping.changesRecords() {
-		p.narrowing = p.policy.Narrowing(p.isStillUsed)
-	}
-	return p, d.tryChanges(ctx, p, purpose)
+	return p, d.addConsequences(ctx, p, purpose)
 }
 
-func (p *Plan) isStillUsed(role string) bool { return p.usedRoles[role] }
+// addConsequences finds what follows from the changes of both files together.
+func (d *Deployer) addConsequences(ctx context.Context, p *Plan, purpose Purpose) (err error) {
+	if p.revived, err = d.findRevived(ctx, p, p.policy.Differences()); err != nil {
+		return err
+	}
+	if err := d.takePrecautions(ctx, p.mapping, p.policy); err != nil {
+		return err
+	}
+	if err := d.findUnrestorable(ctx, p); err != nil {
+		return err
+	}
+	if p.mapping.changesRecords() {
+		p.narrowing = p.policy.Narrowing(p.usedRoles, grantedDefinitions(p.revived))
+	}
+	return d.tryChanges(ctx, p, purpose)
+}
+
+// gives reports whether a change can give access by itself.
+func gives(d *planner.Difference) bool {
+	isNewDefinition := isDefinition(d.Kind) && d.Action == planner.Add
+	return !d.Restricts() && !d.Kind.IsName() && d.Action != planner.Update && !isNewDefinition
+}
+
+// MayBeOfAnotherApplication is true if it removes all that the previous deployment has declared, and declares something else.
+func (p *Plan) MayBeOfAnotherApplication() bool {
+	return p.Deletions() > 0 && p.earlier.IsUnrelatedTo(p.policy.Declares)
+}
 
 // planPolicy compares the policy with the project as it is now. Once the plan has its policy, that limits what may be deleted.
 func (d *Deployer) planPolicy(p *Plan) (*definitions.Deployment, error) {
@@ -172,18 +199,32 @@ func (d *Deployer) planPolicy(p *Plan) (*definitions.Deployment, error) {
 	})
 }
 
-// otherDifferences includes the mappings that the files lack. Removing one would fail the authorizers that still use it.
-func (d *Deployer) otherDifferences(ctx context.Context, p *Plan) ([]string, error) {
-	others := slices.Clone(p.policy.Others)
+// declareMapping handles files without one. The project's mapping stays, because removing it would fail the authorizers that still use it.
+// If it was deployed with the previous policy, a wider one would give its grants what neither version does.
+func (d *Deployer) declareMapping(ctx context.Context, p *Plan, purpose Purpose) error {
 	if d.Files.HasMapping() {
-		return others, nil
+		p.policy.Declares[definitions.MappingDeclaration] = true
+		return nil
 	}
 	names, err := d.project().Mappings(ctx)
 	if err != nil && !api.IsDenied(err) {
-		return nil, err
+		return err
+	}
+	if len(names) == 0 && err == nil {
+		return nil
 	}
 	if len(names) > 0 {
-		others = append(others, fmt.Sprintf("%s, which only remit sync remove retires", cli.Count(len(names), "mapping")))
+		p.others = append(p.others, fmt.Sprintf("%s, which only remit sync remove retires", cli.Count(len(names), "mapping")))
 	}
-	return others, nil
+	if !p.earlier.Declarations[definitions.MappingDeclaration] {
+		return nil
+	}
+	p.policy.Declares[definitions.MappingDeclaration] = true
+	if purpose == Check || !slices.ContainsFunc(p.policy.Differences(), gives) {
+		return nil
+	}
+	return &cli.Failure{
+		Message: "nothing was changed: the previous deployment had a mapping, whose records would get the wider access of this policy",
+		Hint:    "add the mapping to these files, or retire it first with remit sync remove",
+	}
 }

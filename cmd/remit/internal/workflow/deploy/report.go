@@ -30,6 +30,7 @@ type Report struct {
 	CodeFirst    []string        `json:"code_first"`
 	Disruptions  []string        `json:"disruptions"`
 	Unrestorable []string        `json:"unrestorable"`
+	Adopted      []string        `json:"adopted"`
 	Others       []string        `json:"other_differences"`
 	Warnings     []string        `json:"warnings"`
 	// Outdated are the generated files that do not match the policy.
@@ -52,6 +53,7 @@ func (p *Plan) Report() *Report {
 		CodeFirst:    list(p.policy.CodeFirst(p.mapped())),
 		Disruptions:  list(p.Disruptions(), p.gap()),
 		Unrestorable: list(p.Unrestorable),
+		Adopted:      list(p.policy.Adopted),
 		Others:       list(p.others),
 		Warnings:     list(),
 		Outdated:     list(),
@@ -76,13 +78,9 @@ func (p *Plan) gap() []string {
 	if p.narrowing == nil || p.mapping.state == nil {
 		return nil
 	}
-	gives := func(d *planner.Difference) bool {
-		isNewDefinition := isDefinition(d.Kind) && d.Action == planner.Add
-		return !d.Restricts() && !d.Kind.IsName() && d.Action != planner.Update && !isNewDefinition
-	}
 	restricts := (*planner.Difference).Restricts
 	policyNarrows := slices.ContainsFunc(p.narrowing.Differences(), restricts)
-	policyWidens := slices.ContainsFunc(p.policy.Differences(), gives)
+	policyWidens := len(p.revived) > 0 || slices.ContainsFunc(p.policy.Differences(), gives)
 	mayReplace := policyNarrows && (policyWidens || slices.ContainsFunc(p.mapped(), gives)) || policyWidens && slices.ContainsFunc(p.mapped(), restricts)
 	if !mayReplace {
 		return nil
@@ -97,6 +95,9 @@ func (r *Report) addPreview(p *mappingPlan) {
 	r.badRows = p.preview.Bad
 	for _, row := range p.preview.BadRows {
 		r.BadRows = append(r.BadRows, cli.Printable(row.String()))
+	}
+	for _, record := range p.preview.Adopted {
+		r.Adopted = append(r.Adopted, describe(record))
 	}
 	unclaimed := p.preview.Unclaimed
 	if len(unclaimed) > 0 && p.preview.Adopts {
@@ -131,7 +132,8 @@ func (r *Report) Lines() (all []string) {
 	whole("ship the application's code first, which must:", r.CodeFirst)
 	whole("during the deployment:", r.Disruptions)
 	first("deleted for good, because no rollback restores it:", r.Unrestorable, len(r.Unrestorable))
-	first("kept, although the files lack it (remove it by hand, or add it to them):", r.Others, len(r.Others))
+	first("exists already, but belongs to the files from now on, so a rollback removes it:", r.Adopted, len(r.Adopted))
+	first("kept, although the files lack it (change it by hand, or add it to them):", r.Others, len(r.Others))
 	whole("generated code that does not match the policy (remit dev or remit generate writes it):", r.Outdated)
 	return all
 }

@@ -68,9 +68,17 @@ type run struct {
 	plan     *Plan
 	lock     *lock
 	declared declared
-	// hasChangedAccess means that a step which can do so has begun.
-	hasChangedAccess bool
+	stage    stage
 }
+
+// A stage is how far a run has come, for the message if it fails.
+type stage int
+
+const (
+	preparing stage = iota
+	changingAccess
+	inForce
+)
 
 func (r *run) execute(ctx context.Context) error {
 	p := r.plan
@@ -83,7 +91,7 @@ func (r *run) execute(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := r.applyPolicy(false); err != nil {
+	if err := r.applyPolicy(ctx, false); err != nil {
 		return err
 	}
 	if err := r.declared.replace(ctx, r.lock, p.policy.Declares); err != nil {
@@ -92,17 +100,21 @@ func (r *run) execute(ctx context.Context) error {
 	if p.mapping == nil {
 		return nil
 	}
-	return r.awaitAdditions(ctx)
+	if err := r.awaitAdditions(ctx); err != nil {
+		return err
+	}
+	return r.removeOldVersion(ctx)
 }
 
 func (r *run) explain(err error) error {
 	if errors.Is(err, errOutdated) {
 		return err
 	}
-	state := "the deployment has stopped before it changed anybody's access"
-	if r.hasChangedAccess {
-		state = "the deployment is unfinished, so some access may be missing, but nobody has more than one of the versions gives"
-	}
+	state := [...]string{
+		preparing:      "the deployment has stopped before it changed anybody's access",
+		changingAccess: "the deployment is unfinished, so some access may be missing, but nobody has more than one of the versions gives",
+		inForce:        "the new version is in force, but the triggers of the old one are still installed",
+	}[r.stage]
 	failure := &cli.Failure{Message: fmt.Sprintf("%s: %v", state, err), Cause: err}
 	if worded, isWorded := errors.AsType[*cli.Failure](err); isWorded && worded.Hint != "" {
 		failure.Hint = worded.Hint + "\n"
@@ -112,22 +124,35 @@ func (r *run) explain(err error) error {
 }
 
 // applyPolicy compares anew, because the reviewed plan can be too old to apply on condition that nothing has changed since.
-func (r *run) applyPolicy(onlyNarrows bool) (err error) {
+func (r *run) applyPolicy(ctx context.Context, onlyNarrows bool) (err error) {
 	for range maxPlans {
-		policy, planErr := r.planPolicy(r.plan)
-		if planErr != nil {
-			return planErr
-		}
-		if onlyNarrows {
-			policy = policy.Narrowing(r.plan.isStillUsed)
-		}
-		r.hasChangedAccess = r.hasChangedAccess || len(policy.Changes()) > 0
-		err = policy.Apply(r.lock.guard())
+		err = r.applyPolicyOnce(ctx, onlyNarrows)
 		if reason.Of(err) != "CHANGED_SINCE" {
 			break
 		}
 	}
 	return outdatedIfMoved(err)
+}
+
+func (r *run) applyPolicyOnce(ctx context.Context, onlyNarrows bool) error {
+	policy, err := r.planPolicy(r.plan)
+	if err != nil {
+		return err
+	}
+	if err := r.requireReviewedLosses(ctx, r.plan, policy); err != nil {
+		return err
+	}
+	if onlyNarrows {
+		revived, err := r.findRevived(ctx, r.plan, policy.Differences())
+		if err != nil {
+			return err
+		}
+		policy = policy.Narrowing(r.plan.usedRoles, grantedDefinitions(revived))
+	}
+	if len(policy.Changes()) > 0 {
+		r.stage = changingAccess
+	}
+	return policy.Apply(r.lock.guard())
 }
 
 // deleteHandMade does what a load would. A transition cannot, because the new version owns those records only at its end.

@@ -33,11 +33,14 @@ func (r *run) deployMapping(ctx context.Context) error {
 	case byTransition:
 		return r.transition(ctx)
 	case byReplacement:
-		return r.replace(ctx, p.state.Fingerprint.File, p.state.Frontier(), p.target)
+		if err := r.replace(ctx, p.state.Fingerprint.File, p.state.Frontier(), p.target); err != nil || p.state.File.Transition == nil {
+			return err
+		}
 	case unchanged:
 	}
 	_, err := r.awaitState(ctx, p.target.Digest, func(s *store.State) (bool, error) {
-		return !s.Fingerprint.NeedsRescan(s.Progress.Fingerprint) && !s.Progress.IsScanning(), nil
+		isSeen := s.Progress.Deployment == nil && !s.Fingerprint.NeedsRescan(s.Progress.Fingerprint)
+		return isSeen && !s.Progress.IsScanning(), nil
 	})
 	if err != nil {
 		return err
@@ -47,10 +50,10 @@ func (r *run) deployMapping(ctx context.Context) error {
 
 func (r *run) load(ctx context.Context) error {
 	p := r.plan.mapping
-	if err := r.applyPolicy(true); err != nil {
+	if err := r.applyPolicy(ctx, true); err != nil {
 		return err
 	}
-	r.hasChangedAccess = true
+	r.stage = changingAccess
 	if err := r.install(ctx, p.target); err != nil {
 		return err
 	}
@@ -82,6 +85,9 @@ func (r *run) transition(ctx context.Context) error {
 			return err
 		}
 	}
+	if p.precautions().HoldsBroken {
+		r.stage = changingAccess
+	}
 	r.Say("reading the changed tables")
 	_, err := r.awaitState(ctx, digest, func(s *store.State) (bool, error) {
 		return s.Progress.Deployment != nil && s.Progress.Deployment.File == digest && s.Progress.HasAllSteps(), nil
@@ -90,10 +96,10 @@ func (r *run) transition(ctx context.Context) error {
 		return err
 	}
 
-	if err := r.applyPolicy(true); err != nil {
+	if err := r.applyPolicy(ctx, true); err != nil {
 		return err
 	}
-	r.hasChangedAccess = true
+	r.stage = changingAccess
 	if err := r.deleteHandMade(ctx); err != nil {
 		return err
 	}
@@ -107,10 +113,17 @@ func (r *run) transition(ctx context.Context) error {
 	if _, err := r.awaitState(ctx, digest, isSwitched); err != nil {
 		return err
 	}
-	if err := r.awaitRevocations(ctx, digest); err != nil {
-		return err
+	return r.awaitRevocations(ctx, digest)
+}
+
+// removeOldVersion comes last, because it can wait for locks, and no access depends on it.
+func (r *run) removeOldVersion(ctx context.Context) error {
+	p := r.plan.mapping
+	if p.method != byTransition {
+		return nil
 	}
-	return r.replace(ctx, digest, ledger.Finished, p.target)
+	r.stage = inForce
+	return r.replace(ctx, p.transition.Digest, ledger.Finished, p.target)
 }
 
 func isSwitched(s *store.State) (bool, error) { return s.Frontier() == ledger.Finished, nil }

@@ -12,45 +12,89 @@ import (
 
 // findUnrestorable finds the hand-made records that the new mapping owns, and those that go with a deleted role, permission or group.
 func (d *Deployer) findUnrestorable(ctx context.Context, p *Plan) error {
+	p.Unrestorable = slices.Clone(p.policy.Unrestorable)
 	for _, difference := range p.handMade() {
 		p.Unrestorable = append(p.Unrestorable, describe(difference.Record))
 	}
-	deleted := map[planner.Record]bool{}
-	changed := map[planner.Record]*planner.Difference{}
-	for _, difference := range slices.Concat(p.policy.Differences(), p.mapped()) {
-		changed[difference.Record] = difference
-		if isDefinition(difference.Kind) && difference.Action == planner.Remove {
-			deleted[difference.Record] = true
-		}
-	}
-	if len(deleted) == 0 {
+	deletion := newDeletion(p, p.policy)
+	deletion.addDeleted(p.mapped())
+	if len(deletion.deleted) == 0 {
 		return nil
 	}
 	stored, err := d.storedRecords(ctx, p)
 	if err != nil {
 		return err
 	}
+	lost, err := d.lostWith(ctx, p, deletion, stored)
+	p.Unrestorable = append(p.Unrestorable, lost...)
+	p.usedRoles = usedRoles(stored, deletion.changed)
+	return err
+}
+
+// requireReviewedLosses fails with errOutdated if somebody has used a definition since the plan, and a policy would now delete that too.
+func (d *Deployer) requireReviewedLosses(ctx context.Context, p *Plan, policy *definitions.Deployment) error {
+	lost := policy.Unrestorable
+	if deletion := newDeletion(p, policy); len(deletion.deleted) > 0 {
+		project, err := d.project().ReadAll(ctx)
+		if err != nil {
+			return err
+		}
+		others, err := d.lostWith(ctx, p, deletion, project.State)
+		if err != nil {
+			return err
+		}
+		lost = slices.Concat(lost, others)
+	}
+	if len(planner.SetOf(lost).Minus(planner.SetOf(p.Unrestorable))) > 0 {
+		return errOutdated
+	}
+	return nil
+}
+
+// A deletion has the definitions that a deployment deletes, and all records that it changes explicitly.
+type deletion struct {
+	deleted map[planner.Record]bool
+	changed map[planner.Record]*planner.Difference
+}
+
+// newDeletion has only the policy's definitions.
+func newDeletion(p *Plan, policy *definitions.Deployment) deletion {
+	d := deletion{deleted: map[planner.Record]bool{}, changed: map[planner.Record]*planner.Difference{}}
+	for _, difference := range slices.Concat(policy.Differences(), p.mapped()) {
+		d.changed[difference.Record] = difference
+	}
+	d.addDeleted(policy.Differences())
+	return d
+}
+
+func (d deletion) addDeleted(differences []*planner.Difference) {
+	for _, difference := range differences {
+		if isDefinition(difference.Kind) && difference.Action == planner.Remove {
+			d.deleted[difference.Record] = true
+		}
+	}
+}
+
+// lostWith describes the stored records that a deletion takes along, and that neither file would bring back.
+func (d *Deployer) lostWith(ctx context.Context, p *Plan, deletion deletion, stored planner.State) (lost []string, _ error) {
 	isMapped, err := d.mappedRecords(ctx, p)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	var lost []string
+	isDeleted := func(definition planner.Record) bool { return deletion.deleted[definition] }
 	for r, v := range stored.Records {
 		if isMapped(r) {
 			continue
 		}
-		isDeleted := func(definition planner.Record) bool { return deleted[definition] }
-		if changed[r] == nil && slices.ContainsFunc(definitionsOf(r), isDeleted) {
+		if deletion.changed[r] == nil && slices.ContainsFunc(definitionsOf(r), isDeleted) {
 			lost = append(lost, describe(r))
 		}
 		if r.Kind == planner.Role {
-			lost = append(lost, lostParts(r, v.Definition, deleted, p.earlier.Declarations)...)
+			lost = append(lost, lostParts(r, v.Definition, deletion.deleted, p.earlier.Declarations)...)
 		}
 	}
 	slices.Sort(lost)
-	p.Unrestorable = append(p.Unrestorable, lost...)
-	p.usedRoles = usedRoles(stored, changed)
-	return nil
+	return lost, nil
 }
 
 func describe(r planner.Record) string {

@@ -68,9 +68,11 @@ func (d *Deployer) awaitState(ctx context.Context, digest string, isDone func(*s
 
 // blockingProblem returns one that keeps a load or a deployment from ending.
 func blockingProblem(p *schedule.Progress) string {
-	var found string
+	found := p.TransitionProblem
 	for source, problem := range p.Problems {
-		isNeeded := p.Load != nil || p.IsDeploying() && slices.Contains(p.Deployment.Sources, source)
+		mayRevoke := p.Scans[source] != nil && p.Scans[source].MayRevoke
+		isAuditStuck := source == schedule.AuditProblem && p.NeedsAudit
+		isNeeded := p.Load != nil || mayRevoke || isAuditStuck || p.IsDeploying() && slices.Contains(p.Deployment.Sources, source)
 		if isNeeded {
 			found = max(found, problem)
 		}
@@ -83,6 +85,10 @@ func (d *Deployer) awaitRevocations(ctx context.Context, digest string) error {
 	var round int64
 	var blocked blockage
 	_, err := d.awaitState(ctx, digest, func(s *store.State) (bool, error) {
+		if s.Progress.HasUntrackedRevocations() {
+			round = 0
+			return false, nil
+		}
 		round = cmp.Or(round, s.Committed().Round)
 		left, err := d.Database.CountUndelivered(ctx, round)
 		if err != nil {
@@ -112,7 +118,7 @@ func (d *Deployer) awaitInterruptedDelivery(ctx context.Context, digest string) 
 // awaitAdditions includes the rejected records, which the new policy may have made valid. It fails if bad rows hold some back.
 func (r *run) awaitAdditions(ctx context.Context) error {
 	status, err := relay.ReadStatus(ctx, r.Database)
-	if err != nil || status.Bad == 0 && !r.plan.mapping.changesRecords() {
+	if err != nil || status.Bad == 0 && !r.plan.mapping.changesRecords() && len(r.plan.revived) == 0 {
 		return err
 	}
 	if status.Bad > 0 {
@@ -120,9 +126,16 @@ func (r *run) awaitAdditions(ctx context.Context) error {
 			return err
 		}
 	}
+	digest := r.plan.mapping.digestInForce()
+	var round int64
+	if len(r.plan.revived) > 0 {
+		if round, err = r.awaitAudit(ctx, digest); err != nil {
+			return err
+		}
+	}
 	var blocked blockage
-	_, err = r.awaitState(ctx, r.plan.mapping.target.Digest, func(*store.State) (bool, error) {
-		left, err := r.Database.CountUndelivered(ctx, 0)
+	_, err = r.awaitState(ctx, digest, func(*store.State) (bool, error) {
+		left, err := r.Database.CountUndelivered(ctx, round)
 		if err != nil || left.Additions == 0 {
 			return true, err
 		}
