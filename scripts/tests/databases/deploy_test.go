@@ -30,6 +30,16 @@ func TestDeploy(t *testing.T) {
 		"broken rules":              (*deployRig).testBrokenRules,
 		"triggers":                  (*deployRig).testLostTriggers,
 		"restriction changes hands": (*deployRig).testRestrictionChangesHands,
+		"exchange":                  (*deployRig).testExchange,
+		"further renames":           (*deployRig).testFurtherRenames,
+		"shifted names":             (*deployRig).testShiftedNames,
+		"unwatched lookup":          (*deployRig).testUnwatchedLookup,
+		"reverted migration":        (*deployRig).testRevertedMigration,
+		"confirmation":              (*deployRig).testConfirmation,
+		"revived":                   (*deployRig).testRevived,
+		"late grant":                (*deployRig).testLateGrant,
+		"dropped mapping":           (*deployRig).testDroppedMapping,
+		"maintenance":               (*deployRig).testMaintenance,
 	} {
 		all.Go(func() {
 			slots <- true
@@ -157,8 +167,8 @@ func (s *deployRig) testPrivileges() {
 	must(s.t, err)
 	readOnly := "REMIT_KEY=" + strings.TrimSpace(string(key))
 	s.prints("+ table shares", line+" --dry-run", readOnly)
-	s.fails("", line, readOnly)
-	s.fails("", "role show guest")
+	s.fails("missing required permission", line, readOnly)
+	s.fails("does not exist", "role get guest")
 	s.requestGets("allowed", "user:1", "/ws/1/root")
 
 	// A change that no trigger has seen stays unnoticed, which shows that nothing reads the unchanged table.
@@ -177,7 +187,7 @@ func (s *deployRig) testHandMade() {
 	s.prints("", "grant service:1 --role viewer --on /ws/1/doc/9")
 	line := "deploy --yes --dir " + s.directory(standardPolicy, baseMapping+sharesRule)
 	s.fails("deletes 1 record that no rollback restores, such as grant role viewer to user:9", line)
-	s.prints("deployed", line+" --accept-data-loss")
+	s.contains(s.prints("deployed", line+" --accept-data-loss"), "a rollback removes it:\n  grant role viewer to user:3")
 	s.isNow(append(allGrants, "grant service:1 /ws/1/doc/9 viewer")...)
 	if history := s.prints("", "history --principal user:3"); strings.Contains(history, "revoked") {
 		s.t.Errorf("a grant that a row yields was interrupted: %s", history)
@@ -188,7 +198,7 @@ func (s *deployRig) testHandMade() {
 func (s *deployRig) prepare(relay syncRelay, mapping string) {
 	must(s.t, relay.Pause())
 	s.exec(`UPDATE remit_sync.mapping_relays SET seen_at = clock_timestamp() + interval '1 s'`) // which keeps the deployment from standing in
-	p, err := harness.Start(s.command(context.Background(), "deploy --dir "+s.directory(standardPolicy, mapping)))
+	p, err := harness.Start(s.command(context.Background(), "deploy --yes --dir "+s.directory(standardPolicy, mapping)))
 	must(s.t, err)
 	defer p.Kill()
 	s.awaitValue("true", `SELECT content ? 'transition' FROM remit_sync.mapping_file`)
@@ -231,7 +241,7 @@ func (s *deployRig) testReplacedRole() {
 	if out := s.deploy(policy, mapping, "--yes"); strings.Contains(out, "during the deployment") {
 		s.t.Errorf("the plan announces a disruption: %s", out)
 	}
-	s.fails("", "role show guest")
+	s.fails("does not exist", "role get guest")
 	r.base, r.token = base, token
 	r.replayHistory(func() {
 		for user := 1000; user <= 1700; user++ {

@@ -165,9 +165,9 @@ func (s *mappingRig) testPreflight() {
 	}
 	migrator.prints("is ready", "sync init"+file)
 	reader.prints("run it as migrator", "sync validate"+file)
-	s.exec(`ALTER VIEW remit_sync.mapping_links OWNER TO postgres`)
+	s.exec(`ALTER FUNCTION remit_sync.mapping_answer OWNER TO postgres`)
 	migrator.fails("database: ", "sync init"+file)
-	out := reader.run(false, "mapping_links", "sync validate"+file)
+	out := reader.run(false, "mapping_answer", "sync validate"+file)
 	s.exec(advice.FindStringSubmatch(out)[1])
 	migrator.prints("is ready", "sync init"+file)
 
@@ -205,7 +205,7 @@ func (s *mappingRig) testUnreadableLabels() {
 	s.exec(`UPDATE profiles SET info = '{"name": "Anna"}'`)
 	s.has(annaViews, annasStop, annasName, benViews)
 
-	s.exec(`ALTER TABLE profiles RENAME info TO details; DELETE FROM members WHERE id = 2; UPDATE members SET banned = false`)
+	s.exec(`ALTER TABLE profiles DROP info; DELETE FROM members WHERE id = 2; UPDATE members SET banned = false`)
 	s.has(annaViews, annasName)
 	s.awaitStatus(false, `profiles has no column "info"`)
 
@@ -214,7 +214,7 @@ func (s *mappingRig) testUnreadableLabels() {
 	s.has(annaViews, annasName, annasStop)
 	s.exec(`TRUNCATE members; INSERT INTO members VALUES (3, 4, false)`)
 	s.has(danaViews)
-	s.exec(`ALTER TABLE profiles RENAME details TO info`)
+	s.exec(`ALTER TABLE profiles ADD info text DEFAULT '{"name": "Anna"}'`)
 	s.has(danaViews, "name user:4 Anna")
 }
 

@@ -21,7 +21,7 @@ const (
 	catalogSQL   = "relay/store/sql/catalog.sql.tmpl"
 	freshnessSQL = "relay/store/sql/freshness.sql.tmpl"
 	pendingSQL   = "relay/store/sql/pending.sql.tmpl"
-	triggerSQL   = "relay/store/sql/trigger.sql.tmpl"
+	triggerSQL   = "relay/store/sql/trigger_body.sql.tmpl"
 )
 
 var plantedBugs = []plantedBug{

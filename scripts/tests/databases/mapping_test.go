@@ -435,7 +435,7 @@ func (s *mappingRig) testMigrations() {
 	const renamed = "grant user:b /ws/2/root viewer"
 	s.has(annaViews, renamed)
 
-	s.exec(`ALTER TABLE members RENAME role TO kind; DELETE FROM members WHERE ws = 2; INSERT INTO folders VALUES (1, 1), (2, 1)`)
+	s.exec(`ALTER TABLE members DROP role, ADD kind text NOT NULL DEFAULT 'viewer'; DELETE FROM members WHERE ws = 2; INSERT INTO folders VALUES (1, 1), (2, 1)`)
 	s.awaitStatus(false, `members has no column "role"`)
 	mapping := readApplication(s.t, "workspace").mapping
 	s.fails(`line 4: {role}: table members has no column "role"`, "sync validate --mapping "+s.file(mapping))
@@ -445,7 +445,7 @@ func (s *mappingRig) testMigrations() {
 	s.exec(s.prints("DO", "sync schema --mapping "+s.file(strings.Replace(mapping, "{role}", "{kind}", 1))))
 	s.has(annaViews, link, "link /ws/2/folder/1 /ws/2/root")
 
-	s.exec(`ALTER TABLE members DROP ws; INSERT INTO members VALUES ('c', 'viewer'); DROP TABLE roles; DELETE FROM folders`)
+	s.exec(`ALTER TABLE members DROP ws; INSERT INTO members (user_id) VALUES ('c'); DROP TABLE roles; DELETE FROM folders`)
 	s.gets(annaViews)
 	s.awaitStatus(false, `table "roles" does not exist`)
 }
