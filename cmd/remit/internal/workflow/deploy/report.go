@@ -10,7 +10,6 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/reconcile"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 )
 
@@ -126,7 +125,7 @@ func (r *Report) Lines() (all []string) {
 	}
 	whole("policy:", r.Policy)
 	whole("mapping:", r.Mapping)
-	first("mapped records ("+reconcile.Summary(r.Records)+"):", recordLines(r.Records), len(r.Records))
+	first("mapped records:", recordLines(r.Records), len(r.Records))
 	first("bad rows, which give no access:", r.BadRows, r.badRows)
 	whole("access:", r.effectLines)
 	whole("ship the application's code first, which must:", r.CodeFirst)
@@ -140,7 +139,18 @@ func (r *Report) Lines() (all []string) {
 
 func recordLines(records syncing.Differences) (lines []string) {
 	for _, d := range records[:min(len(records), maxListed)] {
-		lines = append(lines, fmt.Sprintf("%s %s %s", d.Action, d.Kind.Noun(), syncing.Describe(d)))
+		lines = append(lines, fmt.Sprintf("%s %s %s", signOf(d.Action), d.Kind.Noun(), syncing.Describe(d)))
 	}
 	return lines
+}
+
+func signOf(action planner.Action) string {
+	switch action {
+	case planner.Add, planner.Stop, planner.Close:
+		return "+"
+	case planner.Remove, planner.Start, planner.Open:
+		return "-"
+	default:
+		return "~"
+	}
 }
