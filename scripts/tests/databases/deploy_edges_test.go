@@ -125,18 +125,31 @@ func (s *deployRig) testRevived() {
 	s.isNow(append([]string{"grant user:3 /ws/1/root admin"}, memberGrants...)...)
 
 	// Neither the old policy nor the new mapping gives user:3 anything, not even while the installation waits for a lock.
+	s.exec(`DELETE FROM members WHERE id = 3`)
 	s.deploy(standardPolicy, baseMapping)
 	s.relay()
-	s.awaitStatus(false, "1 bad row")
 	writer := s.begin(`INSERT INTO members VALUES (4, 1, 'viewer', false)`)
 	rekeyed := `{tenant: "/ws/{ws}", tables: {members: {key: [ws, id], rules: [grant: {to: "user:{id}", role: "{role}", on: ./root, if: accepted}]}}}`
 	deployment := s.startDeployment(withAdmin, rekeyed, "waiting for a transaction")
+	s.exec(`INSERT INTO members VALUES (3, 1, 'admin', false)`)
 	s.gets(append([]string{"grant user:3 /ws/1/root admin"}, memberGrants...)...)
 	s.requestGets("denied", "user:3", "/ws/1/root")
 	must(s.t, writer.Rollback())
 	s.exitsWith(0, deployment)
 	s.isNow("grant user:1 /ws/1/root viewer")
 	s.prints("write", "role get admin")
+}
+
+// testRevivedPermission has a tenant's own role that names one before the policy does.
+func (s *deployRig) testRevivedPermission() {
+	s.exec(`CREATE TABLE roles (ws int PRIMARY KEY, permissions text[] NOT NULL); INSERT INTO roles VALUES (1, '{read,export}')`)
+	withRoles := baseMapping + `  roles: [role: {name: custom@., permissions: "{permissions}"}]` + "\n"
+	withExport := strings.Replace(standardPolicy, "write: Write", "write: Write, export: Export", 1)
+	s.deploy(standardPolicy, withRoles)
+	stopping := withRoles + strings.Replace(bansRule, "on: .", "on: ., permission: export", 1)
+	s.fails("a restriction needs the new permission export", "deploy --dir "+s.directory(withExport, stopping))
+	s.contains(s.deploy(withExport, withRoles+sharesRule), "rows already put what the policy adds into custom@/ws/1")
+	s.prints("export", "role get custom@/ws/1")
 }
 
 // startDeployment returns once it has printed a text.
@@ -176,6 +189,7 @@ func (s *deployRig) testDroppedMapping() {
 	}
 	s.prints("only remit sync remove retires", withoutMapping("[]"))
 	s.fails("the previous deployment had a mapping", withoutMapping("[read, write]"))
+	s.fails("the previous deployment had a mapping", withoutMapping("[]\n  admin: [read]"))
 }
 
 // testMaintenance holds the lock of VACUUM and CREATE INDEX CONCURRENTLY on a table whose rules stay.

@@ -37,6 +37,7 @@ func TestDeploy(t *testing.T) {
 		"reverted migration":        (*deployRig).testRevertedMigration,
 		"confirmation":              (*deployRig).testConfirmation,
 		"revived":                   (*deployRig).testRevived,
+		"revived permission":        (*deployRig).testRevivedPermission,
 		"late grant":                (*deployRig).testLateGrant,
 		"dropped mapping":           (*deployRig).testDroppedMapping,
 		"maintenance":               (*deployRig).testMaintenance,

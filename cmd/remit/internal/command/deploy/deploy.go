@@ -248,7 +248,7 @@ func (o *deployOptions) risk(p *deploy.Plan) string {
 		return fmt.Sprintf("this deletes or narrows %s, more than --max-deletions %d", cli.Count(deletions, "record"), o.maxDeletions)
 	}
 	if p.MayBeOfAnotherApplication() {
-		return "this replaces all that the previous deployment has declared; if that was another application's, give each a name in " + deploy.ProjectFile
+		return "this replaces all that the previous deployment has declared (for a second application in a project, use remit apply)"
 	}
 	if disruptions := p.Disruptions(); len(disruptions) > 0 {
 		return disruptions[0]

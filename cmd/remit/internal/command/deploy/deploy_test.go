@@ -126,6 +126,14 @@ func TestUnrestorable(t *testing.T) {
 	clitest.ExpectAccess(t, "!ben read /b")
 }
 
+func TestOperatorsLimitsAreUnrestorable(t *testing.T) {
+	start(t)
+	clitest.Stage(t, "revoke anna --role viewer --on /a --at 2099-02-01T00:00:00Z", "permission update edit --sensitive")
+	deploys(t, with(", edit: Edit", ""), "", cli.ExitError, "no rollback restores, such as permission edit: sensitive")
+	deploys(t, with("anna: viewer", "ben: viewer"), "", cli.ExitError, "no rollback restores", "until 2099-02-01")
+	deploys(t, with("anna: viewer", "anna: {role: viewer, until: 2099-01-15}"), "", cli.ExitError, "no rollback restores", "until 2099-02-01")
+}
+
 func TestAdoption(t *testing.T) {
 	t.Parallel()
 	clitest.StartEmptyNode(t)
@@ -146,8 +154,8 @@ func TestStrayGroup(t *testing.T) {
 func TestApplicationsShareProject(t *testing.T) {
 	start(t)
 	const other = `{owns: [/b], permissions: {pay: Pay}, grants: {/b: {ben: [{permission: pay}]}}}`
-	deploys(t, other, "", cli.ExitError, "give each a name in remit.yaml")
-	clitest.Says(t, cli.ExitOK, command(t, "", "policy.yaml", other, "remit.yaml", "name: billing"), "deployed")
+	deploys(t, other, "", cli.ExitError, "replaces all that the previous deployment has declared")
+	clitest.Stage(t, "apply -f "+clitest.Saved(t, "billing.yaml", other))
 	deploys(t, base, "", cli.ExitOK, "nothing to deploy")
 	clitest.ExpectAccess(t, "anna read /a; ben pay /b")
 }
@@ -185,7 +193,6 @@ func TestProjectFile(t *testing.T) {
 		{nil, cli.ExitError, "there is no policy.yaml"},
 		{[]string{"remit.yaml", "policy: gone.yaml"}, cli.ExitError, "gone.yaml"},
 		{[]string{"remit.yaml", "\npolcy: a.yaml"}, cli.ExitError, "field polcy not found\n"},
-		{[]string{"remit.yaml", "name: A B"}, cli.ExitError, `invalid name "A B"`},
 		{[]string{"remit.yaml", "generate: [{package: a}]"}, cli.ExitError, "needs the field file"},
 		{[]string{"policy.yaml", base + "types: {a: /a}", "remit.yaml", "generate: [{file: types.ts}]"}, cli.ExitDenied, "generated code that does not match"},
 		{[]string{"policy.yaml", base, "mapping.yaml", "tables: {t: [close: {on: '/t/{id}'}]}"}, cli.ExitError, "needs a PostgreSQL URL"},

@@ -81,6 +81,7 @@ func (p *Policy) PlanDeployment(t Target) (*Deployment, error) {
 	omitInherited(&comparison, textsOf(f.roles))
 	d.plan = d.newPlan(comparison, types, lists)
 	d.addOthers(pruning, isRemoved)
+	d.addLostLimits()
 	if t.Reviewed == nil {
 		slices.Concat(dangling, f.warnings(t.Cmd.Context(), t.Connection, t.Node, l.project, false)).warn(t.Cmd, f.path)
 	}
@@ -305,13 +306,13 @@ func (d *Deployment) Removes(r planner.Record) bool {
 
 // Narrowing returns the part that precedes a change of the mapping. It takes away what the file does not give, and creates the definitions
 // that the new mapping may name. A dropped role stays until the mapping has replaced its grants, but is emptied if others are left.
-// A new definition that the old mapping grants already must give nothing yet, so such a role is empty, and such a permission comes later.
-func (d *Deployment) Narrowing(isStillUsed map[string]bool, isGranted map[planner.Record]bool) *Deployment {
+// A new definition that the old mapping could grant must give nothing yet, so such a role is empty, and such a permission comes later.
+func (d *Deployment) Narrowing(isStillUsed map[string]bool, isRevivable map[planner.Record]bool) *Deployment {
 	whole := d.plan
 	desired := planner.NewState()
 	isChanged := map[planner.Record]bool{}
 	isPostponed := func(permission string) bool {
-		return isGranted[planner.Record{Kind: planner.Permission, Name: permission}]
+		return isRevivable[planner.Record{Kind: planner.Permission, Name: permission}]
 	}
 	for _, difference := range d.Differences() {
 		r, value := difference.Record, difference.Value
@@ -319,7 +320,7 @@ func (d *Deployment) Narrowing(isStillUsed map[string]bool, isGranted map[planne
 		switch {
 		case r.Kind == planner.Role && difference.Action == planner.Remove && isStillUsed[r.Name]:
 			value = emptied(difference.StoredDefinition)
-		case r.Kind == planner.Role && isGranted[r]:
+		case r.Kind == planner.Role && isRevivable[r]:
 			value = emptied(difference.Definition)
 		case r.Kind == planner.Role && difference.Action == planner.Add:
 			role := *difference.Definition

@@ -74,6 +74,20 @@ func (d *Deployment) keepOthersLimits(stored, desired planner.State) {
 	}
 }
 
+// addLostLimits finds those of others that go with their records, or that the file replaces. The first deployment cannot tell them apart.
+func (d *Deployment) addLostLimits() {
+	for _, difference := range d.plan.differences {
+		was, exists := d.plan.comparison.Stored.Records[difference.Record]
+		isLost := difference.Action == planner.Remove || difference.Action == planner.Shorten
+		if !exists || !isLost || d.target.Earlier == nil {
+			continue
+		}
+		if limit, hasLimit := limitOf(difference.Record, was); hasLimit && !d.target.Earlier[limit] {
+			d.Unrestorable = append(d.Unrestorable, subject(difference.Record)+": "+limit.Part)
+		}
+	}
+}
+
 // addAdopted omits what the first deployment takes over from remit apply, except restrictions, which may be an operator's.
 func (d *Deployment) addAdopted(stored planner.State) {
 	earlier := d.target.Earlier

@@ -19,9 +19,10 @@ import (
 
 // What deployments have declared is stored in the project's cursors. So it is restored together with the records, and needs no new feature
 // level. It is compressed, and spread over the cursors of one of two slots. A further cursor names the current slot, so that replacing it
-// is atomic. Each application that shares a project has its own, by its name.
+// is atomic.
 const (
-	cursorBytes = 128
+	declaredCursor = "deployment.declared"
+	cursorBytes    = 128
 	// maxParts has room for about 40,000 grants with UUID names. maxDeclaredBytes bounds their text.
 	maxParts         = 20_000
 	maxDeclaredBytes = 256 << 20
@@ -30,35 +31,31 @@ const (
 // declared is that record.
 type declared struct {
 	definitions.Declarations
-	// header is the value of the cursor, and has the other two fields.
-	cursor, header string
-	slot, parts    int
+	// header is the value of declaredCursor, which has the other two fields.
+	header      string
+	slot, parts int
 }
 
-func (d *declared) partCursor(slot, part int) string {
-	return fmt.Sprintf("%s.%d.%d", d.cursor, slot, part)
+func partCursor(slot, part int) string {
+	return fmt.Sprintf("%s.%d.%d", declaredCursor, slot, part)
 }
 
-func readDeclared(ctx context.Context, project *remote.Project, application string) (d declared, err error) {
-	d.cursor = "deployment.declared"
-	if application != "" {
-		d.cursor += "_by." + application
-	}
-	if d.header, err = readCursor(ctx, project, d.cursor); err != nil || d.header == "" {
+func readDeclared(ctx context.Context, project *remote.Project) (d declared, err error) {
+	if d.header, err = readCursor(ctx, project, declaredCursor); err != nil || d.header == "" {
 		return d, err
 	}
 	if _, err := fmt.Sscanf(d.header, "1 %d %d", &d.slot, &d.parts); err != nil || d.parts > maxParts {
 		return d, fmt.Errorf("a later release has deployed to this project (its record is %q): upgrade remit", d.header)
 	}
-	parts, err := d.readParts(ctx, project, d.slot, d.parts)
+	parts, err := readParts(ctx, project, d.slot, d.parts)
 	if err != nil {
 		return d, err
 	}
-	if header, err := readCursor(ctx, project, d.cursor); err != nil || header != d.header {
+	if header, err := readCursor(ctx, project, declaredCursor); err != nil || header != d.header {
 		return d, errOutdatedOr(err)
 	}
 	if d.Declarations, err = decodeDeclarations(strings.Join(parts, "")); err != nil {
-		return d, fmt.Errorf("cannot read what the previous deployment has declared: %w: delete the cursor %s to start anew", err, d.cursor)
+		return d, fmt.Errorf("cannot read what the previous deployment has declared: %w: delete the cursor %s to start anew", err, declaredCursor)
 	}
 	return d, nil
 }
@@ -71,9 +68,9 @@ func errOutdatedOr(err error) error {
 }
 
 // readParts returns those of a slot, up to the first that is missing.
-func (d *declared) readParts(ctx context.Context, project *remote.Project, slot, limit int) (all []string, _ error) {
+func readParts(ctx context.Context, project *remote.Project, slot, limit int) (all []string, _ error) {
 	for len(all) < limit {
-		part, err := readCursor(ctx, project, d.partCursor(slot, len(all)))
+		part, err := readCursor(ctx, project, partCursor(slot, len(all)))
 		if err != nil || part == "" {
 			return all, err
 		}
@@ -120,32 +117,32 @@ func (d *declared) replace(ctx context.Context, l *lock, all definitions.Declara
 	if err != nil {
 		return err
 	}
-	next := declared{Declarations: all, cursor: d.cursor, slot: 1 - d.slot, parts: len(parts)}
+	next := declared{Declarations: all, slot: 1 - d.slot, parts: len(parts)}
 	next.header = fmt.Sprintf("1 %d %d %s", next.slot, next.parts, l.holder)
-	if err := d.fillSlot(ctx, l, next.slot, parts); err != nil {
+	if err := fillSlot(ctx, l, next.slot, parts); err != nil {
 		return err
 	}
-	if err := apply(ctx, l.project, l.guard(), delivery.SetCursor(d.cursor, d.header, next.header)); err != nil {
+	if err := apply(ctx, l.project, l.guard(), delivery.SetCursor(declaredCursor, d.header, next.header)); err != nil {
 		return err
 	}
 	previous := d.slot
 	*d = next
-	return d.fillSlot(ctx, l, previous, nil)
+	return fillSlot(ctx, l, previous, nil)
 }
 
 // fillSlot deletes surplus parts from the end, so that an interruption leaves no gap before one.
-func (d *declared) fillSlot(ctx context.Context, l *lock, slot int, parts []string) error {
+func fillSlot(ctx context.Context, l *lock, slot int, parts []string) error {
 	const batch = 1000
-	old, err := d.readParts(ctx, l.project, slot, maxParts)
+	old, err := readParts(ctx, l.project, slot, maxParts)
 	if err != nil {
 		return err
 	}
 	var changes []*changesv1.Change
 	for i := len(old) - 1; i >= 0; i-- {
-		changes = append(changes, delivery.SetCursor(d.partCursor(slot, i), old[i], ""))
+		changes = append(changes, delivery.SetCursor(partCursor(slot, i), old[i], ""))
 	}
 	for i, part := range parts {
-		changes = append(changes, delivery.SetCursor(d.partCursor(slot, i), "", part))
+		changes = append(changes, delivery.SetCursor(partCursor(slot, i), "", part))
 	}
 	for some := range slices.Chunk(changes, batch) {
 		if err := apply(ctx, l.project, slices.Concat([]*changesv1.Change{l.guard()}, some)...); err != nil {

@@ -31,6 +31,9 @@ func (d *Deployer) tryChanges(ctx context.Context, p *Plan, purpose Purpose) err
 		}
 		p.effect, err = d.try(ctx, p.policy.Changes(), len(p.mapped()) > 0)
 	}
+	if p.effect != nil && len(p.revivedRoles) > 0 {
+		api.MarkUntried(p.effect, false)
+	}
 	if err == nil && p.narrowing != nil {
 		if _, err = d.try(ctx, p.narrowing.Changes(), false); err != nil && !isInconclusive(err, purpose) {
 			return fmt.Errorf("the old and the new policy cannot both hold while the mapping changes, so deploy one of the files at a time: %w", err)

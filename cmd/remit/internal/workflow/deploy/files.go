@@ -26,16 +26,11 @@ const ProjectFile = "remit.yaml"
 
 const maxProjectFileBytes = 64 << 10
 
-var (
-	validName = regexp.MustCompile(`^[a-z0-9_-]{0,32}$`)
-	// goType is how the YAML library names the target of a value.
-	goType = regexp.MustCompile(` (in type|into) (\[\])?deploy\.\w+`)
-)
+// goType is how the YAML library names the target of a value.
+var goType = regexp.MustCompile(` (in type|into) (\[\])?deploy\.\w+`)
 
 // A Layout is the content of the project file, completed by convention. Its paths start with the application's directory.
 type Layout struct {
-	// Name tells apart the applications that deploy to one project. It is optional.
-	Name   string `yaml:"name"`
 	Policy string `yaml:"policy"`
 	// Mapping is empty for an application without one.
 	Mapping       string      `yaml:"mapping"`
@@ -92,11 +87,8 @@ func (l *Layout) parse(text string) error {
 		return err
 	}
 	if err := yaml.Load([]byte(text), l, yaml.WithKnownFields()); err != nil {
-		return fmt.Errorf("%s\nexpected the fields name, policy, mapping, mapping_schema and generate, as in generate: [{file: src/types.ts}]",
+		return fmt.Errorf("%s\nexpected the fields policy, mapping, mapping_schema and generate, as in generate: [{file: src/types.ts}]",
 			goType.ReplaceAllString(err.Error(), ""))
-	}
-	if !validName.MatchString(l.Name) {
-		return fmt.Errorf("invalid name %.100q: expected up to 32 lowercase letters, digits, hyphens and underscores", l.Name)
 	}
 	for _, g := range l.Generate {
 		if g.File == "" {

@@ -59,8 +59,11 @@ type Plan struct {
 	narrowing *definitions.Deployment
 	// usedRoles are those that something names once the mapping's records have changed.
 	usedRoles map[string]bool
-	// revived are the installed mapping's grants of what the policy adds.
-	revived []*planner.Difference
+	// isReviving means that the installed mapping could grant what the policy adds. revived and revivedRoles are the grants and the mapped
+	// roles that do so now.
+	isReviving   bool
+	revived      []*planner.Difference
+	revivedRoles []string
 	// effect is nil if the node cannot tell. effectNote then says why.
 	effect     *changesv1.Effect
 	effectNote string
@@ -123,7 +126,7 @@ func (p *Plan) MayTakeAccess() bool {
 // Plan changes nothing.
 func (d *Deployer) Plan(ctx context.Context, purpose Purpose) (_ *Plan, err error) {
 	p := &Plan{project: d.project().Name}
-	if p.earlier, err = readDeclared(ctx, d.project(), d.Files.Name); err != nil {
+	if p.earlier, err = readDeclared(ctx, d.project()); err != nil {
 		return nil, err
 	}
 	if d.Database != nil {
@@ -157,7 +160,7 @@ func (d *Deployer) Plan(ctx context.Context, purpose Purpose) (_ *Plan, err erro
 
 // addConsequences finds what follows from the changes of both files together.
 func (d *Deployer) addConsequences(ctx context.Context, p *Plan, purpose Purpose) (err error) {
-	if p.revived, err = d.findRevived(ctx, p, p.policy.Differences()); err != nil {
+	if err := d.findRevived(ctx, p); err != nil {
 		return err
 	}
 	if err := d.takePrecautions(ctx, p.mapping, p.policy); err != nil {
@@ -167,7 +170,9 @@ func (d *Deployer) addConsequences(ctx context.Context, p *Plan, purpose Purpose
 		return err
 	}
 	if p.mapping.changesRecords() {
-		p.narrowing = p.policy.Narrowing(p.usedRoles, grantedDefinitions(p.revived))
+		if p.narrowing, err = p.narrowingOf(p.policy); err != nil {
+			return err
+		}
 	}
 	return d.tryChanges(ctx, p, purpose)
 }
@@ -220,7 +225,8 @@ func (d *Deployer) declareMapping(ctx context.Context, p *Plan, purpose Purpose)
 		return nil
 	}
 	p.policy.Declares[definitions.MappingDeclaration] = true
-	if purpose == Check || !slices.ContainsFunc(p.policy.Differences(), gives) {
+	widens := slices.ContainsFunc(p.policy.Differences(), gives) || len(addedDefinitions(p.policy)) > 0
+	if purpose == Check || !widens {
 		return nil
 	}
 	return &cli.Failure{

@@ -66,6 +66,9 @@ func (p *Plan) Report() *Report {
 		r.Warnings = list(p.mapping.warnings)
 		r.addPreview(p.mapping)
 	}
+	if len(p.revivedRoles) > 0 {
+		r.Warnings = append(r.Warnings, "rows already put what the policy adds into "+cli.NameList(p.revivedRoles)+", whose holders gain it too")
+	}
 	if p.effectNote != "" {
 		r.Warnings = append(r.Warnings, p.effectNote)
 	}
@@ -79,7 +82,7 @@ func (p *Plan) gap() []string {
 	}
 	restricts := (*planner.Difference).Restricts
 	policyNarrows := slices.ContainsFunc(p.narrowing.Differences(), restricts)
-	policyWidens := len(p.revived) > 0 || slices.ContainsFunc(p.policy.Differences(), gives)
+	policyWidens := p.isReviving || slices.ContainsFunc(p.policy.Differences(), gives)
 	mayReplace := policyNarrows && (policyWidens || slices.ContainsFunc(p.mapped(), gives)) || policyWidens && slices.ContainsFunc(p.mapped(), restricts)
 	if !mayReplace {
 		return nil

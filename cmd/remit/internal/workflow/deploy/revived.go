@@ -6,49 +6,91 @@ import (
 	"slices"
 	"time"
 
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/definitions"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
 )
 
-// Rows can name a role or a permission that the policy lacks. Such a grant is revived, and reaches remit, as soon as the policy defines
+// Rows can name a role or a permission that the policy lacks. Their records are revived, and reach remit, as soon as the policy defines
 // that name, even under the old mapping.
 
-// findRevived returns the installed mapping's grants of the definitions that the policy adds.
-func (d *Deployer) findRevived(ctx context.Context, p *Plan, policy []*planner.Difference) (all []*planner.Difference, _ error) {
-	var added []planner.Record
-	for _, difference := range policy {
-		if difference.Action == planner.Add && (difference.Kind == planner.Role || difference.Kind == planner.Permission) {
-			added = append(added, difference.Record)
+// addedDefinitions returns the roles and permissions that the policy adds.
+func addedDefinitions(policy *definitions.Deployment) (added []planner.Record) {
+	for _, d := range policy.Differences() {
+		if d.Action == planner.Add && (d.Kind == planner.Role || d.Kind == planner.Permission) {
+			added = append(added, d.Record)
 		}
 	}
-	if len(added) == 0 || p.mapping == nil || p.mapping.state == nil {
+	return added
+}
+
+// revivable returns those of them that the old rules could grant. The rules decide and not the rows, because those change meanwhile.
+func (p *Plan) revivable(policy *definitions.Deployment) (map[planner.Record]bool, error) {
+	if p.mapping == nil || p.mapping.state == nil {
 		return nil, nil
 	}
-	grants, err := d.Database.GrantsOf(ctx, added)
+	old, err := p.mapping.state.MappingInForce()
 	if err != nil {
 		return nil, err
 	}
-	now := planner.ExpiryAt(time.Now())
-	for _, r := range slices.SortedFunc(maps.Keys(grants), planner.Record.Compare) {
-		if grants[r] > now {
-			all = append(all, &planner.Difference{Action: planner.Add, Record: r, Value: planner.Value{Until: grants[r]}})
+	isRevivable := map[planner.Record]bool{}
+	for _, definition := range addedDefinitions(policy) {
+		if old.MayGrant(definition) {
+			isRevivable[definition] = true
 		}
 	}
-	return all, nil
+	return isRevivable, nil
 }
 
-// grantedDefinitions returns the roles and permissions that some grants name.
-func grantedDefinitions(grants []*planner.Difference) map[planner.Record]bool {
-	isGranted := map[planner.Record]bool{}
-	for _, grant := range grants {
-		definition := planner.Record{Kind: planner.Permission, Name: grant.Name}
-		if grant.IsRole {
-			definition.Kind = planner.Role
-		}
-		isGranted[definition] = true
+// narrowingOf returns the part of a policy that precedes the switch. It fails if a restriction needs a permission that must come later.
+func (p *Plan) narrowingOf(policy *definitions.Deployment) (*definitions.Deployment, error) {
+	isRevivable, err := p.revivable(policy)
+	if err != nil {
+		return nil, err
 	}
-	return isGranted
+	narrowing := policy.Narrowing(p.usedRoles, isRevivable)
+	var required []string
+	for _, d := range narrowing.Differences() {
+		if d.Action == planner.Restrict && d.Kind == planner.Requirement {
+			required = append(required, d.RequiredNames()...)
+		}
+	}
+	for r := range isRevivable {
+		if r.Kind == planner.Permission && (slices.Contains(required, r.Name) || p.mapping.target.Mapping().MayStop(r.Name)) {
+			return nil, &cli.Failure{
+				Message: "nothing was changed: a restriction needs the new permission " + cli.Name(r.Name) + ", which rows could grant under the old mapping",
+				Hint:    "deploy a policy that defines it with the installed mapping first, and then the rest",
+			}
+		}
+	}
+	return narrowing, nil
 }
+
+// findRevived adds the records that rows yield for the new definitions now.
+func (d *Deployer) findRevived(ctx context.Context, p *Plan) error {
+	isRevivable, err := p.revivable(p.policy)
+	if err != nil || len(isRevivable) == 0 {
+		return err
+	}
+	p.isReviving = true
+	named, err := d.Database.RecordsNaming(ctx, slices.Collect(maps.Keys(isRevivable)))
+	if err != nil {
+		return err
+	}
+	now := planner.ExpiryAt(time.Now())
+	for _, r := range slices.SortedFunc(maps.Keys(named), planner.Record.Compare) {
+		switch {
+		case r.Kind == planner.Role:
+			p.revivedRoles = append(p.revivedRoles, r.Name)
+		case named[r] > now:
+			p.revived = append(p.revived, &planner.Difference{Action: planner.Add, Record: r, Value: planner.Value{Until: named[r]}})
+		}
+	}
+	return nil
+}
+
+func (p *Plan) hasRevived() bool { return len(p.revived)+len(p.revivedRoles) > 0 }
 
 // awaitAudit returns the round by which a relay has found all that remit lacks. One that was down may not know that a deleted role has
 // taken grants along.

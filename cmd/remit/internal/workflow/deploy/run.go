@@ -143,11 +143,9 @@ func (r *run) applyPolicyOnce(ctx context.Context, onlyNarrows bool) error {
 		return err
 	}
 	if onlyNarrows {
-		revived, err := r.findRevived(ctx, r.plan, policy.Differences())
-		if err != nil {
+		if policy, err = r.plan.narrowingOf(policy); err != nil {
 			return err
 		}
-		policy = policy.Narrowing(r.plan.usedRoles, grantedDefinitions(revived))
 	}
 	if len(policy.Changes()) > 0 {
 		r.stage = changingAccess

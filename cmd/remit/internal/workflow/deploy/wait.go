@@ -118,7 +118,7 @@ func (d *Deployer) awaitInterruptedDelivery(ctx context.Context, digest string) 
 // awaitAdditions includes the rejected records, which the new policy may have made valid. It fails if bad rows hold some back.
 func (r *run) awaitAdditions(ctx context.Context) error {
 	status, err := relay.ReadStatus(ctx, r.Database)
-	if err != nil || status.Bad == 0 && !r.plan.mapping.changesRecords() && len(r.plan.revived) == 0 {
+	if err != nil || status.Bad == 0 && !r.plan.mapping.changesRecords() && !r.plan.hasRevived() {
 		return err
 	}
 	if status.Bad > 0 {
@@ -128,7 +128,7 @@ func (r *run) awaitAdditions(ctx context.Context) error {
 	}
 	digest := r.plan.mapping.digestInForce()
 	var round int64
-	if len(r.plan.revived) > 0 {
+	if r.plan.hasRevived() {
 		if round, err = r.awaitAudit(ctx, digest); err != nil {
 			return err
 		}

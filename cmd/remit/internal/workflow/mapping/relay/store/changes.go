@@ -78,23 +78,23 @@ func (d *Database) RecordsOf(ctx context.Context, source string) (all []ledger.R
 	return all, err
 }
 
-// GrantsOf returns those that the ledger has of some roles and permissions, with their expiries.
-func (d *Database) GrantsOf(ctx context.Context, definitions []planner.Record) (map[planner.Record]planner.Expiry, error) {
-	var names []string
-	isWanted := map[planner.Record]bool{}
+// RecordsNaming returns the ledger's grants and roles that give some roles or permissions, with their expiries.
+func (d *Database) RecordsNaming(ctx context.Context, definitions []planner.Record) (map[planner.Record]planner.Expiry, error) {
+	byKind := map[planner.Kind][]string{}
 	for _, definition := range definitions {
-		names = append(names, definition.Name)
-		isWanted[planner.Record{Kind: planner.Grant, IsRole: definition.Kind == planner.Role, Name: definition.Name}] = true
+		byKind[definition.Kind] = append(byKind[definition.Kind], definition.Name)
 	}
 	all := map[planner.Record]planner.Expiry{}
 	var record ledger.Record
 	var until planner.Expiry
-	add := func() {
-		if isWanted[planner.Record{Kind: record.Kind, IsRole: record.IsRole, Name: record.Name}] {
-			all[record.Record] = max(all[record.Record], until)
-		}
-	}
-	err := d.query(ctx, each(add, &record, &until), `SELECT record, until FROM mapping_ledger WHERE split_part(record, chr(9), 4) = ANY ($1)`, names)
+	add := func() { all[record.Record] = max(all[record.Record], until) }
+	err := d.query(ctx, each(add, &record, &until), `
+		SELECT record, until FROM mapping_ledger
+		WHERE CASE split_part(record, chr(9), 1)
+			WHEN 'role_grant' THEN split_part(record, chr(9), 4) = ANY ($1)
+			WHEN 'grant' THEN split_part(record, chr(9), 4) = ANY ($2)
+			WHEN 'role' THEN EXISTS (SELECT FROM unnest($1::text[] || $2::text[]) name WHERE strpos(content, to_json(name)::text) > 0)
+			END`, byKind[planner.Role], byKind[planner.Permission])
 	return all, err
 }
 

@@ -1,0 +1,33 @@
+package mapping
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+)
+
+// MayGrant reports whether a row could give somebody a role or a permission, by a grant or within a role of its own.
+func (m *Mapping) MayGrant(definition planner.Record) bool {
+	if definition.Kind == planner.Role {
+		return m.mayYield(planner.Grant, roleSlot, definition.Name) || m.mayYield(planner.Role, includesSlot, definition.Name)
+	}
+	return m.mayYield(planner.Grant, permissionSlot, definition.Name) || m.mayYield(planner.Role, permissionsSlot, definition.Name)
+}
+
+// MayStop reports whether a row could place a stop for a permission.
+func (m *Mapping) MayStop(permission string) bool {
+	return m.mayYield(planner.StoppedOn, permissionSlot, permission)
+}
+
+func (m *Mapping) mayYield(kind planner.Kind, s slot, text string) bool {
+	fits := func(t *template) bool { return regexp.MustCompile("^(?s:" + t.pattern() + ")$").MatchString(text) }
+	for _, rules := range m.rules {
+		for _, r := range rules {
+			if r.kind == kind && slices.ContainsFunc(r.templates[s], fits) {
+				return true
+			}
+		}
+	}
+	return false
+}
