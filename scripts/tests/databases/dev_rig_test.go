@@ -37,8 +37,12 @@ func newDevRig(t *testing.T, pg *postgresServer) *devRig {
 	s.db.SetMaxIdleConns(0) // so that the database can be dropped
 	s.dir = s.directory(devPolicy, baseMapping)
 	s.save("remit.yaml", "generate: [{file: src/types.ts, camel_case: true}]\n")
+	s.useURL()
 	return s
 }
+
+// useURL names the rig's database as the application's.
+func (s *devRig) useURL() { s.env = append(s.env, "DATABASE_URL="+s.url) }
 
 func (s *devRig) save(name, content string) {
 	s.t.Helper()
@@ -50,11 +54,12 @@ func (s *devRig) read(name string) string {
 	return string(content)
 }
 
-// start runs an application that prints its settings. The rig's environment names another cluster, and a backup.
+// start runs an application that prints its settings. The rig's environment names another cluster, its database, and a backup.
 func (s *devRig) start(flags string) {
 	s.t.Helper()
 	command := s.command(context.Background(), "dev --port 0 --dir "+s.dir+" "+flags,
-		"REMIT_TLS_CA=/missing/ca.pem", "REMIT_PROJECT=elsewhere", "REMIT_HTTP_ADDR=0.0.0.0:1", "REMIT_BACKUP="+filepath.Join(s.dir, "backup"))
+		"REMIT_TLS_CA=/missing/ca.pem", "REMIT_PROJECT=elsewhere", "REMIT_HTTP_ADDR=0.0.0.0:1", "REMIT_DATABASE="+s.pg.dir,
+		"REMIT_BACKUP_URL=file://"+filepath.Join(s.dir, "backup"), "REMIT_DATA_DIR="+filepath.Join(s.dir, "backup"))
 	command.Args = append(command.Args, "--", "sh", "-c", "env | grep ^REMIT_; echo started; exec sleep 1000")
 	p, err := harness.Start(command)
 	must(s.t, err)

@@ -34,6 +34,7 @@ tables:
 
 func (s *devRig) testFiles() {
 	s.exec(devTables)
+	s.fails("ignores REMIT_DATABASE", "dev --port 0 --yes --dir "+s.dir, "DATABASE_URL=")
 	s.fails("you have not agreed to the database "+s.name, "dev --port 0 --dir "+s.dir)
 	s.awaitValue("0", `SELECT count(*) FROM pg_namespace WHERE nspname = 'remit_sync'`)
 	s.start("--yes")
@@ -43,7 +44,8 @@ func (s *devRig) testFiles() {
 	if _, err := harness.Request(s.t.Context(), http.DefaultClient, http.MethodGet, s.settings["REMIT_URL"]+"/console/", "", ""); err != nil {
 		s.t.Error(err)
 	}
-	isInherited := s.settings["REMIT_ADDR"] == s.node.GRPC || s.settings["REMIT_TLS_CA"] != "" || s.settings["REMIT_PROJECT"] != "production"
+	isInherited := s.settings["REMIT_ADDR"] == s.node.GRPC || s.settings["REMIT_TLS_CA"]+s.settings["REMIT_DATABASE"] != "" || s.settings["REMIT_PROJECT"] != "production"
+	s.contains(s.read(".remit/env"), " REMIT_TLS_CA ")
 	if _, err := os.Stat(filepath.Join(s.dir, "backup")); err == nil || isInherited || !strings.HasPrefix(s.settings["REMIT_ADDR"], "127.0.0.1:") {
 		s.t.Errorf("inherited settings are in use: %v", s.settings)
 	}
@@ -148,6 +150,7 @@ func (s *devRig) testTunnel() {
 	tunnel := filepath.Join(memoryDir(s.t), "tunnel")
 	must(s.t, os.Symlink(copied.dir, tunnel))
 	s.syncRig = original.at(original.pg.dir, tunnel)
+	s.useURL()
 	s.db = open(s.t, "pgx", s.url)
 	s.db.SetMaxIdleConns(0)
 	s.fails("another cluster has followed", "dev --port 0 --yes --dir "+s.dir)

@@ -23,9 +23,9 @@ REMIT_PROJECT. Both end together. The node keeps its data in the directory .remi
 Saving a file applies it, and generates the code that remit.yaml lists. After an error, the last good state
 stays in force. Migrations, a recreated database and a restored dump need no further command.
 
-The database is that of --database, or else of DATABASE_URL in the environment or in .env. The command asks
-once before it uses a server and database, and again if another cluster has followed its mapping. It never
-uses one on which another relay is running. It ignores the settings for other clusters, such as REMIT_ADDR.`,
+The database is that of --database, or else of DATABASE_URL in the environment, .env.local or .env. The
+command asks once before it uses a server and database, and again if another cluster has followed its mapping.
+It never uses one on which another relay is running. It ignores all REMIT_ variables, including REMIT_DATABASE.`,
 		Example: `  remit dev -- npm run dev
   remit dev -- python manage.py runserver
   remit dev --yes --port 0 -- npm test`,
@@ -48,8 +48,9 @@ uses one on which another relay is running. It ignores the settings for other cl
 		},
 	}
 	addDirFlag(cmd, &o.Dir)
-	addDatabaseFlag(cmd, &o.DatabaseURL)
 	flags := cmd.Flags()
+	// No flag has a variable. REMIT_DATABASE, for example, names production in a shell that has deployed.
+	flags.StringVar(&o.DatabaseURL, "database", "", "PostgreSQL `URL`; prefer DATABASE_URL, because other users of this machine can see flags")
 	flags.IntVar(&o.Port, "port", dev.DefaultPort, "`port` for REST and the console, followed by that for gRPC; free ones are used if it is 0, or if the default is taken")
 	flags.BoolVar(&o.Consent.Yes, "yes", false, "use a database for the first time without asking, unless another cluster has followed it")
 	flags.BoolVar(&o.Consent.TakesOver, "take-over", false, "use a database that another cluster has followed, such as a physical copy of production, without asking")

@@ -18,9 +18,10 @@ import (
 // stopTimeout is how long the application has to exit before it is killed.
 const stopTimeout = 10 * time.Second
 
-// clusterVariables would make the application, or a command that it runs, reach another cluster.
+// clusterVariables would make the application, or a command that it runs, reach another cluster or its database.
 var clusterVariables = []string{
 	"REMIT_ADDR", "REMIT_URL", "REMIT_KEY", "REMIT_KEY_FILE", "REMIT_PROJECT", "REMIT_TLS", "REMIT_TLS_CA", "REMIT_INSECURE",
+	"REMIT_CONFIG", "REMIT_ROOT_KEY", "REMIT_ROOT_KEY_FILE", "REMIT_DATABASE", "REMIT_DATABASE_FILE",
 }
 
 func environment(inherited, settings []string) []string {

@@ -155,7 +155,7 @@ func (s *session) look(ctx context.Context) {
 		if url == "" {
 			s.unusable = rejection{&cli.Failure{
 				Message: cli.Name(s.current.Mapping) + " needs a PostgreSQL URL",
-				Hint:    "set " + urlVariable + " or REMIT_DATABASE, or put " + urlVariable + " into .env",
+				Hint:    "set " + urlVariable + " in the environment or in .env; remit dev ignores REMIT_DATABASE, which may name production",
 			}}
 			return
 		}

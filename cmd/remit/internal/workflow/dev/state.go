@@ -56,9 +56,10 @@ func (s stateDir) key() (string, error) {
 	return key, s.write("key", key+"\n")
 }
 
-// writeSettings saves variables for a shell to read.
+// writeSettings saves variables for a shell to read, which then has the same as the application.
 func (s stateDir) writeSettings(variables []string) error {
 	var text strings.Builder
+	fmt.Fprintln(&text, "unset", strings.Join(clusterVariables, " "))
 	for _, variable := range variables {
 		name, value, _ := strings.Cut(variable, "=")
 		fmt.Fprintf(&text, "export %s=%s\n", name, cli.ShellWord(value))
