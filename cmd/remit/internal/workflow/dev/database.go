@@ -43,7 +43,8 @@ type Consent struct {
 
 // A watcher connects to the application's database, as long as that is one to which the developer has agreed.
 type watcher struct {
-	url     string
+	url, urlSource string
+
 	state   stateDir
 	own     owner
 	consent Consent
@@ -63,7 +64,7 @@ func (w *watcher) look(ctx context.Context) (catalog string, _ error) {
 	if w.probe == nil {
 		probe, err := outbox.Open(ctx, w.url, outbox.Options{})
 		if err != nil {
-			return "", rejection{&cli.Failure{Message: err.Error()}}
+			return "", rejection{&cli.Failure{Message: err.Error(), Hint: "correct " + w.urlSource + ", and start remit dev again"}}
 		}
 		w.probe = probe
 	}

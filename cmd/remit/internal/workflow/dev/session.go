@@ -2,7 +2,6 @@ package dev
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -151,7 +150,7 @@ func (s *session) look(ctx context.Context) {
 		return
 	}
 	if s.database == nil {
-		url := cmp.Or(s.options.DatabaseURL, findURL(ctx, s.options.Dir))
+		url, source := findURL(ctx, s.options.DatabaseURL, s.options.Dir)
 		if url == "" {
 			s.unusable = rejection{&cli.Failure{
 				Message: cli.Name(s.current.Mapping) + " needs a PostgreSQL URL",
@@ -159,7 +158,7 @@ func (s *session) look(ctx context.Context) {
 			}}
 			return
 		}
-		s.database = &watcher{url: plainURL(url), state: s.state, own: s.own, consent: s.options.Consent}
+		s.database = &watcher{url: plainURL(url), urlSource: source, state: s.state, own: s.own, consent: s.options.Consent}
 	}
 	s.catalog, s.unusable = s.database.look(ctx)
 	if errors.Is(s.unusable, errSuspect) || s.unusable != nil && !errors.Is(s.unusable, errNotYet) {

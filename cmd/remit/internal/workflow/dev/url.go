@@ -1,12 +1,12 @@
 package dev
 
 import (
-	"cmp"
 	"context"
 	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
@@ -17,14 +17,23 @@ const urlVariable = "DATABASE_URL"
 // applicationName tells this process's sessions from a migration's.
 const applicationName = "remit dev"
 
-// findURL returns the application's own URL: from the environment, or else from the files in which frameworks look for it.
-func findURL(ctx context.Context, dir string) string {
-	found := cli.Getenv(ctx, urlVariable)
-	for _, name := range []string{".env.local", ".env"} {
-		text, _ := os.ReadFile(filepath.Join(dir, name)) // the caller says that no URL was found
-		found = cmp.Or(found, urlInEnvFile(string(text)))
+// findURL returns the application's own URL, and where that is from. Unless a flag or the environment has it, it is in the files in which
+// frameworks look for it.
+func findURL(ctx context.Context, flag, dir string) (found, source string) {
+	if flag != "" {
+		return flag, "--database"
 	}
-	return found
+	if found := cli.Getenv(ctx, urlVariable); found != "" {
+		return found, urlVariable + " in the environment"
+	}
+	for _, name := range []string{".env.local", ".env"} {
+		path := filepath.Join(dir, name)
+		text, _ := os.ReadFile(path) // the caller says that no URL was found
+		if found := urlInEnvFile(string(text)); found != "" {
+			return found, urlVariable + " in " + cli.Name(path)
+		}
+	}
+	return "", ""
 }
 
 var assignment = regexp.MustCompile(`(?m)^\x{feff}?[ \t]*(?:export[ \t]+)?` + urlVariable + `[ \t]*=[ \t]*("[^"\n]*"|'[^'\n]*'|\S*)`)
@@ -47,14 +56,12 @@ func plainURL(text string) string {
 	if !strings.Contains(text, "://") {
 		return text + " application_name='" + applicationName + "'"
 	}
+	// The other parameters stay as they are written. Encoding them anew would hide a password with a "?" from the URL's validation.
 	address, query, _ := strings.Cut(text, "?")
-	values, err := url.ParseQuery(query)
-	if err != nil {
-		return text
-	}
-	for _, name := range prismaParameters {
-		values.Del(name)
-	}
-	values.Set("application_name", applicationName)
-	return address + "?" + strings.ReplaceAll(values.Encode(), "+", "%20")
+	parameters := slices.DeleteFunc(strings.Split(query, "&"), func(parameter string) bool {
+		name, _, _ := strings.Cut(parameter, "=")
+		return parameter == "" || name == "application_name" || slices.Contains(prismaParameters, name)
+	})
+	parameters = append(parameters, "application_name="+url.PathEscape(applicationName))
+	return address + "?" + strings.Join(parameters, "&")
 }
