@@ -154,6 +154,13 @@ func (s *devRig) testTunnel() {
 	s.db = open(s.t, "pgx", s.url)
 	s.db.SetMaxIdleConns(0)
 	s.fails("another cluster has followed", "dev --port 0 --yes --dir "+s.dir)
+
+	// A tunnel that is opened after the start is not what the flag was for.
+	must(s.t, os.Remove(tunnel))
+	s.start("--take-over")
+	s.says("another cluster has followed", func() { must(s.t, os.Symlink(copied.dir, tunnel)) })
+	s.stop()
+
 	s.start("--take-over")
 	s.reaches("read", "12")
 

@@ -1,7 +1,6 @@
 package dev
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,7 +34,7 @@ func (r rejection) Unwrap() error { return r.Failure }
 
 // Consent says how the developer agrees to a database. The flags hold only for the first one, so that they cannot cover a later surprise.
 type Consent struct {
-	// Yes agrees to one that is new to this application. TakesOver also agrees to one that another cluster has followed.
+	// Yes agrees to one that is new to this application. TakesOver also agrees to one that another cluster has followed, at the start.
 	Yes, TakesOver bool
 	// Ask asks at the terminal. It is nil if that is not possible.
 	Ask func(question string) bool
@@ -47,7 +46,7 @@ type watcher struct {
 
 	state   stateDir
 	own     owner
-	consent Consent
+	consent *Consent
 
 	// probe only reads. Each connection of pool must be covered by admitted, because the address can lead elsewhere at any time.
 	probe, pool *outbox.Database
@@ -125,7 +124,8 @@ func (w *watcher) admit(f finding) error {
 		return nil
 	}
 	w.admitted.Store(nil)
-	name := fmt.Sprintf("the database %s on the server %s", cli.Name(f.database.name), f.database.server)
+	host := w.probe.Pool().Config().ConnConfig.Host
+	name := fmt.Sprintf("the database %s at %s (server %s)", cli.Name(f.database.name), cli.Name(host), f.database.server)
 	if f.relay != "" {
 		return w.rejectIfLive(f, name)
 	}
@@ -133,16 +133,21 @@ func (w *watcher) admit(f finding) error {
 	if err != nil {
 		return err
 	}
-	consent := w.consent
-	w.consent.Yes, w.consent.TakesOver = false, false
-	switch {
-	case f.foreign != "":
-		risk := "another cluster has followed " + name + ", so it is either in production or a physical copy"
-		if !consent.TakesOver && !consent.asks("Warning: "+risk+". Taking it over ends that cluster's deliveries.") {
-			return rejection{&cli.Failure{Message: "not using the database: " + risk, Hint: "if it is a copy, start remit dev in a terminal, or once with --take-over"}}
+	needed := w.consent.needs(f, isTrusted)
+	w.consent.Yes = false
+	w.consent.TakesOver = false
+	switch needed {
+	case noQuestion:
+	case takeoverQuestion:
+		risk := "another cluster has followed " + name + ", so it may be in production"
+		if !w.consent.asks("Warning: " + risk + ". Taking it over ends that cluster's deliveries.") {
+			return rejection{&cli.Failure{
+				Message: "not using the database: " + risk,
+				Hint:    "if it is a copy, or that cluster was an earlier remit dev, start remit dev in a terminal, or once with --take-over",
+			}}
 		}
-	case !isTrusted:
-		if !consent.Yes && !consent.TakesOver && !consent.asks("remit dev installs triggers in "+name+". Never use it in production.") {
+	case firstUseQuestion:
+		if !w.consent.asks("remit dev installs triggers in " + name + ". Never use it in production.") {
 			return rejection{&cli.Failure{
 				Message: "not using the database: you have not agreed to " + name,
 				Hint:    "if it is for development, start remit dev in a terminal, or once with --yes",
@@ -158,7 +163,17 @@ func (w *watcher) admit(f finding) error {
 	return nil
 }
 
-func (c Consent) asks(question string) bool { return c.Ask != nil && c.Ask(question) }
+// asks reports whether the developer agrees. After a no, it stops asking, because each look at the database would repeat the question.
+func (c *Consent) asks(question string) bool {
+	if c.Ask == nil {
+		return false
+	}
+	isAgreed := c.Ask(question)
+	if !isAgreed {
+		c.Ask = nil
+	}
+	return isAgreed
+}
 
 func (w *watcher) rejectIfLive(f finding, name string) error {
 	if w.suspect.database != f.database || w.suspect.relay == "" {
@@ -169,7 +184,7 @@ func (w *watcher) rejectIfLive(f finding, name string) error {
 	}
 	return rejection{&cli.Failure{
 		Message: "not using the database: another relay is running on " + name,
-		Hint:    "check the URL; if that relay is yours, stop it: its name is " + cli.Printable(cmp.Or(w.suspect.relay, f.relay)),
+		Hint:    "check the URL; if that relay is yours, stop it: its name is " + cli.Printable(f.relay),
 	}}
 }
 

@@ -72,6 +72,7 @@ func (s *session) run(ctx context.Context, n *node.Node) error {
 	if err := s.start(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
+	s.options.Consent.endStart()
 	settings := []string{
 		"REMIT_ADDR=" + n.GRPCAddr(), "REMIT_URL=http://" + n.HTTPAddr(), "REMIT_KEY=" + s.connection.Key, "REMIT_PROJECT=" + s.project.Name,
 	}
@@ -86,9 +87,6 @@ func (s *session) run(ctx context.Context, n *node.Node) error {
 	}
 
 	s.options.Consent.Ask = nil // the application reads the terminal from now on
-	if s.database != nil {
-		s.database.consent.Ask = nil
-	}
 	following, stop := context.WithCancel(ctx)
 	var follower sync.WaitGroup
 	follower.Go(func() { s.follow(following) })

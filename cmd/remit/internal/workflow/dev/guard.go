@@ -58,3 +58,32 @@ type admission struct {
 func (a admission) covers(f finding) bool {
 	return a.database == f.database && f.relay == "" && (f.foreign == "" || f.foreign == a.foreign)
 }
+
+// A question is what the developer must be asked before a database is used.
+type question int
+
+const (
+	noQuestion question = iota
+	firstUseQuestion
+	takeoverQuestion
+)
+
+// needs returns the question that the flags leave open, for a database without another relay.
+func (c *Consent) needs(f finding, isTrusted bool) question {
+	switch {
+	case c.TakesOver:
+		return noQuestion
+	case f.foreign != "":
+		return takeoverQuestion
+	case isTrusted || c.Yes:
+		return noQuestion
+	default:
+		return firstUseQuestion
+	}
+}
+
+// endStart limits the flags for a database that was not up at the start. Hours later, its port may be that of a tunnel.
+func (c *Consent) endStart() {
+	c.Yes = c.Yes || c.TakesOver
+	c.TakesOver = false
+}

@@ -158,7 +158,7 @@ func (s *session) look(ctx context.Context) {
 			}}
 			return
 		}
-		s.database = &watcher{url: plainURL(url), urlSource: source, state: s.state, own: s.own, consent: s.options.Consent}
+		s.database = &watcher{url: plainURL(url), urlSource: source, state: s.state, own: s.own, consent: &s.options.Consent}
 	}
 	s.catalog, s.unusable = s.database.look(ctx)
 	if errors.Is(s.unusable, errSuspect) || s.unusable != nil && !errors.Is(s.unusable, errNotYet) {
