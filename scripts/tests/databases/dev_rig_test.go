@@ -60,7 +60,7 @@ func (s *devRig) start(flags string) {
 	command := s.command(context.Background(), "dev --port 0 --dir "+s.dir+" "+flags,
 		"REMIT_TLS_CA=/missing/ca.pem", "REMIT_PROJECT=elsewhere", "REMIT_HTTP_ADDR=0.0.0.0:1", "REMIT_DATABASE="+s.pg.dir,
 		"REMIT_BACKUP_URL=file://"+filepath.Join(s.dir, "backup"), "REMIT_DATA_DIR="+filepath.Join(s.dir, "backup"))
-	command.Args = append(command.Args, "--", "sh", "-c", "env | grep ^REMIT_; echo started; exec sleep 1000")
+	command.Args = append(command.Args, "--", "sh", "-c", "env | grep ^REMIT_; trap 'exit 0' TERM; sleep 1000 & echo started; wait")
 	p, err := harness.Start(command)
 	must(s.t, err)
 	s.running = p

@@ -1,11 +1,14 @@
 package databases
 
 import (
+	"context"
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"github.com/remit-io/remit/scripts/framework/harness"
@@ -17,10 +20,11 @@ func TestDev(t *testing.T) {
 	var all sync.WaitGroup // they mostly wait
 	defer all.Wait()
 	for name, test := range map[string]func(*devRig){
-		"files":      (*devRig).testFiles,
-		"database":   (*devRig).testDatabaseEvents,
-		"production": (*devRig).testProduction,
-		"tunnel":     (*devRig).testTunnel,
+		"files":       (*devRig).testFiles,
+		"database":    (*devRig).testDatabaseEvents,
+		"production":  (*devRig).testProduction,
+		"application": (*devRig).testApplication,
+		"tunnel":      (*devRig).testTunnel,
 	} {
 		all.Go(func() { t.Run(name, func(t *testing.T) { test(newDevRig(t, pg)) }) })
 	}
@@ -172,4 +176,34 @@ func (s *devRig) testTunnel() {
 	s.stop()
 	s.fails("another cluster has followed", "dev --port 0 --yes --dir "+s.dir)
 	original.awaitValue(before, ownTables)
+}
+
+// testApplication runs a wrapper that passes no signal on to its child. The output stays open for as long as that child runs.
+func (s *devRig) testApplication() {
+	must(s.t, os.Remove(filepath.Join(s.dir, "mapping.yaml")))
+	s.fails(`cannot run "missing"`, "dev --port 0 --dir "+s.dir+" -- missing")
+	for _, c := range []struct {
+		script   string
+		signal   syscall.Signal
+		wantCode int
+	}{
+		{"echo started; exit 7", 0, 7},
+		{"echo started; wait", syscall.SIGINT, 143},
+		{`trap '"$0" role list && exit 3' TERM; echo started; wait`, syscall.SIGTERM, 3}, // the node outlasts it
+		{`"$0" role list && echo started; wait`, syscall.SIGKILL, -1},
+	} {
+		command := s.command(context.Background(), "dev --port 0 --dir "+s.dir)
+		command.Args = append(command.Args, "--", "sh", "-c", "sleep 300 & "+c.script, s.node.Binary)
+		p, err := harness.Start(command)
+		must(s.t, err)
+		_, err = p.AwaitOutput(s.t.Context(), regexp.MustCompile(`started`))
+		must(s.t, err)
+		p.Signal(c.signal)
+		if !p.Wait(harness.Timeout) {
+			s.t.Fatalf("%s, %v: a process is left", c.script, c.signal)
+		}
+		if code := p.Cmd.ProcessState.ExitCode(); code != c.wantCode {
+			s.t.Errorf("%s, %v: got exit code %d, want %d: %s", c.script, c.signal, code, c.wantCode, p.Stderr.String())
+		}
+	}
 }

@@ -18,7 +18,7 @@ func NewDevCommand(generate deploy.Generator) *cobra.Command {
 		Short: "Run a node and the relay for development, and follow the files",
 		Long: `Runs a node on the loopback, with policy.yaml and mapping.yaml or the files that remit.yaml names. The
 mapping is optional. COMMAND is your application, which gets REMIT_ADDR, REMIT_URL, REMIT_KEY and
-REMIT_PROJECT. Both end together. The node keeps its data in the directory .remit.
+REMIT_PROJECT. Both end together, with its exit code. The node keeps its data in the directory .remit.
 
 Saving a file applies it, and generates the code that remit.yaml lists. After an error, the last good state
 stays in force. Migrations, a recreated database and a restored dump need no further command.

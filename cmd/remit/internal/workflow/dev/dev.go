@@ -35,6 +35,9 @@ type Options struct {
 
 // Run returns when the application exits, or the context ends.
 func Run(cmd *cobra.Command, o Options) error {
+	if err := findApplication(o.Application); err != nil {
+		return err
+	}
 	s := &session{options: o, cmd: cmd, watched: fileWatcher{dir: o.Dir, seed: maphash.MakeSeed()}}
 	files, err := s.readFiles(cmd)
 	if err != nil {
@@ -69,7 +72,11 @@ func (s *session) run(ctx context.Context, n *node.Node) error {
 		return err
 	}
 	defer s.disconnect()
-	if err := s.start(ctx); err != nil || ctx.Err() != nil {
+	err := s.start(ctx)
+	if ctx.Err() != nil {
+		return &cli.Failure{Message: "interrupted before the start was complete", Cause: ctx.Err()}
+	}
+	if err != nil {
 		return err
 	}
 	s.options.Consent.endStart()
@@ -87,7 +94,8 @@ func (s *session) run(ctx context.Context, n *node.Node) error {
 	}
 
 	s.options.Consent.Ask = nil // the application reads the terminal from now on
-	following, stop := context.WithCancel(ctx)
+	// The application can still need the relay while it shuts down.
+	following, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var follower sync.WaitGroup
 	follower.Go(func() { s.follow(following) })
 	defer follower.Wait()
