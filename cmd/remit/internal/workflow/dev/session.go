@@ -118,6 +118,7 @@ func (s *session) start(ctx context.Context) error {
 
 func (s *session) follow(ctx context.Context) {
 	for cli.Sleep(ctx, pollInterval) == nil {
+		s.watched.poll()
 		if s.watched.hasChanged() {
 			s.reload()
 		}
