@@ -22,6 +22,8 @@ const (
 	// lookInterval is that of the database, and retryInterval that of a deployment that has failed although nothing has changed.
 	lookInterval  = 300 * time.Millisecond
 	retryInterval = 5 * time.Second
+	// silentLooks is how many the start waits for a busy database before it says so.
+	silentLooks = 7
 )
 
 // A session keeps the node and the database matching the files.
@@ -101,7 +103,7 @@ func (s *session) start(ctx context.Context) error {
 	if s.current.Policy.Types != nil && len(s.current.Generate) == 0 {
 		s.say("to generate code for the types, put this into " + deploy.ProjectFile + ": generate: [{file: PATH/resource_types.ts}]")
 	}
-	for {
+	for looks := 1; ; looks++ {
 		s.look(ctx)
 		if _, isRejected := errors.AsType[rejection](s.unusable); isRejected {
 			return s.unusable
@@ -109,6 +111,9 @@ func (s *session) start(ctx context.Context) error {
 		if !errors.Is(s.unusable, errNotYet) {
 			s.deployIfDue(ctx)
 			return nil
+		}
+		if looks == silentLooks {
+			s.say("waiting for the database, which has a migration, a restore or another relay's recent heartbeat")
 		}
 		if cli.Sleep(ctx, lookInterval) != nil {
 			return nil
@@ -180,8 +185,10 @@ func (s *session) deployIfDue(ctx context.Context) {
 	if s.unusable != nil {
 		now.unusable = s.unusable.Error()
 	}
+	s.noteStoppedRelay(ctx)
 	isRetryDue := !s.retryAt.IsZero() && time.Now().After(s.retryAt)
-	if now == s.done && !isRetryDue && !s.hasDiverged.Swap(false) {
+	hasDiverged := s.hasDiverged.Swap(false)
+	if now == s.done && !isRetryDue && !hasDiverged {
 		return
 	}
 	s.done = now
@@ -207,6 +214,15 @@ func (s *session) deployIfDue(ctx context.Context) {
 		s.cmd.PrintErr(output.String())
 	}
 	s.printed = output.String()
+}
+
+// noteStoppedRelay schedules a deployment, which starts it again. A relay gives up if the database is replaced just as it starts.
+func (s *session) noteStoppedRelay(ctx context.Context) {
+	const withoutStarting = true
+	if err := s.relay.Require(ctx, withoutStarting); err != nil {
+		s.cmd.PrintErr(describe(err))
+		s.retryAt = time.Now().Add(retryInterval)
+	}
 }
 
 // untilFilesChange lets a newer file replace a deployment that takes long.
