@@ -182,6 +182,11 @@ func (s *devRig) testTunnel() {
 func (s *devRig) testApplication() {
 	must(s.t, os.Remove(filepath.Join(s.dir, "mapping.yaml")))
 	s.fails(`cannot run "missing"`, "dev --port 0 --dir "+s.dir+" -- missing")
+	s.fails("has files that remit dev has not created", "dev --port 0 --dir "+s.dir+" --data-dir "+s.dir)
+	s.prints("elsewhere/env", "dev --port 0 --dir "+s.dir+" --data-dir "+s.dir+"/elsewhere -- true")
+	if s.read("elsewhere/key") == "" || s.read(".remit/key") != "" || s.read(".gitignore") != "" {
+		s.t.Error("the data is not in --data-dir")
+	}
 	for _, c := range []struct {
 		script   string
 		signal   syscall.Signal

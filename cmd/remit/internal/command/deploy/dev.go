@@ -18,7 +18,7 @@ func NewDevCommand(generate deploy.Generator) *cobra.Command {
 		Short: "Run a node and the relay for development, and follow the files",
 		Long: `Runs a node on the loopback, with policy.yaml and mapping.yaml or the files that remit.yaml names. The
 mapping is optional. COMMAND is your application, which gets REMIT_ADDR, REMIT_URL, REMIT_KEY and
-REMIT_PROJECT. Both end together, with its exit code. The node keeps its data in the directory .remit.
+REMIT_PROJECT. Both end together, with its exit code. The node keeps its data in .remit, or in --data-dir.
 
 Saving a file applies it, and generates the code that remit.yaml lists. After an error, the last good state
 stays in force. Migrations, a recreated database and a restored dump need no further command.
@@ -51,6 +51,8 @@ It never uses one on which another relay is running. It ignores all REMIT_ varia
 	flags := cmd.Flags()
 	// No flag has a variable. REMIT_DATABASE, for example, names production in a shell that has deployed.
 	flags.StringVar(&o.DatabaseURL, "database", "", "PostgreSQL `URL`; prefer DATABASE_URL, because other users of this machine can see flags")
+	flags.StringVar(&o.DataDir, "data-dir", "", "`directory` for the node's data, its key and the agreed databases (default .remit in --dir)")
+	cli.MarkDirectory(cmd, "data-dir")
 	flags.IntVar(&o.Port, "port", dev.DefaultPort, "`port` for REST and the console, followed by that for gRPC; free ones are used if it is 0, or if the default is taken")
 	flags.BoolVar(&o.Consent.Yes, "yes", false, "use a database for the first time without asking, unless another cluster has followed it")
 	flags.BoolVar(&o.Consent.TakesOver, "take-over", false, "use a database that another cluster has followed, such as a physical copy of production, without asking")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"hash/maphash"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -24,7 +25,8 @@ import (
 // Options are those of remit dev.
 type Options struct {
 	Dir string
-	// DatabaseURL is optional.
+	// DataDir and DatabaseURL are optional.
+	DataDir     string
 	DatabaseURL string
 	Port        int
 	Consent     Consent
@@ -44,7 +46,8 @@ func Run(cmd *cobra.Command, o Options) error {
 		return err
 	}
 	s.current = files
-	if s.state, err = openState(o.Dir); err != nil {
+	s.state, err = openState(cmp.Or(o.DataDir, filepath.Join(o.Dir, stateName)))
+	if err != nil {
 		return err
 	}
 	key, err := s.state.key()

@@ -40,7 +40,10 @@ func startNode(ctx context.Context, state stateDir, port int, key, project strin
 		},
 	}
 	if disk.InUse(config.DataDir) != nil {
-		return nil, &cli.Failure{Message: "remit dev is already running for this application", Hint: "to use it from here, run: source " + cli.ShellWord(state.path("env"))}
+		return nil, &cli.Failure{
+			Message: "remit dev is already running with the data directory " + cli.Name(string(state)),
+			Hint:    "to use it from here, run: source " + cli.ShellWord(state.path("env")),
+		}
 	}
 	if port != 0 && (port != DefaultPort || isFree(port) && isFree(port+1)) {
 		config.HTTPAddr = loopback(port)

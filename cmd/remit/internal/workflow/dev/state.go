@@ -14,18 +14,36 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 )
 
-// stateName is the directory beside the application's files that has what outlasts a run.
+// stateName is the default directory, beside the application's files.
 const stateName = ".remit"
 
-// A stateDir is that directory.
+// ignoreAll is that directory's .gitignore, by which it is also recognized.
+const ignoreAll = "# Created by remit dev\n*\n"
+
+// A stateDir has what outlasts a run.
 type stateDir string
 
-func openState(dir string) (stateDir, error) {
-	s := stateDir(filepath.Join(dir, stateName))
-	if err := os.MkdirAll(string(s), 0o700); err != nil {
+// openState rejects a directory with other content, such as a production node's, because it overwrites files and advises to delete it.
+func openState(path string) (stateDir, error) {
+	s := stateDir(path)
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return s, &cli.Failure{Message: "cannot create the data directory: " + err.Error(), Hint: "choose another --data-dir", Cause: err}
+	}
+	entries, err := os.ReadDir(path)
+	if err != nil {
 		return s, err
 	}
-	return s, s.write(".gitignore", "*\n")
+	if len(entries) == 0 {
+		return s, os.WriteFile(s.path(".gitignore"), []byte(ignoreAll), 0o600)
+	}
+	ignored, err := s.read(".gitignore")
+	if err == nil && ignored != ignoreAll {
+		err = &cli.Failure{
+			Message: "the data directory " + cli.Name(path) + " has files that remit dev has not created",
+			Hint:    "name a new or empty directory with --data-dir",
+		}
+	}
+	return s, err
 }
 
 func (s stateDir) path(name string) string { return filepath.Join(string(s), name) }
