@@ -1,7 +1,7 @@
 # The resource types and the standard roles. mapping.yaml has everything below /ws, including custom roles and teams.
 owns: [permissions, roles]
 
-# After a change, run make generate. Only folders are linked in remit: other parents are sent with each check.
+# remit dev generates code from these. Only folders are linked in remit: other parents are sent with each check.
 enforce_types: true
 types:
   workspace: {path: "/ws/{id:int}/root", permissions: [doc.read, folder.create, workspace.manage]}

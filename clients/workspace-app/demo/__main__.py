@@ -1,35 +1,28 @@
-"""python -m demo starts PostgreSQL, a node, the relay and the application. Ctrl-C deletes everything."""
+"""python -m demo starts PostgreSQL, and the application under remit dev. Ctrl-C deletes everything."""
 
 import argparse
-import os
-import secrets
 import signal
-import socket
-from contextlib import ExitStack, suppress
+import sys
+from contextlib import suppress
 
-import uvicorn
-from remit_client.testing import start_node
+from .services import POLICY, create_tables, listen, postgres, remit_dev
 
-from .services import POLICY, create_key, create_tables, listen, postgres, relay
+SIGNALS = signal.SIGINT, signal.SIGTERM, signal.SIGHUP
 
 
-def serve(listener: socket.socket) -> None:
-    with postgres() as url, start_node(POLICY) as node, ExitStack() as stack:
-        engine = create_tables(url)
-        stack.enter_context(relay(node.binary, node.env, url))
-        # Only the relay writes to remit, so the application's key is read-only.
-        os.environ.update(node.env, REMIT_KEY=create_key(node.binary, node.env, "app", "viewer"))
-        # Imported late, because authz.py configures its client from the environment.
-        from workspace.app import create_app
+def interrupt(*_: object) -> None:
+    for number in SIGNALS:  # a second one would cut the cleanup short
+        signal.signal(number, signal.SIG_IGN)
+    raise KeyboardInterrupt
 
-        from .seed import seed
 
-        seed(engine)
-        print(f"\nOpen http://127.0.0.1:{listener.getsockname()[1]} and sign in as Anna.")
-        print(f"remit's console is at {node.url}/console/, with the key {node.key}")
-        print("Press Ctrl-C to stop everything and delete the data.", flush=True)
-        app = create_app(engine, secrets.token_urlsafe())
-        uvicorn.Server(uvicorn.Config(app, log_level="warning", lifespan="off")).run([listener])
+def serve(port: int) -> int:
+    with postgres() as url:
+        create_tables(url).dispose()
+        application = sys.executable, "-m", "demo.app", str(port)
+        with remit_dev(POLICY.parent, url, *application) as process, suppress(KeyboardInterrupt):
+            return process.wait()
+    return 0
 
 
 def main() -> None:
@@ -37,13 +30,13 @@ def main() -> None:
     parser.add_argument("--port", type=int, default=8000)
     port = parser.parse_args().port
     try:
-        listener = listen(port)
+        listen(port).close()
     except (OSError, OverflowError) as error:
         raise SystemExit(f"cannot listen on port {port} ({error}): try make example PORT=8001") from None
-    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
-        signal.signal(number, signal.default_int_handler)
-    with listener, suppress(KeyboardInterrupt):
-        serve(listener)
+    for number in SIGNALS:
+        signal.signal(number, interrupt)
+    with suppress(KeyboardInterrupt):
+        sys.exit(serve(port))
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
-"""A temporary PostgreSQL server, and the relay."""
+"""A temporary PostgreSQL server, remit dev, and a separate relay for the tests."""
 
+import os
 import signal
 import socket
 import subprocess
@@ -15,6 +16,7 @@ from sqlalchemy import Engine, create_engine
 
 from workspace.models import Row
 
+BINARY = os.environ.get("REMIT_BINARY", "remit")
 POLICY = Path(__file__).parent.parent / "policy.yaml"
 MAPPING = POLICY.with_name("mapping.yaml")
 POSTGRES = Path(__file__).parents[3] / "scripts/framework/postgres"
@@ -49,7 +51,8 @@ def postgres() -> Iterator[str]:
     with tempfile.TemporaryDirectory(prefix="workspace-") as directory:
         url = f"postgresql://postgres@/postgres?host={directory}&port=5432"
         flags = ["--fsync=off", "--log-min-messages=panic"]
-        with running(POSTGRES, "serve", directory, *flags, stop=signal.SIGINT) as server:
+        # In a session of its own, it does not get Ctrl-C, and so stops after its clients.
+        with running(POSTGRES, "serve", directory, *flags, stop=signal.SIGINT, start_new_session=True) as server:
 
             def is_ready() -> bool:
                 if server.poll() is not None:
@@ -60,12 +63,26 @@ def postgres() -> Iterator[str]:
             yield url
 
 
-def create_tables(url: str) -> Engine:
+def open_database(url: str) -> Engine:
     settings = {"options": "-c lock_timeout=15s -c timezone=UTC"}
     # A request can need a second connection, which a full pool would never provide.
-    engine = create_engine(url.replace("postgresql:", "postgresql+psycopg:"), connect_args=settings, max_overflow=-1)
+    return create_engine(url.replace("postgresql:", "postgresql+psycopg:"), connect_args=settings, max_overflow=-1)
+
+
+def create_tables(url: str) -> Engine:
+    engine = open_database(url)
     Row.metadata.create_all(engine)
     return engine
+
+
+@contextmanager
+def remit_dev(directory: Path, url: str, *application: str, **options: Any) -> Iterator[subprocess.Popen[bytes]]:
+    """Run a node and the relay with temporary data, for the files in a directory."""
+    with tempfile.TemporaryDirectory(prefix="workspace-") as data:
+        command = BINARY, "dev", "--yes", "--port", "0", "--data-dir", data, "--", *application
+        options |= {"cwd": directory, "env": {**os.environ, "DATABASE_URL": url}, "stdin": subprocess.DEVNULL}
+        with running(*command, stop=signal.SIGTERM, **options) as process:
+            yield process
 
 
 @contextmanager
