@@ -15,11 +15,13 @@ GUIDE = (DOCS / "adopt.md").read_text()
 PROJECT = {
     "manage.py": "import django.core.management as m\nif __name__ == '__main__': m.execute_from_command_line()",
     "settings.py": """
+import os
 SECRET_KEY, ALLOWED_HOSTS, ROOT_URLCONF, DEFAULT_AUTO_FIELD = "a", ["*"], "urls", "django.db.models.AutoField"
 INSTALLED_APPS = ["django.contrib.auth", "django.contrib.contenttypes", "django.contrib.sessions", "wiki"]
 MIDDLEWARE = ["django.contrib.sessions.middleware.SessionMiddleware"]
 MIDDLEWARE += ["django.contrib.auth.middleware.AuthenticationMiddleware"]
-DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "NAME": "wiki", "ATOMIC_REQUESTS": True}}
+DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "ATOMIC_REQUESTS": True}}
+DATABASES["default"]["NAME"] = os.environ["PGDATABASE"]
 """,
     "urls.py": "import django.urls as u, wiki.views\nurlpatterns = [u.path('ws/<int:ws>/pages', wiki.views.pages)]",
     "wiki/__init__.py": "",
@@ -59,18 +61,27 @@ def test_steps(project, postgres_folder, tmp_path):
     with psycopg.connect(host=postgres_folder, user="postgres", autocommit=True) as db:
         db.execute("CREATE USER owner CREATEDB")
         db.execute("CREATE DATABASE wiki OWNER owner")
-    policy, mapping, tests, mismatches = re.findall(r"(?s)```sh\n(.*?)```", GUIDE)
-    script = f"""{policy}
-        python manage.py makemigrations wiki
+        db.execute("CREATE DATABASE production OWNER owner")
+    develop, tests, deploy, relay, mismatches = re.findall(r"(?s)```sh\n(.*?)```", GUIDE)
+    dev, server = develop.strip().split(" -- ")
+    assert server == "python manage.py runserver"
+    # Without a terminal, remit dev cannot ask. It must ignore the variables for production.
+    script = f"""
+        {dev} --port 0 --yes -- sh -ec 'python manage.py makemigrations wiki; python manage.py migrate'
+        {dev} --port 0 -- sh -ec 'python traffic.py; AUTHZ=enforce python traffic.py; remit mismatches'
+        (. .remit/env; {tests.strip()} --parallel 2)
+
+        export PGDATABASE=production
         python manage.py migrate
-        {mapping}
-        {tests.strip()} --parallel 2
+        {deploy}
+        REMIT_KEY=$(remit key create relay --admin-role editor) {relay.strip()} &
         key=$(remit key create wiki --admin-role viewer)
-        python traffic.py
+        REMIT_KEY=$key python traffic.py
         REMIT_KEY=$key AUTHZ=enforce python traffic.py
         {mismatches}"""
     path = os.pathsep.join([os.path.dirname(sys.executable), os.path.dirname(project.binary), os.environ["PATH"]])
-    env = dict(project.env, PATH=path, PGHOST=postgres_folder, PGUSER="owner", REMIT_DATABASE="postgres:///wiki")
+    env = dict(project.env, PATH=path, PGHOST=postgres_folder, PGUSER="owner", PGDATABASE="wiki")
+    env |= {"DATABASE_URL": "postgres:///wiki", "REMIT_DATABASE": "postgres:///production"}
     env["DJANGO_SETTINGS_MODULE"] = "settings"
     with subprocess.Popen(["sh", "-exc", script], cwd=tmp_path, env=env, start_new_session=True) as shell:
         try:
