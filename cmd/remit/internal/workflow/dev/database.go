@@ -115,7 +115,9 @@ func (w *watcher) admitConnection(ctx context.Context, conn *pgx.Conn) error {
 	if admitted := w.admitted.Load(); admitted == nil || !admitted.covers(w.own.examine(occupancy)) {
 		return errNotAdmitted
 	}
-	return nil
+	// A development database fits in memory. With the default cost, each of a deployment's queries for the mapped columns takes ten times as long.
+	_, err = conn.Exec(ctx, `SET random_page_cost = 1.1`)
+	return err
 }
 
 func (w *watcher) admit(f finding) error {
