@@ -13,7 +13,7 @@ export GO FUZZTIME
 export GOFLAGS := -gcflags=all=-dwarf=false -ldflags=-w $(shell $(GO) env GOFLAGS)
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example test-adoption packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions test-migration-tools bench-sync test-deploy test-routine test-mapping-broken test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio test-runbooks chart release test-release test-packages nightly clean
+.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example test-adoption packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions test-migration-tools bench-sync bench-dev test-deploy test-routine test-mapping-broken test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio test-runbooks chart release test-release test-packages nightly clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -217,6 +217,9 @@ bench-sync: build bin/remit-cef604d2 $(RELAY:%=bin/remit-%) ## measure the laten
 
 test-mapping-broken: build ## plant a bug in each step and safety condition of the mapping, and require the random test to find it (needs the same)
 	REMIT_TEST_PLANTED=1 $(DATABASES) -vet=off -timeout 90m -parallel 3 -run 'TestMappingPlantedBugs/$(RUN)' .
+
+bench-dev: build ## measure how long remit dev takes to apply a saved file, with the example's data (needs Python and PostgreSQL)
+	$(MAKE) -C clients/workspace-app bench-dev
 
 test-deploy: build ## deploy and roll back random pairs of policy and mapping under traffic (needs PostgreSQL; PAIRS=200)
 	REMIT_TEST_PAIRS=$(or $(PAIRS),200) $(DATABASES) -vet=off -timeout 60m -run TestDeployRandom .

@@ -3,7 +3,7 @@ PORT ?= 8000
 BIN := .venv/bin
 export REMIT_BINARY ?= $(or $(abspath $(wildcard ../../bin/remit)),remit)
 
-.PHONY: run generate lint test
+.PHONY: run generate lint test bench-dev
 
 run: .venv/installed
 	@exec $(BIN)/python -m demo --port $(PORT)
@@ -21,6 +21,9 @@ lint: .venv/installed-dev
 
 test: .venv/installed-dev
 	$(BIN)/pytest --quiet
+
+bench-dev: .venv/installed
+	PYTHONPATH=. $(BIN)/python tests/measure_dev.py
 
 .venv/installed: requirements.txt
 	test -x $(BIN)/pip || $(PYTHON) -m venv .venv
