@@ -195,6 +195,8 @@ func TestProjectFile(t *testing.T) {
 		{[]string{"remit.yaml", "\npolcy: a.yaml"}, cli.ExitError, "field polcy not found\n"},
 		{[]string{"remit.yaml", "generate: [{package: a}]"}, cli.ExitError, "needs the field file"},
 		{[]string{"policy.yaml", base + "types: {a: /a}", "remit.yaml", "generate: [{file: types.ts}]"}, cli.ExitDenied, "generated code that does not match"},
+		{[]string{"policy.yaml", base, "mapping.yaml", "# later\n"}, cli.ExitError, "the mapping is empty"},
+		{[]string{"policy.yaml", base, "mapping.yaml", "tables:\n  t: [grant: {to: a, role: viewr, on: /t}]"}, cli.ExitError, `line 2: role "viewr"`},
 		{[]string{"policy.yaml", base, "mapping.yaml", "tables: {t: [close: {on: '/t/{id}'}]}"}, cli.ExitError, "needs a PostgreSQL URL"},
 	} {
 		clitest.Says(t, c.code, command(t, "--check", c.files...), c.want)

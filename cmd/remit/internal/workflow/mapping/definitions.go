@@ -31,3 +31,20 @@ func (m *Mapping) mayYield(kind planner.Kind, s slot, text string) bool {
 	}
 	return false
 }
+
+// lineNaming returns that of the first rule that names a role or a permission literally, or 0.
+func (m *Mapping) lineNaming(kind planner.Kind, name string) int {
+	slots := [2]slot{permissionSlot, permissionsSlot}
+	if kind == planner.Role {
+		slots = [2]slot{roleSlot, includesSlot}
+	}
+	isName := func(t *template) bool { return t.text == name }
+	for _, table := range m.Tables {
+		for _, r := range m.rules[table] {
+			if slices.ContainsFunc(slices.Concat(r.templates[slots[0]], r.templates[slots[1]]), isName) {
+				return r.line
+			}
+		}
+	}
+	return 0
+}

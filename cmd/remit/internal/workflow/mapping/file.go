@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"maps"
 	"slices"
 	"strings"
@@ -65,8 +66,14 @@ type Rule struct {
 	line     int
 }
 
+// hasContent finds a line that is neither blank nor a comment.
+var hasContent = regexp.MustCompile(`(?m)^\s*[^#\s]`)
+
 // Parse reads a mapping file. Its errors have line numbers.
 func Parse(text string) (*Mapping, error) {
+	if !hasContent.MatchString(text) {
+		return nil, errors.New("the mapping is empty: list its tables under tables")
+	}
 	var document yaml.Node
 	if err := yaml.Load([]byte(text), &document); err != nil {
 		return nil, fmt.Errorf(`invalid YAML: %w; write one document, indent with spaces, and quote templates, as in "user:{id}"`, err)

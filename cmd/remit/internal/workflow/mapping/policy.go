@@ -20,7 +20,8 @@ func (m *Mapping) CheckPolicies(policies []*definitions.Policy) error {
 	require := func(kind planner.Kind, names []string) {
 		for _, name := range names {
 			if !slices.ContainsFunc(policies, func(p *definitions.Policy) bool { return p.Has(planner.Record{Kind: kind, Name: name}) }) {
-				all = append(all, fmt.Errorf("%s %q is not in the policy: define it there, or correct the mapping", kind, name))
+				err := fmt.Errorf("%s %q is not in the policy: define it there, or correct the mapping", kind, name)
+				all = append(all, at(m.lineNaming(kind, name), err))
 			}
 		}
 	}
