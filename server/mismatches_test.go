@@ -51,6 +51,30 @@ func causesOf(resp *usagev1.GetMismatchesResponse) (all []string) {
 	return all
 }
 
+func TestAgreedChecks(t *testing.T) {
+	everyProtocol(t, func(t *testing.T, api *apiClient) {
+		access := accessv1.NewAccessServiceClient(api.conn)
+		do(api, access.BatchCheck, &accessv1.BatchCheckRequest{ProjectName: project, AgreedChecks: 20})
+		checks := []*accessv1.Question{{PrincipalId: "anna", Permission: "read", ResourceUri: "/a", Expected: new(false)}}
+		resp := do(api, access.BatchCheck, &accessv1.BatchCheckRequest{ProjectName: project, Checks: checks, AgreedChecks: 2})
+		if resp.HasMapping != nil {
+			t.Error("the project seems to have a mapping")
+		}
+		for _, failing := range []*accessv1.BatchCheckRequest{
+			{ProjectName: project},
+			{ProjectName: "nowhere", AgreedChecks: 1},
+			{ProjectName: project, Checks: slices.Repeat(checks, 1001), AgreedChecks: 1},
+		} {
+			if _, err := access.BatchCheck(api.ctx, failing); err == nil {
+				t.Errorf("%d checks in %s are accepted", len(failing.Checks), failing.ProjectName)
+			}
+		}
+		if got := api.mismatches(&usagev1.GetMismatchesRequest{}); got.Compared != 23 || got.Differed != 0 {
+			t.Errorf("got %v", got)
+		}
+	})
+}
+
 // TestMismatches: what differs comes by cause, until the rights of now make it agree.
 func TestMismatches(t *testing.T) {
 	everyProtocol(t, func(t *testing.T, api *apiClient) {

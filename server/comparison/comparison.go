@@ -150,18 +150,36 @@ func New(memoryLimit uint64) *Recorder {
 	return r
 }
 
+// findOrAdd returns nil, and notes the loss, if there is no room for another project. The organisation must be locked.
+func (r *Recorder) findOrAdd(o *organisation, id [16]byte, now time.Time) *project {
+	if p := o.projects[id]; p != nil {
+		return p
+	}
+	if !r.hasRoom(o, projectBytes) {
+		r.lose(now)
+		return nil
+	}
+	return r.add(o, id)
+}
+
+// AddAgreed counts checks on which both systems agreed.
+func (r *Recorder) AddAgreed(organisation, project [16]byte, count int64, now time.Time) {
+	o := r.organisation(organisation)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if p := r.findOrAdd(o, project, now); p != nil {
+		p.hour(hourOf(now)).Compared += count
+	}
+}
+
 // Add counts a check of a project, and keeps it if remit did not answer as expected.
 func (r *Recorder) Add(organisation, project [16]byte, c Check, answered bool, now time.Time) {
 	o := r.organisation(organisation)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	p := o.projects[project]
+	p := r.findOrAdd(o, project, now)
 	if p == nil {
-		if !r.hasRoom(o, projectBytes) {
-			r.lose(now)
-			return
-		}
-		p = r.add(o, project)
+		return
 	}
 	hour := p.hour(hourOf(now))
 	hour.Compared++

@@ -125,6 +125,9 @@ func Consistency(c permissionsv1.Consistency) string {
 
 // CallEnded counts a call.
 func (m *Metrics) CallEnded(c *server.EndedCall) {
+	if c.Agreements.Count > 0 {
+		m.compared[false].Add(float64(c.Agreements.Count))
+	}
 	for i := range c.Decisions {
 		if d := &c.Decisions[i]; d.Expected != nil {
 			m.compared[d.Differs()].Inc()

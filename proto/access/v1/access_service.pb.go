@@ -347,12 +347,15 @@ type BatchCheckRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The project name. Optional with a project key.
 	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
-	// The checks, 1 to 1,000.
+	// The checks, 1 to 1,000. There can be none if agreed_checks is set.
 	Checks []*Question `protobuf:"bytes,2,rep,name=checks,proto3" json:"checks,omitempty"`
 	// The consistency level of the read. All checks are evaluated at the same revision.
 	Consistency v1.Consistency `protobuf:"varint,3,opt,name=consistency,proto3,enum=permissions.v1.Consistency" json:"consistency,omitempty"`
 	// A revision token from an earlier response. The data read is at least as fresh.
-	Token         string `protobuf:"bytes,4,opt,name=token,proto3" json:"token,omitempty"`
+	Token string `protobuf:"bytes,4,opt,name=token,proto3" json:"token,omitempty"`
+	// How many further checks the client has compared with decisions that it had already, and found to
+	// agree. GetMismatches counts them as compared.
+	AgreedChecks  uint32 `protobuf:"varint,5,opt,name=agreed_checks,json=agreedChecks,proto3" json:"agreed_checks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -413,6 +416,13 @@ func (x *BatchCheckRequest) GetToken() string {
 		return x.Token
 	}
 	return ""
+}
+
+func (x *BatchCheckRequest) GetAgreedChecks() uint32 {
+	if x != nil {
+		return x.AgreedChecks
+	}
+	return 0
 }
 
 // Question is a single check of whether a principal has a permission on a resource.
@@ -544,7 +554,10 @@ type BatchCheckResponse struct {
 	// The results, in request order.
 	Results []*Answer `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	// The revision token of the data that was read.
-	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// Set to true if a mapping feeds the project. The results can then lack a revocation that its
+	// database has committed, unless the request has a token from that database.
+	HasMapping    *bool `protobuf:"varint,3,opt,name=has_mapping,json=hasMapping,proto3,oneof" json:"has_mapping,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -591,6 +604,13 @@ func (x *BatchCheckResponse) GetToken() string {
 		return x.Token
 	}
 	return ""
+}
+
+func (x *BatchCheckResponse) GetHasMapping() bool {
+	if x != nil && x.HasMapping != nil {
+		return *x.HasMapping
+	}
+	return false
 }
 
 // Answer is the result of one check.
@@ -6857,7 +6877,9 @@ type GetListFilterResponse struct {
 	// The rows that below and fixed_columns select, whether or not they are allowed. Never show them
 	// without a check. It is set if the request has fixed_columns or max_values, except by older nodes,
 	// which ignore both.
-	Candidates    *Expression `protobuf:"bytes,4,opt,name=candidates,proto3" json:"candidates,omitempty"`
+	Candidates *Expression `protobuf:"bytes,4,opt,name=candidates,proto3" json:"candidates,omitempty"`
+	// Set to true if a mapping feeds the project, as in BatchCheckResponse.
+	HasMapping    *bool `protobuf:"varint,5,opt,name=has_mapping,json=hasMapping,proto3,oneof" json:"has_mapping,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6918,6 +6940,13 @@ func (x *GetListFilterResponse) GetCandidates() *Expression {
 		return x.Candidates
 	}
 	return nil
+}
+
+func (x *GetListFilterResponse) GetHasMapping() bool {
+	if x != nil && x.HasMapping != nil {
+		return *x.HasMapping
+	}
+	return false
 }
 
 // Expression is a node of a list filter. There is no negation, and every comparison is false if one
@@ -9894,12 +9923,13 @@ var File_proto_access_v1_access_service_proto protoreflect.FileDescriptor
 
 const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\n" +
-	"$proto/access/v1/access_service.proto\x12\taccess.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a&proto/history/v1/history_service.proto\x1a$proto/pagination/v1/pagination.proto\x1a.proto/permissions/v1/permissions_service.proto\"\xb8\x01\n" +
+	"$proto/access/v1/access_service.proto\x12\taccess.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a&proto/history/v1/history_service.proto\x1a$proto/pagination/v1/pagination.proto\x1a.proto/permissions/v1/permissions_service.proto\"\xdd\x01\n" +
 	"\x11BatchCheckRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12+\n" +
 	"\x06checks\x18\x02 \x03(\v2\x13.access.v1.QuestionR\x06checks\x12=\n" +
 	"\vconsistency\x18\x03 \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
-	"\x05token\x18\x04 \x01(\tR\x05token\"\xb6\x03\n" +
+	"\x05token\x18\x04 \x01(\tR\x05token\x12#\n" +
+	"\ragreed_checks\x18\x05 \x01(\rR\fagreedChecks\"\xb6\x03\n" +
 	"\bQuestion\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12\x1e\n" +
 	"\n" +
@@ -9916,10 +9946,13 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\v\n" +
 	"\t_expectedB\t\n" +
-	"\a_acting\"W\n" +
+	"\a_acting\"\x8d\x01\n" +
 	"\x12BatchCheckResponse\x12+\n" +
 	"\aresults\x18\x01 \x03(\v2\x11.access.v1.AnswerR\aresults\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05token\"L\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\x12$\n" +
+	"\vhas_mapping\x18\x03 \x01(\bH\x00R\n" +
+	"hasMapping\x88\x01\x01B\x0e\n" +
+	"\f_has_mapping\"L\n" +
 	"\x06Answer\x12\x18\n" +
 	"\aallowed\x18\x01 \x01(\bR\aallowed\x12(\n" +
 	"\x05error\x18\x02 \x01(\v2\x12.access.v1.ProblemR\x05error\"\xca\x01\n" +
@@ -10594,14 +10627,17 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x11FixedColumnsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\t\n" +
-	"\a_acting\"\xb0\x01\n" +
+	"\a_acting\"\xe6\x01\n" +
 	"\x15GetListFilterResponse\x12-\n" +
 	"\x06filter\x18\x01 \x01(\v2\x15.access.v1.ExpressionR\x06filter\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12\x1b\n" +
 	"\ttoo_large\x18\x03 \x01(\bR\btooLarge\x125\n" +
 	"\n" +
 	"candidates\x18\x04 \x01(\v2\x15.access.v1.ExpressionR\n" +
-	"candidates\"\xb5\x01\n" +
+	"candidates\x12$\n" +
+	"\vhas_mapping\x18\x05 \x01(\bH\x00R\n" +
+	"hasMapping\x88\x01\x01B\x0e\n" +
+	"\f_has_mapping\"\xb5\x01\n" +
 	"\n" +
 	"Expression\x12/\n" +
 	"\boperator\x18\x01 \x01(\x0e2\x13.access.v1.OperatorR\boperator\x121\n" +
@@ -11401,6 +11437,7 @@ func file_proto_access_v1_access_service_proto_init() {
 		return
 	}
 	file_proto_access_v1_access_service_proto_msgTypes[1].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[2].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[5].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[7].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[8].OneofWrappers = []any{}
@@ -11447,6 +11484,7 @@ func file_proto_access_v1_access_service_proto_init() {
 	file_proto_access_v1_access_service_proto_msgTypes[69].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[70].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[71].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[72].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[75].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[77].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[79].OneofWrappers = []any{}

@@ -46,9 +46,10 @@ type exchange struct {
 	forwarded bool
 	traced    bool // by the server's tracer, whose span the context has
 	// decisions are what checks of the call came to. Most calls have one, for which there is room here.
-	decisions []Decision
-	one       [1]Decision
-	ended     EndedCall
+	decisions  []Decision
+	agreements Agreements
+	one        [1]Decision
+	ended      EndedCall
 }
 
 // An Observer hears of every call that ended, at the node where it came in.
@@ -87,7 +88,15 @@ type EndedCall struct {
 	Took      time.Duration
 	Caller    *fsm.Caller // nil if nobody knows who called
 	Decisions []Decision  // of checks that were decided
-	ctx       context.Context
+	// Agreements are those that the client has reported.
+	Agreements Agreements
+	ctx        context.Context
+}
+
+// Agreements count the checks that a client has compared with decisions that it had already.
+type Agreements struct {
+	Project fsm.ID
+	Count   uint32
 }
 
 // Address returns the address of the caller.
@@ -164,6 +173,13 @@ func AllDecided(ctx context.Context, decisions []Decision) {
 	}
 }
 
+// Agreed notes the agreements that a call reports. They count only if it succeeds.
+func Agreed(ctx context.Context, project fsm.ID, count uint32) {
+	if e, ok := ctx.Value(exchangeKey{}).(*exchange); ok {
+		e.agreements = Agreements{Project: project, Count: count}
+	}
+}
+
 // end is deferred. It makes a panic one failed call, and gives every error its reason.
 func (e *exchange) end(err *error) {
 	if v := recover(); v != nil {
@@ -188,6 +204,7 @@ func (e *exchange) notify(err error) {
 	e.ended = EndedCall{Method: rights.Method(e.method), Reason: reason.Of(err), Ended: now, Took: now.Sub(e.began), Caller: e.caller, ctx: e.Context}
 	if err == nil { // else the caller did not get them
 		e.ended.Decisions = e.decisions
+		e.ended.Agreements = e.agreements
 	}
 	if e.operations[e.ended.Method] == nil && e.ended.Method != metricsMethod {
 		e.ended.Method = ""

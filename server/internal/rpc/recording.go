@@ -13,6 +13,9 @@ func (d *Decision) Differs() bool { return d.Expected != nil && *d.Expected != d
 
 // compare notes the decisions of a call that came with the response of another system.
 func (b *boundary) compare(c *EndedCall) {
+	if a := c.Agreements; a.Count > 0 {
+		b.Compared.AddAgreed(c.Caller.Organisation.ID, a.Project, int64(a.Count), c.Ended)
+	}
 	for i := range c.Decisions {
 		if d := &c.Decisions[i]; d.Expected != nil {
 			check := comparison.Check{

@@ -23,6 +23,15 @@ const MaxBatch = 1000
 // BatchCheck decides many checks, each on its own.
 func (s *Service) BatchCheck(ctx context.Context, req *accessv1.BatchCheckRequest) (*accessv1.BatchCheckResponse, error) {
 	c := rpc.CallOf(ctx)
+	resp := &accessv1.BatchCheckResponse{Token: s.TokenOf(c.State)}
+	v, projectErr := c.Project(req.ProjectName)
+	if projectErr == nil {
+		resp.HasMapping = hasMapping(v.Project)
+		rpc.Agreed(ctx, v.Project.ID, req.AgreedChecks)
+	}
+	if len(req.Checks) == 0 && req.AgreedChecks > 0 {
+		return resp, projectErr
+	}
 	results, responses := make([]accessv1.Answer, len(req.Checks)), make([]*accessv1.Answer, len(req.Checks))
 	err := s.decideAll(ctx, c, req.ProjectName, len(req.Checks), func(i int) batchItem {
 		q := req.Checks[i]
@@ -42,7 +51,16 @@ func (s *Service) BatchCheck(ctx context.Context, req *accessv1.BatchCheckReques
 		}
 		return nil
 	})
-	return &accessv1.BatchCheckResponse{Results: responses, Token: s.TokenOf(c.State)}, err
+	resp.Results = responses
+	return resp, err
+}
+
+// hasMapping is nil for false, so that other projects' responses stay as they are.
+func hasMapping(p *fsm.Project) *bool {
+	if !p.HasMappings() {
+		return nil
+	}
+	return new(true)
 }
 
 func prepareBatch(c *rpc.Call) error {

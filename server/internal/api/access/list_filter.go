@@ -51,7 +51,7 @@ func (s *Service) GetListFilter(ctx context.Context, req *accessv1.GetListFilter
 			record(holder, uri)
 		}
 	}
-	response := &accessv1.GetListFilterResponse{Token: s.TokenOf(v.State)}
+	response := &accessv1.GetListFilterResponse{Token: s.TokenOf(v.State), HasMapping: hasMapping(v.Project)}
 	response.Filter, err = table.Filter(v.Project, w.Budget, who, wanted, used)
 	if response.TooLarge = errors.Is(err, listfilter.ErrTooLarge); err != nil && !response.TooLarge {
 		return nil, err
