@@ -1,0 +1,4 @@
+permissions: {page.read: Read pages}
+roles: {viewer: [page.read]}
+types:
+  page: {path: "/ws/{workspace_id:int}/page/{id:int}", permissions: [page.read]}
