@@ -13,7 +13,7 @@ export GO FUZZTIME
 export GOFLAGS := -gcflags=all=-dwarf=false -ldflags=-w $(shell $(GO) env GOFLAGS)
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example test-adoption packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions test-migration-tools bench-sync bench-dev test-deploy test-routine test-mapping-broken test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio test-runbooks chart release test-release test-packages nightly clean
+.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example test-adoption packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions test-migration-tools bench-sync bench-dev test-deploy test-frameworks test-routine test-mapping-broken test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio test-runbooks chart release test-release test-packages nightly clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -223,6 +223,9 @@ bench-dev: build ## measure how long remit dev takes to apply a saved file, with
 
 test-deploy: build ## deploy and roll back random pairs of policy and mapping under traffic (needs PostgreSQL; PAIRS=200)
 	REMIT_TEST_PAIRS=$(or $(PAIRS),200) $(DATABASES) -vet=off -timeout 60m -run TestDeployRandom .
+
+test-frameworks: build ## run the same scenarios against a real server of each framework (needs PostgreSQL, Python and Node.js; APPS=django RUN=burst)
+	REMIT_TEST_FRAMEWORKS='$(or $(APPS),.)' $(GO) test -vet=off -count=1 -v -timeout 15m -run 'TestFrameworks/$(RUN)' ./scripts/tests/frameworks
 
 test-routine: build ## do routine database work under traffic, and require that bystanders are served (also needs pg_repack; ROWS=600000 OPERATIONS="vacuum-full reindex")
 	REMIT_TEST_ROUTINE_ROWS=$(or $(ROWS),60000) REMIT_TEST_OPERATIONS="$(OPERATIONS)" $(DATABASES) -vet=off -timeout 60m -run TestRoutine .

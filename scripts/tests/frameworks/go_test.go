@@ -1,0 +1,4 @@
+package frameworks
+
+// goApplications are those of the Go SDK.
+var goApplications = []application{}

@@ -1,0 +1,4 @@
+package frameworks
+
+// pythonApplications are those of the Python SDK.
+var pythonApplications = []application{}

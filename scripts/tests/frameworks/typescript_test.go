@@ -1,0 +1,4 @@
+package frameworks
+
+// typescriptApplications are those of the TypeScript SDK.
+var typescriptApplications = []application{}
