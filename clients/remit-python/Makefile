@@ -38,7 +38,7 @@ OLDEST := $(abspath ../../bin/conda/oldest-python)
 $(OLDEST)/installed: requirements-dev.txt pyproject.toml
 	rm -rf $(OLDEST)
 	micromamba create -q -y -p $(OLDEST) --override-channels -c conda-forge pip python=$$(sed -n 's/^requires-python = ">=\(.*\)"/\1/p' pyproject.toml)
-	$(OLDEST)/bin/pip install --quiet --no-compile --editable . pytest trustme gevent gunicorn pymysql 'psycopg[binary]' psycopg2-binary asyncpg djangorestframework \
+	$(OLDEST)/bin/pip install --quiet --no-compile --editable . pytest trustme gevent gunicorn pymysql 'psycopg[binary,pool]' psycopg2-binary asyncpg djangorestframework \
 		$$(sed -n '/^dependencies/,/^.project.urls/p' pyproject.toml | grep -oE '[a-z]+>=[0-9.]+' | tr '>' =)
 	touch $@
 

@@ -19,8 +19,8 @@ CLIENT = {
     r"\bBaseTransport\b": "AsyncBaseTransport",
     r"\b(def |self\.)close\(": r"\1aclose(",
     r"\b__(enter|exit)__\b": r"__a\1__",
-    r"    def (?!__init__\(|token\(|watch\w*\()": "    async def ",
-    r"\bself\.(_run\(|_runner\.get\(|_compare\(|check_many\(|apply\(|aclose\()": r"await \g<0>",
+    r"    def (?!__init__\(|token\(|watch\w*\(|_count_agreements\()": "    async def ",
+    r"\bself\.(_run\(|_runner\.get\(\)\.(?!defer)|_compare\(|check_many\(|apply\(|aclose\()": r"await \g<0>",
     r"from collections\.abc import ": r"\g<0>Coroutine, ",
     r"P\], T\]:": "P], Coroutine[Any, Any, T]]:",
     # Arguments are documented only in Remit.
@@ -41,9 +41,10 @@ AUTHORIZER = {
     r"time\.sleep": "await asyncio.sleep",
     r"with self\._lock": r"async \g<0>",
     r"\bread_(committed|own_rows)\b": r"async_\g<0>",
-    r"    def (?!__init__\(|staleness\(|_values_for\(|_question\()": "    async def ",
+    r"    def (?!__init__\(|staleness\(|_values_for\(|_question\(|_review_response\()": "    async def ",
     r"\basync_read_\w+\(": r"await \g<0>",
-    r"\bself\.(_?check|_send|_decide|_ask|_ask_at|_cover|_wait|_begin_list|_client\.[a-z]\w+)\(": r"await \g<0>",
+    r"\bself\.(_?check|check_path|list_filter|_vet_for_fixture)\(": r"await \g<0>",
+    r"\bself\.(_send|_decide|_ask|_ask_at|_cover|_wait|_begin_list|_client\.[a-z]\w+)\(": r"await \g<0>",
     r'The synchronous authorizer\.[^"]*': "The asyncio authorizer.",
     r'Makes the checks of one request[^"]*': "Like `Authorizer`, for `AsyncRemit` and an asyncio connection.",
 }

@@ -4,6 +4,7 @@ from ._async_authorizer import AsyncAuthorizer
 from ._async_client import AsyncRemit
 from ._authorizer import Authorizer
 from ._cache import Cache
+from ._caller import NotAuthenticatedError
 from ._changes import (
     AddMembers,
     Change,
@@ -62,6 +63,7 @@ from ._errors import (
 )
 from ._links import Link, ResourceDescription
 from ._list_filter import FilterColumn, FilterNode, ListFilter, TableDescription
+from ._mapping_source import NO_MAPPING, NoMapping
 from ._people import PeoplePage, Person, PersonAccess
 from ._questions import EVERYONE, Everyone, Question, Subject
 from ._records import (
@@ -94,6 +96,7 @@ from ._where import Where
 
 __all__ = [
     "EVERYONE",
+    "NO_MAPPING",
     "AddMembers",
     "AlreadyExistsError",
     "AsyncAuthorizer",
@@ -137,6 +140,8 @@ __all__ = [
     "Listing",
     "Member",
     "MoveResource",
+    "NoMapping",
+    "NotAuthenticatedError",
     "NotFoundError",
     "Omitted",
     "OpenResource",

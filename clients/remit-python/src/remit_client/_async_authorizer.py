@@ -5,12 +5,14 @@ from __future__ import annotations
 
 import asyncio
 import time
+import warnings
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, TypeVar
 
 from ._async_client import AsyncRemit
 from ._attempts import encode
+from ._caller import Caller
 from ._connections import async_read_committed, async_read_own_rows
 from ._core import batch_fields
 from ._errors import UnavailableError
@@ -18,9 +20,11 @@ from ._freshness import Coverage, RelayState, freshness_unknown, paths_of, scope
 from ._links import Parents
 from ._list_filter import Fixed, ListFilter, TableDescription
 from ._list_page import AsyncPageQuery
+from ._mapping_source import IS_STANDBY, NO_MAPPING, is_plain_connection, mapping_ignored, require_postgresql
+from ._orm import model_table
 from ._questions import NOT_GIVEN, Question, Values, Who, as_names, decision_of
 from ._shadow import SHADOW_TIMEOUT
-from .typed import Permissions, ResourceType
+from .typed import AccessDeniedError, Permissions, ResourceType
 
 R = TypeVar("R")
 S = TypeVar("S")
@@ -53,6 +57,7 @@ class AsyncAuthorizer:
         self._client, self._db, self._subject, self._tenant, self._values = client, db, subject, tenant, values or {}
         self._state = RelayState(subject, schema, wait, allow_stale, max_staleness, allow_standby, client._stale_log)
         self._lock = asyncio.Lock()
+        self._caller = Caller()
 
     @property
     def staleness(self) -> float:
@@ -85,7 +90,7 @@ class AsyncAuthorizer:
     ) -> None:
         """Like `check`, but raise `AccessDeniedError` instead of returning False."""
         if not await self.check(kind, permission, row, extra_parents=extra_parents, expected=expected):
-            raise kind._denial(permission, row)
+            raise self._caller.denial(kind._denial(permission, row))
 
     async def prefetch(self, kind: ResourceType[R, P, Any], rows: Iterable[R]) -> None:
         """Check all permissions of the type on the rows of a page in one call, so that those checks need none."""
@@ -95,8 +100,9 @@ class AsyncAuthorizer:
     async def permissions_many(self, kind: ResourceType[R, P, Any], rows: Iterable[R]) -> list[Permissions[P]]:
         """Like `prefetch`, and return the decisions, which are remit's even in shadow mode."""
         page = list(rows)
-        questions = kind._questions(self._subject, kind._permissions, page, self._values_for(kind))
-        return kind._by_row(len(page), await self._decide(questions))
+        with self._caller.calling():
+            questions = kind._questions(self._subject, kind._permissions, page, self._values_for(kind))
+            return kind._by_row(len(page), await self._decide(questions))
 
     async def check_path(
         self,
@@ -110,6 +116,19 @@ class AsyncAuthorizer:
         """Like `check`, without a generated type."""
         return await self._check(lambda: [self._question(permission, resource, parents, values)], expected)
 
+    async def require_path(
+        self,
+        permission: str,
+        resource: str,
+        *,
+        parents: Parents = (),
+        values: Values | None = None,
+        expected: object = NOT_GIVEN,
+    ) -> None:
+        """Like `require`, without a generated type."""
+        if not await self.check_path(permission, resource, parents=parents, values=values, expected=expected):
+            raise self._caller.denial(AccessDeniedError(permission, resource))
+
     async def prefetch_paths(self, permissions: Iterable[str], resources: Iterable[str]) -> None:
         """Like `prefetch`, for `check_path`."""
         asked, page = as_names(permissions), as_names(resources)
@@ -119,10 +138,19 @@ class AsyncAuthorizer:
         self, kind: ResourceType[Any, P, Any] | TableDescription, permission: P, *, fixed: Fixed | None = None
     ) -> ListFilter:
         """Return a filter for the tenant's rows that checks allow. The API key must be allowed to read grants."""
-        table, options = await self._begin_list(kind, permission)
-        found = await self._client.list_filter(self._subject, permission, table, fixed=fixed, **options)
-        self._state.reject_restore(options["token"], self._client.token)
+        with self._caller.calling():
+            table, options = await self._begin_list(kind, permission)
+            found = await self._client.list_filter(self._subject, permission, table, fixed=fixed, **options)
+            self._review_response(options["token"])
         return found
+
+    async def where(
+        self, kind: ResourceType[Any, P, Any], permission: P, model: Any, *, fixed: Fixed | None = None
+    ) -> Any:
+        """Return `list_filter` as a condition on a model of Django or SQLAlchemy. Do not negate it."""
+        table = model_table(kind, model)
+        allowed = await self.list_filter(kind, permission, fixed=fixed)
+        return table.where(allowed)
 
     async def list_page(
         self,
@@ -135,16 +163,21 @@ class AsyncAuthorizer:
         fixed: Fixed | None = None,
     ) -> list[S]:
         """Return the tenant's next rows that checks allow, like `AsyncRemit.list_page`."""
-        table, options = await self._begin_list(kind, permission)
-        rows = await self._client.list_page(
-            self._subject, permission, table, query, size=size, after=after, fixed=fixed, **options
-        )
-        self._state.reject_restore(options["token"], self._client.token)
+        with self._caller.calling():
+            table, options = await self._begin_list(kind, permission)
+            rows = await self._client.list_page(
+                self._subject, permission, table, query, size=size, after=after, fixed=fixed, **options
+            )
+            self._review_response(options["token"])
         return rows
 
     async def token(self) -> str | None:
         """Return a revision token for other reads about the tenant, such as `who`. It waits for all users' changes."""
-        return await self._cover([self._tenant], Coverage.ALL_CHANGES)
+        with self._caller.calling():
+            token = await self._cover([self._tenant], Coverage.ALL_CHANGES)
+        if self._db is NO_MAPPING:
+            return self._client.token or None
+        return token
 
     async def refresh(self) -> bool:
         """Forget all decisions, read the database now, and return whether remit has all of the tenant's changes.
@@ -153,7 +186,8 @@ class AsyncAuthorizer:
         """
         self._state = replace(self._state)
         if not self._client._shadow:
-            await self._cover([self._tenant], Coverage.ALL_CHANGES)
+            with self._caller.calling():
+                await self._cover([self._tenant], Coverage.ALL_CHANGES)
         return not self._state.is_pending
 
     def _values_for(self, kind: ResourceType[Any, Any, Any] | None, more: Values | None = None) -> Any:
@@ -165,11 +199,14 @@ class AsyncAuthorizer:
     async def _begin_list(
         self, kind: ResourceType[Any, P, Any] | TableDescription, permission: P
     ) -> tuple[TableDescription, dict[str, Any]]:
+        self._caller.require_subject()
+        self._caller.require_tenant()
         if isinstance(kind, TableDescription):
             table, values = kind, self._values_for(None)
         else:
             kind._declared(permission)
             table, values = kind.table, kind._request_values(self._values_for(kind))
+        self._client._core.reject_in_outage()
         token = await self._cover([scope_of(table, self._tenant)], Coverage.OWN_CHANGES)
         return table, {"below": self._tenant, "values": values, "token": token}
 
@@ -178,21 +215,24 @@ class AsyncAuthorizer:
         if expected is not None and self._client._shadow:
             await self._send(bind, expected)
             return expected
-        [allowed] = await self._decide(bind(), expected)
+        with self._caller.calling():
+            [allowed] = await self._decide(bind(), expected)
         return allowed
 
     async def _send(self, bind: Callable[[], list[Question]], expected: bool | None = None) -> None:
         """Make checks whose results are not needed now, so that shadow mode can ignore their errors."""
         if not (shadow := self._client._shadow):
-            await self._decide(bind(), expected)
+            with self._caller.calling():
+                await self._decide(bind(), expected)
         elif not shadow.is_paused:
-            with shadow.logging_errors():
+            with shadow.logging_errors(), self._caller.calling():
                 await self._decide(bind(), expected, is_shadow=True)
 
     async def _decide(
         self, questions: list[Question], expected: bool | None = None, is_shadow: bool = False
     ) -> list[bool]:
         """Send the checks that it does not remember, and one whose mismatch a node must record."""
+        self._caller.require_subject()
         state = self._state  # which refresh replaces, so that a call in flight adds nothing to the new one
         if len(state.decisions) > MAX_DECISIONS:
             state.decisions = {}
@@ -205,10 +245,13 @@ class AsyncAuthorizer:
         if unknown:
             results = await self._ask(list(unknown.values()), is_shadow)
             known.update(zip(unknown, results, strict=True))
+        elif expected is not None:
+            self._client._count_agreements(len(questions))
         return [known[key] for key in keys]
 
     async def _ask(self, questions: list[Question], is_shadow: bool) -> list[bool]:
         """Send checks, and wait for new access only if remit denies one."""
+        self._client._core.reject_in_outage()  # before the freshness query takes a connection
         if is_shadow and not self._client._fixture:  # shadow mode leaves the database alone
             return await self._ask_at(None, questions, is_shadow)
         if is_shadow or any(q.expected is not None for q in questions):
@@ -229,13 +272,24 @@ class AsyncAuthorizer:
 
     async def _ask_at(self, token: str | None, questions: list[Question], is_shadow: bool = False) -> list[bool]:
         results = await self._client.check_many(questions, token=token, timeout=SHADOW_TIMEOUT if is_shadow else None)
-        self._state.reject_restore(token, self._client.token)
+        self._review_response(token)
         return results
+
+    def _review_response(self, sent_token: str | None) -> None:
+        self._state.reject_restore(sent_token, self._client.token)
+        if self._db is NO_MAPPING and self._client._core.has_mapping:
+            self._client._ignored_mapping_log.report()  # failing would make installing a mapping an outage
 
     async def _cover(self, paths: Iterable[str], needed: Coverage) -> str | None:
         """Wait for the tenants that it has not yet waited for, and return the token."""
+        if self._db is NO_MAPPING:
+            if self._client._fixture:
+                raise mapping_ignored()
+            return None
         async with self._lock:
             state = self._state
+            if self._client._fixture and not state.token:
+                await self._vet_for_fixture()
             while self._client._fixture and not state.token:
                 follower = self._client._fixture()
                 state.token = follower.send(await async_read_own_rows(self._db, follower.sql))
@@ -248,6 +302,21 @@ class AsyncAuthorizer:
                 except UnavailableError as error:
                     state.recover(error, path, needed)
             return state.token
+
+    async def _vet_for_fixture(self) -> None:
+        """Reject a connection on which the freshness query would fail, although the fixture could read its rows."""
+        require_postgresql(self._db)
+        if not self._caller.is_managed and not is_plain_connection(self._db):
+            return  # it can open a second connection, and existing tests count its queries
+        try:
+            is_standby = await async_read_committed(self._db, IS_STANDBY) == "true"
+            if is_standby and not self._state.allow_standby:
+                raise RuntimeError("freshness needs the primary, not a standby")
+        except Exception as error:
+            message = f"with a relay, checks would fail on this connection: {error}"
+            if self._caller.is_managed and not self._client._shadow:
+                raise UnavailableError("FRESHNESS_UNKNOWN", message) from error
+            warnings.warn(message, RuntimeWarning, stacklevel=2)
 
     async def _wait(self, state: RelayState, path: str, needed: Coverage) -> None:
         while True:

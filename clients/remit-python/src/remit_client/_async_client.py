@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, overload
 import httpx
 
 from . import _people, _queries, _tenant_history
+from ._agreements import REPORT_DELAY
 from ._async_runner import AsyncRunner
 from ._cache import Cache
 from ._changes import (
@@ -32,6 +33,7 @@ from ._freshness import StaleLog
 from ._links import Link, Parents, ResourceDescription
 from ._list_filter import FilterRequest, Fixed, ListFilter, TableDescription
 from ._list_page import AsyncPageQuery, ColumnsOf, Pager
+from ._mapping_source import Follower, IgnoredMappingLog
 from ._options import ReadOptions, WriteOptions
 from ._process import PerProcess
 from ._questions import NOT_GIVEN, Everyone, Question, Values, Who, decision_of
@@ -46,8 +48,6 @@ from ._where import Where
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
-
-    from .testing._mapping import Follower
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -78,13 +78,15 @@ class AsyncRemit:
         cache: Cache | None = None,
         transport: httpx.AsyncBaseTransport | None = None,
         shadow: bool = False,
+        fail_fast_after: float | None = None,
     ) -> None:
         if not isinstance(shadow, bool):  # the text of an environment variable would be true
             raise TypeError(f"invalid shadow {shadow!r}: expected True or False")
         self._shadow = Shadow() if shadow else None
         self._stale_log = StaleLog()
+        self._ignored_mapping_log = IgnoredMappingLog()
         self._fixture: Callable[[], Follower] | None = None
-        settings = read_settings(url, key, project, ca, insecure, timeout)
+        settings = read_settings(url, key, project, ca, insecure, timeout, fail_fast_after)
         self._core = Core(settings, cache, look_up=transport is None)
         self._runner = PerProcess(lambda: AsyncRunner(transport, settings.tls))
 
@@ -452,6 +454,10 @@ class AsyncRemit:
         with self._shadow.logging_errors() if self._shadow else nullcontext():
             [allowed] = await self.check_many([bind()], **options)
         return allowed
+
+    def _count_agreements(self, count: int) -> None:
+        self._core.agreements.get().add(count)
+        self._runner.get().defer(self._core.report_agreements, REPORT_DELAY)
 
     async def _run(self, steps: Steps[T]) -> T:
         return await self._runner.get().run(steps)

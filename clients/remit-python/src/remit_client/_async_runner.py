@@ -2,8 +2,8 @@
 
 import asyncio
 import threading
-from collections.abc import AsyncGenerator
-from contextlib import suppress
+from collections.abc import AsyncGenerator, Callable
+from contextlib import closing, suppress
 from typing import TypeVar, cast
 
 import httpx
@@ -33,20 +33,44 @@ class AsyncRunner:
         self._senders: dict[asyncio.AbstractEventLoop, tuple[AsyncSender, AsyncGenerator[None, None]]] = {}
         self._lock = threading.Lock()
         self._follower: asyncio.Task[None] | None = None
+        self._waiting: asyncio.Task[None] | None = None
+        self._deferred: set[asyncio.Task[None]] = set()
 
     async def run(self, steps: Steps[T]) -> T:
         outcome: Outcome = None
-        while not self._closed:
-            try:
-                step = steps.send(outcome)
-            except StopIteration as end:
-                return cast(T, end.value)
-            outcome = await self._take(step)
+        with closing(steps):  # a cancelled attempt must not stay in flight
+            while not self._closed:
+                try:
+                    step = steps.send(outcome)
+                except StopIteration as end:
+                    return cast(T, end.value)
+                outcome = await self._take(step)
         raise ClosedError
 
+    def defer(self, call: Callable[[], Steps[None]], seconds: float) -> None:
+        """Make a call in the background after a delay, or when its loop ends, unless one is waiting already."""
+        waiting = self._waiting
+        if waiting and not waiting.done() and waiting.get_loop() is asyncio.get_running_loop():
+            return
+        task = asyncio.create_task(self._run_deferred(call, seconds), name="remit-deferred")
+        task.add_done_callback(self._deferred.discard)
+        self._deferred.add(task)
+        self._waiting = task
+
+    async def _run_deferred(self, call: Callable[[], Steps[None]], seconds: float) -> None:
+        try:
+            await asyncio.sleep(seconds)
+        finally:  # a loop that ends cancels its tasks, and waits for them
+            self._waiting = None
+            with suppress(ClosedError):
+                await self.run(call())
+
     async def close(self) -> None:
-        self._closed = True
         loop = asyncio.get_running_loop()
+        deferred = [task for task in list(self._deferred) if task.get_loop() is loop]
+        if deferred:
+            await asyncio.wait(deferred)
+        self._closed = True
         if self._follower and self._follower.get_loop() is loop:
             self._follower.cancel()
             await asyncio.wait([self._follower])

@@ -5,6 +5,7 @@ import math
 import random
 import time
 from collections.abc import Callable
+from contextlib import nullcontext
 from dataclasses import dataclass
 from datetime import timezone
 from email.utils import parsedate_to_datetime
@@ -16,6 +17,7 @@ from ._answers import MAX_ANSWER_BYTES, decode, error_in, unexpected
 from ._errors import DeadlineExceededError, RemitError, UnauthenticatedError, UnavailableError
 from ._http import Origin, Reply, Request
 from ._nodes import Node, Nodes
+from ._outage import DEFAULT_THRESHOLD, Outage, caller_fails_fast
 from ._process import PerProcess
 from ._questions import Json
 from ._settings import Settings
@@ -24,6 +26,7 @@ from ._steps import NoReply, Outcome, Send, Sleep, Steps, Wait
 ATTEMPT_SECONDS = 0.8
 FIRST_PAUSE = 0.05
 LONGEST_PAUSE = 1.0
+TIMER_SLACK = 0.02  # a timer can fire slightly before the deadline
 
 
 @dataclass(slots=True)
@@ -36,6 +39,8 @@ class Call:
     headers: tuple[tuple[str, str], ...] = ()
     in_project: bool = True
     is_poll: bool = False  # a node holds it, so it must not take a slot from other requests
+    is_check: bool = False  # or a list filter: only these show an outage, and fail fast in one
+    is_retried: bool = True
 
 
 @dataclass(slots=True)
@@ -55,16 +60,41 @@ class Attempts:
         self._settings = settings
         self._clock = clock
         self._nodes = PerProcess(lambda: Nodes(settings.urls, clock, look_up=look_up))
+        self._outage = PerProcess(lambda: Outage(settings.fail_fast_after or DEFAULT_THRESHOLD, clock))
+
+    def reject_in_outage(self) -> None:
+        """Raise the error with which a check would fail at once."""
+        outage = self._outage.get()
+        if self._fails_fast() and outage.would_reject():
+            raise outage.error()
 
     def make(self, call: Call, deadline: float) -> Steps[Answer]:
         if not self._settings.key:  # only now, so that tests and build steps can import a module that has a client
             raise UnauthenticatedError("API_KEY_MISSING", "missing API key: set REMIT_KEY, or pass key=")
+        if not call.is_check or not self._fails_fast():
+            return (yield from self._retry(call, deadline, lambda _: False))
+        outage = self._outage.get()
+        with outage.admit() as is_probe:
+            # A probe tries each address once. Any other call stops as soon as the outage is confirmed.
+            return (
+                yield from self._retry(
+                    call, deadline, lambda all_asked: outage.is_confirmed and (all_asked or not is_probe)
+                )
+            )
+
+    def _fails_fast(self) -> bool:
+        return self._settings.fail_fast_after is not None or caller_fails_fast.get()
+
+    def _retry(self, call: Call, deadline: float, gives_up: Callable[[bool], bool]) -> Steps[Answer]:
         nodes, failures = self._nodes.get(), _Failures(call, self._settings.key)
+        outage = self._outage.get()
         asked: set[Node] = set()
         not_before: dict[Node, float] = {}  # by Retry-After
         seconds, pause = ATTEMPT_SECONDS + call.extra_seconds, FIRST_PAUSE
         while (now := self._clock()) < deadline:
             node = nodes.pick(asked)
+            if gives_up(node is None):
+                raise outage.error()
             if node is None:
                 resume = max(min(not_before.get(other, now) for other in asked), now)
                 if resume >= deadline:
@@ -76,18 +106,25 @@ class Attempts:
             asked.add(node)
 
             outcome: Outcome
+            full_timeout = seconds if node.address else ATTEMPT_SECONDS
+            limit = min(full_timeout, deadline - now)
+            in_flight = outage.attempt() if call.is_check else nullcontext()
             if node.address:
-                limit = min(seconds, deadline - now)
                 queue_seconds = None if call.is_poll else deadline - now
                 should_move = partial(nodes.has_better, node, asked)
-                outcome = yield Send(self._request(call, node), limit, queue_seconds, should_move)
+                with in_flight:
+                    outcome = yield Send(self._request(call, node), limit, queue_seconds, should_move)
             else:
-                yield Wait(nodes.look_up(node), min(ATTEMPT_SECONDS, deadline - now))
+                with in_flight:
+                    yield Wait(nodes.look_up(node), limit)
                 if not (problem := nodes.lookup_problem(node)):
                     continue
                 outcome = NoReply(problem, maybe_sent=False)
 
             result = _read(outcome)
+            if call.is_check:
+                is_cut_short = limit < full_timeout and self._clock() >= deadline - TIMER_SLACK
+                self._observe(call, node, result, is_cut_short)
             if isinstance(result, dict):
                 nodes.answered(node)
                 return Answer(result, now)
@@ -95,6 +132,8 @@ class Attempts:
                 nodes.answered(node)
                 raise result
             failures.add(node, result)
+            if not call.is_retried:
+                break
             if isinstance(result, RemitError) and result.reason == "RATE_LIMIT_EXCEEDED":
                 nodes.answered(node)
                 if self._clock() + (wait := _retry_after(result)) >= deadline:
@@ -107,6 +146,17 @@ class Attempts:
                 if isinstance(result, NoReply) and result.retry_after is not None:
                     not_before[node] = self._clock() + result.retry_after
         raise failures.error()
+
+    def _observe(self, call: Call, node: Node, result: Json | RemitError | NoReply, is_cut_short: bool) -> None:
+        """Record what an attempt says about an outage."""
+        if not isinstance(result, NoReply | UnavailableError):
+            self._outage.get().answered(node)
+            return
+        if isinstance(result, NoReply) and (is_cut_short or result.is_of_queue or result.is_throttled):
+            return
+        failure = _Failures(call, self._settings.key)
+        failure.add(node, result)
+        self._outage.get().failed(node, self._nodes.get().all(), failure.error())
 
     def _request(self, call: Call, node: Node) -> Request:
         origin, host, url = _target_of(node, call.path)
@@ -154,9 +204,12 @@ def _read(outcome: Outcome) -> Json | RemitError | NoReply:
         return error
     if outcome.status in (408, 429) or outcome.status >= 500:
         cause = f"a proxy responded with HTTP status {outcome.status}"
+        is_throttled = outcome.status == 429
         if outcome.status in (429, 503) and (seconds := _seconds_in(outcome.retry_after)) is not None:
-            return NoReply(f"{cause}, and asked to retry after {seconds:.0f} s", retry_after=seconds)
-        return NoReply(cause)
+            return NoReply(
+                f"{cause}, and asked to retry after {seconds:.0f} s", retry_after=seconds, is_throttled=is_throttled
+            )
+        return NoReply(cause, is_throttled=is_throttled)
     return unexpected(f"HTTP status {outcome.status} without an error reason")
 
 

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import threading
 import time
+import warnings
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, TypeVar
 
 from ._attempts import encode
+from ._caller import Caller
 from ._client import Remit
 from ._connections import read_committed, read_own_rows
 from ._core import batch_fields
@@ -17,9 +19,11 @@ from ._freshness import Coverage, RelayState, freshness_unknown, paths_of, scope
 from ._links import Parents
 from ._list_filter import Fixed, ListFilter, TableDescription
 from ._list_page import PageQuery
+from ._mapping_source import IS_STANDBY, NO_MAPPING, is_plain_connection, mapping_ignored, require_postgresql
+from ._orm import model_table
 from ._questions import NOT_GIVEN, Question, Values, Who, as_names, decision_of
 from ._shadow import SHADOW_TIMEOUT
-from .typed import Permissions, ResourceType
+from .typed import AccessDeniedError, Permissions, ResourceType
 
 R = TypeVar("R")
 S = TypeVar("S")
@@ -35,6 +39,7 @@ class Authorizer:
 
     Args:
         db: The primary: Django's `connection`, a SQLAlchemy session, connection or engine, or a psycopg connection.
+            Pass `NO_MAPPING` if the application writes to remit directly.
         tenant: A path such as `/ws/1`, to which lists are limited.
         values: The request values. An address, such as `ip`, loses its port, and is omitted if it is invalid.
         wait: How many seconds the request waits for the relay in total.
@@ -66,6 +71,7 @@ class Authorizer:
         self._client, self._db, self._subject, self._tenant, self._values = client, db, subject, tenant, values or {}
         self._state = RelayState(subject, schema, wait, allow_stale, max_staleness, allow_standby, client._stale_log)
         self._lock = threading.Lock()
+        self._caller = Caller()
 
     @property
     def staleness(self) -> float:
@@ -98,7 +104,7 @@ class Authorizer:
     ) -> None:
         """Like `check`, but raise `AccessDeniedError` instead of returning False."""
         if not self.check(kind, permission, row, extra_parents=extra_parents, expected=expected):
-            raise kind._denial(permission, row)
+            raise self._caller.denial(kind._denial(permission, row))
 
     def prefetch(self, kind: ResourceType[R, P, Any], rows: Iterable[R]) -> None:
         """Check all permissions of the type on the rows of a page in one call, so that those checks need none."""
@@ -108,8 +114,9 @@ class Authorizer:
     def permissions_many(self, kind: ResourceType[R, P, Any], rows: Iterable[R]) -> list[Permissions[P]]:
         """Like `prefetch`, and return the decisions, which are remit's even in shadow mode."""
         page = list(rows)
-        questions = kind._questions(self._subject, kind._permissions, page, self._values_for(kind))
-        return kind._by_row(len(page), self._decide(questions))
+        with self._caller.calling():
+            questions = kind._questions(self._subject, kind._permissions, page, self._values_for(kind))
+            return kind._by_row(len(page), self._decide(questions))
 
     def check_path(
         self,
@@ -123,6 +130,19 @@ class Authorizer:
         """Like `check`, without a generated type."""
         return self._check(lambda: [self._question(permission, resource, parents, values)], expected)
 
+    def require_path(
+        self,
+        permission: str,
+        resource: str,
+        *,
+        parents: Parents = (),
+        values: Values | None = None,
+        expected: object = NOT_GIVEN,
+    ) -> None:
+        """Like `require`, without a generated type."""
+        if not self.check_path(permission, resource, parents=parents, values=values, expected=expected):
+            raise self._caller.denial(AccessDeniedError(permission, resource))
+
     def prefetch_paths(self, permissions: Iterable[str], resources: Iterable[str]) -> None:
         """Like `prefetch`, for `check_path`."""
         asked, page = as_names(permissions), as_names(resources)
@@ -132,10 +152,17 @@ class Authorizer:
         self, kind: ResourceType[Any, P, Any] | TableDescription, permission: P, *, fixed: Fixed | None = None
     ) -> ListFilter:
         """Return a filter for the tenant's rows that checks allow. The API key must be allowed to read grants."""
-        table, options = self._begin_list(kind, permission)
-        found = self._client.list_filter(self._subject, permission, table, fixed=fixed, **options)
-        self._state.reject_restore(options["token"], self._client.token)
+        with self._caller.calling():
+            table, options = self._begin_list(kind, permission)
+            found = self._client.list_filter(self._subject, permission, table, fixed=fixed, **options)
+            self._review_response(options["token"])
         return found
+
+    def where(self, kind: ResourceType[Any, P, Any], permission: P, model: Any, *, fixed: Fixed | None = None) -> Any:
+        """Return `list_filter` as a condition on a model of Django or SQLAlchemy. Do not negate it."""
+        table = model_table(kind, model)
+        allowed = self.list_filter(kind, permission, fixed=fixed)
+        return table.where(allowed)
 
     def list_page(
         self,
@@ -148,16 +175,21 @@ class Authorizer:
         fixed: Fixed | None = None,
     ) -> list[S]:
         """Return the tenant's next rows that checks allow, like `Remit.list_page`."""
-        table, options = self._begin_list(kind, permission)
-        rows = self._client.list_page(
-            self._subject, permission, table, query, size=size, after=after, fixed=fixed, **options
-        )
-        self._state.reject_restore(options["token"], self._client.token)
+        with self._caller.calling():
+            table, options = self._begin_list(kind, permission)
+            rows = self._client.list_page(
+                self._subject, permission, table, query, size=size, after=after, fixed=fixed, **options
+            )
+            self._review_response(options["token"])
         return rows
 
     def token(self) -> str | None:
         """Return a revision token for other reads about the tenant, such as `who`. It waits for all users' changes."""
-        return self._cover([self._tenant], Coverage.ALL_CHANGES)
+        with self._caller.calling():
+            token = self._cover([self._tenant], Coverage.ALL_CHANGES)
+        if self._db is NO_MAPPING:
+            return self._client.token or None
+        return token
 
     def refresh(self) -> bool:
         """Forget all decisions, read the database now, and return whether remit has all of the tenant's changes.
@@ -166,7 +198,8 @@ class Authorizer:
         """
         self._state = replace(self._state)
         if not self._client._shadow:
-            self._cover([self._tenant], Coverage.ALL_CHANGES)
+            with self._caller.calling():
+                self._cover([self._tenant], Coverage.ALL_CHANGES)
         return not self._state.is_pending
 
     def _values_for(self, kind: ResourceType[Any, Any, Any] | None, more: Values | None = None) -> Any:
@@ -178,11 +211,14 @@ class Authorizer:
     def _begin_list(
         self, kind: ResourceType[Any, P, Any] | TableDescription, permission: P
     ) -> tuple[TableDescription, dict[str, Any]]:
+        self._caller.require_subject()
+        self._caller.require_tenant()
         if isinstance(kind, TableDescription):
             table, values = kind, self._values_for(None)
         else:
             kind._declared(permission)
             table, values = kind.table, kind._request_values(self._values_for(kind))
+        self._client._core.reject_in_outage()
         token = self._cover([scope_of(table, self._tenant)], Coverage.OWN_CHANGES)
         return table, {"below": self._tenant, "values": values, "token": token}
 
@@ -191,19 +227,22 @@ class Authorizer:
         if expected is not None and self._client._shadow:
             self._send(bind, expected)
             return expected
-        [allowed] = self._decide(bind(), expected)
+        with self._caller.calling():
+            [allowed] = self._decide(bind(), expected)
         return allowed
 
     def _send(self, bind: Callable[[], list[Question]], expected: bool | None = None) -> None:
         """Make checks whose results are not needed now, so that shadow mode can ignore their errors."""
         if not (shadow := self._client._shadow):
-            self._decide(bind(), expected)
+            with self._caller.calling():
+                self._decide(bind(), expected)
         elif not shadow.is_paused:
-            with shadow.logging_errors():
+            with shadow.logging_errors(), self._caller.calling():
                 self._decide(bind(), expected, is_shadow=True)
 
     def _decide(self, questions: list[Question], expected: bool | None = None, is_shadow: bool = False) -> list[bool]:
         """Send the checks that it does not remember, and one whose mismatch a node must record."""
+        self._caller.require_subject()
         state = self._state  # which refresh replaces, so that a call in flight adds nothing to the new one
         if len(state.decisions) > MAX_DECISIONS:
             state.decisions = {}
@@ -216,10 +255,13 @@ class Authorizer:
         if unknown:
             results = self._ask(list(unknown.values()), is_shadow)
             known.update(zip(unknown, results, strict=True))
+        elif expected is not None:
+            self._client._count_agreements(len(questions))
         return [known[key] for key in keys]
 
     def _ask(self, questions: list[Question], is_shadow: bool) -> list[bool]:
         """Send checks, and wait for new access only if remit denies one."""
+        self._client._core.reject_in_outage()  # before the freshness query takes a connection
         if is_shadow and not self._client._fixture:  # shadow mode leaves the database alone
             return self._ask_at(None, questions, is_shadow)
         if is_shadow or any(q.expected is not None for q in questions):
@@ -240,13 +282,24 @@ class Authorizer:
 
     def _ask_at(self, token: str | None, questions: list[Question], is_shadow: bool = False) -> list[bool]:
         results = self._client.check_many(questions, token=token, timeout=SHADOW_TIMEOUT if is_shadow else None)
-        self._state.reject_restore(token, self._client.token)
+        self._review_response(token)
         return results
+
+    def _review_response(self, sent_token: str | None) -> None:
+        self._state.reject_restore(sent_token, self._client.token)
+        if self._db is NO_MAPPING and self._client._core.has_mapping:
+            self._client._ignored_mapping_log.report()  # failing would make installing a mapping an outage
 
     def _cover(self, paths: Iterable[str], needed: Coverage) -> str | None:
         """Wait for the tenants that it has not yet waited for, and return the token."""
+        if self._db is NO_MAPPING:
+            if self._client._fixture:
+                raise mapping_ignored()
+            return None
         with self._lock:
             state = self._state
+            if self._client._fixture and not state.token:
+                self._vet_for_fixture()
             while self._client._fixture and not state.token:
                 follower = self._client._fixture()
                 state.token = follower.send(read_own_rows(self._db, follower.sql))
@@ -259,6 +312,21 @@ class Authorizer:
                 except UnavailableError as error:
                     state.recover(error, path, needed)
             return state.token
+
+    def _vet_for_fixture(self) -> None:
+        """Reject a connection on which the freshness query would fail, although the fixture could read its rows."""
+        require_postgresql(self._db)
+        if not self._caller.is_managed and not is_plain_connection(self._db):
+            return  # it can open a second connection, and existing tests count its queries
+        try:
+            is_standby = read_committed(self._db, IS_STANDBY) == "true"
+            if is_standby and not self._state.allow_standby:
+                raise RuntimeError("freshness needs the primary, not a standby")
+        except Exception as error:
+            message = f"with a relay, checks would fail on this connection: {error}"
+            if self._caller.is_managed and not self._client._shadow:
+                raise UnavailableError("FRESHNESS_UNKNOWN", message) from error
+            warnings.warn(message, RuntimeWarning, stacklevel=2)
 
     def _wait(self, state: RelayState, path: str, needed: Coverage) -> None:
         while True:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, overload
 import httpx
 
 from . import _people, _queries, _tenant_history
+from ._agreements import REPORT_DELAY
 from ._cache import Cache
 from ._changes import (
     Change,
@@ -30,6 +31,7 @@ from ._freshness import StaleLog
 from ._links import Link, Parents, ResourceDescription
 from ._list_filter import FilterRequest, Fixed, ListFilter, TableDescription
 from ._list_page import ColumnsOf, PageQuery, Pager
+from ._mapping_source import Follower, IgnoredMappingLog
 from ._options import ReadOptions, WriteOptions
 from ._process import PerProcess
 from ._questions import NOT_GIVEN, Everyone, Question, Values, Who, decision_of
@@ -45,8 +47,6 @@ from ._where import Where
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
-
-    from .testing._mapping import Follower
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -75,6 +75,8 @@ class Remit:
         transport: A custom httpx transport, for example for a proxy. It is then responsible for DNS and TLS.
         shadow: Make a check with `expected` return that decision. It then takes at most half a second, and logs an
             error instead of raising it.
+        fail_fast_after: Once every node has been unavailable for this many seconds, checks and list filters fail at
+            once, until a probe each second succeeds. Default: never, or 5 for the calls of an `Authorization`.
     """
 
     def __init__(
@@ -89,13 +91,15 @@ class Remit:
         cache: Cache | None = None,
         transport: httpx.BaseTransport | None = None,
         shadow: bool = False,
+        fail_fast_after: float | None = None,
     ) -> None:
         if not isinstance(shadow, bool):  # the text of an environment variable would be true
             raise TypeError(f"invalid shadow {shadow!r}: expected True or False")
         self._shadow = Shadow() if shadow else None
         self._stale_log = StaleLog()
+        self._ignored_mapping_log = IgnoredMappingLog()
         self._fixture: Callable[[], Follower] | None = None
-        settings = read_settings(url, key, project, ca, insecure, timeout)
+        settings = read_settings(url, key, project, ca, insecure, timeout, fail_fast_after)
         self._core = Core(settings, cache, look_up=transport is None)
         self._runner = PerProcess(lambda: SyncRunner(transport, settings.tls))
 
@@ -510,6 +514,10 @@ class Remit:
         with self._shadow.logging_errors() if self._shadow else nullcontext():
             [allowed] = self.check_many([bind()], **options)
         return allowed
+
+    def _count_agreements(self, count: int) -> None:
+        self._core.agreements.get().add(count)
+        self._runner.get().defer(self._core.report_agreements, REPORT_DELAY)
 
     def _run(self, steps: Steps[T]) -> T:
         return self._runner.get().run(steps)

@@ -31,9 +31,10 @@ def read_committed(db: Any, query: Query) -> str:
     if hasattr(db, "exec_driver_sql"):
         if not is_open and (result := _in_own_transaction(db, query)):
             return result
-        return read_committed(db.engine, query)
+        return _beside(db.engine, query)
     if is_open and is_django:
         with closing(db.copy()) as other:
+            other.settings_dict["OPTIONS"].pop("pool", None)  # the request holds one of the pool's connections
             other.set_autocommit(True)
             return read_committed(other, query)
     if is_open:
@@ -44,6 +45,21 @@ def read_committed(db: Any, query: Query) -> str:
             return _value(db, query)
         finally:
             cursor.execute("ROLLBACK") if db.autocommit else db.rollback()
+
+
+def _beside(engine: Any, query: Query) -> str:
+    """Use a second connection of an engine. If all who hold one waited for another, the pool would deadlock."""
+    pool = engine.pool
+    # Of requests that race for the last connection, the winner finds the pool full, and so finishes without it.
+    if not hasattr(pool, "checkedout") or not 0 < pool.size() <= pool.checkedout():
+        return read_committed(engine, query)
+    from sqlalchemy import Engine
+
+    temporary = Engine(pool.recreate(), engine.dialect, engine.url)
+    try:
+        return read_committed(temporary, query)
+    finally:
+        temporary.dispose()
 
 
 def _in_own_transaction(connection: Any, query: Query) -> str:

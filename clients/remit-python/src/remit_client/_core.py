@@ -7,11 +7,13 @@ import time
 import uuid
 import warnings
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from dataclasses import replace
 from itertools import compress
 from typing import TypeAlias, TypeVar, cast
 from urllib.parse import quote
 
+from ._agreements import REPORT_TIMEOUT, Agreements
 from ._answers import error_in, field, texts, token_in, unexpected
 from ._attempts import FIRST_PAUSE, Attempts, Call, encode
 from ._batches import split
@@ -55,6 +57,7 @@ LIST_LINKS = "/access-service/v1/links"
 STOP_ON_RESOURCE = "/access-service/v1/resources/stop"
 RESOURCE_STOPS = "/access-service/v1/resource-stops"
 APPLY = "/changes-service/v1/changes"
+CHECKS = (CHECK, BATCH_CHECK, FILTER, LIST_FILTER)
 
 MAX_CACHED_PARENTS = 100  # the keys of a filter with a link for each resource would take quadratic space
 PAGE_SIZE = 100
@@ -78,6 +81,20 @@ class Core:
         self._own = OwnToken()
         self._attempts = attempts = Attempts(settings, clock, look_up=look_up)
         self._cache = PerProcess(lambda: CachedAnswers(cache, attempts, clock)) if cache else None
+        self.agreements = PerProcess(Agreements)
+        self.has_mapping = False  # according to the latest batch of checks or list filter
+
+    def reject_in_outage(self) -> None:
+        self._attempts.reject_in_outage()
+
+    def report_agreements(self) -> Steps[None]:
+        """Send the count once. A retry could count twice, and an older node rejects it."""
+        count = self.agreements.get().take()
+        if not count:
+            return
+        call = Call(BATCH_CHECK, {"agreed_checks": count}, is_retried=False)
+        with suppress(RemitError):
+            yield from self._attempts.make(call, self.deadline(REPORT_TIMEOUT))
 
     @property
     def token(self) -> str:
@@ -347,17 +364,20 @@ class Core:
     def _read(
         self, path: str, fields: Json, freshness: Freshness, deadline: float, method: str = "POST"
     ) -> Steps[Json]:
+        call = Call(path, fields | freshness.fields(), method, is_check=path in CHECKS)
         try:
-            answer = yield from self._attempts.make(Call(path, fields | freshness.fields(), method), deadline)
+            answer = yield from self._attempts.make(call, deadline)
         except RemitError as error:
             reject_older_node(error)
             if not freshness.is_outdated(error.reason):
                 raise
             # The data was replaced, as by a restore. A fully consistent answer is as fresh as any token.
-            answer = yield from self._attempts.make(Call(path, fields | FULLY_CONSISTENT.fields(), method), deadline)
+            answer = yield from self._attempts.make(replace(call, fields=fields | FULLY_CONSISTENT.fields()), deadline)
             self._own.keep(token_in(answer.message), refused=freshness.token)
         if freshness.consistent:
             self._own.keep(token_in(answer.message))
+        if path in (BATCH_CHECK, LIST_FILTER):
+            self.has_mapping = answer.message.get("has_mapping") is True
         return answer.message
 
     def _read_pages(self, method: str, path: str, fields: Json, first: Freshness, deadline: float) -> Steps[list[Json]]:

@@ -63,13 +63,15 @@ class Nodes:
                 node.rests_until = now + REST_SECONDS  # one call tries it, and for the others it goes on resting
             return node
 
+    def all(self) -> list[Node]:
+        with self._lock:
+            return [*self._fixed, *(node for name in self._names.values() for node in name.nodes)]
+
     def has_better(self, node: Node, asked: Collection[Node]) -> bool:
         """Return whether a node has failed, and a call has not yet asked one that is healthy."""
         if node.rests_until is None:
             return False
-        with self._lock:
-            nodes = [*self._fixed, *(other for name in self._names.values() for other in name.nodes)]
-            return any(other.rests_until is None and other not in asked for other in nodes)
+        return any(other.rests_until is None and other not in asked for other in self.all())
 
     def answered(self, node: Node) -> None:
         with self._lock:

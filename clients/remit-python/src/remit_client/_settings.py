@@ -26,6 +26,7 @@ class Settings:
     project: str
     tls: TlsSource
     timeout: float
+    fail_fast_after: float | None = None
 
 
 def read_settings(
@@ -35,6 +36,7 @@ def read_settings(
     ca: Authority | None,
     insecure: bool | None,
     timeout: float,
+    fail_fast_after: float | None = None,
 ) -> Settings:
     if url is None:
         url = os.environ.get("REMIT_URL") or DEFAULT_URL
@@ -56,7 +58,15 @@ def read_settings(
         tls = _tls_source(ca or os.environ.get("REMIT_TLS_CA"))
     else:
         tls = _tls_source(ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))  # it is never used, and loading CAs takes a while
-    return Settings(urls, key, project, tls, valid_timeout(timeout))
+    return Settings(urls, key, project, tls, valid_timeout(timeout), _valid_threshold(fail_fast_after))
+
+
+def _valid_threshold(seconds: float | None) -> float | None:
+    if seconds is None:
+        return None
+    if isinstance(seconds, bool) or not isinstance(seconds, int | float) or not 0 < seconds < math.inf:
+        raise ValueError(f"invalid fail_fast_after {seconds!r}: expected a positive number of seconds, or None")
+    return seconds
 
 
 def valid_timeout(seconds: float) -> float:

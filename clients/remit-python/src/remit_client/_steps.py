@@ -61,6 +61,7 @@ class NoReply:
     maybe_sent: bool = True
     is_of_queue: bool = False  # so it says nothing about the node
     retry_after: float | None = None  # the seconds that a proxy asks for
+    is_throttled: bool = False  # a proxy's 429, which says nothing about an outage
 
     @classmethod
     def of(cls, error: Exception, *, maybe_sent: bool = True) -> "NoReply":

@@ -1,8 +1,9 @@
 """Carrying out the steps of the core by blocking."""
 
 import threading
+from collections.abc import Callable
 from concurrent import futures
-from contextlib import suppress
+from contextlib import closing, suppress
 from typing import TypeVar, cast
 
 import httpx
@@ -22,18 +23,46 @@ class SyncRunner:
         self._closed = threading.Event()
         self._lock = threading.Lock()
         self._follower: threading.Thread | None = None
+        self._closing = threading.Event()
+        self._is_deferred = False
+        self._deferred: list[threading.Thread] = []
 
     def run(self, steps: Steps[T]) -> T:
         outcome: Outcome = None
-        while not self._closed.is_set():
-            try:
-                step = steps.send(outcome)
-            except StopIteration as end:
-                return cast(T, end.value)
-            outcome = self._take(step)
+        with closing(steps):  # an interrupted attempt must not stay in flight
+            while not self._closed.is_set():
+                try:
+                    step = steps.send(outcome)
+                except StopIteration as end:
+                    return cast(T, end.value)
+                outcome = self._take(step)
         raise ClosedError
 
+    def defer(self, call: Callable[[], Steps[None]], seconds: float) -> None:
+        """Make a call in the background after a delay, or when the client closes, unless one is waiting already."""
+        with self._lock:
+            if self._is_deferred:
+                return
+            # It is no daemon, so the process waits for it.
+            thread = threading.Thread(
+                target=self._run_deferred, args=(call, seconds), name="remit-deferred", daemon=False
+            )
+            with suppress(RuntimeError):  # no thread can start while the interpreter shuts down
+                thread.start()
+                self._is_deferred = True
+                self._deferred = [thread, *filter(threading.Thread.is_alive, self._deferred)]
+
+    def _run_deferred(self, call: Callable[[], Steps[None]], seconds: float) -> None:
+        self._closing.wait(seconds)
+        with self._lock:
+            self._is_deferred = False
+        with suppress(ClosedError):
+            self.run(call())
+
     def close(self) -> None:
+        self._closing.set()
+        for thread in self._deferred:
+            thread.join()
         self._closed.set()
         self._sender.close()
 

@@ -5,6 +5,7 @@ import secrets
 import shutil
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Iterator
@@ -21,6 +22,7 @@ _Path: TypeAlias = str | os.PathLike[str]
 
 _TIMEOUT = 60.0
 _ATTEMPTS = 3
+_SUPERVISOR = str(Path(__file__).with_name("_supervisor.py"))
 
 
 class LocalNode:
@@ -88,9 +90,14 @@ def _serve(binary: str, cleanup: ExitStack, *flags: str) -> dict[str, str]:
         command += [f"--{name}-addr={address}" for name, address in addresses.items()]
         log, url = Path(directory, "log"), f"http://{addresses['http']}"
         with log.open("w") as output:
-            process = subprocess.Popen(command, env={**env, "REMIT_ROOT_KEY": key}, stdout=output, stderr=output)
-        cleanup.callback(process.wait)
-        cleanup.callback(process.kill)
+            process = subprocess.Popen(
+                [sys.executable, "-I", "-S", _SUPERVISOR, directory, *command],
+                env={**env, "REMIT_ROOT_KEY": key},
+                stdin=subprocess.PIPE,
+                stdout=output,
+                stderr=output,
+            )
+        cleanup.callback(process.communicate, b"stop")  # a forked process may keep the pipe open
         if _becomes_ready(process, url):
             return dict(env, REMIT_URL=url, REMIT_ADDR=addresses["grpc"], REMIT_KEY=key, REMIT_PROJECT="production")
         if process.poll() is None:

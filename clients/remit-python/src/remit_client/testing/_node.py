@@ -77,7 +77,7 @@ class Node:
             [passed] = _reads.allowed(self._project, fields, fields["permissions"][0], fields["resource_uris"])
             return {"passed": passed}
         if path == BATCH_CHECK:
-            return {"results": [self._result_of(question) for question in fields["checks"]]}
+            return {"results": [self._result_of(question) for question in fields.get("checks", ())]}
         if path == FILTER:
             return {"resource_uris": self._filter(fields, fields["resource_uris"])}
         if path == LIST_RESOURCES:

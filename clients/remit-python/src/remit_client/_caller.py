@@ -1,0 +1,78 @@
+"""What an authorization adds to its authorizers: anonymous users, failing fast, and the status for each error."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from http import HTTPStatus
+
+from ._errors import RemitError
+from ._guard import status_of
+from ._outage import caller_fails_fast
+
+_STATUS = "_remit_status"
+
+
+class NotAuthenticatedError(Exception):
+    """The request has no subject, and its route does not check anonymous users as everyone."""
+
+    status_code = 401
+
+    def __str__(self) -> str:
+        return "the request is anonymous: authenticate it, or pass anonymous=True to check it as everyone"
+
+
+@dataclass
+class Caller:
+    """The defaults are those of an authorizer that the application has constructed itself."""
+
+    is_managed: bool = False
+    fails_fast: bool = False
+    is_anonymous: bool = False
+    admits_anonymous: bool = False
+    not_found: bool = False
+    tenant_problem: str = ""
+    """Why the request has no tenant. Only lists need one."""
+
+    @contextmanager
+    def calling(self) -> Iterator[None]:
+        """Surround each method of the authorizer."""
+        previous = caller_fails_fast.set(self.fails_fast)
+        try:
+            yield
+        except RemitError as error:
+            self._mark(error, HTTPStatus.SERVICE_UNAVAILABLE)
+            raise
+        finally:
+            caller_fails_fast.reset(previous)
+
+    def require_subject(self) -> None:
+        if self.is_anonymous and not self.admits_anonymous:
+            raise self.denial(NotAuthenticatedError())
+
+    def require_tenant(self) -> None:
+        if self.tenant_problem:
+            raise LookupError(f"cannot list without a tenant: {self.tenant_problem}")
+
+    def denial(self, error: Exception) -> Exception:
+        """Return the error, marked with the status of a denial for this request."""
+        if self.is_anonymous:
+            self._mark(error, HTTPStatus.UNAUTHORIZED)
+        else:
+            self._mark(error, HTTPStatus.NOT_FOUND if self.not_found else HTTPStatus.FORBIDDEN)
+        return error
+
+    def _mark(self, error: Exception, status: HTTPStatus) -> None:
+        if self.is_managed:
+            setattr(error, _STATUS, status)
+
+
+def is_translated(error: Exception) -> bool:
+    """Return whether an authorization's authorizer has raised the error."""
+    return hasattr(error, _STATUS)
+
+
+def response_status(error: Exception) -> HTTPStatus:
+    """Return the status for an error that `is_translated`, and log the cause of a failure."""
+    if isinstance(error, RemitError):
+        return status_of(error, "a permission")
+    return HTTPStatus(getattr(error, _STATUS))
