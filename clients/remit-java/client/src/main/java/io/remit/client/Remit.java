@@ -191,6 +191,7 @@ public final class Remit implements AutoCloseable {
   @Override
   public void close() {
     if (!isView) {
+      transport.agreements.send();
       transport.nodes.close();
     }
   }

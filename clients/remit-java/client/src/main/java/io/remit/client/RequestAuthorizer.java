@@ -21,8 +21,11 @@ final class RequestAuthorizer implements Authorizer {
   /** A decision from shadow mode may be stale, so no enforced check finds it. */
   private record Key(String permission, String path, List<Link> parents, Map<String, String> values, boolean isShadow) {}
 
+  /** Shadow mode reports a mismatch only once. */
+  private record Decision(boolean isAllowed, boolean isReported) {}
+
   /** A refresh replaces it, so that a call in flight adds nothing to the new one. */
-  private record State(Freshness freshness, Map<Key, Boolean> decisions) {}
+  private record State(Freshness freshness, Map<Key, Decision> decisions) {}
 
   /** A check that must be sent, with its index in the caller's list. */
   private record OpenCheck(int index, Key key, Check check) {}
@@ -99,19 +102,22 @@ final class RequestAuthorizer implements Authorizer {
     for (Check check : checks) {
       Resource resource = resourceOf(check, all.size());
       var key = new Key(check.permission, resource.path(), resource.parents(), resource.values(), isShadow);
-      Boolean known = current.decisions.get(key);
-      if (known == null || (check.expected != null && !check.expected.equals(known))) {
+      Decision known = current.decisions.get(key);
+      if (known != null && check.expected != null && check.expected == known.isAllowed) {
+        remit.transport.agreements.count();
+      } else if (known == null || (check.expected != null && !known.isReported)) {
         open.add(new OpenCheck(all.size(), key, new Check(check.permission, check.expected, () -> resource)));
       }
-      all.add(known != null && known);
+      all.add(known != null && known.isAllowed);
     }
     if (!open.isEmpty()) {
       var results = ask(current.freshness, open, isShadow).iterator();
       for (OpenCheck sent : open) {
         Boolean expected = sent.check.expected;
-        Boolean allowed = results.next();
+        boolean allowed = results.next();
+        boolean isMismatch = expected != null && expected != allowed;
         all.set(sent.index, allowed);
-        current.decisions.put(sent.key, (isShadow && expected != null) ? expected : allowed); // so that a mismatch is reported once
+        current.decisions.put(sent.key, new Decision(allowed, isShadow && isMismatch));
       }
     }
     return all;

@@ -10,6 +10,7 @@ final class Transport {
   final Settings settings;
   final Nodes nodes;
   final Shadow shadow;
+  final Agreements agreements;
   final StaleReporter staleReporter;
   final AtomicReference<@Nullable Token> latest = new AtomicReference<>();
 
@@ -17,6 +18,7 @@ final class Transport {
     this.settings = settings;
     this.nodes = new Nodes(settings);
     this.shadow = new Shadow(settings.observers());
+    this.agreements = new Agreements(nodes, settings.project());
     this.staleReporter = new StaleReporter(settings.observers());
   }
 

@@ -15,6 +15,7 @@ import io.remit.client.Resource;
 import io.remit.client.Subject;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.ProcessBuilder.Redirect;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,11 +28,12 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** A temporary node on free ports. It ends with {@link #close}, or when the JVM exits. */
+/** A temporary node on free ports. It ends with {@link #close}, or with the JVM, even one that is killed. */
 public final class RemitNode implements AutoCloseable, RemitBuilder.Customizer {
   private static final String PROJECT = "production";
   private static final int TIMEOUT_SECONDS = 60;
   private static final int ATTEMPTS = 3;
+  private static final String WATCHDOG = "read -r _; kill -KILL \"$1\"; rm -rf \"$2\"";
 
   private final String key = UUID.randomUUID().toString() + UUID.randomUUID();
   private final Path directory;
@@ -153,11 +155,24 @@ public final class RemitNode implements AutoCloseable, RemitBuilder.Customizer {
           "--grpc-addr=" + address, "--http-addr=" + freeAddress(), "--raft-addr=" + freeAddress(), "--gossip-addr=" + freeAddress(),
           "--metrics-addr=");
       serve.environment().put("REMIT_ROOT_KEY", key);
-      if (becomesReady(launch(serve.redirectErrorStream(true).redirectOutput(log.toFile())))) {
+      Process node = launch(serve.redirectErrorStream(true).redirectOutput(log.toFile()));
+      endWithThisProcess(node);
+      if (becomesReady(node)) {
         return;
       }
     }
     throw new IllegalStateException("the remit node did not start:\n" + Files.readString(log));
+  }
+
+  /** Covers a JVM that runs no shutdown hook: the shell's input ends with it. */
+  private void endWithThisProcess(Process node) {
+    var command = new ProcessBuilder("sh", "-c", WATCHDOG, "sh", String.valueOf(node.pid()), directory.toString());
+    try {
+      Process watchdog = launch(command.redirectOutput(Redirect.DISCARD).redirectError(Redirect.DISCARD));
+      var unused = node.onExit().thenRun(watchdog::destroyForcibly); // another process could get the node's ID
+    } catch (IOException e) {
+      System.err.println("remit: the node will outlive a JVM that is killed, because sh cannot start: " + e.getMessage());
+    }
   }
 
   private boolean becomesReady(Process process) {
