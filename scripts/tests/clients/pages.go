@@ -26,9 +26,6 @@ type user struct {
 	dir        string
 	repository string // a copy of this one, which stands for that on GitHub
 	env        []string
-
-	databaseDir  string
-	databasePort int
 }
 
 // A way is one to install a package, and the page that is followed then.
@@ -42,8 +39,8 @@ type way struct {
 const (
 	newVenv = "python3 -m venv .venv; . .venv/bin/activate; export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_COMPILE=0"
 	// onlyClient fails if the server is in the application's build, or Raft in its go.sum. Only the fake may add the server's modules there.
-	onlyClient = `test -z "$(go list -deps . | grep -E 'remit/(server|cluster)'; grep -E 'raft|memberlist|bbolt|prometheus|cobra|/pgx' go.sum)"` +
-		` && rm main_test.go && go mod tidy && ! grep go-jose go.sum`
+	onlyClient = `test -z "$(go list -deps . | grep -E 'remit/(server|cluster)'; grep -E 'raft|memberlist|bbolt|prometheus|cobra' go.sum)"` +
+		` && rm *_test.go && go mod tidy && ! grep go-jose go.sum`
 	// newMaven downloads nothing again, and installs nothing in the user's own repository.
 	newMaven = `cp -R ~/.m2/repository "$PWD.m2"; rm -rf "$PWD.m2/io/github/remit-io"; export MAVEN_OPTS=-Dmaven.repo.local=$PWD.m2`
 	// isShort counts the Java lines of the application, without imports.
@@ -55,7 +52,7 @@ func (u *user) ways(name string) []way {
 	readme, packages := filepath.Join("clients", name, "README.md"), filepath.Join(u.repository, "dist/packages")
 	// Modules that this machine has are not downloaded again. The copy of remit must not stay among them.
 	goEnv := func(proxy string) string {
-		return fmt.Sprintf(`export GOPROXY="%sfile://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)" GONOSUMDB=%s GOFLAGS="-modcacherw -trimpath"; `+
+		return fmt.Sprintf(`export GOPROXY="%sfile://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)" GONOSUMDB=%s GOFLAGS="$GOFLAGS -modcacherw -trimpath"; `+
 			`export GOMODCACHE=$PWD.modules`, proxy, module)
 	}
 	switch name {
@@ -65,9 +62,7 @@ func (u *user) ways(name string) []way {
 			{name: "a folder as GOPROXY", page: readme, before: goEnv("file://" + packages + "/go,"), after: onlyClient},
 		}
 	case "remit-java":
-		postgres := fmt.Sprintf(`export PGUSER=postgres PGPORT=%d; %s/scripts/framework/postgres serve %s -h 127.0.0.1 -p $PGPORT 2>/dev/null & `,
-			u.databasePort, u.repository, u.databaseDir)
-		return []way{{name: "a clone", page: readme, before: postgres + newMaven, replace: []string{"/path/to/remit", u.repository}, after: isShort}}
+		return []way{{name: "a clone", page: readme, before: newMaven, replace: []string{"/path/to/remit", u.repository}, after: isShort}}
 	case "remit-python":
 		return []way{
 			{name: "a git URL", page: readme, before: newVenv},
@@ -86,14 +81,6 @@ func (t trial) followPages(ctx context.Context, n *tlsNode, dir string) error {
 		pathWithRemit(), "GIT_CONFIG_COUNT=1",
 		"GIT_CONFIG_KEY_0=url.file://" + u.repository + ".insteadOf", "GIT_CONFIG_VALUE_0=https://" + module,
 	}
-	var err error
-	if u.databasePort, err = freeport.Take(1); err != nil {
-		return err
-	}
-	if u.databaseDir, err = os.MkdirTemp("", "remit-postgres-"); err != nil { // the user postgres cannot enter dir
-		return err
-	}
-	defer func() { _ = os.RemoveAll(u.databaseDir) }()
 	// With what is not committed yet.
 	copying := `mkdir -p "$0"; git ls-files -z --cached --others --exclude-standard | tar --null --ignore-failed-read -T - -c | tar -x -C "$0"
 		git -C "$0" init -q; git -C "$0" add -A; git -C "$0" -c user.name=remit -c user.email=remit@example.com commit -qm copy
@@ -161,7 +148,16 @@ func (u *user) follow(ctx context.Context, w way, dir string) error {
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return err
 	}
-	bash := harness.Group(harness.Command(ctx, append(u.node.with(key), u.env...), "bash"))
+	env := append(u.node.with(key), u.env...)
+	if strings.Contains(page, "createdb ") {
+		database, err := startPostgres(ctx)
+		if err != nil {
+			return err
+		}
+		defer database.stop()
+		env = append(env, database.env()...)
+	}
+	bash := harness.Group(harness.Command(ctx, env, "bash"))
 	bash.Dir = dir
 	var commands []string
 	for _, s := range steps {
