@@ -6,7 +6,7 @@ export PRISMA_SCHEMA_ENGINE_BINARY = /bin/false
 DIST ?= .
 bin := node_modules/.bin
 
-.PHONY: install lint format test test-node test-databases test-slow test-runtimes test-oldest package
+.PHONY: install lint format test test-node test-databases slow-package next-scenarios test-slow test-runtimes test-oldest package
 
 install: build/test/puppet.js
 
@@ -49,12 +49,21 @@ slow/node_modules/.package-lock.json: slow/package-lock.json
 slow/jest/node_modules/.package-lock.json: slow/jest/package-lock.json
 	cd slow/jest && npm ci --ignore-scripts --loglevel=error
 
-# These tests use the package as npm would install it, and the binary at the root.
-test-slow: install slow/node_modules/.package-lock.json slow/jest/node_modules/.package-lock.json
+# The slow tests use the package as npm would install it.
+slow-package: install slow/node_modules/.package-lock.json
 	$(MAKE) package DIST=build
 	rm -rf slow/node_modules/@remit-io
 	mkdir -p slow/node_modules/@remit-io/client
 	tar -xzf build/remit-io-client-*.tgz -C slow/node_modules/@remit-io/client --strip-components=1
+
+# Builds the Next.js application for `make test-frameworks` at the root.
+next-scenarios: slow-package
+	mkdir -p slow/scenarios/generated
+	cp test/frameworks/pages.ts slow/scenarios/generated
+	REMIT_KEY=unused slow/$(bin)/next build slow/scenarios
+
+# These tests need the binary at the root.
+test-slow: slow-package slow/jest/node_modules/.package-lock.json
 	slow/$(bin)/attw --quiet -- build/remit-io-client-*.tgz
 	cd slow/jest && REMIT_BINARY="$(abspath ../../bin/remit)" $(bin)/jest
 	cd slow/jest && $(bin)/tsc -p nest --noEmit && $(bin)/jest --config nest/jest.json
@@ -63,7 +72,7 @@ test-slow: install slow/node_modules/.package-lock.json slow/jest/node_modules/.
 	rm -rf slow/build
 	$(bin)/tsc -p slow
 	cp -R slow/generated/*-classic slow/build/slow/generated
-	node --test --test-reporter=spec --test-concurrency=1 slow/build/slow/*.test.js
+	REMIT_BINARY="$(abspath ../../bin/remit)" node --test --test-reporter=spec --test-concurrency=1 slow/build/slow/*.test.js
 
 slow/runtimes/node_modules/.package-lock.json: slow/runtimes/package-lock.json
 	cd slow/runtimes && CFLAGS=-O0 CXXFLAGS=-O0 npm ci --loglevel=error
@@ -85,7 +94,7 @@ test-oldest: install
 	cp -R dist package.json build/oldest
 	cp build/test/*.test.js build/oldest/build
 	ln -s ../../test/support build/oldest/build/support
-	node --test --test-reporter=spec $(patsubst %,build/oldest/build/%.test.js,middleware list-filter sql)
+	node --test --test-reporter=spec $(patsubst %,build/oldest/build/%.test.js,middleware authorization list-filter sql)
 
 package: dist/index.js
 	mkdir -p "$(DIST)"

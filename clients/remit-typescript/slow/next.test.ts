@@ -17,9 +17,9 @@ test('Next.js', { timeout: 600_000 }, async (t) => {
   let isDown = false;
   const node = http.createServer((request, response) => {
     void json(request).then((body) => {
-      const { principal_id, resource_uris } = untyped(body);
-      const passed = principal_id === 'anna' && allowed.has(resource_uris[0]);
-      response.end(isDown ? 'no JSON' : JSON.stringify({ passed, token: token(1) }));
+      const { checks: [check] = [body] } = untyped(body);
+      const passed = check.principal_id === 'anna' && allowed.has(check.resource_uri ?? check.resource_uris[0]);
+      response.end(isDown ? 'no JSON' : JSON.stringify({ passed, results: [{ allowed: passed }], token: token(1) }));
     });
   });
   const env = { ...process.env, REMIT_KEY: key, REMIT_URL: `http://127.0.0.1:${await listen(t, node)}` };
@@ -72,6 +72,12 @@ test('Next.js', { timeout: 600_000 }, async (t) => {
     await expect('/page', 'ben', 404);
   });
 
+  await t.test("an authorization's page is made only after a yes", async () => {
+    await expect('/authorized', 'anna', 200);
+    await expect('/authorized', 'ben', 404);
+    await expect('/authorized', 'expired', 307);
+  });
+
   await t.test('an action runs only after a yes', async () => {
     const [action = ''] = /\$ACTION_ID_\w+/.exec(await expect('/page', 'anna', 200)) ?? [];
     const body = new FormData();
@@ -84,8 +90,10 @@ test('Next.js', { timeout: 600_000 }, async (t) => {
     allowed.clear();
     for (const path of ['/documents/1', '/edge/1']) await expect(path, 'anna', 403);
     await expect('/page', 'anna', 404);
+    await expect('/authorized', 'anna', 404);
     isDown = true;
     for (const path of ['/documents/1', '/edge/1']) await expect(path, 'anna', 503);
     await expect('/page', 'anna', 500);
+    await expect('/authorized', 'anna', 500);
   });
 });

@@ -3,6 +3,7 @@ import { defaultConcurrency } from '#platform';
 import { type Answer, errorOf, parseAnswer, unexpected } from './answer.js';
 import { RemitError } from './errors.js';
 import { type Node, Nodes, urlOf } from './nodes.js';
+import { defaultFailFastAfterMs, type Evidence, Outage } from './outage.js';
 import { Queue } from './queue.js';
 import type { Settings } from './settings.js';
 import { finishesWithin, sleep, TimedOut, type Waiter, within } from './time.js';
@@ -15,6 +16,8 @@ const maxPauseMs = 1000;
 export interface Limits extends Waiter {
   /** By `performance.now()`. */
   readonly deadline: number;
+  /** Whether a check fails at once in an outage. Defaults to the client's setting. */
+  readonly failsFast?: boolean | undefined;
 }
 
 export interface Call {
@@ -30,6 +33,8 @@ export interface Call {
   readonly extraMs?: number;
   /** A long poll is not queued: it would hold a slot for seconds, and waiting for one would delay its events. */
   readonly isLongPoll?: boolean;
+  /** Only checks and list filters show an outage: a write can be unavailable while they work. */
+  readonly isCheck?: boolean;
 }
 
 export interface Reply {
@@ -47,7 +52,12 @@ interface Failure {
   readonly isLast?: boolean;
   /** How long a gateway has asked to wait. */
   readonly retryAfterMs?: number | undefined;
+  /** Why no node has answered, unless the connection has failed or a gateway reports an error. */
+  readonly kind?: 'timeout' | 'throttled' | undefined;
 }
+
+/** In a confirmed outage, a patient call keeps retrying, an impatient one stops, and a probe tries each node once. */
+type Mode = 'patient' | 'impatient' | 'probe';
 
 /** Asks one node after the other, until one answers or the deadline comes. */
 export class Attempts {
@@ -57,31 +67,69 @@ export class Attempts {
   // Writes have their own slots, because they hang while there is no leader, and checks do not.
   readonly #reads: Queue;
   readonly #writes: Queue;
+  readonly #outage: Outage;
+  readonly #failsFast: boolean;
+  /** The latest failure that has counted towards an outage. */
+  #outageFailure: Failure = { mayBeApplied: false };
+  readonly #notifications = new Set<Promise<unknown>>();
   #isClosed = false;
 
-  constructor({ urls, key, maxConcurrency = defaultConcurrency }: Settings, transport: Transport) {
+  constructor({ urls, key, maxConcurrency = defaultConcurrency, failFastAfterMs }: Settings, transport: Transport) {
     this.#nodes = new Nodes(urls, transport);
     this.#transport = transport;
     this.#authorization = `Bearer ${key}`;
     this.#reads = new Queue(maxConcurrency);
     this.#writes = new Queue(maxConcurrency);
+    this.#outage = new Outage(failFastAfterMs ?? defaultFailFastAfterMs);
+    this.#failsFast = failFastAfterMs !== undefined;
   }
 
   async call(call: Call, limits: Limits): Promise<Reply> {
+    const failsFast = call.isCheck === true && (limits.failsFast ?? this.#failsFast);
+    if (!failsFast) return this.#retry(call, limits, 'patient');
+    if (!this.#outage.isConfirmed) return this.#retry(call, limits, 'impatient');
+    this.requireAvailable(true);
+    const probe = this.#outage.beginProbe(limits.deadline);
+    try {
+      return await this.#retry(call, limits, 'probe');
+    } finally {
+      this.#outage.endProbe(probe);
+    }
+  }
+
+  /** Throws the error with which a check would fail at once. It starts no probe. */
+  requireAvailable(failsFast = this.#failsFast): void {
+    if (failsFast && this.#outage.rejectsCalls) throw this.#lastError({}, [this.#outageFailure]);
+  }
+
+  /** Makes one attempt and ignores its result. Closing the client does not abort it. */
+  notify(call: Call): void {
+    const node = this.#isClosed ? undefined : this.#nodes.next(new Set());
+    if (!node) return;
+    const limits = { deadline: performance.now() + attemptMs };
+    const attempt = this.#attempt(node, call, JSON.stringify(call.body), attemptMs, limits);
+    const ended: Promise<unknown> = Promise.allSettled([attempt]).then(() => this.#notifications.delete(ended));
+    this.#notifications.add(ended);
+  }
+
+  async #retry(call: Call, limits: Limits, mode: Mode): Promise<Reply> {
     const body = call.body && JSON.stringify(call.body);
     const left = () => limits.deadline - performance.now();
     const asked = new Set<Node>();
     const notBefore = new Map<Node, number>();
     const failures: Failure[] = [];
+    const mustStop = () => mode === 'impatient' && this.#outage.isConfirmed;
     let round = 0;
 
     // The node is chosen after the queue, when more is known about which ones have failed.
     const attempt = async (queuedMs: number) => {
-      const node = this.#isClosed ? undefined : this.#nodes.next(asked);
+      const node = this.#isClosed || mustStop() ? undefined : this.#nodes.next(asked);
       if (!node) return undefined;
       // Time in the queue does not shorten an attempt, or a healthy node would seem to hang.
-      const ms = Math.min((attemptMs + (call.extraMs ?? 0)) * 2 ** round, left() + queuedMs);
-      const outcome = await this.#attempt(node, call, body, ms, limits);
+      const fullMs = (attemptMs + (call.extraMs ?? 0)) * 2 ** round;
+      const ms = Math.min(fullMs, left() + queuedMs);
+      const send = () => this.#attempt(node, call, body, ms, limits);
+      const outcome = await (call.isCheck ? this.#observe(node, { ms, fullMs }, limits, send) : send());
       if (!('answer' in outcome) && outcome.error?.reason !== 'RATE_LIMIT_EXCEEDED') {
         this.#nodes.failed(node);
         asked.add(node);
@@ -92,6 +140,7 @@ export class Attempts {
 
     this.#nodes.refresh();
     while (left() > 0 && !this.#isClosed) {
+      if (mustStop()) throw this.#lastError(call, [...failures, this.#outageFailure]);
       if (this.#nodes.hasNext(asked)) {
         const outcome = await this.#withSlot(call, limits, failures.length > 0, attempt);
         if (!outcome) continue;
@@ -103,6 +152,9 @@ export class Attempts {
         if (waitMs >= left()) break;
         await sleep(waitMs, limits);
       } else if (!(await this.#awaitLookup(Math.min(attemptMs, left()), limits))) {
+        if (call.isCheck && left() > 0) this.#observeLookups();
+        if (mode === 'probe' && this.#outage.isConfirmed) break;
+        if (mustStop()) continue;
         this.#nodes.refresh();
         const pauseMs = Math.min(firstPauseMs * 2 ** round++, maxPauseMs) * (1 - Math.random() / 2);
         const earliest = asked.size > 0 ? Math.min(...Array.from(asked, (node) => notBefore.get(node) ?? 0)) : 0;
@@ -117,7 +169,39 @@ export class Attempts {
 
   close(): void {
     this.#isClosed = true;
-    this.#transport.close?.();
+    if (this.#notifications.size === 0) this.#transport.close?.();
+    else void Promise.all(this.#notifications).then(() => this.#transport.close?.());
+  }
+
+  /** Makes the attempt of a check, and records what it says about an outage. */
+  async #observe(
+    node: Node,
+    { ms, fullMs }: { ms: number; fullMs: number },
+    limits: Limits,
+    send: () => Promise<Reply | Failure>,
+  ): Promise<Reply | Failure> {
+    let evidence: Evidence = 'none';
+    const attempt = this.#outage.beginAttempt(performance.now() + ms);
+    try {
+      const outcome = await send();
+      evidence = 'answer' in outcome ? 'available' : evidenceOf(outcome, ms < fullMs);
+      if (!('answer' in outcome) && evidence === 'unavailable') this.#outageFailure = outcome;
+      return outcome;
+    } catch (error) {
+      const isFromNode = error instanceof RemitError && error.reason !== 'UNEXPECTED_ANSWER';
+      if (isFromNode && !limits.signal?.aborted) evidence = 'available';
+      throw error;
+    } finally {
+      this.#outage.endAttempt(attempt, evidence, node, evidence === 'unavailable' ? this.#nodes.all : []);
+    }
+  }
+
+  /** Counts it as a failed attempt if no host name resolves. */
+  #observeLookups(): void {
+    if (this.#nodes.all.length > 0) return;
+    this.#outageFailure = { cause: this.#nodes.lookupError, mayBeApplied: false };
+    const attempt = this.#outage.beginAttempt(performance.now());
+    this.#outage.endAttempt(attempt, 'unavailable', undefined, []);
   }
 
   /** Runs an attempt when there is a slot for it. If the deadline passes first, an attempt under way keeps its slot. */
@@ -190,7 +274,11 @@ export class Attempts {
       limits.signal?.throwIfAborted();
       if (error instanceof RemitError) throw error;
       const cause = new Error(`${node.url.host}: ${messageOf(error)}`, { cause: error });
-      return { cause, mayBeApplied: !(error instanceof NotSent) };
+      return {
+        cause,
+        mayBeApplied: !(error instanceof NotSent),
+        kind: error instanceof TimedOut ? 'timeout' : undefined,
+      };
     }
 
     const { status } = response;
@@ -201,7 +289,8 @@ export class Attempts {
     }
     if (!error && (status === 408 || status === 429 || status >= 500)) {
       const cause = new Error(`${node.url.host}: HTTP status ${status}`);
-      return { cause, mayBeApplied: true, retryAfterMs: retryAfterMsOf(response) };
+      const kind = status === 429 ? 'throttled' : undefined;
+      return { cause, mayBeApplied: true, retryAfterMs: retryAfterMsOf(response), kind };
     }
     if (!error && (status !== 200 || !answer)) {
       this.#nodes.failed(node);
@@ -212,7 +301,7 @@ export class Attempts {
     return { answer, sentAt };
   }
 
-  #lastError({ requestId }: Call, failures: Failure[]): RemitError {
+  #lastError({ requestId }: Pick<Call, 'requestId'>, failures: Failure[]): RemitError {
     const error = failures.findLast((failure) => failure.error)?.error;
     const cause = error ?? failures.at(-1)?.cause ?? this.#nodes.lookupError;
     const why = cause === undefined ? '' : ` (${messageOf(cause)})`;
@@ -232,6 +321,12 @@ export class Attempts {
     const message = `no node responded in time${why}: check the URL, and that the nodes are running`;
     return error ?? new RemitError('UNAVAILABLE', 'NO_ANSWER', message, metadata, { cause });
   }
+}
+
+function evidenceOf({ error, kind }: Failure, isShortened: boolean): Evidence {
+  if (error) return error.code === 'UNAVAILABLE' && error.reason !== 'NODE_BUSY' ? 'unavailable' : 'available';
+  const isCutShort = kind === 'timeout' && isShortened;
+  return isCutShort || kind === 'throttled' ? 'none' : 'unavailable';
 }
 
 export function isWorthRetry({ code, reason }: RemitError): boolean {

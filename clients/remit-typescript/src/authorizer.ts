@@ -1,12 +1,13 @@
 import type { Question, Remit } from './client.js';
+import { type Database, type Driver, driverOf, type NoMapping, noMapping } from './database.js';
 import { invalid } from './errors.js';
 import { parentsField } from './links.js';
 import type { ListFilter, TableDescription } from './list-filter.js';
 import type { ListPageOptions } from './list-page.js';
 import type { ExpectedOption, ListFilterOptions, ReadOptions } from './options.js';
-import { Coverage, type Database, queryableOf, type RelaySettings, RelayState, scopeOf } from './relay-state.js';
-import { type Binder, byPermission, type RowCheckOptions } from './resource-type.js';
-import { compare, sessionOf } from './session.js';
+import { Coverage, type RelaySettings, RelayState, scopeOf } from './relay-state.js';
+import { AccessDeniedError, type Binder, byPermission, type RowCheckOptions } from './resource-type.js';
+import { callerKey, type CallerOptions, compare, sessionOf } from './session.js';
 import { atLeast, isSet } from './settings.js';
 import { decisionOf, shadowTimeoutMs } from './shadow.js';
 import { type Subject, subjectFields, uri, type Values } from './subject.js';
@@ -36,13 +37,31 @@ export interface AuthorizerOptions {
   allowStandby?: boolean | undefined;
 }
 
+/** Where an `Authorization` adds its settings to the options. */
+export const ownerKey = Symbol.for('remit.owner');
+
+export interface Owned {
+  readonly [ownerKey]?: {
+    readonly failsFast: boolean;
+    /** Throws what the framework turns into a response. A job has none. */
+    readonly translate: ((error: unknown) => never) | undefined;
+  };
+}
+
+/** What an authorizer shares with those that `using` returns. */
+interface Memory {
+  relay: RelayState;
+  decisions: Map<string, boolean>;
+}
+
 /** A generated type. */
-interface Type<Row, Permission extends string> {
+export interface Type<Row, Permission extends string> {
   readonly binder: Binder<Row, Permission>;
 }
 /** Keeps a misspelt permission or an incomplete row from widening a type parameter, as `NoInfer` does from TypeScript 5.4. */
-type Given<T> = [T][T extends unknown ? 0 : never];
+export type Given<T> = [T][T extends unknown ? 0 : never];
 type ListOptions<Options> = Omit<Options, keyof ReadOptions | 'values' | 'below'>;
+type PathCheckOptions = Omit<Check, 'permission' | 'resource'>;
 type Check = Omit<Question, 'subject'>;
 
 /**
@@ -54,11 +73,14 @@ export class Authorizer {
   readonly #settings: RelaySettings;
   readonly #tenant: string;
   readonly #values: Values;
-  #relay: RelayState;
-  #decisions = new Map<string, boolean>();
+  readonly #options: AuthorizerOptions & Owned;
+  readonly #callOptions: CallerOptions;
+  /** Undefined without a mapping. */
+  readonly #db: Driver | undefined;
+  #memory: Memory;
 
   /** @param db It must be on the primary, unless you set `allowStandby`. */
-  constructor(remit: Remit, db: Database, subject: Subject, options: AuthorizerOptions = {}) {
+  constructor(remit: Remit, db: Database | NoMapping, subject: Subject, options: AuthorizerOptions = {}) {
     if (typeof options !== 'object') throw invalid('INVALID_SETTING', 'expected an options object, such as { tenant }');
     const { tenant = '/', values = {}, schema = 'remit_sync' } = options;
     const [waitMs, allowStale] = [
@@ -75,9 +97,11 @@ export class Authorizer {
     if (!uri(tenant).startsWith('/'))
       throw invalid('INVALID_SETTING', `invalid tenant ${quote(tenant)}: expected a path such as /ws/1`);
     [this.#remit, this.#tenant, this.#values] = [remit, tenant, values];
+    this.#options = { ...options };
+    const owner = this.#options[ownerKey];
     this.#settings = {
       session: sessionOf(remit),
-      db: queryableOf(db),
+      isOwned: owner !== undefined,
       subject,
       schema,
       waitMs,
@@ -85,12 +109,24 @@ export class Authorizer {
       maxStalenessMs,
       allowStandby,
     };
-    this.#relay = new RelayState(this.#settings);
+    this.#db = isNoMapping(db) ? undefined : driverOf(db);
+    this.#callOptions = { [callerKey]: { failsFast: owner?.failsFast, assumesNoMapping: !this.#db } };
+    this.#memory = { relay: new RelayState(this.#settings), decisions: new Map() };
+  }
+
+  /**
+   * Returns this authorizer for use in a transaction. It shares all decisions, but queries that transaction, so that it
+   * needs no second connection of the pool.
+   */
+  using(tx: Database): Authorizer {
+    const other = new Authorizer(this.#remit, this.#db ? tx : noMapping, this.#settings.subject, this.#options);
+    other.#memory = this.#memory;
+    return other;
   }
 
   /** The highest age that `maxStalenessMs` has accepted since the last `refresh`, or else 0. */
   get stalenessMs(): number {
-    return this.#relay.stalenessMs;
+    return this.#memory.relay.stalenessMs;
   }
 
   /** Returns whether the user has the permission on the row. */
@@ -110,7 +146,8 @@ export class Authorizer {
     row: Given<Row>,
     options?: RowCheckOptions,
   ): Promise<void> {
-    if (!(await this.check(type, permission, row, options))) throw type.binder.denial(permission, row);
+    const isAllowed = await this.check(type, permission, row, options);
+    if (!isAllowed) this.#fail(type.binder.denial(permission, row));
   }
 
   /** Checks all permissions of the type on the rows of a page in one call, so that those checks need none. */
@@ -124,20 +161,22 @@ export class Authorizer {
     rows: readonly Given<Row>[],
   ): Promise<Record<P, boolean>[]> {
     const [{ length }, { permissions }] = [rows, type.binder];
-    const allowed = await this.#decide(this.#bind(type, permissions, rows), false);
+    const allowed = await this.#translating(() => this.#decide(this.#bind(type, permissions, rows), false));
     return Array.from({ length }, (_, i) => byPermission(permissions, allowed, i * permissions.length));
   }
 
   /** Like `check`, without a generated type. */
-  checkPath(
-    permission: string,
-    resource: string,
-    options: Omit<Check, 'permission' | 'resource'> = {},
-  ): Promise<boolean> {
+  checkPath(permission: string, resource: string, options: PathCheckOptions = {}): Promise<boolean> {
     const { parents, values } = options;
     return this.#check(options, () => [
       { permission, resource, parents, values: this.#valuesFor(untypedKinds, values) },
     ]);
+  }
+
+  /** Like `require`, without a generated type. */
+  async requirePath(permission: string, resource: string, options?: PathCheckOptions): Promise<void> {
+    const isAllowed = await this.checkPath(permission, resource, options);
+    if (!isAllowed) this.#fail(new AccessDeniedError(permission, resource));
   }
 
   /** Like `prefetch`, for `checkPath`. */
@@ -172,7 +211,7 @@ export class Authorizer {
 
   /** Returns a revision token for other reads about the tenant, such as `who`. It waits for all users' changes. */
   token(): Promise<string | undefined> {
-    return this.#relay.cover([this.#tenant], Coverage.allChanges);
+    return this.#translating(() => this.#memory.relay.cover(this.#db, [this.#tenant], Coverage.allChanges));
   }
 
   /**
@@ -180,9 +219,28 @@ export class Authorizer {
    * after a commit, or after waiting for a lock. In shadow mode, it only forgets.
    */
   async refresh(): Promise<boolean> {
-    [this.#relay, this.#decisions] = [new RelayState(this.#settings), new Map()];
+    this.#memory.relay = new RelayState(this.#settings);
+    this.#memory.decisions = new Map();
     if (!this.#settings.session.shadow) await this.token();
-    return !this.#relay.isPending;
+    return !this.#memory.relay.isPending;
+  }
+
+  #fail(error: unknown): never {
+    this.#options[ownerKey]?.translate?.(error);
+    throw error;
+  }
+
+  async #translating<T>(call: () => Promise<T>): Promise<T> {
+    try {
+      return await call();
+    } catch (error) {
+      return this.#fail(error);
+    }
+  }
+
+  /** Comes before the freshness query, which would take a connection for a call that fails at once. */
+  #requireAvailable(): void {
+    if (this.#db) this.#settings.session.requireAvailable(this.#options[ownerKey]?.failsFast);
   }
 
   #valuesFor(kinds: ReadonlyMap<string, string>, more?: Values): Values {
@@ -203,38 +261,49 @@ export class Authorizer {
     return bound.flatMap((about) => asked.map((permission) => ({ permission: binder.declared(permission), ...about })));
   }
 
-  async #list<Row, P extends string, T>(
+  #list<Row, P extends string, T>(
     type: Type<Row, P> | TableDescription,
     permission: P,
     call: (table: TableDescription, options: ListFilterOptions) => Promise<T>,
   ): Promise<T> {
-    const [table, binder] = 'binder' in type ? [type.binder.table, type.binder] : [type];
-    binder?.declared(permission);
-    const values =
-      binder?.requestValues({ values: this.#valuesFor(binder.requestKinds) }) ?? this.#valuesFor(untypedKinds);
-    const token = await this.#relay.cover([scopeOf(table, this.#tenant)], Coverage.ownChanges);
-    return this.#relay.readAt(token, () => call(table, { below: this.#tenant, values, token }));
+    return this.#translating(async () => {
+      const [table, binder] = 'binder' in type ? [type.binder.table, type.binder] : [type];
+      binder?.declared(permission);
+      const values =
+        binder?.requestValues({ values: this.#valuesFor(binder.requestKinds) }) ?? this.#valuesFor(untypedKinds);
+      const { relay } = this.#memory;
+      this.#requireAvailable();
+      const token = await relay.cover(this.#db, [scopeOf(table, this.#tenant)], Coverage.ownChanges);
+      return this.#readAt(relay, token, () =>
+        call(table, { below: this.#tenant, values, token, ...this.#callOptions }),
+      );
+    });
   }
 
-  async #check(options: ExpectedOption, bind: () => Check[]): Promise<boolean> {
-    const expected = decisionOf(options);
-    return compare(
-      this.#remit,
-      expected,
-      async (isShadow) => (await this.#decide(bind(), isShadow, expected))[0] === true,
-    );
+  /** Without a mapping, there is no relay to wait for after a restore. */
+  #readAt<T>(relay: RelayState, token: string | undefined, call: () => Promise<T>): Promise<T> {
+    return this.#db ? relay.readAt(token, call) : call();
+  }
+
+  #check(options: ExpectedOption, bind: () => Check[]): Promise<boolean> {
+    return this.#translating(() => {
+      const expected = decisionOf(options);
+      const decide = async (isShadow: boolean) => (await this.#decide(bind(), isShadow, expected))[0] === true;
+      return compare(this.#remit, expected, decide);
+    });
   }
 
   async #prefetch(bind: () => Check[]): Promise<void> {
     const { shadow } = this.#settings.session;
-    await (shadow ? shadow.run(() => this.#decide(bind(), true)) : this.#decide(bind(), false));
+    if (shadow) await shadow.run(() => this.#decide(bind(), true));
+    else await this.#translating(() => this.#decide(bind(), false));
   }
 
   /** Sends the checks that it does not remember, and one whose mismatch a node must record. */
   async #decide(checks: readonly Check[], isShadow: boolean, expected?: boolean): Promise<boolean[]> {
-    const { subject } = this.#settings;
-    if (this.#decisions.size > maxDecisions) this.#decisions = new Map();
-    const known = this.#decisions; // which refresh replaces, so that a call in flight adds nothing to the new ones
+    const { subject, session } = this.#settings;
+    if (this.#memory.decisions.size > maxDecisions) this.#memory.decisions = new Map();
+    const known = this.#memory.decisions; // which refresh replaces, so that a call in flight adds nothing to the new ones
     const open = new Map<string, Question>();
     const keys = checks.map((check) => {
       const { parents = [] } = parentsField(check.parents);
@@ -248,6 +317,8 @@ export class Authorizer {
       ]);
       if (!known.has(key) || (expected !== undefined && expected !== known.get(key))) {
         open.set(key, { ...check, subject, ...(expected !== undefined && { expected }) });
+      } else if (expected !== undefined) {
+        session.agreements.add();
       }
       return key;
     });
@@ -260,25 +331,34 @@ export class Authorizer {
 
   /** Sends checks, and waits for new access only if remit denies one. */
   async #ask(questions: Question[], isShadow: boolean): Promise<boolean[]> {
-    const relay = this.#relay;
+    const { relay } = this.#memory;
     const timeoutMs = isShadow ? shadowTimeoutMs : undefined;
     const send = (batch: Question[], token?: string): Promise<boolean[]> =>
-      relay.readAt(token, () => this.#remit.checkMany(batch, { token, timeoutMs }));
+      this.#readAt(relay, token, () => this.#remit.checkMany(batch, { token, timeoutMs, ...this.#callOptions }));
     if (isShadow && !this.#settings.session.follow) return send(questions); // shadow mode leaves the database alone
 
+    this.#requireAvailable();
     // A node would record a provisional denial as a mismatch.
     const isCompared = questions.some((question) => 'expected' in question);
-    const token = await relay.cover(pathsOf(questions), isCompared ? Coverage.ownChanges : Coverage.ownRevocations);
+    const token = await relay.cover(
+      this.#db,
+      pathsOf(questions),
+      isCompared ? Coverage.ownChanges : Coverage.ownRevocations,
+    );
     const results = await send(questions, token);
     const denied = questions.filter((_, i) => !results[i]);
-    if (isCompared || denied.length === 0) return results;
+    if (isCompared || denied.length === 0 || !this.#db) return results;
 
-    const laterToken = await relay.cover(pathsOf(denied), Coverage.ownChanges);
+    const laterToken = await relay.cover(this.#db, pathsOf(denied), Coverage.ownChanges);
     if (laterToken === token) return results;
     const retried = await send(denied, laterToken);
     const allowedLater = new Set(denied.filter((_, i) => retried[i]));
     return questions.map((question, i) => results[i] === true || allowedLater.has(question));
   }
+}
+
+function isNoMapping(db: Database | NoMapping): db is NoMapping {
+  return db === noMapping;
 }
 
 /** Returns the resources and parents of checks. */

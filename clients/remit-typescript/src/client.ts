@@ -32,7 +32,7 @@ import { rawRequest, type RequestOptions } from './raw.js';
 import { inSteps, requireFinished } from './removals.js';
 import type { RulesUpdate } from './requirements.js';
 import { groupOf, roleOf, type ScopedGroup, type ScopedRole, validScope } from './scopes.js';
-import { Session, sessionKey } from './session.js';
+import { callerKey, Session, sessionKey } from './session.js';
 import type { RemitOptions } from './settings.js';
 import { decisionOf, shadowTimeoutMs } from './shadow.js';
 import {
@@ -114,7 +114,8 @@ export class Remit extends Queries {
   /** Evaluates a batch of checks. If one is invalid, the call fails with its index as `question` in the metadata. */
   async checkMany(questions: readonly Question[], options: QuestionOptions = {}): Promise<boolean[]> {
     const { shadow } = this.#session;
-    if (!shadow) return this.#checkMany(questions, options);
+    // An authorizer applies shadow mode itself, and must remember remit's decisions instead of the expected ones.
+    if (!shadow || callerKey in options) return this.#checkMany(questions, options);
     const decisions = questions.map(decisionOf);
     const compared = questions.filter((question) => 'expected' in question);
     const others = questions.filter((question) => !('expected' in question));

@@ -1,13 +1,12 @@
-import type { NextFunction, Request, Response } from 'express';
+import type { Request } from 'express';
 
 import type { Remit } from './client.js';
+import type { Middleware } from './express-authorization.js';
 import { asError, type GuardOptions, judge, type OptionsOf, type ResourceOf, statusTexts } from './guard.js';
 
+export type { AuthorizationOptions, RouteOptions } from './authorization.js';
+export { Authorization, type Middleware } from './express-authorization.js';
 export type { GuardOptions } from './guard.js';
-
-/** Accepts any request, so that Express can still infer the route parameters of the handlers that follow. */
-// oxlint-disable-next-line typescript/no-explicit-any
-export type Middleware = (request: any, response: Response, next: NextFunction) => void;
 
 export type Guard = (permission: string, resource: ResourceOf<[Request]>, options?: OptionsOf<[Request]>) => Middleware;
 

@@ -1,16 +1,12 @@
-import type { FastifyReply, FastifyRequest, HookHandlerDoneFunction, RouteGenericInterface } from 'fastify';
+import type { FastifyRequest, RouteGenericInterface } from 'fastify';
 
 import type { Remit } from './client.js';
+import type { Hook } from './fastify-authorization.js';
 import { asError, type GuardOptions, judge, type OptionsOf, type ResourceOf, statusTexts } from './guard.js';
 
+export type { AuthorizationOptions, RouteOptions } from './authorization.js';
+export { Authorization, type Hook } from './fastify-authorization.js';
 export type { GuardOptions } from './guard.js';
-
-/** A hook for `preHandler`, or for `onRequest` if the check does not need the body. */
-export type Hook<Route extends RouteGenericInterface = RouteGenericInterface> = (
-  request: FastifyRequest<Route>,
-  reply: FastifyReply,
-  done: HookHandlerDoneFunction,
-) => void;
 
 /** Callbacks receive the request with the types of its route. */
 export type Guard = <Route extends RouteGenericInterface = RouteGenericInterface>(

@@ -4,7 +4,7 @@ import { hasReason, invalid, RemitError } from './errors.js';
 import { type ListFilter, parseExpression, type TableDescription, tableFields } from './list-filter.js';
 import { unsupported } from './older-nodes.js';
 import type { ListFilterOptions } from './options.js';
-import type { Session } from './session.js';
+import { listFilterPath, type Session } from './session.js';
 import { name, type Subject, subjectFields, valueText } from './subject.js';
 import { quote } from './text.js';
 
@@ -46,7 +46,7 @@ export async function filterOrCandidates(
   };
   const cap = options.maxValues === undefined ? undefined : validCap(options.maxValues);
   const limits = session.begin(options);
-  const ask = (fields: object) => session.read('access-service/v1/list-filter', fields, options, limits);
+  const ask = (fields: object) => session.read(listFilterPath, fields, options, limits);
   const answer: Answer = await ask({ ...body, max_values: cap }).catch((error: unknown) => {
     // The filter of an older node is exact without the cap.
     if (hasReason(error, 'INVALID_BODY') && error.metadata.field === 'max_values') return ask(body);

@@ -82,7 +82,7 @@ export function asError(thrown: unknown): Error {
   return status ? Object.assign(error, thrown, { status }) : error;
 }
 
-function fromTemplate(template: string): (...args: unknown[]) => Promise<string> {
+export function fromTemplate(template: string): (...args: unknown[]) => Promise<string> {
   const fill = parseTemplate(template);
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion
   return async (...args) => fill(await (args.at(-1) as { params: unknown }).params);

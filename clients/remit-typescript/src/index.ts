@@ -14,9 +14,11 @@ export type {
   TypeMismatch,
   UnmetCondition,
 } from './access.js';
+export { AuthorizationError, type AuthorizationStatus } from './authorization.js';
 export { Authorizer, type AuthorizerOptions } from './authorizer.js';
 export type { Change, Grant, Precondition, Revocation } from './changes.js';
 export { type PrincipalDescription, type Question, Remit } from './client.js';
+export { type Database, noMapping, type NoMapping } from './database.js';
 export type { Group, Member, Permission, Role } from './definitions.js';
 export type { Difference, DryRunOptions, Effect, RoleDifference } from './effect.js';
 export { type Code, RemitError } from './errors.js';

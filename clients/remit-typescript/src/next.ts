@@ -11,14 +11,12 @@ import {
   type ResourceOf,
   statusTexts,
 } from './guard.js';
+import type { RouteContext } from './next-authorization.js';
 import type { QuestionOptions } from './options.js';
 
+export type { RouteOptions } from './authorization.js';
 export type { Refusal } from './guard.js';
-
-/** The second argument of a route handler. */
-export interface RouteContext {
-  params: Promise<unknown>;
-}
+export { Authorization, type NextAuthorizationOptions, type RouteContext } from './next-authorization.js';
 
 /** Server components and actions have no request object. `headers()` and `cookies()` from Next.js work everywhere. */
 export interface NextGuardOptions extends GuardOptions<Request | undefined> {

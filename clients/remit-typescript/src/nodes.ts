@@ -64,6 +64,10 @@ export class Nodes {
     return lookups.length > 0 ? Promise.race(lookups) : undefined;
   }
 
+  get all(): Node[] {
+    return this.#hosts.flatMap((host) => host.nodes);
+  }
+
   hasNext(asked: ReadonlySet<Node>): boolean {
     return this.#hosts.some(({ nodes }) => nodes.some((node) => !asked.has(node)));
   }

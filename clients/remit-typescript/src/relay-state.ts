@@ -1,21 +1,23 @@
 // What one request knows about the relay, and when it must wait.
 import { warn } from '#platform';
 
-import { type Answer, isObject, isString } from './answer.js';
+import type { Answer } from './answer.js';
+import { type Driver, notInReadCommitted } from './database.js';
 import { invalid, RemitError } from './errors.js';
 import { type FreshnessAnswer, parseFreshness } from './freshness-answer.js';
 import { parentsField } from './links.js';
 import type { TableDescription } from './list-filter.js';
-import type { Queryable } from './outbox.js';
 import { valid } from './resource.js';
 import type { Session } from './session.js';
 import { type Subject, subjectFields } from './subject.js';
-import { sleep, within } from './time.js';
+import { sleep, TimedOut, within } from './time.js';
 import { isAtLeast, isSameEpoch, parseToken } from './token.js';
 
 const firstPollMs = 5;
 const maxPollMs = 50;
 const queryTimeoutMs = 10_000;
+/** Leaves time to connect, even if the request does not wait for the relay. */
+const minPoolTimeoutMs = 1000;
 /** Lets a healthy relay deliver before `maxStalenessMs` applies. */
 const briefWaitMs = 250;
 const staleWarningIntervalMs = 60_000;
@@ -47,7 +49,8 @@ const ignore = () => {};
 
 export interface RelaySettings {
   readonly session: Session;
-  readonly db: Queryable;
+  /** Whether the authorizer belongs to an `Authorization`. */
+  readonly isOwned: boolean;
   readonly subject: Subject;
   readonly schema: string;
   readonly waitMs: number;
@@ -82,13 +85,15 @@ export class RelayState {
   }
 
   /** Waits for the tenants that it has not yet waited for, and returns the token. Concurrent calls share a query. */
-  cover(paths: readonly string[], needed: Coverage): Promise<string | undefined> {
-    const { session, db } = this.#settings;
+  cover(db: Driver | undefined, paths: readonly string[], needed: Coverage): Promise<string | undefined> {
+    const { session, allowStandby, isOwned } = this.#settings;
     const covered = this.#previous.then(async () => {
-      if (session.follow) return (this.#token ??= await session.follow(db));
+      if (!db && session.follow) throw mappingInFixture();
+      if (!db) return session.token?.text;
+      if (session.follow) return (this.#token ??= await session.follow(db, { allowStandby, isStrict: isOwned }));
       for (const path of paths) {
         if (this.#covering(path, needed)) continue;
-        await this.#extend(valid(path, 'pattern'), needed); // the function's error would abort the application's transaction
+        await this.#extend(db, valid(path, 'pattern'), needed); // the function's error would abort the application's transaction
       }
       return this.#token;
     });
@@ -103,9 +108,9 @@ export class RelayState {
   }
 
   /** A query that is only for new access may fail, because the application's transaction may have ended. */
-  async #extend(path: string, needed: Coverage): Promise<void> {
+  async #extend(db: Driver, path: string, needed: Coverage): Promise<void> {
     try {
-      await this.#wait(path, needed);
+      await this.#wait(db, path, needed);
     } catch (error) {
       const earlier = this.#covering(path, Coverage.ownRevocations);
       const isUnknown = error instanceof RemitError && error.reason === 'FRESHNESS_UNKNOWN';
@@ -114,10 +119,10 @@ export class RelayState {
     }
   }
 
-  async #wait(path: string, needed: Coverage): Promise<void> {
+  async #wait(db: Driver, path: string, needed: Coverage): Promise<void> {
     for (let pauseMs = firstPollMs; ; pauseMs = Math.min(2 * pauseMs, maxPollMs)) {
       const began = performance.now();
-      const result = await this.#query(path, needed);
+      const result = await this.#query(db, path, needed);
       const found = parseFreshness(result);
       this.#horizon = found.horizon;
       const remainingMs = this.#waitLimitMs(found, needed) - this.#waitedMs;
@@ -166,25 +171,41 @@ export class RelayState {
     this.isPending ||= found.pending;
   }
 
-  async #query(path: string, needed: Coverage): Promise<string> {
-    const { db, schema, subject, allowStandby, maxStalenessMs } = this.#settings;
+  async #query(db: Driver, path: string, needed: Coverage): Promise<string> {
+    const { schema, subject, allowStandby, maxStalenessMs, isOwned, waitMs } = this.#settings;
     const who = subjectFields(subject, undefined);
     const principal = (who.acting ?? who).principal_id ?? '*';
     const options = { own: needed !== Coverage.allChanges, standby: allowStandby, staleness: maxStalenessMs > 0 };
     // It completes the object that the query begins. The last duplicate key wins, so the first snapshot stays.
     const tail = JSON.stringify({ ...this.#horizon, ...options }).slice(1);
     const values = [path, principal, who.acting?.actor_id ?? '', tail];
+    // The request may hold a connection of this pool. If all requests do, none is released until one of them gives up.
+    const mayDeadlock = isOwned && db.queryReadCommitted !== undefined;
+    const timeoutMs = mayDeadlock ? Math.max(waitMs, minPoolTimeoutMs) : queryTimeoutMs;
     try {
-      return await within(queryTimeoutMs, {}, () => readCommitted(db, freshnessSql(schema), values));
+      return await within(timeoutMs, {}, () => readCommitted(db, freshnessSql(schema), values));
     } catch (cause) {
-      const advice = adviceFor(String(cause), allowStandby);
-      const message = `cannot ask the database whether the relay has caught up: ${String(cause)} (${advice})`;
-      throw new RemitError('UNAVAILABLE', 'FRESHNESS_UNKNOWN', message, {}, { cause });
+      throw freshnessUnknown(cause, allowStandby);
     }
   }
 }
 
-function adviceFor(queryError: string, allowStandby: boolean): string {
+export function freshnessUnknown(cause: unknown, allowStandby: boolean): RemitError {
+  const advice = adviceFor(cause, allowStandby);
+  const message = `cannot ask the database whether the relay has caught up: ${String(cause)} (${advice})`;
+  return new RemitError('UNAVAILABLE', 'FRESHNESS_UNKNOWN', message, {}, { cause });
+}
+
+function mappingInFixture(): RemitError {
+  return invalid(
+    'INVALID_SETTING',
+    'the fixture follows a mapping, but the authorizer has noMapping: pass your database',
+  );
+}
+
+function adviceFor(cause: unknown, allowStandby: boolean): string {
+  const queryError = String(cause);
+  if (cause instanceof TimedOut) return 'the pool may be exhausted: in a transaction, check with authorizer.using(tx)';
   if (!queryError.includes('not a standby')) return 'a test without a relay needs the mapping fixture';
   if (allowStandby) return 'allowStandby needs a newer schema: run remit sync init --mapping FILE on the primary';
   return 'allowStandby accepts decisions that are only as fresh as the standby';
@@ -214,62 +235,12 @@ function behind(problem: string): RemitError {
   return new RemitError('UNAVAILABLE', 'RELAY_BEHIND', `the relay ${problem}: run remit sync status`);
 }
 
-/** A pool or client of `pg`, a Drizzle database or transaction on one, or anything else with the `query` method of `pg`. */
-export type Database = Queryable | { readonly _: { readonly session: object } };
-
-export function queryableOf(db: Database): Queryable {
-  // Drizzle has `$client` on a database, but not on a transaction.
-  const found: Partial<Queryable> | undefined = isObject(db) && '_' in db ? Object(db)['_']?.session?.client : db;
-  if (isQueryable(found)) return found;
-  throw invalid(
-    'UNSUPPORTED_DATABASE',
-    'invalid db: pass a pool or client of pg, Drizzle on one, or an object with their query method',
-  );
-}
-
-const isQueryable = (db: Partial<Queryable> | undefined): db is Queryable => typeof db?.query === 'function';
-
-interface Pool extends Queryable {
-  connect(): Promise<
-    Queryable & { release(isBroken: boolean): void } & Record<
-        'on' | 'off',
-        (event: 'error', listener: () => void) => void
-      >
-  >;
-}
-
-/** A single connection may be in the application's transaction. */
-const isPool = (db: Queryable): db is Pool => 'totalCount' in db;
-
-/** Returns the column `result` of a query, which is empty for NULL. */
-export async function resultOf(db: Queryable, sql: string, values: string[] = []): Promise<string> {
-  const [row] = (await db.query(sql, values)).rows;
-  if (isObject(row) && (isString(row.result) || row.result === null)) return row.result ?? '';
-  throw new Error('the query returned no column "result": return rows as pg does');
-}
-
 /** Runs the freshness query again in a transaction of its own, if it returns NULL or a NULL scope to ask for that. */
-async function readCommitted(db: Queryable, sql: string, values: string[]): Promise<string> {
-  const result = await resultOf(db, sql, values);
+async function readCommitted(db: Driver, sql: string, values: string[]): Promise<string> {
+  const result = await db.query(sql, values);
   if (result && !result.includes('"scope":null')) return result;
-  if (!isPool(db)) {
-    throw new Error(
-      'this transaction is not READ COMMITTED, or has altered a table: pass the pool, and call refresh before the transaction',
-    );
-  }
-  const connection = await db.connect();
-  connection.on('error', ignore); // the query fails too, and without a listener the process would end
-  let isOpen = true;
-  try {
-    await connection.query('BEGIN ISOLATION LEVEL READ COMMITTED', []);
-    const again = await resultOf(connection, sql, values);
-    await connection.query('ROLLBACK', []);
-    isOpen = false;
-    return again;
-  } finally {
-    connection.release(isOpen);
-    connection.off('error', ignore);
-  }
+  if (!db.queryReadCommitted) throw notInReadCommitted();
+  return db.queryReadCommitted(sql, values);
 }
 
 const withoutKinds = (template: string) => template.replaceAll(/:\w+\}/g, '}').split('/');

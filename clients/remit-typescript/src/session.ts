@@ -1,16 +1,17 @@
 import { platformTransport, warn } from '#platform';
 
+import { Agreements } from './agreements.js';
 import { type Answer, isObject, isObjects, isStrings, tokenOf } from './answer.js';
 import { Attempts, type Call, type Limits } from './attempts.js';
 import { Cache } from './cache.js';
 import type { ChangeFields } from './changes.js';
+import type { Driver } from './database.js';
 import { invalid } from './errors.js';
 import { fetchTransport } from './fetch-transport.js';
 import { type Freshness, freshnessFields, freshnessOf, isOutdated, raised } from './freshness.js';
 import { explainOlderNode } from './older-nodes.js';
 import type { CallOptions, ReadOptions, WriteOptions } from './options.js';
-import type { Queryable } from './outbox.js';
-import { type Asked, inParts, type Method, type QuestionFields } from './questions.js';
+import { type Asked, batchCheck, check, filter, inParts, type Method, type QuestionFields } from './questions.js';
 import { atLeast, isSet, type RemitOptions, settingsOf } from './settings.js';
 import { Shadow } from './shadow.js';
 import type { StopFields } from './stops.js';
@@ -20,6 +21,9 @@ import { isAtLeast, type Token } from './token.js';
 // The keys of a filter with a link for each resource would take quadratic time.
 const maxCachedParents = 100;
 export const changesPath = 'changes-service/v1/changes';
+export const listFilterPath = 'access-service/v1/list-filter';
+const checkPaths = new Set([check.path, batchCheck.path, filter.path, listFilterPath]);
+const mappingReportIntervalMs = 60_000;
 const attemptMsPerChange = 0.2;
 // Nodes wait up to ten seconds for one that is away.
 const everywhereAttemptMs = 11_000;
@@ -27,6 +31,23 @@ const everywhereCallMs = 20_000;
 
 /** Where a client has its session. The symbol is shared, because a process can load both module formats. */
 export const sessionKey = Symbol.for('remit.session');
+
+/** Where the options of an authorizer's calls have what is not public. */
+export const callerKey = Symbol.for('remit.caller');
+
+export interface CallerOptions {
+  readonly [callerKey]?: Pick<SessionLimits, 'failsFast' | 'assumesNoMapping'>;
+}
+
+export interface SessionLimits extends Limits {
+  readonly assumesNoMapping?: boolean;
+}
+
+export interface FollowOptions {
+  readonly allowStandby: boolean;
+  /** Whether a connection that would fail in production fails the test. Otherwise it is a warning. */
+  readonly isStrict: boolean;
+}
 
 export function sessionOf(client: object): Session {
   const session: Session | undefined = Reflect.get(Object(client), sessionKey);
@@ -50,12 +71,14 @@ export async function compare(
 export class Session {
   readonly shadow: Shadow | undefined;
   /** Set by the test fixture. It makes the project follow the rows that a connection sees, and returns the token. */
-  follow: ((db: Queryable) => Promise<string>) | undefined;
+  follow: ((db: Driver, options: FollowOptions) => Promise<string>) | undefined;
+  readonly agreements = new Agreements((count) => this.#reportAgreements(count));
   project: string;
   readonly #timeoutMs: number;
   #attempts: Attempts;
   #cache: Cache | undefined;
   #token: Token | undefined;
+  #nextMappingReport = 0;
 
   constructor(options: RemitOptions) {
     const settings = settingsOf(options);
@@ -82,14 +105,16 @@ export class Session {
   }
 
   /** The limits of a call that begins now. All its requests share them. */
-  begin({
-    signal,
-    timeoutMs = this.#timeoutMs,
-    everywhere,
-  }: CallOptions & { everywhere?: boolean | undefined }): Limits {
+  begin(options: CallOptions & CallerOptions & { everywhere?: boolean | undefined }): SessionLimits {
+    const { signal, timeoutMs = this.#timeoutMs, everywhere } = options;
     signal?.throwIfAborted();
     const ms = atLeast(1, 'timeoutMs', timeoutMs) + (everywhere ? everywhereCallMs : 0);
-    return { signal, deadline: performance.now() + ms };
+    return { signal, deadline: performance.now() + ms, ...options[callerKey] };
+  }
+
+  /** Throws if a check would fail at once, because of an outage. */
+  requireAvailable(failsFast: boolean | undefined): void {
+    this.#attempts.requireAvailable(failsFast);
   }
 
   /** Answers questions from the cache, and asks nodes about the rest. */
@@ -183,15 +208,40 @@ export class Session {
   }
 
   close(): void {
+    this.agreements.flush();
     this.#cache?.close();
     this.#attempts.close();
   }
 
-  async #ask(path: string, question: object, freshness: Freshness, limits: Limits, method = 'POST'): Promise<Answer> {
+  #reportAgreements(count: number): void {
+    this.#attempts.notify({ path: batchCheck.path, body: { project_name: this.project, agreed_checks: count } });
+  }
+
+  /** It only logs, because installing a mapping would otherwise be an outage. */
+  #reportMapping(): void {
+    const now = performance.now();
+    if (now < this.#nextMappingReport) return;
+    this.#nextMappingReport = now + mappingReportIntervalMs;
+    console.error(
+      'remit: the project has a mapping, so checks with noMapping can allow revoked access: pass your database instead',
+    );
+  }
+
+  async #ask(
+    path: string,
+    question: object,
+    freshness: Freshness,
+    limits: SessionLimits,
+    method = 'POST',
+  ): Promise<Answer> {
     const body = { project_name: this.project, ...question, ...freshnessFields(freshness) };
-    const call = method === 'GET' ? { path: `${path}?${new URLSearchParams(body).toString()}` } : { path, body };
+    const call =
+      method === 'GET'
+        ? { path: `${path}?${new URLSearchParams(body).toString()}` }
+        : { path, body, isCheck: checkPaths.has(path) };
     try {
       const { answer } = await this.#attempts.call(call, limits);
+      if (limits.assumesNoMapping && answer.has_mapping === true) this.#reportMapping();
       if (freshness.kind === 'consistent') this.keep(tokenOf(answer));
       return answer;
     } catch (error) {

@@ -27,6 +27,11 @@ export interface RemitOptions {
    * 64 in Node.js, and to no limit in other runtimes.
    */
   maxConcurrency?: number | undefined;
+  /**
+   * Makes checks and list filters fail at once after every node has been unavailable for this long, until a probe
+   * succeeds. By default, only the calls of an `Authorization` do, after 5,000.
+   */
+  failFastAfterMs?: number | undefined;
   /** Caches the decisions of `check`, `checkMany` and `filter`. Disabled by default. */
   cache?: CacheOptions | undefined;
   /**
@@ -45,6 +50,7 @@ export interface Settings {
   readonly ca: string | undefined;
   readonly timeoutMs: number;
   readonly maxConcurrency: number | undefined;
+  readonly failFastAfterMs: number | undefined;
   readonly cache: { readonly maxAgeMs: number; readonly maxEntries: number } | undefined;
 }
 
@@ -55,7 +61,7 @@ export function settingsOf(options: RemitOptions): Settings {
   isSet('insecure', options.insecure);
   if (options.ca && options.fetch)
     throw wrong('ca does not apply to a custom fetch: configure that fetch to trust the certificate');
-  const { cache, maxConcurrency } = options;
+  const { cache, maxConcurrency, failFastAfterMs } = options;
   return {
     urls: urlsOf(
       options.url ?? env('REMIT_URL') ?? 'http://127.0.0.1:7600',
@@ -66,6 +72,7 @@ export function settingsOf(options: RemitOptions): Settings {
     ca: (options.ca ?? env('REMIT_TLS_CA')) || undefined,
     timeoutMs: atLeast(1, 'timeoutMs', options.timeoutMs ?? 10_000),
     maxConcurrency: maxConcurrency === undefined ? undefined : Math.floor(atLeast(1, 'maxConcurrency', maxConcurrency)),
+    failFastAfterMs: failFastAfterMs === undefined ? undefined : atLeast(1, 'failFastAfterMs', failFastAfterMs),
     cache: cache && {
       maxAgeMs: atLeast(100, 'cache.maxAgeMs', cache.maxAgeMs),
       maxEntries: atLeast(1, 'cache.maxEntries', cache.maxEntries ?? 10_000),

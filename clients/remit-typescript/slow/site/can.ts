@@ -1,12 +1,15 @@
-import { Remit } from '@remit-io/client';
-import { guard } from '@remit-io/client/next';
+import { noMapping, Remit } from '@remit-io/client';
+import { Authorization, guard } from '@remit-io/client/next';
 import { headers } from 'next/headers';
 import { notFound, redirect } from 'next/navigation';
 
-export const can = guard(new Remit(), {
+const options = {
   async subject() {
     const user = (await headers()).get('user');
     return user === 'expired' ? redirect('/login') : user;
   },
-  onRefusal: (status) => status === 403 && notFound(),
-});
+  onRefusal: (status: number) => status === 403 && notFound(),
+};
+
+export const can = guard(new Remit(), options);
+export const authorization = new Authorization(new Remit(), noMapping, options);

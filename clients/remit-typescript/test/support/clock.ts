@@ -20,6 +20,11 @@ export class Clock {
     return this.#timers.size;
   }
 
+  /** Forgets the pending timers, as a serverless runtime does when a request ends. */
+  dropTimers(): void {
+    this.#timers.clear();
+  }
+
   /** Lets time pass until the promise is settled. */
   async run<T>(promise: Promise<T>): Promise<T> {
     const settled = Promise.allSettled([promise]);
