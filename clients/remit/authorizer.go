@@ -22,6 +22,10 @@ type Authorizer struct {
 	who    Subject
 	config AuthorizerConfig
 
+	isOfAuthorization bool
+	failsFast         bool
+	unusable          error // of every use, as for an anonymous request
+
 	mu sync.Mutex
 	authorizerState
 }
@@ -31,11 +35,18 @@ type authorizerState struct {
 	token     string
 	scopes    []coveredScope
 	rows      string // with a fixture, instead of the two above
+	rowsErr   error
+	failure   error // of Prepare, for the tenant
 	horizon   map[string]any
 	waited    time.Duration
 	staleness time.Duration
 	isPending bool
-	decisions map[decisionKey]bool
+	decisions map[decisionKey]decision
+}
+
+type decision struct {
+	isAllowed  bool
+	isReported bool // as a mismatch, which shadow mode does once
 }
 
 type decisionKey struct {
@@ -79,12 +90,25 @@ func (c AuthorizerConfig) validate() error {
 func NewAuthorizer(client *Client, db Database, who Subject, config AuthorizerConfig) *Authorizer {
 	config.Tenant = cmp.Or(config.Tenant, "/")
 	config.Wait = cmp.Or(config.Wait, defaultWait)
-	return &Authorizer{client: client, db: db, who: who, config: config}
+	return &Authorizer{client: client, db: db, who: who, config: config, failsFast: client != nil && client.failsFast}
 }
 
 // Check reports whether the user has a permission on a resource. It returns false on error.
 func (a *Authorizer) Check(ctx context.Context, permission, resource string, options ...QuestionOption) (bool, error) {
 	return single(a.check(ctx, 1, options, a.questions([]string{permission}, []string{resource}, options)))
+}
+
+// Require is like Check, but a denial is an error that wraps [ErrAccessDenied].
+func (a *Authorizer) Require(ctx context.Context, permission, resource string, options ...QuestionOption) error {
+	allowed, err := a.Check(ctx, permission, resource, options...)
+	return a.denial(permission, allowed, err)
+}
+
+func (a *Authorizer) denial(permission string, allowed bool, err error) error {
+	if err != nil {
+		return err
+	}
+	return a.mark(denial(permission, allowed, nil))
 }
 
 // Prefetch checks each permission on each resource in one call, so that those checks need none.
@@ -105,7 +129,10 @@ func (a *Authorizer) Token(ctx context.Context) (token string, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	err = a.cover(ctx, []string{a.config.Tenant}, allChanges)
-	return a.token, err
+	if a.db.isNoMapping {
+		return a.client.Token(), a.mark(err)
+	}
+	return a.token, a.mark(err)
 }
 
 // Refresh forgets all decisions, and reads the database now. It reports whether remit has all of the tenant's
@@ -117,7 +144,7 @@ func (a *Authorizer) Refresh(ctx context.Context) (isCurrent bool, err error) {
 		return true, nil
 	}
 	err = a.cover(ctx, []string{a.config.Tenant}, allChanges)
-	return err == nil && !a.isPending, err
+	return err == nil && !a.isPending, a.mark(err)
 }
 
 // Staleness returns the highest age of a possibly missing revocation that [AuthorizerConfig.MaxStaleness] has
@@ -185,8 +212,16 @@ func (a *Authorizer) prefetch(ctx context.Context, bind binder) error {
 	return nil
 }
 
-// decide sends the checks that it does not remember, and those whose mismatch a node must record.
 func (a *Authorizer) decide(ctx context.Context, bind binder, expected []bool, isShadow bool) ([]bool, error) {
+	if a.unusable != nil {
+		return nil, a.mark(a.unusable)
+	}
+	all, err := a.recallOrAsk(ctx, bind, expected, isShadow)
+	return all, a.mark(err)
+}
+
+// recallOrAsk sends the checks that it does not remember, and those whose mismatch a node must record.
+func (a *Authorizer) recallOrAsk(ctx context.Context, bind binder, expected []bool, isShadow bool) ([]bool, error) {
 	questions, err := bind()
 	if err != nil {
 		return nil, err
@@ -195,17 +230,23 @@ func (a *Authorizer) decide(ctx context.Context, bind binder, expected []bool, i
 		open   []Question
 		places []int
 		o      questionOptions
+		agreed uint32
 	)
 	all, keys := make([]bool, len(questions)), make([]decisionKey, len(questions))
 	a.mu.Lock()
 	if a.decisions == nil || len(a.decisions) > maxDecisions {
-		a.decisions = map[decisionKey]bool{}
+		a.decisions = map[decisionKey]decision{}
 	}
 	decisions := a.decisions // which Refresh replaces, so that a call in flight adds nothing to the new ones
 	for i, q := range questions {
 		keys[i] = decisionKey{string(q.appendKey(nil)), isShadow}
-		allowed, isKnown := decisions[keys[i]]
-		if all[i] = allowed; isKnown && (len(expected) == 0 || expected[i] == allowed) {
+		known, isKnown := decisions[keys[i]]
+		all[i] = known.isAllowed
+		if isKnown && len(expected) > 0 && expected[i] == known.isAllowed {
+			agreed++
+			continue
+		}
+		if isKnown && (len(expected) == 0 || known.isReported) {
 			continue
 		}
 		open = append(open, q)
@@ -214,20 +255,21 @@ func (a *Authorizer) decide(ctx context.Context, bind binder, expected []bool, i
 			o.expected = append(o.expected, expected[i])
 		}
 	}
-	if a.mu.Unlock(); len(open) == 0 {
+	a.mu.Unlock()
+	a.client.countAgreements(agreed)
+	if len(open) == 0 {
 		return all, nil
 	}
 	results, err := a.ask(ctx, open, o.expected, isShadow)
 	if err != nil {
 		return nil, err
 	}
-	if isShadow && len(expected) > 0 { // so that a mismatch is reported once
-		results = o.expected
-	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for i, place := range places {
-		all[place], decisions[keys[place]] = results[i], results[i]
+		isMismatch := len(expected) > 0 && expected[place] != results[i]
+		all[place] = results[i]
+		decisions[keys[place]] = decision{isAllowed: results[i], isReported: isShadow && isMismatch}
 	}
 	return all, nil
 }
@@ -303,9 +345,10 @@ func listWith[T any](ctx context.Context, a *Authorizer, table Table, options []
 	below := cmp.Or(questionOptionsOf(options).below, a.config.Tenant)
 	point, err := a.pointFor(ctx, []string{table.scopeOf(below)}, ownChanges)
 	if err != nil {
-		return result, err
+		return result, a.mark(err)
 	}
-	return readAt(ctx, a, point, func(ctx context.Context) (T, error) {
+	result, err = readAt(ctx, a, point, func(ctx context.Context) (T, error) {
 		return list(ctx, append(options, Below(below), AtLeast(point.token)))
 	})
+	return result, a.mark(err)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -35,10 +36,11 @@ const freshnessSQL = `SELECT CASE WHEN current_setting('transaction_isolation') 
 const (
 	defaultWait = 2 * time.Second
 	// briefWait lets a healthy relay deliver before MaxStaleness applies.
-	briefWait            = 250 * time.Millisecond
-	firstPoll            = 5 * time.Millisecond
-	maxPoll              = 50 * time.Millisecond
-	staleWarningInterval = time.Minute
+	briefWait = 250 * time.Millisecond
+	firstPoll = 5 * time.Millisecond
+	maxPoll   = 50 * time.Millisecond
+	// minPoolWait leaves time for the query itself, however short Wait is.
+	minPoolWait = time.Second
 )
 
 // A coverage says which changes a request waits for. Each includes the ones before it.
@@ -66,6 +68,43 @@ type readPoint struct {
 	rows  string // with a fixture, instead of the token
 }
 
+// Prepare makes the tenant's freshness query now, so that checks in a later transaction normally need no second
+// connection of the pool. Middleware calls it before the handler. If it fails, so do those checks, until [Authorizer.Refresh].
+func (a *Authorizer) Prepare(ctx context.Context) {
+	if a.client.shadow != nil { // which leaves the database alone
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	usesRelay := a.unusable == nil && a.client.fixture == nil && !a.db.isNoMapping
+	if usesRelay && a.config.Tenant == "/" {
+		a.failure = a.prepareAllTenants(ctx)
+		return
+	}
+	a.failure = a.cover(ctx, []string{a.config.Tenant}, ownRevocations)
+}
+
+// prepareAllTenants does not wait, because a revocation may be in a tenant that the request never checks.
+func (a *Authorizer) prepareAllTenants(ctx context.Context) error {
+	if len(a.scopes) > 0 || a.failure != nil {
+		return a.failure
+	}
+	if err := a.config.validate(); err != nil {
+		return err
+	}
+	if err := a.rejection(ctx); err != nil {
+		return err
+	}
+	limited, cancel := context.WithTimeout(ctx, a.client.timeout)
+	defer cancel()
+	f, err := a.query(limited, "/", ownRevocations)
+	if err != nil || f.revoking {
+		return err
+	}
+	a.horizon = f.horizon
+	return a.conclude(ctx, f, ownRevocations)
+}
+
 // pointFor waits for a state that is fresh for some paths.
 func (a *Authorizer) pointFor(ctx context.Context, paths []string, needed coverage) (readPoint, error) {
 	a.mu.Lock()
@@ -76,7 +115,9 @@ func (a *Authorizer) pointFor(ctx context.Context, paths []string, needed covera
 
 // readAt makes a call that sends the point's token, and rejects its result if remit has been restored since then.
 func readAt[T any](ctx context.Context, a *Authorizer, point readPoint, call func(context.Context) (T, error)) (none T, _ error) {
-	result, err := call(context.WithValue(ctx, fixture.RowsKey{}, point.rows))
+	ctx = context.WithValue(ctx, fixture.RowsKey{}, point.rows)
+	ctx = context.WithValue(ctx, authorizerKey{}, a)
+	result, err := call(ctx)
 	if err != nil {
 		return none, err
 	}
@@ -91,28 +132,51 @@ func readAt[T any](ctx context.Context, a *Authorizer, point readPoint, call fun
 }
 
 // cover waits for the tenants that it has not yet waited for.
-func (a *Authorizer) cover(ctx context.Context, paths []string, needed coverage) (err error) {
+func (a *Authorizer) cover(ctx context.Context, paths []string, needed coverage) error {
+	if a.unusable != nil {
+		return a.unusable
+	}
 	if err := a.config.validate(); err != nil {
 		return err
 	}
-	if f := a.client.fixture; f != nil {
-		if a.rows == "" { // a driver closes the connection of a query that times out, as it could in shadow mode
-			a.rows, err = f.Read(func(sql string) (string, error) { return a.db.text(context.WithoutCancel(ctx), sql) })
-		}
-		return err
+	if a.client.fixture != nil {
+		return a.readFixture(ctx)
+	}
+	if a.db.isNoMapping {
+		return nil
 	}
 	for _, path := range paths {
 		if slices.ContainsFunc(a.scopes, func(scope coveredScope) bool { return scope.covers(path, needed) }) {
 			continue
 		}
+		tenant := coveredScope{a.config.Tenant, allChanges}
+		if a.failure != nil && tenant.covers(path, needed) { // another query could wait for a connection while it holds one
+			return a.failure
+		}
 		if _, err := index.ParsePattern(path); err != nil { // which would abort the application's transaction
 			return invalidArgument("INVALID_RESOURCE_URI", "%v", err)
+		}
+		if err := a.rejection(ctx); err != nil && needed != allChanges { // Token and Refresh make no call
+			return err
 		}
 		if err := a.extend(ctx, path, needed); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// rejection returns the error of a call that would fail at once, so that the authorizer takes no connection for it.
+func (a *Authorizer) rejection(ctx context.Context) *Error {
+	mayDecideLocally := a.client.cache != nil || a.client.replica != nil
+	if !a.failsFast || mayDecideLocally {
+		return nil
+	}
+	latest := a.client.outage.rejection(time.Now())
+	if latest == nil {
+		return nil
+	}
+	return a.client.giveUp(ctx, &call{last: latest})
 }
 
 // extend covers a path. A query that is only for new access may fail, because the application's transaction may have ended.
@@ -202,13 +266,8 @@ func (c AuthorizerConfig) exceededBound(f freshnessAnswer) string {
 	return fmt.Sprintf(" (its age is %s, and MaxStaleness is %g s)", age, c.MaxStaleness.Seconds())
 }
 
-// warnOfStaleness is rate-limited, because a relay that is down can affect every request.
 func (c *Client) warnOfStaleness(ctx context.Context, scope string, age time.Duration) {
-	last := c.warnedOfStaleness.Load()
-	if last != nil && time.Since(*last) < staleWarningInterval {
-		return
-	}
-	if c.warnedOfStaleness.CompareAndSwap(last, new(time.Now())) {
+	if c.stalenessWarnings.isDue() {
 		slog.WarnContext(ctx, "remit: the relay is behind, and MaxStaleness accepts decisions that may lack a revocation", "scope", scope, "age", age)
 	}
 }
@@ -216,7 +275,14 @@ func (c *Client) warnOfStaleness(ctx context.Context, scope string, age time.Dur
 func (a *Authorizer) query(ctx context.Context, path string, needed coverage) (freshnessAnswer, error) {
 	query := fmt.Sprintf(freshnessSQL, strings.ReplaceAll(cmp.Or(a.config.Schema, "remit_sync"), `"`, `""`))
 	principal := cmp.Or(a.who.Principal, "*")
-	result, err := a.db.readCommitted(ctx, a.config.AllowStandby, query, path, principal, a.who.Actor, a.horizonTail(needed))
+	db := a.databaseFor(ctx)
+	isPool := db.begin != nil
+	if a.isOfAuthorization && isPool { // requests that hold all of its connections could be waiting for each other
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, max(a.config.Wait, minPoolWait))
+		defer cancel()
+	}
+	result, err := db.readCommitted(ctx, a.config.AllowStandby, query, path, principal, a.who.Actor, a.horizonTail(needed))
 	if err != nil {
 		message := fmt.Sprintf("cannot ask the database whether the relay has caught up: %v (%s)", err, a.config.adviceFor(err))
 		return freshnessAnswer{}, &Error{Code: codes.Unavailable, Reason: FreshnessUnknown, Message: message, cause: err}
@@ -237,6 +303,8 @@ func (a *Authorizer) horizonTail(needed coverage) string {
 
 func (c AuthorizerConfig) adviceFor(queryErr error) string {
 	switch {
+	case errors.Is(queryErr, context.DeadlineExceeded):
+		return "the pool may be exhausted: inside a transaction, pass a context from remit.WithTransaction"
 	case !strings.Contains(queryErr.Error(), "not a standby"):
 		return "a test without a relay needs the mapping fixture"
 	case c.AllowStandby:

@@ -21,7 +21,7 @@ func (b TypedAuthorizer[R, P]) Check(ctx context.Context, permission P, row R, o
 // Require is like Check, but a denial is an error that wraps [ErrAccessDenied].
 func (b TypedAuthorizer[R, P]) Require(ctx context.Context, permission P, row R, options ...QuestionOption) error {
 	allowed, err := b.Check(ctx, permission, row, options...)
-	return denial(permission, allowed, err)
+	return b.a.denial(permission.String(), allowed, err)
 }
 
 // Prefetch checks all permissions of the type on the rows of a page in one call, so that those checks need none.

@@ -33,6 +33,8 @@ type call struct {
 	slow            time.Duration // what a healthy node may need beyond patience
 	requestID       string        // of a write
 	options         []grpc.CallOption
+	failsFast       bool // in a confirmed outage
+	isProbe         bool // so it tries each node once, even then
 
 	sent    time.Time // the last attempt
 	node    *node     // of the last attempt
@@ -53,10 +55,47 @@ func (c *Client) invoke(ctx context.Context, call *call) *Error {
 	if deadline, ok := ctx.Deadline(); ok && deadline.Before(call.deadline) {
 		call.deadline = deadline
 	}
+	call.failsFast = isCheck(call.method) && c.failsFastFor(ctx)
+	if !call.failsFast {
+		return c.retry(ctx, call)
+	}
+	var rejection *Error
+	call.isProbe, rejection = c.outage.admit(time.Now())
+	if rejection != nil {
+		call.last = rejection
+		return c.giveUp(ctx, call)
+	}
+	if call.isProbe {
+		defer c.outage.endProbe()
+	}
+	return c.retry(ctx, call)
+}
+
+func (c *Client) failsFastFor(ctx context.Context) bool {
+	if a := callingAuthorizer(ctx); a != nil {
+		return a.failsFast
+	}
+	return c.failsFast
+}
+
+// confirmedOutage returns the latest error if a call should stop retrying.
+func (c *Client) confirmedOutage(call *call) *Error {
+	if !call.failsFast {
+		return nil
+	}
+	return c.outage.confirmation()
+}
+
+// retry makes attempts until one has a final result.
+func (c *Client) retry(ctx context.Context, call *call) *Error {
 	var tried []*node
 	for limit, pause := patience, firstPause; ; {
 		now := time.Now()
 		if ctx.Err() != nil || c.life.Err() != nil || !now.Before(call.deadline) {
+			return c.giveUp(ctx, call)
+		}
+		if latest := c.confirmedOutage(call); latest != nil && !call.isProbe {
+			call.last = latest
 			return c.giveUp(ctx, call)
 		}
 		node, looking := c.nodes.next(now, tried)
@@ -67,13 +106,20 @@ func (c *Client) invoke(ctx context.Context, call *call) *Error {
 		if node == nil {
 			if err := c.nodes.doubt(); err != nil && len(tried) == 0 {
 				call.last = &Error{Message: err.Error()}
+				if isCheck(call.method) {
+					c.outage.noteFailure(now, "", nil, call.last)
+				}
+			}
+			if latest := c.confirmedOutage(call); latest != nil {
+				call.last = latest
+				return c.giveUp(ctx, call)
 			}
 			c.sleep(ctx, min(pause/2+rand.N(pause/2), call.deadline.Sub(now)), nil)
 			tried, limit, pause = nil, min(2*limit, c.timeout), min(2*pause, maxPause)
 			continue
 		}
 		call.sent, call.node = now, node
-		err := call.attempt(ctx, node, min(limit+call.slow, call.deadline.Sub(now)))
+		err := c.attempt(ctx, call, limit+call.slow)
 		if err == nil || !isTransient(err) {
 			c.nodes.note(node, true)
 			// Neither a proxy nor a node that refuses the key has looked whether an earlier attempt was made.
@@ -99,6 +145,31 @@ func (c *Client) invoke(ctx context.Context, call *call) *Error {
 			c.nodes.note(node, false)
 		}
 	}
+}
+
+// attempt asks the call's current node within a timeout and the deadline, and notes what that says about an outage.
+func (c *Client) attempt(ctx context.Context, call *call, timeout time.Duration) *Error {
+	remaining := call.deadline.Sub(call.sent)
+	if !isCheck(call.method) {
+		return call.attempt(ctx, call.node, min(timeout, remaining))
+	}
+	c.outage.beginAttempt()
+	defer c.outage.endAttempt()
+	err := call.attempt(ctx, call.node, min(timeout, remaining))
+	if err == nil {
+		c.outage.noteResponse(call.node.address)
+		return nil
+	}
+	hasTimedOut := err.Code == codes.DeadlineExceeded || !time.Now().Before(call.deadline)
+	isCutShort := ctx.Err() != nil || hasTimedOut && remaining < timeout
+	switch evidenceOf(err, isCutShort) {
+	case nodeIsUp:
+		c.outage.noteResponse(call.node.address)
+	case nodeIsDown:
+		c.outage.noteFailure(time.Now(), call.node.address, c.nodes.addresses(), err)
+	case inconclusive:
+	}
+	return err
 }
 
 // attempt asks one node. Its error has no reason if the node has not answered.

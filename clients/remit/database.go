@@ -9,11 +9,28 @@ import (
 )
 
 // A Database is a pool, connection or transaction on the primary PostgreSQL server, or on a standby with
-// [AuthorizerConfig.AllowStandby]. [SQL] and [Pgx] return one.
+// [AuthorizerConfig.AllowStandby]. [SQL] and [Pgx] return one. Without a mapping, use [NoMapping].
 type Database struct {
 	queryRow func(ctx context.Context, query string, args ...any) scanner
 	// begin is nil unless it is a pool: a connection may be in the application's transaction.
 	begin func(ctx context.Context, isReadOnly bool) (tx Database, rollback func(), err error)
+
+	isNoMapping bool
+}
+
+type transactionKey struct{}
+
+// WithTransaction makes an [Authorizer] run its queries for the returned context in your READ COMMITTED transaction or
+// on your connection, so that it needs no second one of the pool.
+func WithTransaction(ctx context.Context, tx Database) context.Context {
+	return context.WithValue(ctx, transactionKey{}, tx)
+}
+
+func (a *Authorizer) databaseFor(ctx context.Context) Database {
+	if tx, ok := ctx.Value(transactionKey{}).(Database); ok {
+		return tx
+	}
+	return a.db
 }
 
 type scanner interface{ Scan(dest ...any) error }

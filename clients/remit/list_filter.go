@@ -101,6 +101,7 @@ func (c *Client) listFilter(ctx context.Context, who Subject, permission string,
 	if err := r.ask(ctx, accessv1.AccessService_GetListFilter_FullMethodName, request, &request.Consistency, &request.Token, answer); err != nil {
 		return ListFilter{}, false, explainUnknownMethod(err, listFiltersUnsupported)
 	}
+	c.noteMapping(ctx, answer.GetHasMapping())
 	tree := answer.Filter
 	if answer.TooLarge {
 		tree = answer.Candidates

@@ -149,6 +149,12 @@ func (n *nodes) note(node *node, answered bool) {
 	}
 }
 
+func (n *nodes) addresses() []string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return mapSlice(n.all, func(node *node) string { return node.address })
+}
+
 // doubt has all names looked up again. It returns why one of them has not been found.
 func (n *nodes) doubt() (err error) {
 	n.mu.Lock()

@@ -171,6 +171,7 @@ func (c *Client) checkMany(ctx context.Context, questions []Question, o *questio
 		if err := r.ask(ctx, accessv1.AccessService_BatchCheck_FullMethodName, request, &request.Consistency, &request.Token, answer); err != nil {
 			return nil, "", err
 		}
+		c.noteMapping(ctx, answer.GetHasMapping())
 		if len(answer.Results) != len(request.Checks) {
 			return nil, "", unexpected("got %d results for %d checks", len(answer.Results), len(request.Checks))
 		}

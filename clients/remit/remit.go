@@ -48,6 +48,9 @@ type Config struct {
 	// Timeout limits the duration of a call, including retries, unless its context ends sooner. The default
 	// is 10 seconds.
 	Timeout time.Duration
+	// FailFastAfter makes checks and list filters fail at once after all nodes have been unavailable for this long,
+	// until one responds to a probe. By default, only those of an [Authorization] do, after 5 seconds.
+	FailFastAfter time.Duration
 
 	// CacheMaxAge enables the decision cache and bounds the staleness of cached decisions. It must be at
 	// least 100 ms. Changes invalidate the cache.
@@ -83,7 +86,11 @@ type Client struct {
 	shadow  *shadow                     // likewise
 	fixture fixture.Follower            // likewise
 
-	warnedOfStaleness atomic.Pointer[time.Time]
+	outage     outage
+	failsFast  bool // also outside an authorization
+	agreements agreements
+
+	stalenessWarnings, mappingReports, connectionWarnings logLimit
 
 	life  context.Context
 	close context.CancelFunc
@@ -106,6 +113,9 @@ func New(config Config) (*Client, error) {
 			"none may be negative, and CacheMaxAge must be 0 or at least %v",
 			config.Timeout, config.CacheMaxEntries, config.CacheMaxAge, minCacheAge)
 	}
+	if config.FailFastAfter < 0 {
+		return nil, fmt.Errorf("remit: invalid FailFastAfter %v: expected a positive duration, or 0", config.FailFastAfter)
+	}
 	nodes, err := newNodes(config, encryption)
 	if err != nil {
 		return nil, fmt.Errorf("remit: %w", err)
@@ -115,6 +125,9 @@ func New(config Config) (*Client, error) {
 		// With a token alone, a node that is cut off would answer for ever.
 		headers: metadata.Pairs("authorization", "Bearer "+config.Key, "remit-bounded-staleness", "true"),
 	}
+	c.outage.threshold = cmp.Or(config.FailFastAfter, defaultFailFastAfter)
+	c.outage.down = map[string]bool{}
+	c.failsFast = config.FailFastAfter > 0
 	c.life, c.close = context.WithCancel(context.Background())
 	if c.fixture, _ = config.Conn.(fixture.Follower); config.Shadow {
 		c.shadow = new(shadow)
@@ -128,8 +141,10 @@ func New(config Config) (*Client, error) {
 }
 
 // Close closes the connections. Subsequent calls fail. A local replica first reports which grants it has
-// used, and Close returns an error if that fails.
+// used, and Close returns an error if that fails. Call it before the process ends, or the last comparisons of
+// shadow mode may not be counted.
 func (c *Client) Close() error {
+	c.sendAgreements()
 	err := replicaOf(c).close()
 	c.close()
 	c.nodes.close()

@@ -107,10 +107,10 @@ func (t *ResourceType[R, P]) Check(ctx context.Context, c *Client, who Subject, 
 // Require is like Check, but a denial is an error that wraps [ErrAccessDenied].
 func (t *ResourceType[R, P]) Require(ctx context.Context, c *Client, who Subject, permission P, row R, options ...QuestionOption) error {
 	allowed, err := t.Check(ctx, c, who, permission, row, options...)
-	return denial(permission, allowed, err)
+	return denial(permission.String(), allowed, err)
 }
 
-func denial(permission fmt.Stringer, allowed bool, err error) error {
+func denial(permission string, allowed bool, err error) error {
 	if allowed || err != nil {
 		return err
 	}

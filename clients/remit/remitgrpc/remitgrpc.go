@@ -1,10 +1,11 @@
 // Package remitgrpc provides gRPC server interceptors that authorize calls with remit.
 //
-//	guard := remitgrpc.Guard{Client: client, Subject: signedIn, Rules: map[string]remitgrpc.Rule{
+//	authorization := &remitgrpc.Authorization{Client: client, Database: remit.Pgx(pool), Subject: signedIn, Rules: map[string]remitgrpc.Rule{
 //		pb.Documents_Get_FullMethodName:      remitgrpc.Require("document.read", "/documents/{id}"),
+//		pb.Documents_List_FullMethodName:     remitgrpc.InHandler(),
 //		healthpb.Health_Check_FullMethodName: remitgrpc.Public(),
 //	}}
-//	server := grpc.NewServer(grpc.ChainUnaryInterceptor(guard.Unary), grpc.ChainStreamInterceptor(guard.Stream))
+//	server := grpc.NewServer(authorization.ServerOptions()...)
 //
 // A method without a rule is denied. A call fails with Unauthenticated if there is no subject,
 // PermissionDenied if the check is denied, InvalidArgument if the resource is invalid, and Unavailable on any
@@ -30,7 +31,7 @@ import (
 	"github.com/remit-io/remit/clients/remit/internal/route"
 )
 
-// A Guard provides the interceptors for a server.
+// A Guard provides interceptors that check with a client. They do not wait for a mapping's relay, so prefer an [Authorization].
 type Guard struct {
 	Client *remit.Client
 	// Subject identifies the caller. For an unauthenticated caller, it returns the zero Subject or
@@ -49,6 +50,11 @@ type Rule struct {
 	permission string
 	resource   func(ctx context.Context, request any) (string, error)
 	isFixed    bool // the resource needs no request
+
+	// Only an Authorization reads these.
+	isInHandler bool
+	options     route.Options
+	expected    func(ctx context.Context, request any) bool
 }
 
 // Public allows every call, without requiring a subject.
@@ -100,6 +106,7 @@ func field(request any, path string) (string, error) {
 var messages = map[codes.Code]string{
 	codes.Unauthenticated:  "authentication required",
 	codes.PermissionDenied: "permission denied",
+	codes.NotFound:         "not found",
 	codes.InvalidArgument:  "the request does not specify a valid resource",
 	codes.Unavailable:      "the permission check is temporarily unavailable",
 }

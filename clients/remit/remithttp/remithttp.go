@@ -1,7 +1,8 @@
 // Package remithttp provides net/http middleware that authorizes requests with remit.
 //
-//	guard := remithttp.Guard{Client: client, Subject: signedIn}
-//	mux.Handle("GET /documents/{id}", guard.Require("document.read", "/documents/{id}")(showDocument))
+//	authorization := &remithttp.Authorization{Client: client, Database: remit.SQL(db), Subject: signedIn}
+//	mux.Handle("GET /documents/{id}", authorization.Require("document.read", "/documents/{id}")(showDocument))
+//	mux.Handle("GET /documents", authorization.Handle(listDocuments))
 //
 // A handler runs only if the check passes. Otherwise the response is 401 if there is no subject, 403 if the
 // check is denied, 400 if the resource is invalid, and 503 on any other error, which is logged with
@@ -22,7 +23,7 @@ import (
 	"github.com/remit-io/remit/clients/remit/internal/route"
 )
 
-// A Guard creates middleware.
+// A Guard creates middleware that checks with a client. It does not wait for a mapping's relay, so prefer an [Authorization].
 type Guard struct {
 	Client *remit.Client
 	// Subject identifies the sender of a request. For an unauthenticated request, it returns the zero
@@ -52,8 +53,13 @@ var statuses = map[codes.Code]int{
 // inserts the path value of that name as one segment, and {path...} inserts a value that can span several.
 // Require panics if the template is invalid.
 func (g Guard) Require(permission, resource string) func(http.Handler) http.Handler {
+	return g.RequireFunc(permission, filler(resource))
+}
+
+// filler returns a function that inserts the path values of a request into a template.
+func filler(resource string) func(*http.Request) (string, error) {
 	template := route.Parse(resource)
-	return g.RequireFunc(permission, func(r *http.Request) (string, error) {
+	return func(r *http.Request) (string, error) {
 		return template.Fill(func(name string) (string, error) {
 			value := r.PathValue(name)
 			if value == "" && !strings.Contains(r.Pattern, "{"+name) { // a mistake in the program, and not of its caller
@@ -61,7 +67,7 @@ func (g Guard) Require(permission, resource string) func(http.Handler) http.Hand
 			}
 			return value, nil
 		})
-	})
+	}
 }
 
 // RequireFunc is like Require, but calls a function to compute the resource, for example with

@@ -93,13 +93,14 @@ func (n *Node) start() error {
 	command := exec.Command(n.binary, "serve", "--dev", "--no-rate-limits", "--data-dir", filepath.Join(n.dir, "data"),
 		"--http-addr", anyPort, "--grpc-addr", anyPort, "--raft-addr", anyPort, "--gossip-addr", anyPort, "--metrics-addr=")
 	command.Env, command.Stdout, command.Stderr = n.environ("REMIT_ROOT_KEY="+n.Key), log, log
-	killWithParent(command)
 	if err := command.Start(); err != nil {
 		return err
 	}
 	n.process = command.Process
+	stopWatchdog := n.endWithThisProcess()
 	go func() {
 		_ = command.Wait() // the log says why
+		stopWatchdog()     // before another process gets the node's ID
 		close(n.exited)
 	}()
 	for timeout, failure := time.After(startTimeout), ""; ; {

@@ -34,16 +34,14 @@ type rig struct {
 func startRig(t *testing.T) *rig {
 	r := &rig{t: t}
 	r.startPostgres()
-	tables, err := os.ReadFile("testdata/tables.sql")
-	must(t, err)
-	r.exec(t, string(tables))
+	r.createTables()
 	r.exec(t, "CREATE EXTENSION pg_stat_statements; CREATE ROLE application LOGIN SUPERUSER")
 
 	r.node = &harness.Node{Binary: inRepository(t, "bin/remit"), Data: filepath.Join(t.TempDir(), "data"), Client: harness.NewClient(harness.NewKey())}
 	must(t, r.node.Reserve())
 	t.Cleanup(r.node.Kill)
 	r.startNode(t)
-	_, err = harness.Run(r.remit("apply", "--yes", "--file", "testdata/policy.yaml"))
+	_, err := harness.Run(r.remit("apply", "--yes", "--file", "testdata/policy.yaml"))
 	must(t, err)
 	_, err = harness.Run(r.remit("sync", "init", "--mapping", "testdata/mapping.yaml"))
 	must(t, err)
@@ -73,6 +71,12 @@ func (r *rig) startPostgres() {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, &postgres.Stderr)
 	}
+}
+
+func (r *rig) createTables() {
+	tables, err := os.ReadFile("testdata/tables.sql")
+	must(r.t, err)
+	r.exec(r.t, string(tables))
 }
 
 func (r *rig) databaseURL(role string) string {

@@ -1,0 +1,134 @@
+package integration
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/remit-io/remit/clients/remit"
+	"github.com/remit-io/remit/clients/remit/remithttp"
+	"github.com/remit-io/remit/clients/remit/remittest"
+)
+
+// pagesClient lets Anna read the first workspace, and everyone its page 2.
+func pagesClient(t *testing.T) *remit.Client {
+	read := []string{"read"}
+	return remittest.New(t,
+		remit.Grant{Principal: "anna", Resource: "/ws/1", Permissions: read},
+		remit.Grant{Everyone: true, Resource: "/ws/1/page/2", Permissions: read},
+	)
+}
+
+func requirePage(_ http.ResponseWriter, r *http.Request, a *remit.Authorizer) error {
+	if err := a.Require(r.Context(), "read", "/ws/1/page/"+r.PathValue("id")); err != nil {
+		return fmt.Errorf("showing a page: %w", err)
+	}
+	return nil
+}
+
+func serve(handler http.Handler, user, path string) *httptest.ResponseRecorder {
+	r := httptest.NewRequest(http.MethodGet, path, nil)
+	r.Header.Set("User", user)
+	w := httptest.NewRecorder()
+	handler.ServeHTTP(w, r)
+	return w
+}
+
+func TestHTTPAuthorizationStatuses(t *testing.T) {
+	client := pagesClient(t)
+	z := &remithttp.Authorization{Client: client, Database: remit.NoMapping(), Subject: signedIn}
+	const page = "/ws/1/page/{id}"
+	empty := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+	failing := func(err error) http.Handler {
+		return z.Handle(func(http.ResponseWriter, *http.Request, *remit.Authorizer) error { return err })
+	}
+	mux := http.NewServeMux()
+	mux.Handle("/guard/{id}", z.Require("read", page)(empty))
+	mux.Handle("/guard/hidden/{id}", z.Require("read", page, remithttp.HideDenials())(empty))
+	mux.Handle("/guard/public/{id}", z.Require("read", page, remithttp.AllowAnonymous())(empty))
+	mux.Handle("/handler/{id}", z.Handle(requirePage))
+	mux.Handle("/handler/hidden/{id}", z.Handle(requirePage, remithttp.HideDenials()))
+	mux.Handle("/handler/public/{id}", z.Handle(requirePage, remithttp.AllowAnonymous()))
+	mux.Handle("/nested/{id}", z.Require("read", "/ws/1/page/2", remithttp.AllowAnonymous())(z.Require("read", page)(empty)))
+	mux.Handle("/missing", failing(remithttp.StatusError(http.StatusNotFound)))
+	mux.Handle("/foreign", failing(errors.Join(remit.ErrAccessDenied, &remit.Error{Reason: remit.NoAnswer})))
+
+	type exchange struct {
+		user, path string
+		want       int
+	}
+	all := []exchange{{"", "/nested/2", 401}, {"anna", "/guard/a%2Fb", 400}, {"anna", "/missing", 404}, {"anna", "/foreign", 500}}
+	for _, kind := range []string{"/guard", "/handler"} {
+		all = append(all,
+			exchange{"anna", kind + "/1", 200},
+			exchange{"ben", kind + "/1", 403},
+			exchange{"ben", kind + "/hidden/1", 404},
+			exchange{"", kind + "/2", 401},
+			exchange{"", kind + "/public/2", 200},
+			exchange{"", kind + "/public/1", 401},
+			exchange{"ben", kind + "/public/1", 403},
+			exchange{"broken", kind + "/public/2", 503},
+		)
+	}
+	for _, e := range all {
+		if got := serve(mux, e.user, e.path).Code; got != e.want {
+			t.Errorf("%s as %q: got %d, want %d", e.path, e.user, got, e.want)
+		}
+	}
+
+	z.Refuse = func(w http.ResponseWriter, r *http.Request, status int) {
+		http.Redirect(w, r, fmt.Sprint("/errors/", status), http.StatusSeeOther)
+	}
+	if err := client.Close(); err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range []string{"/guard/1", "/handler/1"} {
+		if got := serve(mux, "anna", path).Header().Get("Location"); got != "/errors/503" {
+			t.Errorf("%s in an outage: redirected to %q", path, got)
+		}
+	}
+}
+
+func TestGuardAndHandlerShareAnAuthorizerForOneRequest(t *testing.T) {
+	client := pagesClient(t)
+	z := &remithttp.Authorization{Client: client, Database: remit.NoMapping(), Subject: signedIn, Tenant: "/ws/{ws}"}
+	leave := func(w http.ResponseWriter, r *http.Request, a *remit.Authorizer) error {
+		if remithttp.Authorizer(r.Context()) != a {
+			t.Error("the context has another authorizer")
+		}
+		if _, err := client.RemovePrincipal(r.Context(), "anna"); err != nil {
+			return err
+		}
+		return requirePage(w, r, a) // which the guard has decided
+	}
+	mux := http.NewServeMux()
+	mux.Handle("/ws/{ws}/page/{id}", z.Require("read", "/ws/{ws}/page/{id}")(z.Handle(leave)))
+	for _, want := range []int{200, 403} {
+		if got := serve(mux, "anna", "/ws/1/page/1").Code; got != want {
+			t.Errorf("got %d, want %d", got, want)
+		}
+	}
+	if allowed, err := z.Job(remit.Principal("anna"), "/ws/1").Check(t.Context(), "read", "/ws/1/page/1"); allowed || err != nil {
+		t.Errorf("a job: got %t, %v", allowed, err)
+	}
+}
+
+func TestIncompleteAuthorizationCannotBuildRoutes(t *testing.T) {
+	client := pagesClient(t)
+	for name, z := range map[string]*remithttp.Authorization{
+		"no database":       {Client: client, Subject: signedIn},
+		"no subject":        {Client: client, Database: remit.NoMapping()},
+		"an invalid tenant": {Client: client, Database: remit.NoMapping(), Subject: signedIn, Tenant: "/ws/x{ws}"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			defer func() {
+				if recover() == nil {
+					t.Error("it did not panic")
+				}
+			}()
+			z.Handle(requirePage)
+		})
+	}
+}

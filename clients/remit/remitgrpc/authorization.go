@@ -1,0 +1,220 @@
+package remitgrpc
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/remit-io/remit/clients/remit"
+	"github.com/remit-io/remit/clients/remit/internal/route"
+)
+
+// An Authorization gives each call a [remit.Authorizer], which its rule and its handler share. Handlers get it from
+// [Authorizer], and return its errors, which become statuses. Client, Database and Subject are required.
+type Authorization struct {
+	Client *remit.Client
+	// Database is [remit.SQL] or [remit.Pgx] with your pool, or [remit.NoMapping].
+	Database remit.Database
+	// Subject identifies the caller. For an anonymous one, it returns the zero Subject.
+	Subject func(context.Context) (remit.Subject, error)
+	// Rules maps full method names to their rules. A method without one is denied.
+	Rules map[string]Rule
+	// Tenant is a template such as /ws/{workspace_id}, to which lists are limited. A request without its fields has no tenant.
+	Tenant string
+	// TenantFunc replaces Tenant, for a tenant that is not in the request message.
+	TenantFunc func(context.Context) (string, error)
+	// Values returns the request values, for conditions.
+	Values func(context.Context) (map[string]string, error)
+	// Parents looks up the parents of a rule's resource, like [Guard.Parents].
+	Parents func(ctx context.Context, resource string) ([]remit.Link, error)
+	// HideDenials reports every denial as NotFound instead of PermissionDenied.
+	HideDenials bool
+	// Config has the settings of all authorizers.
+	Config remit.AuthorizerConfig
+	// NoFailFast makes checks retry until their deadline during an outage.
+	NoFailFast bool
+}
+
+// InHandler is the rule of a method whose handler checks rows or filters lists. It only requires a subject. A [Guard] denies it.
+func InHandler() Rule { return Rule{isInHandler: true} }
+
+// HideDenials makes an [Authorization] report the method's denials as NotFound.
+func (r Rule) HideDenials() Rule {
+	r.options.HideDenials = true
+	return r
+}
+
+// AllowAnonymous makes an [Authorization] check anonymous callers as everyone. Their denial is still Unauthenticated.
+func (r Rule) AllowAnonymous() Rule {
+	r.options.AllowAnonymous = true
+	return r
+}
+
+// Expected gives an [Authorization] the decision of your previous system, like [remit.Expected]. The request is nil
+// when a stream with a fixed resource begins.
+func (r Rule) Expected(decide func(ctx context.Context, request any) bool) Rule {
+	r.expected = decide
+	return r
+}
+
+// ServerOptions returns the interceptors, for [grpc.NewServer]. It panics if a setting is invalid.
+func (z *Authorization) ServerOptions() []grpc.ServerOption {
+	if err := z.core().Validate(); err != nil {
+		panic(err)
+	}
+	if z.Subject == nil {
+		panic("remit: the Authorization has no Subject: set it to a function that returns the caller")
+	}
+	if z.Tenant != "" {
+		route.Parse(z.Tenant)
+	}
+	return []grpc.ServerOption{grpc.ChainUnaryInterceptor(z.unary), grpc.ChainStreamInterceptor(z.stream)}
+}
+
+// Job returns the authorizer for one run of a background job. The tenant is a path such as /ws/1, or empty.
+func (z *Authorization) Job(who remit.Subject, tenant string) *remit.Authorizer {
+	return z.core().Job(who, tenant)
+}
+
+// Authorizer returns that of a call. In a stream, each received message gets a new one, so call it after receiving. It
+// panics if the server has no [Authorization].
+func Authorizer(ctx context.Context) *remit.Authorizer {
+	c, ok := ctx.Value(callKey{}).(*call)
+	if !ok {
+		panic("remit: the call has no authorizer: pass the ServerOptions of an Authorization to grpc.NewServer")
+	}
+	return c.current.Load().Authorizer
+}
+
+func (z *Authorization) core() remit.Authorization {
+	return remit.Authorization{Client: z.Client, Database: z.Database, Config: z.Config, NoFailFast: z.NoFailFast}
+}
+
+func (z *Authorization) callerOf(ctx context.Context, request any) (caller remit.Caller, err error) {
+	caller.Subject, err = z.Subject(ctx)
+	if err != nil {
+		return caller, err
+	}
+	caller.Tenant, err = z.tenantOf(ctx, request)
+	if err == nil && z.Values != nil {
+		caller.Values, err = z.Values(ctx)
+	}
+	return caller, err
+}
+
+func (z *Authorization) tenantOf(ctx context.Context, request any) (string, error) {
+	if z.TenantFunc != nil {
+		return z.TenantFunc(ctx)
+	}
+	return route.Tenant(z.Tenant, func(name string) (string, error) {
+		value, err := field(request, name)
+		if err != nil {
+			return "", errors.Join(route.ErrNoParameter, err)
+		}
+		return value, nil
+	})
+}
+
+func (z *Authorization) unary(ctx context.Context, request any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+	ctx, c, err := z.begin(ctx, info.FullMethod)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.admit(ctx, request); err != nil {
+		return nil, err
+	}
+	response, err := handler(ctx, request)
+	return response, c.translate(ctx, err)
+}
+
+func (z *Authorization) stream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+	ctx, c, err := z.begin(stream.Context(), info.FullMethod)
+	if err != nil {
+		return err
+	}
+	if err := c.admit(ctx, nil); err != nil {
+		return err
+	}
+	guarded := &guardedStream{
+		ServerStream: streamWithContext{stream, ctx},
+		judge:        func(request any) error { return c.admit(ctx, request) },
+		hasPassed:    !c.rule.needsRequest(),
+	}
+	err = handler(server, guarded)
+	if _, refused := guarded.state(); refused != nil { // whatever the handler has made of it
+		return refused
+	}
+	return c.translate(ctx, err)
+}
+
+type streamWithContext struct {
+	grpc.ServerStream
+	ctx context.Context
+}
+
+func (s streamWithContext) Context() context.Context { return s.ctx }
+
+func (r Rule) needsRequest() bool { return r.resource != nil && !r.isFixed }
+
+type callKey struct{}
+
+// A call is one unary call or stream.
+type call struct {
+	owner   *Authorization
+	rule    Rule
+	current atomic.Pointer[route.Request]
+}
+
+func (z *Authorization) begin(ctx context.Context, method string) (context.Context, *call, error) {
+	rule := z.Rules[method]
+	if rule.resource == nil && !rule.isPublic && !rule.isInHandler {
+		return nil, nil, status.Errorf(codes.PermissionDenied, "the server has no rule for %s", method)
+	}
+	c := &call{owner: z, rule: rule}
+	return context.WithValue(ctx, callKey{}, c), c, nil
+}
+
+// admit gives a request its own authorizer, because a stream can outlast a revocation, and applies the rule. The request is
+// nil when a stream begins.
+func (c *call) admit(ctx context.Context, request any) error {
+	rule := c.rule
+	r := route.NewRequest(c.owner.core(), rule.options.AllowAnonymous, func() (remit.Caller, error) { return c.owner.callerOf(ctx, request) })
+	c.current.Store(&r)
+	if rule.isPublic {
+		return nil
+	}
+	if err := r.RequireCaller(rule.options); err != nil {
+		return c.translate(ctx, err)
+	}
+	if request == nil && !rule.isFixed {
+		return nil
+	}
+	if rule.resource != nil {
+		guard := route.Guard{Options: rule.options, Permission: rule.permission, Parents: c.owner.Parents}
+		guard.Resource = func() (string, error) { return rule.resource(ctx, request) }
+		if rule.expected != nil {
+			guard.Expected = func() bool { return rule.expected(ctx, request) }
+		}
+		if err := r.Require(ctx, guard); err != nil {
+			return c.translate(ctx, err)
+		}
+	}
+	r.Authorizer.Prepare(ctx)
+	return nil
+}
+
+// translate leaves the handler's other errors as they are.
+func (c *call) translate(ctx context.Context, err error) error {
+	if !route.IsOutcome(err) {
+		return err
+	}
+	if own := rejectionOf(err); own != nil {
+		return own
+	}
+	code := c.current.Load().Code(ctx, err, c.owner.HideDenials || c.rule.options.HideDenials)
+	return status.Error(code, messages[code])
+}

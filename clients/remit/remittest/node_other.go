@@ -1,9 +1,0 @@
-//go:build !linux
-
-package remittest
-
-import (
-	"os/exec"
-)
-
-func killWithParent(*exec.Cmd) {}
