@@ -41,12 +41,13 @@ class Sent:
 
 
 class World:
-    def __init__(self, urls="http://127.0.0.1,http://127.0.0.2,http://127.0.0.3", cache=None):
+    def __init__(self, urls="http://127.0.0.1,http://127.0.0.2,http://127.0.0.3", cache=None, fail_fast_after=None):
         self.now = 0.0
         self.sent = []
         self.follower = None
         self.answer = None  # a function of what was sent
-        self.core = Core(read_settings(urls, KEY, "", None, True, 10), cache, look_up=True, clock=lambda: self.now)
+        settings = read_settings(urls, KEY, "", None, True, 10, fail_fast_after)
+        self.core = Core(settings, cache, look_up=True, clock=lambda: self.now)
 
     def script(self, *replies):
         """Answer with these in turn, and with the last one from then on."""

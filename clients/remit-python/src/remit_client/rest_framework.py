@@ -5,7 +5,6 @@ from contextlib import contextmanager
 from typing import Any, ClassVar, Generic, TypeVar
 
 from django.core.exceptions import ImproperlyConfigured
-from rest_framework.filters import BaseFilterBackend
 from rest_framework.permissions import SAFE_METHODS, BasePermission
 
 from ._authorization import require_flags
@@ -183,11 +182,19 @@ class _Permission(BasePermission):  # type: ignore[misc]
         return True
 
 
-class _Filter(BaseFilterBackend):  # type: ignore[misc]
+class _Filter:
+    """It does not extend `BaseFilterBackend`, whose module cannot be imported before Django has its settings."""
+
     rules: ClassVar[ViewPermissions[Any]]
 
     def filter_queryset(self, request: Any, queryset: Any, view: Any) -> Any:
         return self.rules._filter(request, queryset, view)
+
+    def get_schema_operation_parameters(self, view: Any) -> list[object]:
+        return []
+
+    def get_schema_fields(self, view: Any) -> list[object]:
+        return []
 
 
 def _is_detail(view: Any) -> bool:

@@ -10,6 +10,8 @@ from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import patch
 
+import django
+import httpx
 import psycopg
 import pytest
 import sqlalchemy as sa
@@ -18,6 +20,7 @@ from sqlalchemy.orm import Session
 from test_outbox import DRIVERS, engine
 
 from remit_client import (
+    NO_MAPPING,
     AsyncAuthorizer,
     AsyncRemit,
     Authorizer,
@@ -170,6 +173,58 @@ def test_an_idle_connection_needs_no_second_one(s):
         assert [reads(s.remit, each) for each in (db, Session(db))] == [True, True]
         assert execute(db, "SHOW transaction_isolation").scalar() == "serializable"
     pool.dispose()
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
+def test_a_second_connection_does_not_wait_for_a_full_pool(s, driver):
+    url = s.url.replace("postgresql:", f"postgresql+{driver}:")
+    pool = sa.create_engine(url, isolation_level="SERIALIZABLE", pool_size=1, max_overflow=0, pool_timeout=0)
+    with Session(pool) as db:
+        execute(db, "SELECT 1")
+        assert reads(s.remit, db) is True
+    pool.dispose()
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "asyncpg"])
+def test_a_second_connection_does_not_wait_for_a_full_async_pool(s, driver):
+    async def main():
+        url = s.url.replace("postgresql:", f"postgresql+{driver}:")
+        pool = create_async_engine(url, isolation_level="SERIALIZABLE", pool_size=1, max_overflow=0, pool_timeout=5)
+        async with s.node.async_client() as remit, AsyncSession(pool) as db:
+            await db.execute(sa.text("SELECT 1"))
+            assert await AsyncAuthorizer(remit, db, "user:1", wait=60).check(ISSUE, "issue.read", issue())
+        await pool.dispose()
+
+    asyncio.run(main())
+
+
+@pytest.mark.skipif(django.VERSION < (5, 1), reason="this release has no pool")
+def test_a_second_connection_does_not_wait_for_the_pool_of_django(s):
+    db = DRIVERS["django"](s.url)
+    db.settings_dict.update(NAME="tracker", OPTIONS={"pool": {"min_size": 1, "max_size": 1, "timeout": 10}})
+    try:
+        db.set_autocommit(False)
+        execute(db, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
+        assert reads(s.remit, db) is True
+    finally:
+        db.close()
+        db.close_pool()
+
+
+def test_no_mapping_is_reported_once_and_does_not_fail(s, project, caplog):
+    assert not Authorizer(project.client, NO_MAPPING, "anna").check_path("read", "/d")
+    assert "has a mapping" not in caplog.text
+    assert [reads(s.remit, NO_MAPPING) for _ in range(2)] == [True, True]
+    assert caplog.text.count("the project has a mapping") == 1
+
+
+def test_an_outage_takes_no_connection():
+    transport = httpx.MockTransport(lambda _: httpx.Response(502))
+    remit = Remit("https://unused.invalid", key="a", transport=transport, fail_fast_after=0.01)
+    with patch.multiple("remit_client._outage", PROBE_INTERVAL=600, EVIDENCE_SECONDS=600):
+        with patch("remit_client._outage.Outage._is_forgotten", return_value=False):
+            assert reads(remit, NO_MAPPING) == "NO_ANSWER"
+        assert reads(remit, "no database") == "NO_ANSWER"
 
 
 @pytest.mark.parametrize("driver", ["psycopg", "asyncpg"])
