@@ -65,7 +65,7 @@ def postgres() -> Iterator[str]:
 
 def open_database(url: str) -> Engine:
     settings = {"options": "-c lock_timeout=15s -c timezone=UTC"}
-    # A request can need a second connection, which a full pool would never provide.
+    # A request holds its connection while it waits for a thread, and all threads could be waiting for a full pool.
     return create_engine(url.replace("postgresql:", "postgresql+psycopg:"), connect_args=settings, max_overflow=-1)
 
 

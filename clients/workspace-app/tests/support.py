@@ -1,6 +1,9 @@
 import re
+from unittest.mock import patch
 
 import httpx
+
+from workspace import authz
 
 TLS = httpx.create_ssl_context()  # unused, but slow to create for each client
 USERS = {"anna": 1, "ben": 2, "carla": 3, "gus": 4, "hana": 5, "dan": 6}
@@ -29,6 +32,11 @@ class Visitor(httpx.Client):
 
     def row_id(self, path, button):
         return re.search(rf'value="(\d+)"[^>]* aria-label="{button}"', self.get(path).text)[1]
+
+
+def using(client):
+    """Make the application's client act as another one. The authorization keeps the object that it was given."""
+    return patch.dict(vars(authz.remit), vars(client))
 
 
 def id_of(path):

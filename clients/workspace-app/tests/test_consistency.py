@@ -11,12 +11,12 @@ from unittest.mock import patch
 import pytest
 import uvicorn
 from cluster import Cluster
-from remit_client import Remit
-from support import id_of
+from remit_client import Authorizer, Remit
+from support import id_of, using
 
 from demo import services
 from demo.seed import seed
-from workspace import authz, tenant
+from workspace import authz
 from workspace.app import create_app
 from workspace.models import Document
 
@@ -50,16 +50,21 @@ def address(system):
 def served_by(system, node, timeout=30):
     """Give the application a new client, which like another instance of it has seen no token."""
     client = Remit(node.url, key=system.key, project="", timeout=timeout)
-    with client, patch.object(authz, "remit", client):
+    with client, using(client):
         yield
 
 
 @contextmanager
 def paused(relay):
+    construct = Authorizer.__init__
+
+    def impatient(*args, **options):
+        construct(*args, **options | {"wait": 0.1})
+
     relay.send_signal(signal.SIGSTOP)
     os.waitpid(relay.pid, os.WUNTRACED)
     try:
-        with patch.object(tenant, "DELIVERY_TIMEOUT", 0.1):
+        with patch.object(Authorizer, "__init__", impatient):
             yield
     finally:
         relay.send_signal(signal.SIGCONT)
@@ -128,7 +133,7 @@ def test_no_outsider_after_the_acknowledgement(system, anna, visit, workspace, p
         with served_by(system, follower, timeout=0.15):
             assert ben_gets() == unavailable
         # The control: the follower really lags, and without the token it still allows.
-        with served_by(system, follower), patch.object(authz.Access, "_cover", return_value=None):
+        with served_by(system, follower), patch.object(Authorizer, "_cover", return_value=None):
             assert ben_gets() == allowed
 
     with served_by(system, follower):
@@ -139,6 +144,16 @@ def test_an_outsider_does_not_wait_for_the_workspace(system, anna, visit, worksp
     with paused(system.relay):
         responses = [user.submit(f"{workspace}/folders", name="a") for user in (anna, visit("ben"), visit("hana"))]
     assert [response.status_code for response in responses] == [202, 503, 404]
+
+
+def test_a_page_about_several_workspaces_is_unavailable_like_the_others(system, anna, visit, workspace):
+    settings = f"{workspace}/settings"
+    member = anna.row_id(settings, "Suspend Ben Okafor")
+    with paused(system.relay):
+        assert anna.submit(f"{settings}/members/suspend", id=member).status_code == 202
+        page = visit("ben").get("/")
+    assert page.status_code == 503
+    assert "temporarily unavailable" in page.text
 
 
 def test_the_history_names_the_user(system, visit, workspace):
@@ -156,15 +171,15 @@ def test_the_assistant_cannot_summarize_what_it_cannot_read(system, anna, worksp
 
 def test_a_list_does_not_apply_an_old_filter_to_new_rows(anna, visit, workspace):
     folder = anna.do(f"{workspace}/folders", name="Folder")
-    readable = authz.Access.readable
+    where = Authorizer.where
 
-    def overtaken(access, model):
-        condition = readable(access, model)
+    def overtaken(access, kind, permission, model):
+        condition = where(access, kind, permission, model)
         if model is Document:
             anna.do(f"{folder}/privacy", private=True)
             anna.do(f"{folder}/documents", title="Takeover")
         return condition
 
-    with patch.object(authz.Access, "readable", overtaken):
+    with patch.object(Authorizer, "where", overtaken):
         assert "0 documents" in visit("ben").get(workspace).text
     assert "Takeover" in anna.get(workspace).text

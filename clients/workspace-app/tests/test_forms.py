@@ -67,6 +67,12 @@ def test_outsiders_see_nothing(visit):
         assert hana.get(path).status_code == 404
 
 
+def test_an_anonymous_visitor_is_asked_to_sign_in(anna):
+    anna.cookies.clear()
+    for path in "/", "/w/1", "/w/999", PLAN:
+        assert anna.get(path).headers["location"] == "/sign-in"
+
+
 def test_links_stay_within_the_limits_of_remit(anna, workspace):
     folder, *others = [anna.do(f"{workspace}/folders", name=f"../*\u202e{i}") for i in range(17)]
     statuses = [anna.submit(f"{folder}/shortcuts", parent_id=id_of(other)).status_code for other in others]

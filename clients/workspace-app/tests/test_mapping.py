@@ -1,14 +1,13 @@
 """remit follows the tables, even if plain SQL changes them."""
 
 import subprocess
-from unittest.mock import patch
 
 from remit_client import Remit
 from remit_client.testing import start_node
+from support import using
 
 from demo.seed import seed
 from demo.services import MAPPING, POLICY, create_tables, postgres, relay, wait_until
-from workspace import authz
 
 ROOT, PROJECTS, REBRAND, FINANCE = "/ws/1/root", "/ws/1/folder/2", "/ws/1/folder/3", "/ws/1/folder/4"
 BEN, CARLA, GUS, DAN = "user:2", "user:3", "user:4", "user:6"
@@ -41,7 +40,7 @@ def test_remit_follows_plain_sql():
 
         remit("sync", "validate", "--mapping", MAPPING, "--policy", POLICY)
         with relay(node.binary, node.env, url):
-            with Remit(node.url, key=node.key) as client, patch.object(authz, "remit", client):
+            with Remit(node.url, key=node.key) as client, using(client):
                 seed(engine)
             wait_until(has_caught_up, "remit has the sample data")
             named = node.client.describe_principals(["user:1", GUS])  # a member and a guest

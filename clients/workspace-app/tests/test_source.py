@@ -19,12 +19,12 @@ def imports(path):
 def test_authorization_is_one_short_module_on_the_public_sdk():
     text = (SOURCE / "authz.py").read_text()
     assert len(text.splitlines()) <= 40
-    assert not [word for word in (".request(", "remit._", "rc._", "fmt:", "noqa") if word in text]
+    assert not [word for word in (".request(", "._", "fmt:", "noqa") if word in text]
     imported = {(path.name, name) for path in SOURCE.rglob("*.py") for name in imports(path)}
     assert {file for file, name in imported if name.startswith("remit_client")} == {"authz.py", "resource_types.py"}
     for _, name in imported:
         assert name.partition(".")[0] not in HTTP_CLIENTS
-        assert not name.startswith(("urllib.request", "remit_client._", "authz.remit", "authz.rc"))
+        assert not name.startswith(("urllib.request", "remit_client._"))
 
 
 def test_only_the_settings_know_of_suspensions_and_plans():

@@ -12,7 +12,6 @@ from starlette.exceptions import HTTPException
 from starlette.middleware.sessions import SessionMiddleware
 from starlette.middleware.trustedhost import TrustedHostMiddleware
 
-from .authz import RemitError
 from .routes import documents, folders, home, settings, sharing
 from .tenant import PendingError
 from .web import render, verify_csrf
@@ -23,6 +22,12 @@ HEADERS = {
     "Content-Security-Policy": "default-src 'self'; script-src 'none'; form-action 'self'; frame-ancestors 'none'",
     "Referrer-Policy": "no-referrer",  # the URL of a link is a secret
     "X-Content-Type-Options": "nosniff",
+}
+# For errors that have only the phrase of their status, such as those of an authorizer.
+MESSAGES = {
+    "Forbidden": "You are not allowed to do this.",
+    "Not Found": "This page does not exist, or you do not have access to it.",
+    "Service Unavailable": "The workspace is temporarily unavailable. Try again in a moment.",
 }
 
 logger = logging.getLogger(__name__)
@@ -35,8 +40,7 @@ def create_app(engine: Engine, session_secret: str) -> FastAPI:
     app.include_router(home.router)
     for router in folders.router, sharing.router, documents.router, settings.router:
         app.include_router(router, prefix="/w/{workspace_id}")
-    unavailable = OperationalError, RemitError, TimeoutError
-    for kind in HTTPException, RequestValidationError, IntegrityError, PendingError, *unavailable:
+    for kind in HTTPException, RequestValidationError, IntegrityError, PendingError, OperationalError:
         app.add_exception_handler(kind, error_page)
     app.add_middleware(SessionMiddleware, secret_key=session_secret, session_cookie="workspace")
     app.add_middleware(TrustedHostMiddleware, allowed_hosts=["127.0.0.1", "localhost"])
@@ -57,15 +61,15 @@ def error_page(request: Request, error: Exception) -> Response:
         case HTTPException(status_code=303):
             return Response(status_code=303, headers=error.headers)
         case HTTPException():
-            status, message = error.status_code, error.detail
+            status, message = error.status_code, MESSAGES.get(error.detail, error.detail)
         case RequestValidationError():
             status, message = 400, f"The field “{error.errors()[0]['loc'][-1]}” is missing, too long or invalid."
         case IntegrityError():
             status, message = 409, "That already exists."
         case PendingError():
-            logger.warning("change not delivered: %s", error.__cause__)
+            logger.warning("change not delivered: %s", error)
             status, message = 202, "Your change is saved, but is not in effect yet."
         case _:
             logger.error("request failed: %s", error)
-            status, message = 503, "The workspace is temporarily unavailable. Try again in a moment."
+            status, message = 503, MESSAGES["Service Unavailable"]
     return render(request, "error.html", status, message=message, pending=status == 202)

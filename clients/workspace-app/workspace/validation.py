@@ -1,26 +1,16 @@
 """Validates writes before they are committed. A row that remit rejects would give no access."""
 
 from graphlib import CycleError, TopologicalSorter
-from typing import Annotated
 
-from fastapi import Form, HTTPException, Path
+from fastapi import HTTPException
 from sqlalchemy import func, select
 
 from .models import Folder, Shortcut, TeamMember, User
 from .tenant import Tenant
 
-MAX_ID = 2**31 - 1
 MAX_SHORTCUTS = 15  # remit allows 1,000 parents per resource,
 MAX_FOLDERS = 500  # 10,000 links above one,
 MAX_TEAMS_PER_USER = 500  # and 1,000 memberships per principal and scope
-WITHOUT_NUL = r"^[^\x00]*$"  # PostgreSQL cannot store it
-VISIBLE_LINE = r"^\P{Cc}*[^\s\p{Cc}\p{Cf}]\P{Cc}*$"  # no control characters, and not only blank ones
-
-Id = Annotated[int, Path(ge=1, le=MAX_ID)]
-FormId = Annotated[int, Form(ge=0, le=MAX_ID)]
-Flag = Annotated[bool, Form()]
-Name = Annotated[str, Form(max_length=100, pattern=VISIBLE_LINE)]
-Text = Annotated[str, Form(max_length=50_000, pattern=WITHOUT_NUL)]
 
 
 def ensure(condition: object, message: str) -> None:

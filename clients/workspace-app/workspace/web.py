@@ -1,60 +1,39 @@
-"""What all routes share: the transaction, the caller, the workspace and the templates."""
+"""What all routes share: the workspace, the protection of forms, and the templates."""
 
 import secrets
-from collections.abc import Iterator
 from functools import partial
 from typing import Annotated
 from urllib.parse import urlencode
 
-from fastapi import Depends, HTTPException, Query, Request, Response
+from fastapi import Depends, HTTPException, Request, Response
 from fastapi.responses import HTMLResponse, RedirectResponse
 from jinja2 import Environment, PackageLoader
-from sqlalchemy import select
-from sqlalchemy.orm import Session
 
-from .models import Row, Share, TenantRow, User, Workspace
-from .tenant import NOT_FOUND, Tenant
-from .validation import WITHOUT_NUL, Id
+from .authz import Authorizer, authorization
+from .caller import CurrentCaller, Database
+from .fields import Id
+from .models import Row, TenantRow, Workspace
+from .tenant import Tenant
 
 templates = Environment(loader=PackageLoader("workspace"), autoescape=True, trim_blocks=True, lstrip_blocks=True)
 
 
-def database(request: Request) -> Iterator[Session]:
-    # A page reads its rows from one snapshot, and its token later, so a list filter is never older than the rows.
-    isolation = "REPEATABLE READ" if request.method == "GET" else "READ COMMITTED"
-    with Session(request.app.state.engine.execution_options(isolation_level=isolation), expire_on_commit=False) as db:
-        yield db
-
-
-Database = Annotated[Session, Depends(database)]
-
-
-def current_user(request: Request, db: Database) -> User:
-    """Replace this and the sign-in routes with real authentication."""
-    if not (user := db.get(User, request.session.get("user", 0))):
-        raise HTTPException(303, headers={"Location": "/sign-in"})
-    return user
-
-
 def current_tenant(
-    request: Request, db: Database, workspace_id: Id, link: Annotated[str, Query(pattern=WITHOUT_NUL)] = ""
+    request: Request,
+    db: Database,
+    caller: CurrentCaller,
+    access: Annotated[Authorizer, authorization.authorizer()],
+    workspace_id: Id,
 ) -> Tenant:
-    caller: User | Share | None
-    if link and request.method == "GET":
-        caller = db.scalar(select(Share).filter_by(workspace_id=workspace_id, secret=link))
-    else:
-        caller = current_user(request, db)
-    workspace = db.get(Workspace, workspace_id)
-    if not caller or not workspace:
-        raise HTTPException(404, NOT_FOUND)
-    tenant = Tenant(db, workspace, caller)
+    if not (workspace := db.get(Workspace, workspace_id)):
+        raise HTTPException(404)
+    tenant = Tenant(db, workspace, caller, access)
     if request.method != "GET":
         tenant.enter()  # or an outsider could take the workspace's lock
         tenant.begin()
     return tenant
 
 
-CurrentUser = Annotated[User, Depends(current_user)]
 CurrentTenant = Annotated[Tenant, Depends(current_tenant)]
 
 

@@ -4,8 +4,9 @@ import textwrap
 
 from fastapi import APIRouter, Request, Response
 
+from ..fields import FormId, Id, Name, Text
 from ..models import Comment, Document, Folder
-from ..validation import FormId, Id, Name, Text
+from ..resource_types import COMMENT, DOCUMENT
 from ..web import CurrentTenant, render, saved, url
 
 router = APIRouter()
@@ -20,9 +21,9 @@ def create_document(request: Request, tenant: CurrentTenant, folder_id: Id, titl
 @router.get("/documents/{document_id}")
 def show_document(request: Request, tenant: CurrentTenant, document_id: Id) -> Response:
     document = tenant.load(Document, document_id, "doc.read")
-    [can] = tenant.access.permissions(document)
+    [can] = tenant.access.permissions_many(DOCUMENT, [document])
     comments = tenant.all(Comment, document=document)
-    buttons = tenant.access.permissions(*comments)
+    buttons = tenant.access.permissions_many(COMMENT, comments)
     return render(
         request, "document.html", tenant=tenant, document=document, can=can, comments=comments, buttons=buttons
     )
@@ -66,8 +67,7 @@ def edit_comment(request: Request, tenant: CurrentTenant, comment_id: Id, body: 
 
 @router.post("/documents/{document_id}/assistant/summarize")
 def summarize(request: Request, tenant: CurrentTenant, document_id: Id) -> Response:
-    """Both the user and the assistant need the permission."""
-    document = tenant.load(Document, document_id, "comment.create", assistant=True)
+    document = tenant.load_for_assistant(document_id, "comment.create")
     body = f"Summary: {summary(document)}"
     tenant.add(Comment(document=document, author=tenant.caller, body=body, by_assistant=True))
     return saved(request, tenant, "The assistant added a summary.", url(document))
@@ -76,7 +76,7 @@ def summarize(request: Request, tenant: CurrentTenant, document_id: Id) -> Respo
 @router.post("/documents/{document_id}/assistant/shorten")
 def shorten(request: Request, tenant: CurrentTenant, document_id: Id) -> Response:
     """This is denied even for admins, until you add doc.write to the assistant's role in policy.yaml."""
-    document = tenant.load(Document, document_id, "doc.write", assistant=True)
+    document = tenant.load_for_assistant(document_id, "doc.write")
     document.body = summary(document)
     return saved(request, tenant, "The assistant shortened the document.", url(document))
 

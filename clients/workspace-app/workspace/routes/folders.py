@@ -6,9 +6,12 @@ from typing import Annotated
 from fastapi import APIRouter, Depends, Query, Request, Response
 from sqlalchemy import func, select
 
+from ..authz import TYPES
+from ..fields import MAX_ID, WITHOUT_NUL, FormId, Id, Name
 from ..models import Document, Folder, Share, Shortcut
+from ..resource_types import DOCUMENT
 from ..tenant import Tenant
-from ..validation import MAX_FOLDERS, MAX_ID, WITHOUT_NUL, FormId, Id, Name, ensure, ensure_no_cycle
+from ..validation import MAX_FOLDERS, ensure, ensure_no_cycle
 from ..web import CurrentTenant, render, saved, url
 
 PAGE_SIZE = 8
@@ -64,7 +67,7 @@ def destination(tenant: Tenant, folder_id: int) -> Folder | None:
 
 def contents(tenant: Tenant, folder: Folder | None, search: Search) -> dict[str, object]:
     """Return the variables of folder.html. PostgreSQL applies the list filter, so pages are full and counts exact."""
-    query = select(Document).where(tenant.access.readable(Document))
+    query = select(Document).where(tenant.access.where(DOCUMENT, "doc.read", Document))
     if search.q:
         query = query.where((Document.title + " " + Document.body).icontains(search.q, autoescape=True))
     if folder:
@@ -76,10 +79,11 @@ def contents(tenant: Tenant, folder: Folder | None, search: Search) -> dict[str,
         children = [child for child in tenant.folders if child.parent_id not in readable]
     total = tenant.db.scalars(select(func.count()).select_from(query.subquery())).one()
     page = query.order_by(Document.title, Document.id).offset((search.page - 1) * PAGE_SIZE).limit(PAGE_SIZE)
+    here = folder or tenant.workspace
     return {
         "tenant": tenant,
         "folder": folder,
-        "can": tenant.access.permissions(folder or tenant.workspace)[0],
+        "can": tenant.access.permissions_many(TYPES[type(here)], [here])[0],
         "children": children,
         "documents": tenant.db.scalars(page).all(),
         "search": search,

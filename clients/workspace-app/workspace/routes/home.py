@@ -4,10 +4,12 @@ from fastapi import APIRouter, Request, Response
 from fastapi.responses import RedirectResponse
 from sqlalchemy import select
 
+from ..authz import authorization
+from ..caller import CurrentUser, Database
+from ..fields import FormId, Name
 from ..models import Member, Share, User, Workspace
 from ..tenant import Tenant
-from ..validation import FormId, Name
-from ..web import CurrentUser, Database, render, saved, url
+from ..web import render, saved, url
 
 router = APIRouter()
 
@@ -26,7 +28,8 @@ def sign_in(request: Request, db: Database, user_id: FormId) -> Response:
     return RedirectResponse("/", 303)
 
 
-@router.get("/")
+# Each workspace gets its own authorizer. With this dependency, their errors become responses too.
+@router.get("/", dependencies=[authorization.authorizer()])
 def list_workspaces(request: Request, db: Database, user: CurrentUser) -> Response:
     joined = select(Member.workspace_id).filter_by(user=user)
     invited = select(Share.workspace_id).filter_by(user=user)

@@ -4,9 +4,10 @@ from typing import Annotated
 
 from fastapi import APIRouter, Depends, Form, Request, Response
 
+from ..fields import Flag, FormId, Name
 from ..models import Member, Role, Share, Subscription, Suspension, Team, TeamMember
 from ..tenant import Tenant
-from ..validation import Flag, FormId, Name, ensure, ensure_can_join_team, user_by_email
+from ..validation import ensure, ensure_can_join_team, user_by_email
 from ..web import CurrentTenant, render, saved, url
 
 CUSTOM_PERMISSIONS = {

@@ -7,9 +7,11 @@ from typing import Annotated
 from fastapi import APIRouter, Depends, Form, Request, Response
 
 from .. import authz
+from ..fields import Flag, FormId, Id, Name
 from ..models import Folder, Member, Role, Share, Shortcut, Team, User, Workspace
+from ..resource_types import FOLDER
 from ..tenant import Tenant
-from ..validation import MAX_SHORTCUTS, Flag, FormId, Id, Name, ensure, ensure_no_cycle, user_by_email
+from ..validation import MAX_SHORTCUTS, ensure, ensure_no_cycle, user_by_email
 from ..web import CurrentTenant, render, saved, url
 from .folders import Search, contents
 
@@ -33,8 +35,10 @@ RoleChoice = Annotated[str, Form(pattern=f"^({'|'.join(STANDARD_ROLES)}|[0-9]{{1
 
 @router.get("/share")
 def show_dialog(request: Request, tenant: CurrentTenant, folder: Managed) -> Response:
+    # Only empty teams have exceptions for stops, because the others are expanded.
+    holders = FOLDER.who(authz.remit, "doc.read", folder, accept_stops=True, token=tenant.access.token())
     dialog = {
-        "holders": tenant.access.who(folder),
+        "holders": holders,
         "labels": labels(tenant),
         "shares": tenant.all(Share, folder=folder),
         "shortcuts": tenant.all(Shortcut, folder=folder),
@@ -111,5 +115,5 @@ def labels(tenant: Tenant) -> dict[str, str]:
     rows += [*tenant.all(Team), *tenant.all(Role)]
     rows += [member.user for member in tenant.all(Member)]
     rows += [share.user or share for share in tenant.all(Share)]
-    fixed = {authz.ASSISTANT: "Assistant (acts for a user)", tenant.access.tenant: f"all of {tenant.workspace.name}"}
+    fixed = {authz.ASSISTANT: "Assistant (acts for a user)", tenant.path: f"all of {tenant.workspace.name}"}
     return {authz.name(row): row.name for row in rows} | fixed
