@@ -7,6 +7,7 @@ MIDDLEWARE = [
     "django.contrib.sessions.middleware.SessionMiddleware",
     "django.contrib.auth.middleware.AuthenticationMiddleware",
     "django.contrib.messages.middleware.MessageMiddleware",
+    "remit_client.django.AuthorizationMiddleware",
 ]
 PROCESSORS = ["django.template.context_processors.request", "django.contrib.auth.context_processors.auth"]
 TEMPLATES = [

@@ -9,9 +9,7 @@ import tempfile
 import time
 from collections import Counter
 from contextlib import ExitStack, contextmanager
-from functools import partial
 from pathlib import Path
-from types import SimpleNamespace
 from unittest.mock import patch
 
 import django
@@ -20,7 +18,7 @@ import pytest
 from django.core.files.uploadedfile import SimpleUploadedFile
 from django.core.management import call_command
 from django.db import connection, transaction
-from django.test import Client
+from django.test import Client, RequestFactory
 from remit_client import Authorizer
 from remit_client.testing import MappingFixture, start_node
 
@@ -45,7 +43,7 @@ def authz():
             call_command("migrate", verbosity=0)
             from integration import authz
 
-            with patch.object(authz, "Authorizer", partial(Authorizer, wait=60)):  # for a busy machine
+            with patch.dict(Authorizer.__init__.__kwdefaults__, wait=60):  # for a busy machine
                 yield authz
             connection.close()
         os.chdir(HERE)
@@ -152,11 +150,11 @@ class Site:
     def decisions(self, visitor):
         checks, lists = {}, {}
         for user in self.rows("user"):
+            request = RequestFactory().get("/")
+            request.user = user
             for item in self.rows("folder") + self.rows("file"):
                 for action in ACTIONS:
-                    checks[user.username, repr(item), item.id, action] = item.has_generic_permission(
-                        SimpleNamespace(user=user), action
-                    )
+                    checks[user.username, repr(item), item.id, action] = item.has_generic_permission(request, action)
             ids = self.models["entry"].objects.get_read_id_list(user)
             lists[user.username] = {folder.id for folder in self.rows("folder")} if ids == "All" else ids
         page = self.clients[visitor].get("/admin/filer/folder/?q=n").context_data["paginated_items"]
@@ -186,7 +184,8 @@ def test_with_the_fixture(authz):
 
 
 def test_with_a_relay(authz):
-    with start_node(POLICY) as node, patch.object(authz, "remit", node.client):
+    # The authorization keeps the client that it was given, so that one must act as the node's.
+    with start_node(POLICY) as node, patch.dict(vars(authz.remit), vars(node.client)):
         node.env["REMIT_DATABASE"] = "postgres:///postgres"
         node.cli("sync", "validate", "--mapping", MAPPING, "--policy", POLICY)
         node.cli("sync", "init", "--mapping", MAPPING)

@@ -1,21 +1,16 @@
-"""Replaces django-filer's object permissions. Call install in an AppConfig's ready."""
+"""Replaces django-filer's object permissions. Add AuthorizationMiddleware, and call install in an AppConfig's ready."""
 
 from django.contrib.auth.models import User
 from django.db import connection
 from django.db.models import Q
 from django.http import HttpRequest
 from filer.models import BaseImage, File, Folder, FolderPermission
-from remit_client import Authorizer, Remit
-from remit_client.django import ModelTable
+from remit_client import Remit
+from remit_client.django import Authorization
 from resource_types import FILE, FOLDER
 
 remit = Remit()
-
-
-def authorizer(user: User) -> Authorizer:
-    """Django loads the user for each request, so the authorizer lives as long as that."""
-    found: Authorizer = vars(user).setdefault("authz", Authorizer(remit, connection, f"user:{user.pk}"))
-    return found
+authz = Authorization(remit, db=connection, user_subject=lambda user: f"user:{user.pk}")
 
 
 def denied_ids(user: User, action: str) -> set[int]:
@@ -35,14 +30,14 @@ def has_permission(item: File | Folder, request: HttpRequest, action: str) -> bo
     if not isinstance(user, User):
         return False
     kind, folder_id = (FOLDER, item.id) if isinstance(item, Folder) else (FILE, item.folder_id)
-    [held] = authorizer(user).permissions_many(kind if item.id else kind.unsaved(), [item])
+    [held] = authz.authorizer(request).permissions_many(kind if item.id else kind.unsaved(), [item])
     return "own" in held or (action in held and folder_id not in denied_ids(user, action))
 
 
 def readable_ids(_manager: object, user: User) -> set[int]:
-    readable = ModelTable.of(FOLDER, Folder).where(authorizer(user).list_filter(FOLDER, "read"))
-    ids = set(Folder.objects.filter(readable).values_list("id", flat=True))
-    return ids if authorizer(user).check_path("own", "/") else ids - denied_ids(user, "read")
+    authorizer = authz.for_user(user)
+    ids = set(Folder.objects.filter(authorizer.where(FOLDER, "read", Folder)).values_list("id", flat=True))
+    return ids if authorizer.check_path("own", "/") else ids - denied_ids(user, "read")
 
 
 def install() -> None:
