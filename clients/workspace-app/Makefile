@@ -3,7 +3,7 @@ PORT ?= 8000
 BIN := .venv/bin
 export REMIT_BINARY ?= $(or $(abspath $(wildcard ../../bin/remit)),remit)
 
-.PHONY: run generate lint test bench-dev
+.PHONY: run generate lint test bench-dev bench-routes
 
 run: .venv/installed
 	@exec $(BIN)/python -m demo --port $(PORT)
@@ -16,7 +16,7 @@ generate:
 lint: .venv/installed-dev
 	$(GENERATE) --check
 	$(BIN)/ruff check
-	$(BIN)/ruff format --check workspace demo tests
+	$(BIN)/ruff format --check workspace demo benchmark tests
 	$(BIN)/mypy
 
 test: .venv/installed-dev
@@ -24,6 +24,9 @@ test: .venv/installed-dev
 
 bench-dev: .venv/installed
 	PYTHONPATH=. $(BIN)/python tests/measure_dev.py
+
+bench-routes: .venv/installed
+	$(BIN)/python -m benchmark $(if $(TENANTS),--tenants $(TENANTS))
 
 .venv/installed: requirements.txt
 	test -x $(BIN)/pip || $(PYTHON) -m venv .venv
