@@ -13,7 +13,7 @@ export GO FUZZTIME
 export GOFLAGS := -gcflags=all=-dwarf=false -ldflags=-w $(shell $(GO) env GOFLAGS)
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example test-adoption packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions test-migration-tools bench-sync bench-dev test-deploy test-frameworks test-routine test-mapping-broken test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio test-runbooks chart release test-release test-packages nightly clean
+.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example test-adoption packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions test-migration-tools bench-sync bench-dev bench-routes test-deploy test-frameworks test-routine test-mapping-broken test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio test-runbooks chart release test-release test-packages nightly clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -220,6 +220,9 @@ test-mapping-broken: build ## plant a bug in each step and safety condition of t
 
 bench-dev: build ## measure how long remit dev takes to apply a saved file, with the example's data (needs Python and PostgreSQL)
 	$(MAKE) -C clients/workspace-app bench-dev
+
+bench-routes: build ## compare a check route and a list route with hand-written SQL, in CPU time (needs the same; TENANTS=200)
+	$(MAKE) -C clients/workspace-app bench-routes
 
 test-deploy: build ## deploy and roll back random pairs of policy and mapping under traffic (needs PostgreSQL; PAIRS=200)
 	REMIT_TEST_PAIRS=$(or $(PAIRS),200) $(DATABASES) -vet=off -timeout 60m -run TestDeployRandom .
