@@ -3,6 +3,7 @@ package remitgrpc
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 
 	"google.golang.org/grpc"
@@ -87,7 +88,7 @@ func Authorizer(ctx context.Context) *remit.Authorizer {
 	if !ok {
 		panic("remit: the call has no authorizer: pass the ServerOptions of an Authorization to grpc.NewServer")
 	}
-	return c.current.Load().Authorizer
+	return c.request().Authorizer
 }
 
 func (z *Authorization) core() remit.Authorization {
@@ -166,7 +167,12 @@ type callKey struct{}
 type call struct {
 	owner   *Authorization
 	rule    Rule
-	current atomic.Pointer[route.Request]
+	current atomic.Pointer[func() route.Request] // lazy, so that a public method need not identify its caller
+}
+
+func (c *call) request() route.Request {
+	identify := *c.current.Load()
+	return identify()
 }
 
 func (z *Authorization) begin(ctx context.Context, method string) (context.Context, *call, error) {
@@ -182,11 +188,14 @@ func (z *Authorization) begin(ctx context.Context, method string) (context.Conte
 // nil when a stream begins.
 func (c *call) admit(ctx context.Context, request any) error {
 	rule := c.rule
-	r := route.NewRequest(c.owner.core(), rule.options.AllowAnonymous, func() (remit.Caller, error) { return c.owner.callerOf(ctx, request) })
-	c.current.Store(&r)
+	identify := sync.OnceValue(func() route.Request {
+		return route.NewRequest(c.owner.core(), rule.options.AllowAnonymous, func() (remit.Caller, error) { return c.owner.callerOf(ctx, request) })
+	})
+	c.current.Store(&identify)
 	if rule.isPublic {
 		return nil
 	}
+	r := identify()
 	if err := r.RequireCaller(rule.options); err != nil {
 		return c.translate(ctx, err)
 	}
@@ -215,6 +224,6 @@ func (c *call) translate(ctx context.Context, err error) error {
 	if own := rejectionOf(err); own != nil {
 		return own
 	}
-	code := c.current.Load().Code(ctx, err, c.owner.HideDenials || c.rule.options.HideDenials)
+	code := c.request().Code(ctx, err, c.owner.HideDenials || c.rule.options.HideDenials)
 	return status.Error(code, messages[code])
 }

@@ -1,6 +1,7 @@
 package remithttp
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -87,7 +88,8 @@ func (z *Authorization) RequireFunc(permission string, resource func(*http.Reque
 // Handle adapts a handler that checks rows or filters lists. It should return its authorizer's errors before it writes,
 // so that they become responses. A [StatusError] becomes that status, and any other error is logged, and becomes 500.
 //
-// The freshness query is made before the handler starts, so it can make its checks inside a transaction.
+// Without [AllowAnonymous], the handler runs only if the request has a subject. The freshness query is made before it
+// starts, so it can make its checks inside a transaction.
 func (z *Authorization) Handle(handler func(http.ResponseWriter, *http.Request, *remit.Authorizer) error, options ...Option) http.Handler {
 	o := z.configure(options)
 	if o.expected != nil {
@@ -95,6 +97,10 @@ func (z *Authorization) Handle(handler func(http.ResponseWriter, *http.Request, 
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r, s := z.enter(r, o)
+		if err := s.RequireCaller(s.Options); err != nil {
+			z.refuse(w, r, s.statusOf(r.Context(), err))
+			return
+		}
 		s.Authorizer.Prepare(r.Context())
 		if err := handler(w, r, s.Authorizer); err != nil {
 			z.refuse(w, r, s.statusOf(r.Context(), err))
@@ -157,6 +163,7 @@ func (z *Authorization) enter(r *http.Request, o options) (*http.Request, state)
 	s.HideDenials = s.HideDenials || o.HideDenials
 	s.AllowAnonymous = s.AllowAnonymous || o.AllowAnonymous
 	tenant, tenantErr := z.tenantOf(r)
+	tenant = cmp.Or(tenant, s.tenant) // an inner router drops the outer one's parameters
 	if s.owner == nil || s.tenant != tenant || tenantErr != nil {
 		s.owner = z
 		s.tenant = tenant

@@ -54,7 +54,12 @@ func servePages(t *testing.T, client *remit.Client) *grpc.ClientConn {
 	guard := remitgrpc.Require("read", "/ws/1/page/{project_name}")
 	z := &remitgrpc.Authorization{Client: client, Database: remit.NoMapping(), Rules: map[string]remitgrpc.Rule{}}
 	z.Subject = func(ctx context.Context) (remit.Subject, error) {
-		return remit.Principal(metadata.ValueFromIncomingContext(ctx, "user")[0]), nil
+		users := metadata.ValueFromIncomingContext(ctx, "user")
+		if len(users) == 0 {
+			t.Error("Subject was called without the header that it relies on")
+			return remit.Subject{}, nil
+		}
+		return remit.Principal(users[0]), nil
 	}
 	service := grpc.ServiceDesc{ServiceName: "Test"}
 	for name, rule := range map[string]remitgrpc.Rule{
@@ -138,5 +143,15 @@ func TestStreamDoesNotOutlastARevocation(t *testing.T) {
 		if after := send(r); before != codes.OK || after != codes.PermissionDenied {
 			t.Errorf("%s: got %v, and then %v", method, before, after)
 		}
+	}
+}
+
+// A health check carries no credentials, and must not depend on the session store.
+func TestPublicMethodDoesNotIdentifyItsCaller(t *testing.T) {
+	conn := servePages(t, pagesClient(t))
+	unary := status.Code(conn.Invoke(t.Context(), "/Test/Public", new(request), new(request)))
+	streamed := openEcho(t.Context(), t, conn, "Public")(new(request))
+	if unary != codes.OK || streamed != codes.OK {
+		t.Errorf("got %v, and %v in a stream", unary, streamed)
 	}
 }

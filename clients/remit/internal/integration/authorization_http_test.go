@@ -132,3 +132,48 @@ func TestIncompleteAuthorizationCannotBuildRoutes(t *testing.T) {
 		})
 	}
 }
+
+func TestHandlerRunsOnlyForAnIdentifiedCaller(t *testing.T) {
+	client := pagesClient(t)
+	z := &remithttp.Authorization{Client: client, Database: remit.NoMapping(), Subject: signedIn}
+	unchecked := func(http.ResponseWriter, *http.Request, *remit.Authorizer) error { return nil }
+	mux := http.NewServeMux()
+	mux.Handle("/private", z.Handle(unchecked))
+	mux.Handle("/public", z.Handle(unchecked, remithttp.AllowAnonymous()))
+	mux.Handle("/guarded", z.Require("read", "/ws/1/page/2", remithttp.AllowAnonymous())(z.Handle(unchecked)))
+	expect := func(user, path string, want int) {
+		t.Helper()
+		if got := serve(mux, user, path).Code; got != want {
+			t.Errorf("%s as %q: got %d, want %d", path, user, got, want)
+		}
+	}
+	expect("", "/private", 401)
+	expect("broken", "/private", 503)
+	expect("broken", "/public", 503)
+	expect("", "/public", 200)
+	expect("", "/guarded", 200)
+
+	if err := client.Close(); err != nil {
+		t.Fatal(err)
+	}
+	expect("anna", "/private", 200) // it needs no node
+}
+
+func TestInnerRouterKeepsTheTenant(t *testing.T) {
+	z := &remithttp.Authorization{Client: pagesClient(t), Database: remit.NoMapping(), Subject: signedIn, Tenant: "/ws/{ws}"}
+	var ofGuard, ofHandler *remit.Authorizer
+	inner := http.NewServeMux()
+	inner.Handle("/pages", z.Handle(func(_ http.ResponseWriter, _ *http.Request, a *remit.Authorizer) error {
+		ofHandler = a
+		return nil
+	}))
+	mount := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ofGuard = remithttp.Authorizer(r.Context())
+		http.StripPrefix("/ws/"+r.PathValue("ws"), inner).ServeHTTP(w, r)
+	})
+	outer := http.NewServeMux()
+	outer.Handle("/ws/{ws}/", z.Require("read", "/ws/{ws}")(mount))
+	if got := serve(outer, "anna", "/ws/1/pages").Code; got != 200 || ofHandler != ofGuard {
+		t.Errorf("got %d, and the handler shares the tenant's authorizer: %t", got, ofHandler == ofGuard)
+	}
+}

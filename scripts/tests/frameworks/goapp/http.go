@@ -43,7 +43,7 @@ func httpApplication(client *remit.Client) (http.Handler, error) {
 	mux.Handle("GET /ws/{ws}/public/{id}", z.Require("page.read", resource, remithttp.AllowAnonymous())(empty))
 	mux.Handle("GET /ws/{ws}/pages/{id}", z.Handle(s.showInTransaction))
 	mux.Handle("GET /ws/{ws}/pages", z.Handle(s.list))
-	mux.Handle("GET /jobs/{user}/{ws}/{id}", z.Handle(s.job))
+	mux.Handle("GET /jobs/{user}/{ws}/{id}", z.Handle(s.job, remithttp.AllowAnonymous()))
 	mux.HandleFunc("GET /health", s.health)
 	return mux, nil
 }
