@@ -163,6 +163,8 @@ func (unusedFixture) Read(func(string) (string, error)) (string, error) {
 	return "", errors.New("the fixture has read the rows")
 }
 
+func (unusedFixture) Catalog() string { return "" }
+
 func TestFixtureSaysThatItNeedsPostgreSQL(t *testing.T) {
 	sqlite := Database{queryRow: func(_ context.Context, query string, _ ...any) scanner {
 		if query == "SELECT sqlite_version()" {

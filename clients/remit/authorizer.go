@@ -35,8 +35,7 @@ type authorizerState struct {
 	token     string
 	scopes    []coveredScope
 	rows      string // with a fixture, instead of the two above
-	rowsErr   error
-	failure   error // of Prepare, for the tenant
+	failure   error  // of Prepare, for the tenant
 	horizon   map[string]any
 	waited    time.Duration
 	staleness time.Duration

@@ -5,51 +5,94 @@ import (
 	"log/slog"
 
 	"google.golang.org/grpc/codes"
+
+	"github.com/remit-io/remit/clients/remit/internal/fixture"
 )
 
 // connectionSQL names what would keep the freshness query from running on a connection.
 const connectionSQL = `SELECT CASE WHEN pg_is_in_recovery() AND NOT $1 THEN 'standby' ELSE current_setting('transaction_isolation') END`
+
+// alteredSQL names a mapped table that this transaction has altered or truncated. LOCK TABLE alone writes no catalog row.
+const alteredSQL = `SELECT min(c.oid::regclass::text)
+FROM pg_locks l
+JOIN pg_class c ON c.oid = l.relation
+WHERE l.pid = pg_backend_pid()
+	AND l.mode IN ('AccessExclusiveLock', 'ShareRowExclusiveLock')
+	AND coalesce(pg_partition_root(c.oid), c.oid::regclass) IN (
+		SELECT to_regclass(format('%I.%I', value ->> 'Schema', value ->> 'Name')) FROM json_each($1::text::json -> 'Catalog'))
+	AND 0 >= ANY (
+		SELECT age(c.xmin)
+		UNION ALL SELECT age(xmin) FROM pg_attribute WHERE attrelid = c.oid)`
 
 // readFixture reads the mapped rows, in place of the freshness query.
 func (a *Authorizer) readFixture(ctx context.Context) error {
 	if a.db.isNoMapping {
 		return invalidArgument("INVALID_SETTING", unexpectedMapping)
 	}
-	if a.rows != "" || a.rowsErr != nil {
-		return a.rowsErr
+	if a.rows != "" || a.failure != nil { // after a failure, another query would only say that the transaction is aborted
+		return a.failure
 	}
-	rows, err := a.readRows(ctx)
-	a.rows = rows
-	if a.isOfAuthorization { // Prepare drops it, and another query would only say that the transaction is aborted
-		a.rowsErr = err
-	}
-	return err
-}
-
-func (a *Authorizer) readRows(ctx context.Context) (string, error) {
 	db := a.databaseFor(ctx)
 	ctx = context.WithoutCancel(ctx) // a driver closes the connection of a query that times out, as it could in shadow mode
 	if err := a.validateConnection(ctx, db); err != nil {
-		return "", err
+		return err
 	}
-	return a.client.fixture.Read(func(sql string) (string, error) { return db.text(ctx, sql) })
+	rows, err := a.client.readRows(ctx, db)
+	if err != nil {
+		return err
+	}
+	if err := a.validateTables(ctx, db); err != nil {
+		return err
+	}
+	a.rows = rows
+	return nil
 }
 
-// validateConnection rejects what would fail with a relay. For [NewAuthorizer], it only warns, so that existing tests still pass.
+func (c *Client) readRows(ctx context.Context, db Database) (string, error) {
+	return c.fixture.Read(func(sql string) (string, error) { return db.text(ctx, sql) })
+}
+
+// withFixtureRows reads the rows for a call that no authorizer makes, if the client is from the fixture's NewClient.
+func (c *Client) withFixtureRows(ctx context.Context) (context.Context, *Error) {
+	bound, isBound := c.fixture.(interface{ Database() Database })
+	if !isBound || callingAuthorizer(ctx) != nil {
+		return ctx, nil
+	}
+	db := bound.Database()
+	rows, err := c.readRows(context.WithoutCancel(ctx), db)
+	if err != nil {
+		err = explainSQLite(ctx, db, err)
+		return ctx, &Error{Code: codes.Unavailable, Reason: FreshnessUnknown, Message: "the fixture cannot read the mapped rows: " + err.Error(), cause: err}
+	}
+	return context.WithValue(ctx, fixture.RowsKey{}, rows), nil
+}
+
 func (a *Authorizer) validateConnection(ctx context.Context, db Database) error {
 	state, err := db.text(ctx, connectionSQL, a.config.AllowStandby)
-	if err != nil {
-		return explainSQLite(ctx, db, err)
-	}
-	var problem string
 	switch {
+	case err != nil:
+		return explainSQLite(ctx, db, err)
 	case state == "standby":
-		problem = "the database is a standby: use the primary, or set AllowStandby"
+		return a.rejectInFixture(ctx, "the database is a standby: use the primary, or set AllowStandby")
 	case state != "read committed" && db.begin == nil:
-		problem = "this transaction is " + state + ", and not READ COMMITTED: pass the pool, and make the first check before the transaction"
-	default:
+		return a.rejectInFixture(ctx, "this transaction is "+state+", and not READ COMMITTED: pass the pool, and make the first check before the transaction")
+	}
+	return nil
+}
+
+func (a *Authorizer) validateTables(ctx context.Context, db Database) error {
+	if db.begin != nil { // a pool's connection is in no transaction
 		return nil
 	}
+	table, err := db.text(ctx, alteredSQL, a.client.fixture.Catalog())
+	if err != nil || table == "" {
+		return err
+	}
+	return a.rejectInFixture(ctx, "this transaction has altered or truncated the mapped table "+table+": commit that first")
+}
+
+// rejectInFixture rejects what would fail with a relay. For [NewAuthorizer], it only warns, so that existing tests still pass.
+func (a *Authorizer) rejectInFixture(ctx context.Context, problem string) error {
 	message := "with a relay, the freshness query would fail, because " + problem
 	if a.isOfAuthorization && a.client.shadow == nil {
 		return &Error{Code: codes.Unavailable, Reason: FreshnessUnknown, Message: message}

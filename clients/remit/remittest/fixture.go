@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"sync"
+	"testing"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -24,6 +25,7 @@ type Fixture struct {
 	// Config is that of the client. Copy it to make another one, as for shadow mode.
 	Config remit.Config
 
+	follower *follower
 	cleanups []func() error
 }
 
@@ -61,11 +63,26 @@ func (f *Fixture) start(n *Node, policyFile, mappingFile string) (err error) {
 	if _, err := conn.exchange(""); err != nil {
 		return err
 	}
+	f.follower = conn
 	f.Config = remit.Config{Conn: conn, Key: n.Key, Project: f.Name}
 	if f.Client, err = remit.New(f.Config); err == nil {
 		f.cleanups = append(f.cleanups, f.Client.Close)
 	}
 	return err
+}
+
+// NewClient returns a client that reads the rows of db before each check or other read. Use it for code that takes a
+// client and no authorizer, such as a Guard. In production, such code does not wait for the relay.
+func (f *Fixture) NewClient(t testing.TB, db remit.Database) *remit.Client {
+	t.Helper()
+	config := f.Config
+	config.Conn = boundFollower{follower: f.follower, db: db}
+	client, err := remit.New(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { client.Close() })
+	return client
 }
 
 // Close stops the node and deletes its data.
@@ -80,11 +97,20 @@ func (f *Fixture) Close() (err error) {
 // A follower talks to remit sync fixture.
 type follower struct {
 	*grpc.ClientConn
-	mu     sync.Mutex
-	input  io.Writer
-	output *json.Decoder
-	sql    string
+	mu      sync.Mutex
+	input   io.Writer
+	output  *json.Decoder
+	sql     string
+	catalog string // the result that yielded sql
 }
+
+// A boundFollower has the database for the calls that no authorizer makes.
+type boundFollower struct {
+	*follower
+	db remit.Database
+}
+
+func (f boundFollower) Database() remit.Database { return f.db }
 
 // exchange returns no token if the reply is another query.
 func (f *follower) exchange(line string) (token string, _ error) {
@@ -97,6 +123,7 @@ func (f *follower) exchange(line string) (token string, _ error) {
 		return "", errors.New("remittest: " + reply.Error)
 	case reply.SQL != "":
 		f.sql = reply.SQL
+		f.catalog = line
 	}
 	return reply.Token, nil
 }
@@ -118,6 +145,12 @@ func (f *follower) Read(query func(sql string) (string, error)) (string, error) 
 			return rows, nil
 		}
 	}
+}
+
+func (f *follower) Catalog() string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.catalog
 }
 
 func (f *follower) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {

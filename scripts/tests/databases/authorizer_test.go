@@ -302,3 +302,23 @@ func TestMappingFixture(t *testing.T) {
 		})
 	}
 }
+
+func TestMappingFixtureOnSQLite(t *testing.T) {
+	t.Setenv("REMIT_BINARY", "../../../bin/remit")
+	fixture, err := remittest.StartFixture(trackerFiles+"policy.yaml", trackerFiles+"mapping.yaml")
+	must(t, err)
+	t.Cleanup(func() { must(t, fixture.Close()) })
+	db := sdk.SQL(open(t, "sqlite3", ":memory:"))
+	who := sdk.Principal("user:1")
+
+	prepared := sdk.Authorization{Client: fixture.Client, Database: db}.Job(who, "/ws/1")
+	prepared.Prepare(t.Context())
+	_, ofAuthorization := prepared.Check(t.Context(), "issue.read", "/ws/1/issue/1")
+	_, ofAuthorizer := sdk.NewAuthorizer(fixture.Client, db, who, hasty).Check(t.Context(), "issue.read", "/ws/1/issue/1")
+	_, ofClient := fixture.NewClient(t, db).Check(t.Context(), who, "issue.read", "/ws/1/issue/1")
+	for name, err := range map[string]error{"an authorization": ofAuthorization, "an authorizer": ofAuthorizer, "a client": ofClient} {
+		if !strings.Contains(fmt.Sprint(err), "needs PostgreSQL, but the database is SQLite 3.") {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
