@@ -177,3 +177,24 @@ func TestInnerRouterKeepsTheTenant(t *testing.T) {
 		t.Errorf("got %d, and the handler shares the tenant's authorizer: %t", got, ofHandler == ofGuard)
 	}
 }
+
+func TestListThatDoesNotFitTheURLIsNoOutage(t *testing.T) {
+	z := &remithttp.Authorization{Client: pagesClient(t), Database: remit.NoMapping(), Subject: signedIn, Tenant: "/ws/{ws}"}
+	table := remit.Table{Resource: "/ws/{ws:int}/page/{id:int}"}
+	mux := http.NewServeMux()
+	mux.Handle("/ws/{ws}/pages/{id}", z.Handle(func(_ http.ResponseWriter, r *http.Request, a *remit.Authorizer) error {
+		_, err := a.ListFilter(r.Context(), "read", table, remit.Fixed("id", r.PathValue("id")))
+		return err
+	}))
+	for path, want := range map[string]int{
+		"/ws/1/pages/1":     200,
+		"/ws/seven/pages/1": 400,
+		"/ws/01/pages/1":    400,
+		"/ws/1/pages/seven": 400,
+		"/ws/1/pages/%ff":   400,
+	} {
+		if got := serve(mux, "anna", path).Code; got != want {
+			t.Errorf("%s: got %d, want %d", path, got, want)
+		}
+	}
+}

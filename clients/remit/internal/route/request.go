@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 
 	"google.golang.org/grpc/codes"
 
@@ -117,7 +118,10 @@ func IsOutcome(err error) bool {
 	return ok
 }
 
-// Code translates an outcome, and logs it if the caller is not the cause.
+// unfitInput has the reasons that any caller can provoke, as with a list for the tenant /ws/seven, but a wrong template too.
+var unfitInput = []string{"INVALID_TEMPLATE", "INVALID_FIXED_COLUMN", "INVALID_TEXT"}
+
+// Code translates an outcome, and logs it unless only the caller can be the cause.
 func (r Request) Code(ctx context.Context, err error, hideDenials bool) codes.Code {
 	isDenial := errors.Is(err, remit.ErrAccessDenied)
 	switch {
@@ -128,6 +132,9 @@ func (r Request) Code(ctx context.Context, err error, hideDenials bool) codes.Co
 	case isDenial:
 		return codes.PermissionDenied
 	case errors.Is(err, errNoResource), remit.Reason(err) == "INVALID_RESOURCE_URI", remit.Reason(err) == remit.TypeMismatch:
+		return codes.InvalidArgument
+	case slices.Contains(unfitInput, remit.Reason(err)):
+		slog.WarnContext(ctx, "request rejected because its check or list is invalid", "error", err)
 		return codes.InvalidArgument
 	}
 	if ctx.Err() != context.Canceled { // a caller that has gone is no failure
