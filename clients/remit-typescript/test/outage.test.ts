@@ -39,6 +39,14 @@ for (const [name, script, isOutage] of [
   });
 }
 
+test('one worker finds the outage of a single address that hangs', async (t) => {
+  const { remit, clock } = scripted(t, hang, { ...failFast, url: 'https://a' });
+  await failsAfter(clock, remit.check(...question));
+  await clock.pass(4000);
+  assert.ok((await failsAfter(clock, remit.check(...question))) <= 800);
+  assert.equal(await failsAfter(clock, remit.check(...question)), 0);
+});
+
 test('a client fails fast only if it opts in, and never for writes', async (t) => {
   for (const [options, call] of [
     [{}, (remit: Remit) => remit.check(...question)],
