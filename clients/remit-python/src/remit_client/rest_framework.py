@@ -5,12 +5,16 @@ from contextlib import contextmanager
 from typing import Any, ClassVar, Generic, TypeVar
 
 from django.core.exceptions import ImproperlyConfigured
+from django.http import Http404
+from rest_framework.exceptions import ValidationError
 from rest_framework.permissions import SAFE_METHODS, BasePermission
 
 from ._authorization import require_flags
 from ._authorizer import Authorizer
 from ._caller import is_translated, response_status
 from ._django_authorization import Authorization
+from ._django_saves import checking_saves, row_from, stored_row
+from ._errors import InvalidArgumentError
 from ._model_table import _mentions
 from ._rest_errors import api_error
 from .typed import AccessDeniedError, ResourceType
@@ -19,7 +23,8 @@ __all__ = ["ViewPermissions"]
 
 P = TypeVar("P", bound=str)
 
-_STANDARD_ACTIONS = (None, "list", "retrieve", "create", "update", "partial_update", "destroy", "metadata")
+_ROW_ACTIONS = ("retrieve", "update", "partial_update", "destroy")
+_STANDARD_ACTIONS = (None, "list", "create", "metadata", *_ROW_ACTIONS)
 
 
 class ViewPermissions(Generic[P]):
@@ -32,7 +37,8 @@ class ViewPermissions(Generic[P]):
             filter_backends = [pages.filter_backend]
 
     Args:
-        create: It is checked on an unsaved row with the serializer's validated data.
+        create: It is checked on each new row, and in the new place of a row whose path or parents change.
+        update: It is checked on the row as it was, and again if the values for its conditions change.
         actions: The permissions of a view set's extra actions, by name.
         new_columns: Receives the request and the route's parameters, and returns the columns that `perform_create`
             adds to a new row, such as its workspace.
@@ -58,6 +64,7 @@ class ViewPermissions(Generic[P]):
         self._kind = kind
         self._read = read
         self._create = create
+        self._update = update
         self._by_method = {"PUT": update, "PATCH": update, "DELETE": delete}
         self._actions = dict(actions or {})
         self._new_columns = new_columns
@@ -102,9 +109,17 @@ class ViewPermissions(Generic[P]):
             name = type(view).__name__
             if _is_detail(view):
                 # A handler might never call get_object, and an overridden one might not check the row.
-                authorizer.require(self._kind, permission, view.get_object())
+                row = _load_row(authorizer, permission, view)
+                authorizer.require(self._kind, permission, row)
+                if request.method in ("POST", "PUT", "PATCH") and hasattr(row, "_meta"):
+                    is_update = action in _STANDARD_ACTIONS
+                    _Writes(self, request, type(row), is_update).watch(view)
             elif request.method == "POST" and action in (None, "create"):
-                self._check_creation(authorizer, permission, request, view)
+                writes = _Writes(self, request, view.get_queryset().model, is_update=False)
+                # A handler can also insert without save, as bulk_create does.
+                for data in self._new_rows(request, view):
+                    writes.check_new(data)
+                writes.watch(view)
             elif request.method not in SAFE_METHODS and action != "metadata":
                 raise ImproperlyConfigured(
                     f"{name}.{action} has no row on which to check {permission}: "
@@ -117,45 +132,13 @@ class ViewPermissions(Generic[P]):
         with self._authorizing(request) as authorizer:
             authorizer.require(self._kind, self._permission_for(authorizer, request, view), row)
 
-    def _check_creation(self, authorizer: Authorizer, permission: P, request: Any, view: Any) -> None:
-        model = view.get_queryset().model
-        checked: list[list[object]] = []
-
-        def check(data: Mapping[str, object]) -> None:
-            row = _unsaved_row(model, data)
-            columns = [
-                getattr(row, name, None) for name, _ in _mentions(self._kind.table) if name != model._meta.pk.name
-            ]
-            if columns not in checked:
-                authorizer.require(self._kind.unsaved(), permission, row)
-                checked.append(columns)
-
+    def _new_rows(self, request: Any, view: Any) -> list[Mapping[str, object]]:
         serializer = view.get_serializer(data=request.data)
         serializer.is_valid(raise_exception=True)
         added = self._new_columns(request, **view.kwargs) if self._new_columns else {}
         validated = serializer.validated_data
-        for data in validated if isinstance(validated, list) else [validated]:
-            check({**data, **added})
-        if hasattr(view, "perform_create"):
-            self._check_before_insert(request, view, check)
-
-    def _check_before_insert(self, request: Any, view: Any, check: Callable[[Mapping[str, object]], None]) -> None:
-        """Check the row again if `perform_create` passes other columns to `save` than those that were checked."""
-        perform_create = view.perform_create
-
-        def checked_perform_create(serializer: Any) -> Any:
-            single = getattr(serializer, "child", serializer)
-            create = single.create
-
-            def checked_create(data: Mapping[str, object]) -> Any:
-                with self._authorizing(request):
-                    check(data)
-                return create(data)
-
-            single.create = checked_create
-            return perform_create(serializer)
-
-        view.perform_create = checked_perform_create
+        rows = validated if isinstance(validated, list) else [validated]
+        return [{**data, **added} for data in rows]
 
     def _filter(self, request: Any, queryset: Any, view: Any) -> Any:
         with self._authorizing(request) as authorizer:
@@ -168,6 +151,71 @@ class ViewPermissions(Generic[P]):
             if key not in conditions:
                 conditions[key] = authorizer.where(self._kind, permission, queryset.model)
             return queryset.filter(conditions[key])
+
+
+class _Writes:
+    """Checks the rows of a model that one request saves."""
+
+    def __init__(self, rules: ViewPermissions[Any], request: Any, model: Any, is_update: bool) -> None:
+        self._rules = rules
+        self._request = request
+        self._model = model
+        self._is_update = is_update
+        self._columns = [name for name, _ in _mentions(rules._kind.table)]
+        self._allowed_new: list[list[object]] = []
+
+    def watch(self, view: Any) -> None:
+        """REST framework looks up the handler after it has checked the permissions."""
+        method = self._request.method.lower()
+        if hasattr(view, method):
+            setattr(view, method, checking_saves(getattr(view, method), self._check_save))
+
+    def check_new(self, data: Mapping[str, object]) -> None:
+        self._require_create(row_from(self._model, data, self._columns))
+
+    def _check_save(self, instance: Any, using: str) -> None:
+        if not isinstance(instance, self._model._meta.concrete_model):
+            return
+        stored = stored_row(instance, using)
+        if stored is None:
+            self.check_new(vars(instance))
+            return
+        kind = self._rules._kind
+        if self._is_update or instance._state.adding:  # an instance with another row's primary key overwrites it
+            self._require(kind, self._rules._update, stored)
+        # The instance can have deferred fields, and cached attributes that belong to its old place.
+        changed = row_from(self._model, vars(stored) | vars(instance), self._columns)
+        with _rejecting_invalid_rows():
+            old_path, old_parents, old_values = kind._bind(stored, None)
+            path, parents, values = kind._bind(changed, None)
+        if (path, parents) != (old_path, old_parents):
+            self._require_create(changed)  # a grant on the row itself must not allow taking it anywhere
+        if self._is_update and values != old_values:
+            self._require(kind, self._rules._update, changed)
+
+    def _require_create(self, row: object) -> None:
+        # The authorizer cannot remember this decision, because an unsaved row gets a new ID in each check.
+        columns = [getattr(row, name, None) for name in self._columns if name != self._model._meta.pk.name]
+        if columns not in self._allowed_new:
+            self._require(self._rules._kind.unsaved(), self._rules._create, row)
+            self._allowed_new.append(columns)
+
+    def _require(self, kind: ResourceType[Any, Any, Any], permission: str | None, row: object) -> None:
+        with self._rules._authorizing(self._request) as authorizer, _rejecting_invalid_rows():
+            if permission is None:
+                raise authorizer._caller.denial(AccessDeniedError("a permission for saving the row", ""))
+            authorizer.require(kind, permission, row)
+
+
+@contextmanager
+def _rejecting_invalid_rows() -> Iterator[None]:
+    """The columns of a written row come from the request, so an invalid one is a 400 and not an outage."""
+    try:
+        yield
+    except InvalidArgumentError as error:
+        if error.reason != "INVALID_ROW":
+            raise
+        raise ValidationError({error.metadata.get("column", "detail"): [error.message]}) from error
 
 
 class _Permission(BasePermission):  # type: ignore[misc]
@@ -201,26 +249,35 @@ def _is_detail(view: Any) -> bool:
     if not hasattr(view, "get_object"):
         name = type(view).__name__
         raise ImproperlyConfigured(f"{name} is not a generic view: protect its methods with Authorization.requires")
-    # The route of a list can have a parameter with the lookup's name, as in /workspaces/<pk>/pages.
+    # The route's parameters are the last resort: /workspaces/<pk>/pages is a list, and get_object can use any name.
     action = getattr(view, "action", None)
-    if action in ("list", "create") or getattr(view, "detail", None) is False:
-        return False
-    if action is None and hasattr(view, "list") and not hasattr(view, "retrieve"):
-        return False
-    return (view.lookup_url_kwarg or view.lookup_field) in view.kwargs
+    if action in ("list", "create", *_ROW_ACTIONS):
+        return action in _ROW_ACTIONS
+    if getattr(view, "detail", None) is not None:
+        return bool(view.detail)
+    handles_rows = any(hasattr(view, name) for name in _ROW_ACTIONS)
+    handles_lists = hasattr(view, "create" if view.request.method == "POST" else "list")
+    if handles_rows != handles_lists:
+        return handles_rows
+    return (view.lookup_url_kwarg or view.lookup_field) in view.kwargs or _has_own_lookup(view)
+
+
+def _has_own_lookup(view: Any) -> bool:
+    from rest_framework.generics import GenericAPIView  # it needs Django's settings
+
+    return type(view).get_object is not GenericAPIView.get_object
+
+
+def _load_row(authorizer: Authorizer, permission: str, view: Any) -> Any:
+    try:
+        return view.get_object()
+    except Http404:
+        caller = authorizer._caller
+        if caller.is_anonymous or caller.not_found:  # a response that differs from a denial would tell which rows exist
+            raise caller.denial(AccessDeniedError(permission, "")) from None
+        raise
 
 
 def _lists_rows(request: Any, view: Any) -> bool:
     """REST framework checks permissions before it rejects a method that the view lacks."""
     return request.method in ("GET", "HEAD") and hasattr(view, "get")
-
-
-def _unsaved_row(model: Any, data: Mapping[str, object]) -> object:
-    """Return a model instance with the data's own columns. Nested and many-to-many data is saved separately."""
-    row = model()
-    fields = {name: field for field in model._meta.concrete_fields for name in (field.name, field.attname)}
-    for name, value in data.items():
-        field = fields.get(name)
-        if field is not None and not (field.is_relation and isinstance(value, Mapping)):
-            setattr(row, name, value)
-    return row

@@ -1,8 +1,11 @@
 """The permission class and the filter backend, on the rows of a test's transaction."""
 
+from unittest.mock import patch
+
 import pytest
 import tracker_site
 from django.core.exceptions import ImproperlyConfigured
+from django.db.models import F
 from django.urls import include, path
 from rest_framework import generics, serializers
 from rest_framework.authentication import BaseAuthentication
@@ -11,7 +14,7 @@ from rest_framework.renderers import JSONRenderer
 from rest_framework.response import Response
 from rest_framework.routers import SimpleRouter
 from rest_framework.viewsets import ModelViewSet
-from tracker_site import Issue, authorization, client_of
+from tracker_site import Issue, authorization, client_of, execute, remit
 
 from remit_client.rest_framework import ViewPermissions
 from resource_types import ISSUE
@@ -25,8 +28,10 @@ rules = ViewPermissions(
     create="issue.edit",
     update="issue.edit",
     actions={"close": "issue.edit", "editable": "issue.edit", "upload": "issue.edit"},
-    new_columns=lambda request, ws: {"workspace_id": ws},
+    new_columns=lambda request, ws, **_: {"workspace_id": ws},
 )
+
+hidden = ViewPermissions(authorization(not_found=True), ISSUE, read="issue.read", update="issue.edit", anonymous=True)
 
 
 class Authentication(BaseAuthentication):
@@ -87,6 +92,38 @@ class Detail(Protected, generics.RetrieveAPIView):
     pass
 
 
+class OwnLookup(Protected, generics.RetrieveUpdateAPIView):
+    filter_backends = (rules.filter_backend,)
+
+    def get_object(self):
+        return Issue.objects.get(pk=self.kwargs["number"])
+
+
+class OpenSerializer(serializers.ModelSerializer):
+    id = serializers.IntegerField(required=False)
+
+    class Meta:
+        model = Issue
+        fields = "__all__"
+
+
+class Open(Protected, generics.CreateAPIView, generics.RetrieveUpdateAPIView):
+    """Every column is writable."""
+
+    serializer_class = OpenSerializer
+
+
+class Derived(Open):
+    """It saves a column that no serializer has seen, as text."""
+
+    def perform_create(self, serializer):
+        Issue.objects.create(**serializer.validated_data | {"workspace_id": self.request.GET["ws"]})
+
+    def perform_update(self, serializer):
+        serializer.instance.workspace_id = self.request.GET.get("ws", F("workspace_id") + 1)
+        serializer.instance.save()
+
+
 router = SimpleRouter(trailing_slash=False)
 router.register("issues", Issues)
 urlpatterns = [
@@ -95,6 +132,12 @@ urlpatterns = [
     path("ws/<int:ws>/unfiltered", Unfiltered.as_view()),
     path("issues/<int:pk>/unfiltered", Unfiltered.as_view()),
     path("issues/<int:pk>", Detail.as_view()),
+    path("own/<int:number>", OwnLookup.as_view()),
+    path("open/<int:pk>", Open.as_view()),
+    path("hidden/<int:pk>", Open.as_view(permission_classes=[hidden.permission_class])),
+    path("derived/<int:pk>", Derived.as_view()),
+    path("ws/<int:ws>/derived", Derived.as_view()),
+    path("ws/<ws>/below/<int:pk>", Create.as_view()),
 ]
 
 
@@ -144,6 +187,12 @@ def test_a_list_needs_the_filter_backend(url):
         (2, "options", "/ws/1/issues", 200),
         (2, "options", "/ws/1/create", 200),
         (2, "get", "/ws/1/create", 405),
+        (1, "get", "/own/101", 200),
+        (1, "get", "/own/102", 403),
+        (1, "patch", "/own/101", 403),
+        (2, "patch", "/own/101", 200),
+        (None, "get", "/hidden/101", 401),
+        (None, "get", "/hidden/9", 401),
     ],
 )
 def test_statuses(user, method, url, status):
@@ -160,6 +209,7 @@ def test_an_action_that_writes_without_a_row_cannot_be_checked():
     [
         (2, "/ws/1/issues", "a", 201),
         (2, "/ws/1/create", "a", 201),
+        (2, "/ws/1/below/7", "a", 201),
         (1, "/ws/1/issues", "a", 403),
         (2, "/ws/1/issues", "b", 403),
         (2, "/ws/2/create", "a", 403),
@@ -171,3 +221,52 @@ def test_an_action_that_writes_without_a_row_cannot_be_checked():
 def test_creating(user, url, team, status):
     assert client_of(user).post(url, {"team_id": team, "reporter_id": user}, JSON).status_code == status
     assert Issue.objects.count() == (4 if status == 201 else 3)
+
+
+@pytest.mark.parametrize(("ws", "status"), [(1, 201), (2, 403), ("x", 400)])
+def test_creating_checks_the_row_that_is_saved(ws, status):
+    data = {"workspace_id": 1, "team_id": "a", "reporter_id": 2}
+    assert client_of(2).post(f"/ws/1/derived?ws={ws}", data, JSON).status_code == status
+    assert Issue.objects.count() == (4 if status == 201 else 3)
+
+
+@pytest.mark.parametrize(
+    ("url", "data", "status"),
+    [
+        ("/open/101", {"workspace_id": 3}, 200),
+        ("/open/101", {"confidential": True}, 200),
+        ("/open/101", {"workspace_id": 2}, 403),
+        ("/open/101", {"team_id": "b"}, 403),
+        ("/open/101", {"reporter_id": 1}, 403),
+        ("/open/101", {"id": 999, "workspace_id": 2}, 403),
+        ("/open/101", {"id": 102}, 403),
+        ("/derived/101?ws=3", {}, 200),
+        ("/derived/101?ws=2", {}, 403),
+        ("/derived/101", {}, 400),
+        ("/hidden/101", {"workspace_id": 3}, 404),  # it has no permission for creating
+    ],
+)
+def test_updating(url, data, status):
+    execute("INSERT INTO members VALUES (3, 2, 'a', 'reporter')")
+    before = list(Issue.objects.order_by("id").values())
+    assert client_of(2).patch(url, data, JSON).status_code == status
+    assert (list(Issue.objects.order_by("id").values()) != before) == (status == 200)
+
+
+def test_a_grant_on_a_row_does_not_allow_moving_it():
+    execute("INSERT INTO members (ws, id, role, issue) VALUES (1, 5, 'reporter', 101)")
+    Issue.objects.update(reporter_id=5)
+    assert client_of(5).patch("/open/101", {"confidential": True}, JSON).status_code == 200
+    assert client_of(5).patch("/open/101", {"team_id": "b"}, JSON).status_code == 403
+
+
+def test_a_write_makes_one_call():
+    with patch.object(remit, "check_many", wraps=remit.check_many) as calls:
+        assert client_of(2).post("/ws/1/create", {"team_id": "a", "reporter_id": 2}, JSON).status_code == 201
+        assert client_of(2).patch("/open/101", {"team_id": "a"}, JSON).status_code == 200
+    assert calls.call_count == 2
+
+
+def test_a_hidden_row_looks_like_a_missing_one():
+    denied, missing = (client_of(1).get(f"/hidden/{id}") for id in (102, 9))
+    assert (denied.status_code, denied.content) == (404, missing.content)
