@@ -50,20 +50,17 @@ async def responses_of(variant: str, system: System, visits: list[Visit]) -> dic
                 recorder.counts.clear()
                 response = await http.get("http://app" + visit.path(route), headers=visit.headers)
                 responses[route, visit] = response.status_code, response.json()
-                assert recorder.counts == expected_counts(variant, route), f"{variant}, {route}: {recorder.counts}"
+                assert recorder.counts == expected_counts(variant), f"{variant}, {route}: {recorder.counts}"
     if variant == SQL:
         require_prepared(engine)
     engine.dispose()
     return responses
 
 
-def expected_counts(variant: str, route: str) -> dict[str, int]:
+def expected_counts(variant: str) -> dict[str, int]:
     if variant == SQL:
         return {"other queries": 1}
-    # In a snapshot, the first query returns NULL without calling the function. Another connection then runs it.
-    is_in_snapshot = route == "check" and ISOLATION_LEVELS[variant] == "REPEATABLE READ"
-    freshness = 2 if is_in_snapshot else 1
-    return {"other queries": 1, "freshness queries": freshness, "calls to remit": 1}
+    return {"other queries": 1, "freshness queries": 1, "calls to remit": 1}
 
 
 def require_prepared(engine: Engine) -> None:

@@ -5,10 +5,12 @@ from contextlib import closing
 from typing import Any, TypeVar
 
 from ._database import Query, _as_tuple, _first_row, _is_engine, _unscoped, in_transaction
+from ._spare_pool import second_connection
 
 T = TypeVar("T")
 
 _READ_COMMITTED = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"
+_SNAPSHOT_LEVELS = ("REPEATABLE READ", "SERIALIZABLE")
 _NEEDS_ANOTHER = (
     "this transaction is not READ COMMITTED, or has altered a table: call refresh() before it, or pass a pool"
 )
@@ -18,20 +20,28 @@ def read_committed(db: Any, query: Query) -> str:
     """Return the result of the freshness query, from another connection if the caller's transaction cannot tell."""
     db = _synchronous(db)
     if _is_engine(db):
-        with db.connect() as connection:
-            return _value(connection.execution_options(isolation_level="READ COMMITTED"), query)
+        with second_connection(db) as connection:
+            return _as_read_committed(connection, query)
     if hasattr(db, "getconn"):  # a pool of psycopg
-        with db.connection() as connection:
+        with db.connection(_pool_timeout(db, query)) as connection:
             return read_committed(connection, query)
     is_open, is_django = in_transaction(db), hasattr(db, "get_autocommit")
     if hasattr(db, "get_bind"):  # a session would flush an unsaved row
-        return read_committed(db.connection() if is_open else db.get_bind(), query)
-    if (is_open or is_django or getattr(db, "autocommit", False)) and (result := _value(db, query)):
+        bind = db.connection() if is_open else db.get_bind()
+        if not _is_engine(bind):
+            return read_committed(bind, query)
+        with bind.connect() as connection:  # the request holds none, so it can wait
+            return _as_read_committed(connection, query)
+    if is_open:
+        may_tell = _configured_isolation(db) not in _SNAPSHOT_LEVELS
+    else:
+        may_tell = is_django or getattr(db, "autocommit", False)
+    if may_tell and (result := _value(db, query)):
         return result
     if hasattr(db, "exec_driver_sql"):
         if not is_open and (result := _in_own_transaction(db, query)):
             return result
-        return _beside(db.engine, query)
+        return read_committed(db.engine, query)
     if is_open and is_django:
         with closing(db.copy()) as other:
             other.settings_dict["OPTIONS"].pop("pool", None)  # the request holds one of the pool's connections
@@ -47,19 +57,24 @@ def read_committed(db: Any, query: Query) -> str:
             cursor.execute("ROLLBACK") if db.autocommit else db.rollback()
 
 
-def _beside(engine: Any, query: Query) -> str:
-    """Use a second connection of an engine. If all who hold one waited for another, the pool would deadlock."""
-    pool = engine.pool
-    # Of requests that race for the last connection, the winner finds the pool full, and so finishes without it.
-    if not hasattr(pool, "checkedout") or not 0 < pool.size() <= pool.checkedout():
-        return read_committed(engine, query)
-    from sqlalchemy import Engine
+def _configured_isolation(db: Any) -> str:
+    """Return the level that SQLAlchemy or Django gives its transactions, which saves a query that cannot succeed."""
+    if hasattr(db, "exec_driver_sql"):
+        level = db.get_execution_options().get("isolation_level", db.default_isolation_level)
+    elif hasattr(db, "get_autocommit"):
+        level = getattr(getattr(db, "isolation_level", None), "name", "")
+    else:
+        level = ""
+    return str(level).upper().replace("_", " ")
 
-    temporary = Engine(pool.recreate(), engine.dialect, engine.url)
-    try:
-        return read_committed(temporary, query)
-    finally:
-        temporary.dispose()
+
+def _pool_timeout(pool: Any, query: Query) -> float:
+    """Requests that hold all of its connections would otherwise wait for each other until the pool's own timeout."""
+    return min(float(pool.timeout), query.pool_wait)
+
+
+def _as_read_committed(connection: Any, query: Query) -> str:
+    return _value(connection.execution_options(isolation_level="READ COMMITTED"), query)
 
 
 def _in_own_transaction(connection: Any, query: Query) -> str:
@@ -70,12 +85,12 @@ def _in_own_transaction(connection: Any, query: Query) -> str:
 
 async def async_read_committed(db: Any, query: Query) -> str:
     if hasattr(db, "getconn"):
-        async with db.connection() as connection:
+        async with db.connection(_pool_timeout(db, query)) as connection:
             return await async_read_committed(connection, query)
     if hasattr(db, "sync_engine") and _is_engine(db):
-        async with db.connect() as connection:
-            await connection.execution_options(isolation_level="READ COMMITTED")
-            return await _adapted(_value, connection, query)
+        from sqlalchemy.util import greenlet_spawn  # an engine has no run_sync
+
+        return await greenlet_spawn(read_committed, db.sync_engine, query)
     if not _is_async_psycopg(db):
         return await _adapted(read_committed, db, query)
     if in_transaction(db):

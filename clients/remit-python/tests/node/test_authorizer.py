@@ -4,7 +4,9 @@ import signal
 import socket
 import statistics
 import subprocess
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from types import SimpleNamespace
@@ -13,6 +15,7 @@ from unittest.mock import patch
 import django
 import httpx
 import psycopg
+import psycopg_pool
 import pytest
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
@@ -30,6 +33,7 @@ from remit_client import (
     RemitError,
     SetRoleConditions,
     TableDescription,
+    _connections,
     testing,
 )
 from remit_client.typed import AccessDeniedError
@@ -196,6 +200,71 @@ def test_a_second_connection_does_not_wait_for_a_full_async_pool(s, driver):
         await pool.dispose()
 
     asyncio.run(main())
+
+
+def test_requests_that_hold_an_engines_connections_do_not_wait_for_it(s):
+    url = s.url.replace("postgresql:", "postgresql+psycopg:")
+    pool = sa.create_engine(url, pool_size=2, max_overflow=1, pool_timeout=5)
+    all_hold_one = threading.Barrier(3, timeout=60)
+
+    def request(_):
+        with pool.connect():
+            all_hold_one.wait()
+            result = reads(s.remit, pool)
+            all_hold_one.wait()
+        return result
+
+    with ThreadPoolExecutor(3) as threads:
+        assert list(threads.map(request, range(3))) == [True] * 3
+    pool.dispose()
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "asyncpg"])
+def test_a_burst_on_a_full_engine_opens_few_connections(s, driver):
+    async def main():
+        pool = create_async_engine(s.url.replace("postgresql:", f"postgresql+{driver}:"), pool_size=1, max_overflow=0)
+        async with s.node.async_client() as remit, pool.connect():
+            events = []
+            sa.event.listen(pool.sync_engine, "connect", lambda *_: events.append("connect"))
+            sa.event.listen(pool.sync_engine, "close", lambda *_: events.append("close"))
+            authorizers = [AsyncAuthorizer(remit, pool, "user:1", wait=60) for _ in range(20)]
+            assert all(await asyncio.gather(*(each.check(ISSUE, "issue.read", issue()) for each in authorizers)))
+            assert events == ["connect", "close"]
+        await pool.dispose()
+
+    asyncio.run(main())
+
+
+def test_the_wait_for_a_pool_of_psycopg_is_limited(s):
+    async def main():
+        pool = psycopg_pool.AsyncConnectionPool(s.url, min_size=1, timeout=60, open=False)
+        async with s.node.async_client() as remit, pool, pool.connection():
+            await AsyncAuthorizer(remit, pool, "user:1", wait=0).check(ISSUE, "issue.read", issue())
+
+    with patch("remit_client._freshness.MIN_POOL_WAIT", 0.01):
+        with pytest.raises(RemitError, match=r"after 0.01 sec.*FRESHNESS_UNKNOWN"):
+            asyncio.run(main())
+        with psycopg_pool.ConnectionPool(s.url, min_size=1, timeout=60, open=True) as pool:
+            assert reads(s.remit, pool) is True
+            with pool.connection(), pytest.raises(RemitError, match=r"after 0.01 sec.*FRESHNESS_UNKNOWN"):
+                Authorizer(s.remit, pool, "user:1", wait=0).check(ISSUE, "issue.read", issue())
+
+
+@pytest.mark.parametrize("set_by", ["engine", "option", "django"])
+def test_a_snapshot_takes_one_query(s, set_by):
+    url = s.url.replace("postgresql:", "postgresql+psycopg:")
+    if set_by == "engine":
+        db = Session(sa.create_engine(url, poolclass=sa.NullPool, isolation_level="REPEATABLE READ"))
+    elif set_by == "option":
+        db = Session(engine(s.url).execution_options(isolation_level="REPEATABLE READ"))
+    else:
+        db = DRIVERS["django"](s.url)
+        db.settings_dict.update(NAME="tracker", OPTIONS={"isolation_level": psycopg.IsolationLevel.REPEATABLE_READ})
+        db.set_autocommit(False)
+    with closing(db), patch.object(_connections, "_first_row", wraps=_connections._first_row) as queries:
+        execute(db, "SELECT 1")
+        assert reads(s.remit, db) is True
+    assert queries.call_count == 1
 
 
 @pytest.mark.skipif(django.VERSION < (5, 1), reason="this release has no pool")
