@@ -19,7 +19,16 @@ from ._freshness import Coverage, RelayState, freshness_unknown, paths_of, scope
 from ._links import Parents
 from ._list_filter import Fixed, ListFilter, TableDescription
 from ._list_page import PageQuery
-from ._mapping_source import IS_STANDBY, NO_MAPPING, is_plain_connection, mapping_ignored, require_postgresql
+from ._mapping_source import (
+    ALTERED_TABLES,
+    IS_STANDBY,
+    NO_MAPPING,
+    Follower,
+    is_plain_connection,
+    mapping_ignored,
+    reject_altered_tables,
+    require_postgresql,
+)
 from ._orm import model_table
 from ._questions import NOT_GIVEN, Question, Values, Who, as_names, decision_of
 from ._shadow import SHADOW_TIMEOUT
@@ -299,10 +308,7 @@ class Authorizer:
         with self._lock:
             state = self._state
             if self._client._fixture and not state.token:
-                self._vet_for_fixture()
-            while self._client._fixture and not state.token:
-                follower = self._client._fixture()
-                state.token = follower.send(read_own_rows(self._db, follower.sql))
+                state.token = self._follow_rows(self._client._fixture())
                 state.scopes = [("/", Coverage.ALL_CHANGES)]
             for path in paths:
                 if state.covers(path, needed):
@@ -313,15 +319,25 @@ class Authorizer:
                     state.recover(error, path, needed)
             return state.token
 
-    def _vet_for_fixture(self) -> None:
-        """Reject a connection on which the freshness query would fail, although the fixture could read its rows."""
+    def _follow_rows(self, follower: Follower) -> str:
+        """Make the fixture's node follow the rows that the connection sees, and return the token."""
         require_postgresql(self._db)
+        token = None
+        while not token:
+            token = follower.send(read_own_rows(self._db, follower.sql))
+        self._vet_for_fixture(follower)
+        return token
+
+    def _vet_for_fixture(self, follower: Follower) -> None:
+        """Reject a connection on which the freshness query would fail, although the fixture could read its rows."""
         if not self._caller.is_managed and not is_plain_connection(self._db):
             return  # it can open a second connection, and existing tests count its queries
         try:
             is_standby = read_committed(self._db, IS_STANDBY) == "true"
             if is_standby and not self._state.allow_standby:
                 raise RuntimeError("freshness needs the primary, not a standby")
+            if is_plain_connection(self._db):
+                reject_altered_tables(read_own_rows(self._db, ALTERED_TABLES), follower)
         except Exception as error:
             message = f"with a relay, checks would fail on this connection: {error}"
             if self._caller.is_managed and not self._client._shadow:

@@ -146,8 +146,14 @@ async def _adapted(read: Callable[[Any, T], str], db: Any, query: T) -> str:
     return await sync_to_async(read)(db, query)
 
 
+def is_asynchronous(db: Any) -> bool:
+    db = _unscoped(db)
+    return hasattr(db, "__aenter__") or hasattr(db, "sync_engine")
+
+
 def _synchronous(db: Any) -> Any:
-    if hasattr(db := _unscoped(db), "__aenter__") or hasattr(db, "sync_engine"):
+    db = _unscoped(db)
+    if is_asynchronous(db):
         raise TypeError(f"{type(db).__name__} is asynchronous: use AsyncAuthorizer")
     return db
 

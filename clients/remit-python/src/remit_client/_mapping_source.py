@@ -1,6 +1,7 @@
 """What can stand in for the relay's database: no mapping at all, or the follower of a test fixture."""
 
 import enum
+import json
 import logging
 import math
 import time
@@ -17,6 +18,16 @@ IS_STANDBY = Query(
     "THEN CAST(pg_is_in_recovery() AS text) END",
     {},
 )
+
+# The tables on which this transaction holds the lock of DDL. Those that it has created are part of a test's set-up.
+ALTERED_TABLES = """SELECT CAST(json_agg(DISTINCT '"' || n.nspname || '"."' || c.relname || '"') AS text)
+FROM pg_locks l
+JOIN pg_class c ON c.oid = l.relation
+JOIN pg_namespace n ON n.oid = c.relnamespace
+JOIN pg_type t ON t.oid = c.reltype
+WHERE l.pid = pg_backend_pid()
+AND l.mode IN ('AccessExclusiveLock', 'ShareRowExclusiveLock')
+AND age(t.xmin) > 0"""
 
 _IGNORED = (
     "the project has a mapping, but this authorizer was given NO_MAPPING, so it can allow access that was just "
@@ -44,6 +55,9 @@ class Follower(Protocol):
 
     sql: str
 
+    def guard_db(self) -> object:
+        """Return the connection whose rows a `Guard` sees, or None."""
+
     def send(self, result: str) -> str | None:
         """Deliver the result of `sql`, and return the token, or None if there is a new query to run first."""
 
@@ -64,6 +78,13 @@ class IgnoredMappingLog:
 
 def mapping_ignored() -> FailedPreconditionError:
     return FailedPreconditionError("MAPPING_IGNORED", _IGNORED)
+
+
+def reject_altered_tables(altered: str, follower: Follower) -> None:
+    """Raise an error if the result of `ALTERED_TABLES` has a table that the follower reads."""
+    for table in json.loads(altered or "[]"):
+        if table in follower.sql:
+            raise RuntimeError(f"this transaction has altered the mapped table {table}: commit that before the check")
 
 
 def require_postgresql(db: Any) -> None:

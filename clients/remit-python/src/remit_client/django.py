@@ -16,6 +16,7 @@ from ._django_middleware import AuthorizationMiddleware
 from ._django_orm import ModelTable, covered
 from ._django_views import call, plain_response, protect
 from ._guard import Template, is_nobody, own_status, status_of
+from ._guard_fixture import follow_rows, follower_for
 from ._links import Parents
 from ._questions import Values, Who
 
@@ -61,6 +62,8 @@ class Guard:
         source = Template(resource) if isinstance(resource, str) else resource
 
         def refusal(request: HttpRequest, /, *args: object, **kwargs: object) -> HttpResponse | None:
+            if follower := follower_for(self._client):
+                follow_rows(follower)
             try:
                 who = call(self._subject, request)
                 if is_nobody(who):

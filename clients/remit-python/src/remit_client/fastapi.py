@@ -10,9 +10,11 @@ from starlette.exceptions import HTTPException as StarletteHTTPException
 
 from ._async_client import AsyncRemit
 from ._client import Remit
+from ._connections import is_asynchronous
 from ._fastapi_authorization import Authorization
 from ._fastapi_routes import call, has_handler, path_parameters
 from ._guard import Template, is_nobody, own_status, status_of
+from ._guard_fixture import async_follow_rows, follow_rows, follower_for
 from ._links import Parents
 from ._questions import Values, Who
 
@@ -57,6 +59,8 @@ class Guard:
             who: Who = subject
             if is_nobody(who):
                 raise HTTPException(HTTPStatus.UNAUTHORIZED.value)
+            if follower := follower_for(self._client):
+                await call(async_follow_rows if is_asynchronous(follower.guard_db()) else follow_rows, follower)
             try:
                 given = path_parameters(request)
                 uri = source.fill(given) if isinstance(source, Template) else await call(source, request, **given)

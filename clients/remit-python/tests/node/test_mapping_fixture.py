@@ -13,21 +13,33 @@ import httpx
 import psycopg
 import pytest
 import sqlalchemy as sa
+from django.core.exceptions import PermissionDenied
 from django.db import connections
+from django.http import HttpResponse
+from django.test import RequestFactory
+from fastapi import FastAPI
+from fastapi.testclient import TestClient
 from sqlalchemy.orm import Session
 from test_authorizer import FILES, connect, create_database, execute, issue
 
 from remit_client import NO_MAPPING, AsyncRemit, Authorizer, Remit, RemitError, testing
-from remit_client.fastapi import Authorization
+from remit_client.django import Guard as DjangoGuard
+from remit_client.fastapi import Authorization, Guard
 from resource_types import ISSUE
 
 remit = Remit("https://unused.invalid")
+PUBLIC = {"confidential": "false"}
 
 
 @pytest.fixture(scope="module")
-def url(node, postgres_folder):
-    with testing.MappingFixture(remit, FILES / "policy.yaml", FILES / "mapping.yaml", binary=node.binary):
-        yield create_database(postgres_folder, "tests")
+def fixture(node):
+    with testing.MappingFixture(remit, FILES / "policy.yaml", FILES / "mapping.yaml", binary=node.binary) as fixture:
+        yield fixture
+
+
+@pytest.fixture(scope="module")
+def url(fixture, postgres_folder):
+    return create_database(postgres_folder, "tests")
 
 
 def job(db, client=remit, **options):
@@ -72,6 +84,80 @@ def test_an_async_transaction_without_a_second_connection(node, url):
         pytest.raises(RemitError, match="with a relay"),
     ):
         asyncio.run(main())
+
+
+@pytest.mark.parametrize("name", ["psycopg", "psycopg2"])
+@pytest.mark.parametrize("sql", ["ALTER TABLE bans DISABLE TRIGGER ALL", "TRUNCATE bans"])
+def test_uncommitted_ddl_without_a_second_connection(url, name, sql):
+    with connect(name, url) as db:
+        execute(db, f"INSERT INTO members VALUES (1, 1); {sql}")
+        authorizer = job(db)
+        for _ in range(2):
+            with pytest.raises(RemitError, match=r"with a relay, .*altered .*bans.*FRESHNESS_UNKNOWN"):
+                reads(authorizer)
+        with pytest.warns(RuntimeWarning, match="with a relay"):
+            assert reads(Authorizer(remit, db, "user:1"))
+
+
+@pytest.mark.parametrize(
+    ("name", "sql"),
+    [
+        ("session", "TRUNCATE bans"),
+        ("psycopg", "TRUNCATE unmapped"),
+        ("psycopg", "DROP TABLE bans; CREATE TABLE bans (ws int, id int, permission text, PRIMARY KEY (ws, id))"),
+    ],
+)
+def test_uncommitted_ddl_that_is_accepted(url, name, sql):
+    with connect(name, url) as db:
+        execute(db, "CREATE TABLE IF NOT EXISTS unmapped ()")
+        db.commit()
+        execute(db, f"INSERT INTO members VALUES (1, 1); {sql}")
+        assert reads(job(db))
+
+
+def guarded_app(client):
+    app = FastAPI()
+    requires = Guard(client, subject=lambda: "user:1")
+    app.get("/", dependencies=[requires("issue.read", "/ws/1/team/a", values=lambda _: PUBLIC)])(lambda: None)
+    return app
+
+
+def test_a_guard_of_fastapi_sees_the_rows(fixture, url, monkeypatch):
+    client = TestClient(guarded_app(remit))
+    with pytest.warns(RuntimeWarning, match="does not see the test's rows"):
+        client.get("/")
+    with connect("session", url) as db:
+        monkeypatch.setattr(fixture, "db", db)
+        for sql, status in ("INSERT INTO members VALUES (1, 1)", 200), ("DELETE FROM members", 403):
+            execute(db, sql)
+            assert client.get("/").status_code == status
+
+
+def test_an_async_guard_sees_the_rows(node, url):
+    async def main():
+        client = AsyncRemit("https://unused.invalid")
+        http = httpx.AsyncClient(transport=httpx.ASGITransport(guarded_app(client)))
+        async with await psycopg.AsyncConnection.connect(url) as db:
+            with testing.MappingFixture(
+                client, FILES / "policy.yaml", FILES / "mapping.yaml", binary=node.binary, db=db
+            ):
+                await db.execute("INSERT INTO members VALUES (1, 1)")
+                assert (await http.get("http://app/")).status_code == 200
+            await db.rollback()
+
+    asyncio.run(main())
+
+
+def test_a_guard_of_django_sees_the_rows(fixture, url, monkeypatch):
+    requires = DjangoGuard(remit, subject=lambda _: "user:1")
+    view = requires("issue.read", "/ws/1/team/a", values=lambda _: PUBLIC)(lambda _: HttpResponse())
+    with connect("django", url) as db:
+        monkeypatch.setattr(fixture, "db", db)
+        execute(db, "INSERT INTO members VALUES (1, 1)")
+        assert view(RequestFactory().get("/")).status_code == 200
+        execute(db, "DELETE FROM members")
+        with pytest.raises(PermissionDenied):
+            view(RequestFactory().get("/"))
 
 
 def test_a_standby_needs_the_option(url, standby_folder):
