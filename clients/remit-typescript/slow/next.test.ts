@@ -15,7 +15,9 @@ const next = 'slow/node_modules/next/dist/bin/next';
 test('Next.js', { timeout: 600_000 }, async (t) => {
   const allowed = new Set(['/documents/1', '/documents/a b%25', '/files/a/b']);
   let isDown = false;
+  let calls = 0;
   const node = http.createServer((request, response) => {
+    calls++;
     void json(request).then((body) => {
       const { checks: [check] = [body] } = untyped(body);
       const passed = check.principal_id === 'anna' && allowed.has(check.resource_uri ?? check.resource_uris[0]);
@@ -78,6 +80,23 @@ test('Next.js', { timeout: 600_000 }, async (t) => {
     await expect('/authorized', 'expired', 307);
   });
 
+  await t.test('a page needs no onRefusal, and its components share a decision', async () => {
+    calls = 0;
+    await expect('/plain', 'anna', 200);
+    assert.equal(calls, 1);
+    await expect('/plain', 'ben', 404);
+    await expect('/plain', '', 307);
+  });
+
+  await t.test("an authorization's action needs no onRefusal", async () => {
+    const [action = ''] = /\$ACTION_ID_\w+/.exec(await expect('/plain', 'anna', 200)) ?? [];
+    const body = new FormData();
+    body.set(action, '');
+    await expect('/plain', 'anna', 200, { method: 'POST', body });
+    await expect('/plain', 'ben', 404, { method: 'POST', body });
+    await expect('/plain', '', 303, { method: 'POST', body });
+  });
+
   await t.test('an action runs only after a yes', async () => {
     const [action = ''] = /\$ACTION_ID_\w+/.exec(await expect('/page', 'anna', 200)) ?? [];
     const body = new FormData();
@@ -91,9 +110,11 @@ test('Next.js', { timeout: 600_000 }, async (t) => {
     for (const path of ['/documents/1', '/edge/1']) await expect(path, 'anna', 403);
     await expect('/page', 'anna', 404);
     await expect('/authorized', 'anna', 404);
+    await expect('/plain', 'anna', 404);
     isDown = true;
     for (const path of ['/documents/1', '/edge/1']) await expect(path, 'anna', 503);
     await expect('/page', 'anna', 500);
     await expect('/authorized', 'anna', 500);
+    await expect('/plain', 'anna', 500);
   });
 });

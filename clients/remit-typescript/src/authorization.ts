@@ -1,5 +1,13 @@
 // What the authorizations of all frameworks have in common.
-import { Authorizer, type AuthorizerOptions, type Given, type Owned, ownerKey, type Type } from './authorizer.js';
+import {
+  Authorizer,
+  type AuthorizerOptions,
+  type Given,
+  type Owned,
+  ownerKey,
+  type RequestOwner,
+  type Type,
+} from './authorizer.js';
 import type { Remit } from './client.js';
 import type { Database, NoMapping } from './database.js';
 import { hasReason, invalid, RemitError, shareAcrossCopies } from './errors.js';
@@ -44,7 +52,7 @@ export interface AuthorizationOptions<Request> extends Omit<AuthorizerOptions, '
   values?: ((request: Request) => Awaitable<Values>) | undefined;
   /** The status of a denial. Defaults to 403. */
   denial?: 403 | 404 | undefined;
-  /** The URL to which guards and handlers redirect anonymous users, instead of responding with 401. */
+  /** The URL to which guards, handlers and server components redirect anonymous users, instead of responding with 401. */
   signIn?: string | ((request: Request) => string) | undefined;
   /** With false, checks retry until their timeout even in a long outage. */
   failFast?: boolean | undefined;
@@ -91,42 +99,54 @@ export type RowGuard<Args extends unknown[], Row, P extends string> = [
 /** Throws unless a request may proceed. */
 type Requirement<Args extends unknown[]> = (authorizer: Authorizer, args: Args) => Promise<void>;
 
-interface Caller {
-  readonly authorizer: Authorizer;
-  readonly isAnonymous: boolean;
+/** What all scopes of one request share. It starts empty. */
+export interface Caller {
+  /** Resolves to undefined for an anonymous user. */
+  subject?: Promise<Subject | undefined>;
+  firstAuthorizer?: Authorizer;
 }
 
-/** The authorization state of one request. */
+interface ScopeOptions<Request> {
+  readonly request: Request;
+  /** Returns the route's parameters, or a promise of them. */
+  readonly params: () => unknown;
+  readonly caller?: Caller | undefined;
+  /** Sees each error before it is thrown. */
+  readonly onRefusal?: ((error: AuthorizationError) => void) | undefined;
+}
+
+/** The authorization state of one request, or of one server component in it. */
 export class RequestScope<Request> {
   readonly #setup: Setup<Request>;
-  readonly #request: Request;
-  readonly #params: () => unknown;
-  readonly #onRefusal: ((status: AuthorizationStatus) => void) | undefined;
+  readonly #options: ScopeOptions<Request>;
+  readonly #caller: Caller;
   #denial: 403 | 404;
   #admitsAnonymous = false;
   #isAnonymous = false;
-  #caller: Promise<Caller> | undefined;
+  #authorizer: Promise<Authorizer> | undefined;
 
-  constructor(
-    setup: Setup<Request>,
-    request: Request,
-    params: () => unknown,
-    onRefusal?: (status: AuthorizationStatus) => void,
-  ) {
+  constructor(setup: Setup<Request>, options: ScopeOptions<Request>) {
     this.#setup = setup;
-    this.#request = request;
-    this.#params = params;
-    this.#onRefusal = onRefusal;
+    this.#options = options;
+    this.#caller = options.caller ?? {};
     this.#denial = setup.options.denial ?? 403;
   }
 
   async authorizer({ denial, anonymous }: RouteOptions = {}): Promise<Authorizer> {
     this.#denial = denial ?? this.#denial;
     this.#admitsAnonymous = anonymous ?? this.#admitsAnonymous;
-    this.#caller ??= this.#identify().catch((error: unknown) => this.#rejectUnlessOwn(error));
-    const { authorizer, isAnonymous } = await this.#caller;
-    if (isAnonymous && !this.#admitsAnonymous) this.#reject(401);
-    return authorizer;
+    this.#caller.subject ??= this.#setup.subjectOf(this.#options.request);
+    const subject = await this.#caller.subject.catch((error: unknown) => this.#rejectUnlessOwn(error));
+    this.#isAnonymous = subject === undefined;
+    // Before the tenant and the values, whose functions may need a user.
+    if (this.#isAnonymous && !this.#admitsAnonymous) this.#reject(401);
+    this.#authorizer ??= this.#create(subject ?? everyone).catch((error: unknown) => this.#rejectUnlessOwn(error));
+    return this.#authorizer;
+  }
+
+  /** Makes the next authorizer look for the tenant and the values again. It keeps the decisions. */
+  enterRoute(): void {
+    this.#authorizer = undefined;
   }
 
   /** Runs a guard, which admits anonymous users only if it says so itself. */
@@ -136,15 +156,14 @@ export class RequestScope<Request> {
     return authorizer;
   }
 
-  async #identify(): Promise<Caller> {
-    const { subject: subjectOf, values: valuesOf } = this.#setup.options;
-    const subject = await subjectOf(this.#request);
-    const known = typeof subject === 'object' && !subject?.principal ? undefined : subject;
-    this.#isAnonymous = !known;
-    const tenant = await this.#setup.tenantOf(this.#request, this.#params);
-    const values = await valuesOf?.(this.#request);
-    const authorizer = this.#setup.authorizer(known || everyone, { tenant, values }, (error) => this.#translate(error));
-    return { authorizer, isAnonymous: this.#isAnonymous };
+  async #create(subject: Subject): Promise<Authorizer> {
+    const { request, params } = this.#options;
+    const tenant = await this.#setup.tenantOf(request, params);
+    const values = await this.#setup.options.values?.(request);
+    const owner = { translate: (error: unknown) => this.#translate(error), sibling: this.#caller.firstAuthorizer };
+    const authorizer = this.#setup.authorizer(subject, { tenant, values }, owner);
+    this.#caller.firstAuthorizer ??= authorizer;
+    return authorizer;
   }
 
   /** Other errors are the application's, such as those of a list's query. */
@@ -163,13 +182,14 @@ export class RequestScope<Request> {
     if (error instanceof AccessDeniedError) this.#reject(this.#isAnonymous ? 401 : this.#denial, error);
     if (hasReason(error, 'INVALID_RESOURCE_URI') || hasReason(error, 'TYPE_MISMATCH')) this.#reject(400, error);
     const { onError = logError } = this.#setup.options;
-    onError(error, this.#request);
+    onError(error, this.#options.request);
     this.#reject(503, error);
   }
 
   #reject(status: AuthorizationStatus, cause?: unknown): never {
-    this.#onRefusal?.(status);
-    throw new AuthorizationError(status, { cause });
+    const error = new AuthorizationError(status, { cause });
+    this.#options.onRefusal?.(error);
+    throw error;
   }
 }
 
@@ -192,6 +212,7 @@ function isPathGuard<Args extends unknown[]>(declared: PathGuard<Args> | unknown
 }
 
 function pathGuard<Args extends unknown[]>(...[permission, resource, options = {}]: PathGuard<Args>): Guard<Args> {
+  validateGuardOptions(options, ['parents', 'values', 'expected']);
   const resourceOf = typeof resource === 'string' ? fromTemplate(resource) : resource;
   const require: Requirement<Args> = async (authorizer, args) => {
     const path = await resourceOf(...args);
@@ -206,12 +227,24 @@ function rowGuard<Args extends unknown[], Row, P extends string>(
   ...[type, permission, rowOf, options = {}]: RowGuard<Args, Row, P>
 ): Guard<Args> {
   type.binder.declared(permission);
+  validateGuardOptions(options, ['expected']);
   const require: Requirement<Args> = async (authorizer, args) => {
     const row = await rowOf(...args);
     if (row === null || row === undefined) throw new RowNotFound();
     await authorizer.require(type, permission, row, await expectedOf(options, args));
   };
   return { require, route: validRoute(options) };
+}
+
+/** The guards that take a client have other options, such as `consistent`, which must not be ignored silently. */
+function validateGuardOptions(options: object, functions: readonly string[]): void {
+  const advice = `expected an object with denial, anonymous, or functions for ${functions.join(', ')}`;
+  if (typeof options !== 'object') throw invalid('INVALID_SETTING', `invalid options of a guard: ${advice}`);
+  for (const [name, value] of Object.entries(options)) {
+    if (name === 'denial' || name === 'anonymous' || value === undefined) continue;
+    if (functions.includes(name) && typeof value === 'function') continue;
+    throw invalid('INVALID_SETTING', `invalid option ${quote(name)} of a guard: ${advice}`);
+  }
 }
 
 async function expectedOf<Args extends unknown[]>(options: RowGuardOptions<Args>, args: Args): Promise<ExpectedOption> {
@@ -246,14 +279,20 @@ export class Setup<Request> {
     this.authorizer(everyone, {}); // so that an invalid setting fails at the start, and not in a request
   }
 
-  authorizer(subject: Subject, own: JobOptions, translate?: (error: unknown) => never): Authorizer {
+  authorizer(subject: Subject, own: JobOptions, owner?: RequestOwner): Authorizer {
     const options: AuthorizerOptions & Owned = {
       ...this.options,
       tenant: own.tenant,
       values: own.values,
-      [ownerKey]: { failsFast: this.#failsFast, translate },
+      [ownerKey]: { failsFast: this.#failsFast, ...owner },
     };
     return new Authorizer(this.#remit, this.#db, subject, options);
+  }
+
+  async subjectOf(request: Request): Promise<Subject | undefined> {
+    const subject = await this.options.subject(request);
+    if (!subject) return undefined;
+    return typeof subject === 'object' && !subject.principal ? undefined : subject;
   }
 
   async tenantOf(request: Request, params: () => unknown): Promise<string | undefined> {
@@ -275,15 +314,18 @@ export type JobOptions = Pick<AuthorizerOptions, 'tenant' | 'values'>;
 /** Remembers the scope of each request, without changing the request object. */
 export class RequestScopes<Request extends { params: unknown }> {
   readonly #setup: Setup<Request>;
-  readonly #scopes = new WeakMap<Request, RequestScope<Request>>();
+  readonly #scopes = new WeakMap<Request, { scope: RequestScope<Request>; params: unknown }>();
 
   constructor(setup: Setup<Request>) {
     this.#setup = setup;
   }
 
   of(request: Request): RequestScope<Request> {
-    const scope = this.#scopes.get(request) ?? new RequestScope(this.#setup, request, () => request.params);
-    this.#scopes.set(request, scope);
+    const known = this.#scopes.get(request);
+    const scope = known?.scope ?? new RequestScope(this.#setup, { request, params: () => request.params });
+    // Express replaces the parameters for each router and route, so an earlier guard may have seen no tenant.
+    if (known?.params !== request.params) scope.enterRoute();
+    this.#scopes.set(request, { scope, params: request.params });
     return scope;
   }
 }

@@ -41,14 +41,18 @@ export interface AuthorizerOptions {
 export const ownerKey = Symbol.for('remit.owner');
 
 export interface Owned {
-  readonly [ownerKey]?: {
-    readonly failsFast: boolean;
-    /** Throws what the framework turns into a response. A job has none. */
-    readonly translate: ((error: unknown) => never) | undefined;
-  };
+  readonly [ownerKey]?: { readonly failsFast: boolean } & Partial<RequestOwner>;
 }
 
-/** What an authorizer shares with those that `using` returns. */
+/** What the authorizer of a request has, and that of a job lacks. */
+export interface RequestOwner {
+  /** Throws what the framework turns into a response. */
+  readonly translate: (error: unknown) => never;
+  /** An earlier authorizer of the same request and subject, whose decisions this one shares. */
+  readonly sibling: Authorizer | undefined;
+}
+
+/** What an authorizer shares with its siblings, and with those that `using` returns. */
 interface Memory {
   relay: RelayState;
   decisions: Map<string, boolean>;
@@ -111,7 +115,8 @@ export class Authorizer {
     };
     this.#db = isNoMapping(db) ? undefined : driverOf(db);
     this.#callOptions = { [callerKey]: { failsFast: owner?.failsFast, assumesNoMapping: !this.#db } };
-    this.#memory = { relay: new RelayState(this.#settings), decisions: new Map() };
+    const sibling = owner?.sibling;
+    this.#memory = sibling ? sibling.#memory : { relay: new RelayState(this.#settings), decisions: new Map() };
   }
 
   /**

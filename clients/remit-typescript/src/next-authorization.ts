@@ -4,6 +4,7 @@ import {
   type AuthorizationOptions,
   type AuthorizationStatus,
   type Awaitable,
+  type Caller,
   type Guard,
   guardOf,
   type JobOptions,
@@ -29,10 +30,12 @@ export interface RouteContext {
 /** Server components and actions have no request object. `headers()` and `cookies()` from Next.js work everywhere. */
 export interface NextAuthorizationOptions extends AuthorizationOptions<Request | undefined> {
   /**
-   * Called in a server component or action before its authorizer throws an `AuthorizationError`. Use it to call
-   * `notFound()` or `redirect()` instead.
+   * Called in a server component or action before its authorizer throws an `AuthorizationError`. Use it for another
+   * response than the sign-in page or "not found", such as `forbidden()`.
    */
   onRefusal?: ((status: AuthorizationStatus) => void) | undefined;
+  /** React's `cache`, with which the server components of a request share their freshness query and decisions. */
+  cache?: (<T>(create: () => T) => () => T) | undefined;
 }
 
 type Handle<Req, Context> = (request: Req, context: Context, authorizer: Authorizer) => Awaitable<Response>;
@@ -49,6 +52,7 @@ type Args = [Request, RouteContext];
 export class Authorization {
   readonly #setup: Setup<Request | undefined>;
   readonly #onRefusal: NextAuthorizationOptions['onRefusal'];
+  readonly #callerOfRender: (() => Caller) | undefined;
 
   constructor(remit: Remit, db: Database | NoMapping, options: NextAuthorizationOptions) {
     const onError = (error: unknown, request: Request | undefined): void => {
@@ -58,11 +62,17 @@ export class Authorization {
     };
     this.#setup = new Setup(remit, db, { ...options, onError });
     this.#onRefusal = options.onRefusal;
+    this.#callerOfRender = options.cache?.((): Caller => ({}));
   }
 
-  /** Returns a new authorizer for a server component or action. `params` fills the tenant's template. */
+  /** Returns the authorizer of a server component or action. `params` fills the tenant's template. */
   async authorizer(options: RouteOptions & { params?: unknown } = {}): Promise<Authorizer> {
-    const scope = new RequestScope(this.#setup, undefined, () => options.params, this.#onRefusal);
+    const scope = new RequestScope(this.#setup, {
+      request: undefined,
+      params: () => options.params,
+      caller: this.#callerOfRender?.(),
+      onRefusal: (error) => this.#interrupt(error),
+    });
     return scope.authorizer(validRoute(options));
   }
 
@@ -99,12 +109,21 @@ export class Authorization {
     return this.#route(handle, (scope) => scope.authorizer(route));
   }
 
+  /** Gives an error the digest of `redirect()` or `notFound()`, without importing Next.js. Any other error is a 500. */
+  #interrupt(error: AuthorizationError): void {
+    this.#onRefusal?.(error.status);
+    if (error.status === 503) return;
+    const location = this.#setup.redirectFor(error, undefined);
+    const digest = location ? `NEXT_REDIRECT;replace;${location};307;` : 'NEXT_HTTP_ERROR_FALLBACK;404';
+    Object.assign(error, { digest });
+  }
+
   #route<Req extends Request, Context extends RouteContext>(
     handle: Handle<Req, Context>,
     admit: (scope: RequestScope<Request | undefined>, args: Args) => Promise<Authorizer>,
   ): RouteHandler<Req, Context> {
     return async (request, context) => {
-      const scope = new RequestScope<Request | undefined>(this.#setup, request, () => context.params);
+      const scope = new RequestScope<Request | undefined>(this.#setup, { request, params: () => context.params });
       const admitted = await admit(scope, [request, context]).catch((error: unknown) => this.#reject(error, request));
       if (admitted instanceof Response) return admitted;
       try {

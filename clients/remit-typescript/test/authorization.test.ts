@@ -106,6 +106,7 @@ const subject = () => 'anna';
 const guard = ['read', '/doc/{id}'];
 const requires = (id: string) => (authorizer: Authorizer) => authorizer.require(docType, 'read', { id });
 const throws = (error: unknown) => () => Promise.reject(error);
+const noUser = throws(new TypeError('the request has no user'));
 const down = new Remit({ key, fetch: () => Promise.resolve(new Response('no JSON')) });
 const quiet = { onError: () => {} };
 
@@ -114,6 +115,8 @@ const cases: [name: string, route: Route, id: string, user: string, status: numb
   ['denied', { guard }, '1', 'ben', 403],
   ['anonymous', { guard }, 'public', '', 401],
   ['an empty principal', { guard, setup: { subject: () => ({ principal: '' }) } }, 'public', '', 401],
+  ['anonymous with a tenant from the user', { guard, setup: { tenant: noUser } }, '1', '', 401],
+  ['anonymous with values from the user', { setup: { values: noUser } }, '1', '', 401],
   ['an invalid resource', { guard }, 'a%2Fb', 'anna', 400],
   ['404 for the application', { guard, setup: { denial: 404 } }, '1', 'ben', 404],
   ['404 for a route', { guard, options: { denial: 404 } }, '1', 'ben', 404],
@@ -177,6 +180,57 @@ for (const [framework, serve] of Object.entries({
     }
   });
 }
+
+test("Express: a list has its route's tenant, also after a guard of the whole application", async (t) => {
+  const remit = fake(grants);
+  const checks = t.mock.method(remit, 'checkMany');
+  const lists = t.mock.method(remit, 'listFilter', () => Promise.resolve(untyped({})));
+  const authorization = new forExpress.Authorization(remit, noMapping, {
+    subject,
+    tenant: ({ params }) => (params.ws ? `/ws/${String(params.ws)}` : undefined),
+  });
+  const list = authorization.handler(async (_, response, authorizer) => {
+    await authorizer.requirePath('read', '/doc/1');
+    response.json(await authorizer.listFilter({ resource: '/ws/{ws}/doc/{id}' }, 'read'));
+  });
+  const createApp: typeof express = createRequire(import.meta.url)('express');
+  const app = createApp().use(authorization.guard('read', '/doc/1')).get('/ws/:ws/docs', list);
+  const get = getFrom(await listen(t, http.createServer(app)));
+  assert.equal((await get('/ws/7/docs', 'anna')).status, 200);
+  assert.equal(lists.mock.calls[0]?.arguments[3]?.below, '/ws/7');
+  assert.equal(checks.mock.callCount(), 1);
+});
+
+test('server components share the decisions of one render, but not their options', async (t) => {
+  const remit = fake(grants);
+  const calls = t.mock.method(remit, 'checkMany');
+  const render = new Map<unknown, unknown>();
+  const cache =
+    <T>(create: () => T) =>
+    (): T => {
+      if (!render.has(create)) render.set(create, create());
+      return untyped(render.get(create));
+    };
+  const authorization = new forNext.Authorization(remit, noMapping, { subject: () => undefined, cache });
+  const component = async () => requires('public')(await authorization.authorizer({ anonymous: true }));
+  await component();
+  await component();
+  assert.equal(calls.mock.callCount(), 1);
+  await assert.rejects(authorization.authorizer(), { status: 401 });
+  render.clear();
+  await component();
+  assert.equal(calls.mock.callCount(), 2);
+});
+
+test("the options of a guard that takes a client are not ignored in an authorization's", () => {
+  const authorization = new forExpress.Authorization(down, noMapping, { subject });
+  for (const options of [() => ({ expected: true }), { values: { a: 1 } }, { expected: true }, { consistent: true }]) {
+    assert.throws(() => authorization.guard('read', '/doc/1', untyped(options)), { reason: 'INVALID_SETTING' });
+  }
+  assert.throws(() => authorization.guard(docType, 'read', () => undefined, untyped({ values: () => ({}) })), {
+    reason: 'INVALID_SETTING',
+  });
+});
 
 test('a server component gets its refusals, and a job the plain errors', async () => {
   const authorization = new forNext.Authorization(fake(grants), noMapping, {

@@ -2,6 +2,7 @@ import { noMapping, Remit } from '@remit-io/client';
 import { Authorization, guard } from '@remit-io/client/next';
 import { headers } from 'next/headers';
 import { notFound, redirect } from 'next/navigation';
+import { cache } from 'react';
 
 const options = {
   async subject() {
@@ -13,3 +14,4 @@ const options = {
 
 export const can = guard(new Remit(), options);
 export const authorization = new Authorization(new Remit(), noMapping, options);
+export const plain = new Authorization(new Remit(), noMapping, { subject: options.subject, signIn: '/login', cache });
