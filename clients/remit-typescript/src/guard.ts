@@ -3,6 +3,7 @@ import { isObject } from './answer.js';
 import type { Remit } from './client.js';
 import { hasReason } from './errors.js';
 import type { QuestionOptions } from './options.js';
+import { type Session, sessionKey } from './session.js';
 import type { Subject } from './subject.js';
 import { parseTemplate } from './template.js';
 
@@ -54,6 +55,8 @@ export function judge<Args extends [unknown, ...unknown[]]>(
       if (!who || (typeof who === 'object' && !who.principal)) return 401;
       const uri = await resourceOf(...args);
       const asked = typeof options === 'function' ? await options(...args) : options;
+      const session: Session | undefined = Reflect.get(remit, sessionKey); // an application's mock has none
+      await session?.beforeGuard?.();
       return (await remit.check(who, permission, uri, asked)) ? 'allowed' : 403;
     } catch (error) {
       if (ownStatus(error)) throw error;

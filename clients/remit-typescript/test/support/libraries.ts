@@ -126,6 +126,22 @@ export async function testLibraries(libraries: Record<string, Open>): Promise<vo
       }),
     );
 
+    testAs(
+      'postgres',
+      'the fixture, like a relay, rejects a transaction that has truncated a table',
+      async (library) => {
+        const rollback = new Error('roll back');
+        const truncating = library.transaction(async (tx, execute) => {
+          await execute('TRUNCATE members');
+          for (const client of [remit, followed]) {
+            await assert.rejects(reads(job(client, tx)), { reason: 'FRESHNESS_UNKNOWN', message: /has altered/ });
+          }
+          throw rollback;
+        });
+        await assert.rejects(truncating, rollback);
+      },
+    );
+
     test(`${name}: the fixture rejects what a relay's authorizer rejects, or warns`, async (t) => {
       const warnings = t.mock.method(process, 'emitWarning', () => {});
       const library = open({ host: connection.host, user: 'strict', database: 'postgres', max: poolSize });
