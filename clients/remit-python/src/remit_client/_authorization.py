@@ -36,8 +36,8 @@ class Authorizers:
     ) -> None:
         reject_unknown(options, AuthorizerOptions, "authorizers")
         require_flags(not_found=not_found, fail_fast=fail_fast)
-        self.client: Any = client
-        self.not_found = not_found
+        self._client: Any = client
+        self._not_found = not_found
         self._fail_fast = fail_fast
         self._options = options
         kind: Any = AsyncAuthorizer if isinstance(client, AsyncRemit) else Authorizer
@@ -52,7 +52,7 @@ class Authorizers:
         parameters: Mapping[str, object],
         values: Mapping[str, object] | None,
     ) -> A:
-        caller = Caller(is_managed=True, fails_fast=self._fail_fast, not_found=self.not_found)
+        caller = Caller(is_managed=True, fails_fast=self._fail_fast, not_found=self._not_found)
         if subject is None or is_nobody(subject):
             caller.is_anonymous = True
             subject = EVERYONE
@@ -67,14 +67,14 @@ class Authorizers:
     def for_job(self, kind: type[A], db: object, subject: Who, tenant: str, values: Mapping[str, object] | None) -> A:
         if is_nobody(subject):
             raise ValueError(f"invalid subject {subject!r}: a job needs a principal, or EVERYONE")
-        caller = Caller(is_managed=True, fails_fast=self._fail_fast, not_found=self.not_found)
+        caller = Caller(is_managed=True, fails_fast=self._fail_fast, not_found=self._not_found)
         return self._create(kind, db, subject, tenant, values, caller)
 
     def _create(
         self, kind: type[A], db: object, subject: Who, tenant: str, values: Mapping[str, object] | None, caller: Caller
     ) -> A:
         require_database(db)
-        authorizer = kind(self.client, db, subject, tenant, values=values, **self._options)
+        authorizer = kind(self._client, db, subject, tenant, values=values, **self._options)
         authorizer._caller = caller
         return authorizer
 

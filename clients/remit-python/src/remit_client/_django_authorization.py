@@ -25,7 +25,7 @@ from ._caller import is_translated, response_status
 from ._client import Remit
 from ._django_async import AsyncViewAuthorizer
 from ._django_backend import Backend
-from ._django_middleware import SIGN_IN, current_request, respond
+from ._django_middleware import SIGN_IN, current_request, respond, warn_if_missing
 from ._django_views import call, protect
 from ._guard import Template, own_status, status_of
 from ._questions import Who
@@ -85,7 +85,7 @@ class Authorization:
             raise TypeError('missing user_subject or subject: pass one, as in user_subject=lambda u: f"user:{u.pk}"')
         require_database(db)
         require_flags(sign_in=sign_in)
-        self.client = client
+        self._client = client
         self._authorizers = Authorizers(client, not_found, fail_fast, options)
         self._db = db
         self._user_subject = user_subject
@@ -93,6 +93,10 @@ class Authorization:
         self._tenant = Template(tenant) if isinstance(tenant, str) else tenant
         self._values = values
         self._sign_in = sign_in
+
+    @property
+    def client(self) -> Remit:
+        return self._client
 
     def authorizer(
         self, request: HttpRequest, *, anonymous: bool | None = None, not_found: bool | None = None
@@ -177,7 +181,7 @@ class Authorization:
                 return call(function, request, *args, **kwargs)
 
             authorizer = self.authorizer(request, anonymous=anonymous, not_found=not_found)
-            if expected is None or not self.client._shadow:  # otherwise the previous system decides
+            if expected is None or not self._client._shadow:  # otherwise the previous system decides
                 authorizer._caller.require_subject()
             options = {name: result_of(find) for name, find in functions.items() if find}
             if not isinstance(target, ResourceType):
@@ -210,6 +214,7 @@ class Authorization:
         return partial(protect, refusal=refusal)
 
     def _create(self, request: HttpRequest) -> Authorizer:
+        warn_if_missing()
         subject = call(self._subject, request) if self._subject else self._subject_of(request.user)
         tenant = self._tenant if isinstance(self._tenant, Template) else call(self._tenant, request)
         values = call(self._values, request) if self._values else None

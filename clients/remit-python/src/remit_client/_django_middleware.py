@@ -1,13 +1,16 @@
 """Turns the errors of an authorization's authorizers into Django's responses."""
 
+import warnings
 from collections.abc import Callable
 from contextvars import ContextVar
 from http import HTTPStatus
 from typing import Any
 
 from asgiref.sync import iscoroutinefunction, markcoroutinefunction
+from django.conf import settings
 from django.core.exceptions import PermissionDenied
 from django.http import Http404, HttpRequest, HttpResponse
+from django.utils.module_loading import import_string
 
 from ._caller import is_translated, response_status
 from ._django_views import plain_response
@@ -51,6 +54,19 @@ class AuthorizationMiddleware:
         if not is_translated(error):
             return None
         return respond(request, response_status(error))
+
+
+def warn_if_missing() -> None:
+    """Only a denial would reveal the mistake otherwise, and tests often have none."""
+    if current_request.get() is not None:
+        return
+    for path in settings.MIDDLEWARE:  # a test can call a view directly
+        middleware = import_string(path)
+        if isinstance(middleware, type) and issubclass(middleware, AuthorizationMiddleware):
+            return
+    name = "remit_client.django.AuthorizationMiddleware"
+    message = f"a denial inside a view would be a server error: add {name} to MIDDLEWARE"
+    warnings.warn(message, RuntimeWarning, stacklevel=2)
 
 
 def respond(request: HttpRequest, status: HTTPStatus) -> HttpResponse:

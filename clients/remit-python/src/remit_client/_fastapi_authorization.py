@@ -58,7 +58,7 @@ class Authorization(Generic[C]):
         fail_fast: bool = True,
         **options: "Unpack[AuthorizerOptions]",
     ) -> None:
-        self.client: C = client
+        self._client: C = client
         self._authorizers = Authorizers(client, not_found, fail_fast, options)
         self._kind: Any = AsyncAuthorizer if isinstance(client, AsyncRemit) else Authorizer
         self._has_mapping = db is not NO_MAPPING
@@ -70,7 +70,7 @@ class Authorization(Generic[C]):
         # FastAPI calls a dependency once for each request, however many others depend on it.
         async def shared(
             request: HTTPConnection,
-            _: Annotated[None, Depends(_translate_errors)],
+            _: Annotated[None, Depends(translate_errors)],
             subject: Annotated[Any, find_subject],
             tenant: Annotated[Any, find_tenant],
             values: Annotated[Any, find_values],
@@ -80,6 +80,10 @@ class Authorization(Generic[C]):
             return self._authorizers.for_request(self._kind, db, subject, tenant, parameters, values)
 
         self._shared = Depends(shared)
+
+    @property
+    def client(self) -> C:
+        return self._client
 
     def authorizer(self, *, anonymous: bool | None = None, not_found: bool | None = None) -> Any:
         """Return a dependency whose value is the request's authorizer. The options are those of `requires`."""
@@ -119,10 +123,11 @@ class Authorization(Generic[C]):
         target = guard_target(permission, resource, row, parents, values)
         require_flags(anonymous=anonymous, not_found=not_found)
         functions = {"parents": parents, "values": values, "expected": expected}
+        needs_parameters = row is None or expected is not None
 
         async def admitted(authorizer: Annotated[Any, self._shared]) -> Any:
             set_route_options(authorizer, anonymous, not_found)
-            if expected is None or not self.client._shadow:  # otherwise the previous system decides
+            if expected is None or not self._client._shadow:  # otherwise the previous system decides
                 authorizer._caller.require_subject()
             return authorizer
 
@@ -132,7 +137,7 @@ class Authorization(Generic[C]):
             loaded: Annotated[Any, _constant(None) if row is None else _depends("row", row)],
         ) -> Any:
             try:
-                given = path_parameters(request)
+                given = path_parameters(request) if needs_parameters else {}
                 options = {name: await call(find, request, **given) for name, find in functions.items() if find}
                 if not isinstance(target, ResourceType):
                     uri = target.fill(given) if isinstance(target, Template) else await call(target, request, **given)
@@ -181,7 +186,11 @@ class Authorization(Generic[C]):
         return self._authorizers.for_job(self._kind, db if self._has_mapping else NO_MAPPING, subject, tenant, values)
 
 
-async def _translate_errors() -> AsyncIterator[None]:
+async def translate_errors() -> AsyncIterator[None]:
+    """A dependency that turns the errors of an authorization's authorizers into responses.
+
+    `authorizer` and `requires` include it, so only a route that checks with nothing but `job` needs it.
+    """
     try:
         yield
     except Exception as error:

@@ -11,14 +11,14 @@ from starlette.exceptions import HTTPException as StarletteHTTPException
 from ._async_client import AsyncRemit
 from ._client import Remit
 from ._connections import is_asynchronous
-from ._fastapi_authorization import Authorization
+from ._fastapi_authorization import Authorization, translate_errors
 from ._fastapi_routes import call, has_handler, path_parameters
 from ._guard import Template, is_nobody, own_status, status_of
 from ._guard_fixture import async_follow_rows, follow_rows, follower_for
 from ._links import Parents
 from ._questions import Values, Who
 
-__all__ = ["Authorization", "Guard"]
+__all__ = ["Authorization", "Guard", "translate_errors"]
 
 
 class Guard:

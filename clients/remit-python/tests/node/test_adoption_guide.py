@@ -20,6 +20,7 @@ SECRET_KEY, ALLOWED_HOSTS, ROOT_URLCONF, DEFAULT_AUTO_FIELD = "a", ["*"], "urls"
 INSTALLED_APPS = ["django.contrib.auth", "django.contrib.contenttypes", "django.contrib.sessions", "wiki"]
 MIDDLEWARE = ["django.contrib.sessions.middleware.SessionMiddleware"]
 MIDDLEWARE += ["django.contrib.auth.middleware.AuthenticationMiddleware"]
+MIDDLEWARE += ["remit_client.django.AuthorizationMiddleware"]
 DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "ATOMIC_REQUESTS": True}}
 DATABASES["default"]["NAME"] = os.environ["PGDATABASE"]
 """,
@@ -27,6 +28,7 @@ DATABASES["default"]["NAME"] = os.environ["PGDATABASE"]
     "wiki/__init__.py": "",
     "wiki/tests/test_parallel.py": "from . import test_pages\nclass OtherTests(test_pages.PageTests): pass",
     "traffic.py": """
+from unittest.mock import patch
 import django, remit_client
 django.setup()
 from django.contrib.auth.models import User
@@ -45,6 +47,8 @@ Member.objects.all().delete()
 assert client.get("/ws/1/pages").json() == {"pages": []}
 Page.objects.get().shared_with.add(anna)
 assert client.get("/ws/1/pages").json() == {"pages": [page | {"can_edit": False}]}
+with patch.object(remit_client.Remit, "list_filter", side_effect=remit_client.UnavailableError("NO_ANSWER", "down")):
+    assert client.get("/ws/1/pages").status_code == 503
 anna.delete()
 """,
 }

@@ -1,5 +1,6 @@
 """Django's authorization, on the rows of a test's transaction."""
 
+import warnings
 from unittest.mock import patch
 
 import pytest
@@ -7,7 +8,7 @@ import tracker_site
 from django.contrib.auth import get_backends
 from django.core.exceptions import ImproperlyConfigured, PermissionDenied
 from django.http import HttpResponse, JsonResponse
-from django.test import override_settings
+from django.test import RequestFactory, override_settings
 from django.urls import path
 from django.views import View
 from tracker_site import Issue, User, authorization, client_of, execute, remit
@@ -66,6 +67,7 @@ urlpatterns = [
     path("guarded-async/<int:pk>", may_read(checked_async)),
     path("twice/<int:pk>", may_read(checked)),
     path("hidden/<int:pk>", hidden),
+    path("all-hidden/<int:pk>", authorization(not_found=True).requires("issue.read", "/ws/1/issue/{pk}")(checked)),
     path("signs-in/<int:pk>", signs_in),
     path("backend/<int:pk>", may_read(asks_backend)),
     path("ws/<int:ws>/issues", issues),
@@ -99,6 +101,7 @@ def test_statuses(route):
 
 def test_not_found():
     assert client_of(1).get("/hidden/102").status_code == 404
+    assert client_of(1).get("/all-hidden/102").status_code == 404
     assert client_of(1).get("/guarded/9").status_code == 404
     assert client_of(None).get("/guarded/9").status_code == 401
 
@@ -118,6 +121,24 @@ def test_a_list_is_limited_to_its_tenant():
 
 def test_another_user_gets_another_authorizer():
     assert client_of(1).get("/signs-in/101").json() == [True, False]
+
+
+def test_a_missing_middleware_is_reported():
+    with (
+        override_settings(MIDDLEWARE=["tracker_site.authentication"]),
+        pytest.warns(RuntimeWarning, match="AuthorizationMiddleware to MIDDLEWARE"),
+    ):
+        assert client_of(1).get("/checked/101").status_code == 200
+    request = RequestFactory().get("/")
+    request.user = User(1)
+    with warnings.catch_warnings():
+        warnings.simplefilter("error")
+        checked(request, 101)
+
+
+def test_the_client_cannot_be_replaced():
+    with pytest.raises(AttributeError):
+        authz.client = remit
 
 
 def test_jobs():

@@ -1,7 +1,10 @@
 """FastAPI's authorization, on the rows that a test's session sees."""
 
+import asyncio
+import inspect
 from typing import Annotated
 
+import httpx
 import pytest
 import sqlalchemy as sa
 from fastapi import Depends, FastAPI, Header
@@ -11,7 +14,7 @@ from test_authorizer import FILES, create_database, issue
 from test_outbox import engine
 
 from remit_client import EVERYONE, NO_MAPPING, Authorizer, Grant, Remit, testing
-from remit_client.fastapi import Authorization
+from remit_client.fastapi import Authorization, translate_errors
 from remit_client.typed import AccessDeniedError
 from resource_types import ISSUE
 
@@ -141,6 +144,44 @@ def test_jobs(db):
         authz.job("user:1")
     with pytest.raises(TypeError, match="can deadlock a pool"):
         authz.job("user:1", db=db.get_bind())
+
+
+def test_a_route_can_translate_the_errors_of_a_job(db):
+    authz = Authorization(remit, db=lambda: db, subject=current_user)
+    app = FastAPI(dependencies=[Depends(translate_errors)])
+    app.get("/{user}")(lambda user: authz.job(f"user:{user}", db=db).require(ISSUE, "issue.read", issue()))
+    assert [TestClient(app).get(f"/{user}").status_code for user in (1, 2)] == [200, 403]
+
+
+def test_the_client_cannot_be_replaced():
+    with pytest.raises(AttributeError):
+        Authorization(remit, db=NO_MAPPING, subject=current_user).client = remit
+
+
+@pytest.mark.skipif("max_concurrency" not in inspect.signature(Depends).parameters, reason="this release has no limit")
+def test_a_limit_on_sessions_keeps_a_burst_from_taking_all_threads(url):
+    pool = sa.create_engine(url.replace("postgresql:", "postgresql+psycopg:"), pool_size=3, max_overflow=0)
+
+    def get_session():
+        with Session(pool) as db:
+            yield db
+
+    session = Depends(get_session, max_concurrency=3)
+
+    def load(db: Annotated[Session, session]):
+        db.execute(sa.select(1))
+        return issue()
+
+    app = FastAPI()
+    authz = Authorization(remit, db=session, subject=current_user)
+    app.get("/", dependencies=[authz.requires("issue.read", ISSUE, row=load)])(lambda: None)
+
+    async def burst():
+        client = httpx.AsyncClient(transport=httpx.ASGITransport(app), headers={"X-User": "1"})
+        return await asyncio.gather(*(client.get("http://app/") for _ in range(50)))
+
+    assert {response.status_code for response in asyncio.run(burst())} == {403}
+    pool.dispose()
 
 
 def test_no_mapping_works_with_the_fake():
