@@ -1,4 +1,6 @@
 // What the authorizations of all frameworks have in common.
+import { warn } from '#platform';
+
 import {
   Authorizer,
   type AuthorizerOptions,
@@ -23,6 +25,9 @@ import { quote } from './text.js';
 export type Awaitable<T> = T | Promise<T>;
 
 const texts = { ...statusTexts, 404: 'Not Found' } as const;
+
+/** Any user can cause these, as with a list for `/ws/seven` or a row from the body, but so can a mistake in the code. */
+const unfitInput = ['INVALID_TEMPLATE', 'INVALID_FIXED_COLUMN', 'INVALID_TEXT', 'INVALID_ROW', 'INVALID_VALUE'];
 
 /** The HTTP status with which an authorization rejects a request. */
 export type AuthorizationStatus = keyof typeof texts;
@@ -181,6 +186,10 @@ export class RequestScope<Request> {
   #rejectFor(error: unknown): never {
     if (error instanceof AccessDeniedError) this.#reject(this.#isAnonymous ? 401 : this.#denial, error);
     if (hasReason(error, 'INVALID_RESOURCE_URI') || hasReason(error, 'TYPE_MISMATCH')) this.#reject(400, error);
+    if (unfitInput.some((reason) => hasReason(error, reason))) {
+      warn(`request rejected because its check or list is invalid: ${String(error)}`);
+      this.#reject(400, error);
+    }
     const { onError = logError } = this.#setup.options;
     onError(error, this.#options.request);
     this.#reject(503, error);

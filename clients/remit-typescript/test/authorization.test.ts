@@ -11,7 +11,7 @@ import { fake } from '@remit-io/client/testing';
 import type express from 'express';
 import fastify from 'fastify';
 
-import { key, untyped } from './support/nodes.js';
+import { failure, key, untyped } from './support/nodes.js';
 import { listen } from './support/servers.js';
 
 const docType = resourceType<{ id: string }, 'read', object>({
@@ -199,6 +199,26 @@ test("Express: a list has its route's tenant, also after a guard of the whole ap
   assert.equal((await get('/ws/7/docs', 'anna')).status, 200);
   assert.equal(lists.mock.calls[0]?.arguments[3]?.below, '/ws/7');
   assert.equal(checks.mock.callCount(), 1);
+});
+
+const rejecting = (reason: string) => new Remit({ key, fetch: () => Promise.resolve(failure(3, reason)) });
+const listDocs = (authorizer: Authorizer) => authorizer.listFilter(docType, 'read');
+
+test('input that does not fit a template or a type is a bad request, and no outage', async (t) => {
+  const warnings = t.mock.method(process, 'emitWarning', () => {});
+  const onError = t.mock.fn();
+  const routes: [Remit, NonNullable<Route['handle']>][] = [
+    [rejecting('INVALID_TEMPLATE'), listDocs],
+    [rejecting('INVALID_FIXED_COLUMN'), listDocs],
+    [rejecting('INVALID_TEXT'), listDocs],
+    [fake(grants), (authorizer) => authorizer.require(docType, 'read', untyped({}))],
+    [fake(grants), (authorizer) => authorizer.requirePath('read', '/doc/1', { values: { amount: NaN } })],
+  ];
+  for (const [remit, handle] of routes) {
+    const get = await serveNext(t, remit, { setup: { onError }, handle });
+    assert.equal((await get('/doc/1', 'anna')).status, 400);
+  }
+  assert.deepEqual([warnings.mock.callCount(), onError.mock.callCount()], [routes.length, 0]);
 });
 
 test('server components share the decisions of one render, but not their options', async (t) => {
