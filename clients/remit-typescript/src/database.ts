@@ -88,6 +88,8 @@ export function driverOf(db: Database): Driver {
   // Drizzle has `$client` on a database, but not on a transaction. On SQLite, its session is not in `_`.
   const internals = Object(db)['_'];
   const session: unknown = internals && (internals.session ?? Object(db).session);
+  if (isObject(session) && usesQuestionMarks(session))
+    throw invalid('UNSUPPORTED_DATABASE', `invalid db: Drizzle uses SQLite or MySQL, but ${needsPostgres}`);
   if (isObject(session) && has<Queryable>(session.client, 'query')) return pg(session.client);
   if (has<DrizzleSession>(session, 'prepareQuery')) return drizzle(session);
   return libraryOf(db);
@@ -205,9 +207,11 @@ async function kyselyReadCommitted(connection: Kysely, sql: string, values?: str
   return transaction.execute((tx) => kysely(tx).query(sql, values));
 }
 
+function usesQuestionMarks({ dialect }: Partial<DrizzleSession>): boolean {
+  return dialect?.escapeParam?.(0) === '?';
+}
+
 function drizzle(session: DrizzleSession): Driver {
-  if (session.dialect?.escapeParam?.(0) === '?')
-    throw invalid('UNSUPPORTED_DATABASE', `invalid db: Drizzle uses SQLite or MySQL, but ${needsPostgres}`);
   if (has<PostgresJs>(session.client, 'unsafe')) return postgresJs(session.client);
   return {
     query: queryOf((sql, params) => session.prepareQuery({ sql, params }, undefined, undefined, false).execute()),

@@ -192,7 +192,8 @@ export class RelayState {
 
 export function freshnessUnknown(cause: unknown, allowStandby: boolean): RemitError {
   const advice = adviceFor(cause, allowStandby);
-  const message = `cannot ask the database whether the relay has caught up: ${String(cause)} (${advice})`;
+  const problem = `cannot ask the database whether the relay has caught up: ${String(cause)}`;
+  const message = advice ? `${problem} (${advice})` : problem;
   return new RemitError('UNAVAILABLE', 'FRESHNESS_UNKNOWN', message, {}, { cause });
 }
 
@@ -203,10 +204,11 @@ function mappingInFixture(): RemitError {
   );
 }
 
-function adviceFor(cause: unknown, allowStandby: boolean): string {
+function adviceFor(cause: unknown, allowStandby: boolean): string | undefined {
   const queryError = String(cause);
   if (cause instanceof TimedOut) return 'the pool may be exhausted: in a transaction, check with authorizer.using(tx)';
-  if (!queryError.includes('not a standby')) return 'a test without a relay needs the mapping fixture';
+  if (queryError.includes('does not exist')) return 'a test without a relay needs the mapping fixture';
+  if (!queryError.includes('not a standby')) return undefined;
   if (allowStandby) return 'allowStandby needs a newer schema: run remit sync init --mapping FILE on the primary';
   return 'allowStandby accepts decisions that are only as fresh as the standby';
 }

@@ -5,6 +5,7 @@ import { createClient } from '@libsql/client';
 import { Authorizer, noMapping, Remit } from '@remit-io/client';
 import { startMappingFixture } from '@remit-io/client/fixture';
 import { drizzle as onLibsql } from 'drizzle-orm/libsql';
+import { drizzle as onMysql } from 'drizzle-orm/mysql2';
 import { drizzle as onPg } from 'drizzle-orm/node-postgres';
 import { drizzle as onProxy } from 'drizzle-orm/pg-proxy';
 import { drizzle as onPostgresJs } from 'drizzle-orm/postgres-js';
@@ -88,6 +89,21 @@ test("Drizzle's other drivers get the query through their session", async (t) =>
   const authorizer = new Authorizer(new Remit({ key: 'unused' }), onProxy(remote), 'user:1', { tenant: '/ws/1' });
   await assert.rejects(authorizer.token(), { reason: 'FRESHNESS_UNKNOWN', message: /"mark":1/ });
   assert.deepEqual(remote.mock.calls[0]?.arguments[1].slice(0, 2), ['/ws/1', 'user:1']);
+});
+
+test('Drizzle on MySQL is rejected at once, although its client has a query method', () => {
+  const db = onMysql({ client: untyped({ query: () => assert.fail('a query') }) });
+  assert.throws(() => new Authorizer(new Remit({ key: 'unused' }), untyped(db), 'user:1'), {
+    reason: 'UNSUPPORTED_DATABASE',
+  });
+});
+
+const failing = (message: string) =>
+  new Authorizer(new Remit({ key: 'unused' }), { query: () => Promise.reject(new Error(message)) }, 'user:1').token();
+
+test('only a missing schema points to the fixture', async () => {
+  await assert.rejects(failing('schema "remit_sync" does not exist'), { message: /needs the mapping fixture/ });
+  await assert.rejects(failing('connection refused'), { message: /connection refused$/ });
 });
 
 test('the fixture says what it needs instead of SQLite or noMapping', async (t) => {
