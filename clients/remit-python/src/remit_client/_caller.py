@@ -6,10 +6,12 @@ from dataclasses import dataclass
 from http import HTTPStatus
 
 from ._errors import RemitError
-from ._guard import status_of
+from ._guard import logger, status_of
 from ._outage import caller_fails_fast
 
 _STATUS = "_remit_status"
+# Any user can cause these, as with a list for /ws/seven or a row from the body, but so can a mistake in the code.
+_UNFIT_INPUT = ("INVALID_TEMPLATE", "INVALID_FIXED_COLUMN", "INVALID_TEXT", "INVALID_ROW", "INVALID_VALUE")
 
 
 class NotAuthenticatedError(Exception):
@@ -73,6 +75,9 @@ def is_translated(error: Exception) -> bool:
 
 def response_status(error: Exception) -> HTTPStatus:
     """Return the status for an error that `is_translated`, and log the cause of a failure."""
-    if isinstance(error, RemitError):
-        return status_of(error, "a permission")
-    return HTTPStatus(getattr(error, _STATUS))
+    if not isinstance(error, RemitError):
+        return HTTPStatus(getattr(error, _STATUS))
+    if error.reason in _UNFIT_INPUT:
+        logger.warning("request rejected because its check or list is invalid: %s", error)
+        return HTTPStatus.BAD_REQUEST
+    return status_of(error, "a permission")

@@ -6,7 +6,7 @@ from typing import Any, ClassVar, Generic, TypeVar
 
 from django.core.exceptions import ImproperlyConfigured
 from django.http import Http404
-from rest_framework.exceptions import ValidationError
+from rest_framework.exceptions import NotFound
 from rest_framework.permissions import SAFE_METHODS, BasePermission
 
 from ._authorization import require_flags
@@ -14,7 +14,6 @@ from ._authorizer import Authorizer
 from ._caller import is_translated, response_status
 from ._django_authorization import Authorization
 from ._django_saves import checking_saves, row_from, stored_row
-from ._errors import InvalidArgumentError
 from ._model_table import _mentions
 from ._rest_errors import api_error
 from .typed import AccessDeniedError, ResourceType
@@ -63,10 +62,10 @@ class ViewPermissions(Generic[P]):
         self._authorization = authorization
         self._kind = kind
         self._read = read
-        self._create = create
         self._update = update
         self._by_method = {"PUT": update, "PATCH": update, "DELETE": delete}
         self._actions = dict(actions or {})
+        self._create = self._actions.get("create", create)
         self._new_columns = new_columns
         self._anonymous = anonymous
         self._not_found = not_found
@@ -185,7 +184,7 @@ class _Writes:
             self._require(kind, self._rules._update, stored)
         # The instance can have deferred fields, and cached attributes that belong to its old place.
         changed = row_from(self._model, vars(stored) | vars(instance), self._columns)
-        with _rejecting_invalid_rows():
+        with self._rules._authorizing(self._request) as authorizer, authorizer._caller.calling():
             old_path, old_parents, old_values = kind._bind(stored, None)
             path, parents, values = kind._bind(changed, None)
         if (path, parents) != (old_path, old_parents):
@@ -201,21 +200,10 @@ class _Writes:
             self._allowed_new.append(columns)
 
     def _require(self, kind: ResourceType[Any, Any, Any], permission: str | None, row: object) -> None:
-        with self._rules._authorizing(self._request) as authorizer, _rejecting_invalid_rows():
+        with self._rules._authorizing(self._request) as authorizer:
             if permission is None:
                 raise authorizer._caller.denial(AccessDeniedError("a permission for saving the row", ""))
             authorizer.require(kind, permission, row)
-
-
-@contextmanager
-def _rejecting_invalid_rows() -> Iterator[None]:
-    """The columns of a written row come from the request, so an invalid one is a 400 and not an outage."""
-    try:
-        yield
-    except InvalidArgumentError as error:
-        if error.reason != "INVALID_ROW":
-            raise
-        raise ValidationError({error.metadata.get("column", "detail"): [error.message]}) from error
 
 
 class _Permission(BasePermission):  # type: ignore[misc]
@@ -271,11 +259,11 @@ def _has_own_lookup(view: Any) -> bool:
 def _load_row(authorizer: Authorizer, permission: str, view: Any) -> Any:
     try:
         return view.get_object()
-    except Http404:
+    except Http404 as error:
         caller = authorizer._caller
         if caller.is_anonymous or caller.not_found:  # a response that differs from a denial would tell which rows exist
             raise caller.denial(AccessDeniedError(permission, "")) from None
-        raise
+        raise NotFound(*error.args) from error  # the browsable API checks again, and does not catch Http404
 
 
 def _lists_rows(request: Any, view: Any) -> bool:

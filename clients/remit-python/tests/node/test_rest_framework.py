@@ -6,15 +6,18 @@ import pytest
 import tracker_site
 from django.core.exceptions import ImproperlyConfigured
 from django.db.models import F
+from django.test import RequestFactory
 from django.urls import include, path
 from rest_framework import generics, serializers
 from rest_framework.authentication import BaseAuthentication
 from rest_framework.decorators import action
+from rest_framework.exceptions import NotFound
 from rest_framework.renderers import JSONRenderer
+from rest_framework.request import Request
 from rest_framework.response import Response
 from rest_framework.routers import SimpleRouter
 from rest_framework.viewsets import ModelViewSet
-from tracker_site import Issue, authorization, client_of, execute, remit
+from tracker_site import Issue, User, authorization, client_of, execute, remit
 
 from remit_client.rest_framework import ViewPermissions
 from resource_types import ISSUE
@@ -128,6 +131,7 @@ router = SimpleRouter(trailing_slash=False)
 router.register("issues", Issues)
 urlpatterns = [
     path("ws/<int:ws>/", include(router.urls)),
+    path("any/<ws>/issues", Issues.as_view({"get": "list"})),
     path("ws/<int:ws>/create", Create.as_view()),
     path("ws/<int:ws>/unfiltered", Unfiltered.as_view()),
     path("issues/<int:pk>/unfiltered", Unfiltered.as_view()),
@@ -161,6 +165,12 @@ def test_lists():
     assert [listed(1, f"/ws/{ws}/issues") for ws in (1, 2, 3)] == [[101], [103], []]
     assert [listed(user, "/ws/1/issues/editable") for user in (1, 2)] == [[], [101]]
     assert client_of(None).get("/ws/1/issues").status_code == 401
+
+
+@pytest.mark.parametrize("ws", ["seven", "01", "*"])
+def test_a_list_that_does_not_fit_its_url_is_no_outage(ws, caplog):
+    assert client_of(1).get(f"/any/{ws}/issues").status_code == 400
+    assert [record.levelname for record in caplog.records if record.name == "remit_client"] == ["WARNING"]
 
 
 @pytest.mark.parametrize("url", ["/ws/1/unfiltered", "/issues/101/unfiltered"])
@@ -270,3 +280,11 @@ def test_a_write_makes_one_call():
 def test_a_hidden_row_looks_like_a_missing_one():
     denied, missing = (client_of(1).get(f"/hidden/{id}") for id in (102, 9))
     assert (denied.status_code, denied.content) == (404, missing.content)
+
+
+def test_a_missing_row_is_an_error_of_the_api():
+    """The browsable API checks permissions again, as after a deletion, and catches only those."""
+    view = Detail(kwargs={"pk": 9}, request=Request(RequestFactory().get("/")))
+    view.request.user = User(1)
+    with pytest.raises(NotFound):
+        view.check_permissions(view.request)
