@@ -23,7 +23,7 @@ def read_committed(db: Any, query: Query) -> str:
         with second_connection(db) as connection:
             return _as_read_committed(connection, query)
     if hasattr(db, "getconn"):  # a pool of psycopg
-        with db.connection(_pool_timeout(db, query)) as connection:
+        with db.connection() as connection:
             return read_committed(connection, query)
     is_open, is_django = in_transaction(db), hasattr(db, "get_autocommit")
     if hasattr(db, "get_bind"):  # a session would flush an unsaved row
@@ -68,11 +68,6 @@ def _configured_isolation(db: Any) -> str:
     return str(level).upper().replace("_", " ")
 
 
-def _pool_timeout(pool: Any, query: Query) -> float:
-    """Requests that hold all of its connections would otherwise wait for each other until the pool's own timeout."""
-    return min(float(pool.timeout), query.pool_wait)
-
-
 def _as_read_committed(connection: Any, query: Query) -> str:
     return _value(connection.execution_options(isolation_level="READ COMMITTED"), query)
 
@@ -85,7 +80,7 @@ def _in_own_transaction(connection: Any, query: Query) -> str:
 
 async def async_read_committed(db: Any, query: Query) -> str:
     if hasattr(db, "getconn"):
-        async with db.connection(_pool_timeout(db, query)) as connection:
+        async with db.connection() as connection:
             return await async_read_committed(connection, query)
     if hasattr(db, "sync_engine") and _is_engine(db):
         from sqlalchemy.util import greenlet_spawn  # an engine has no run_sync

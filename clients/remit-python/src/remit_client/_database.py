@@ -1,7 +1,6 @@
 """Runs the outbox's statements on the application's connection, without depending on its driver."""
 
 import asyncio
-import math
 import re
 import time
 from collections.abc import Generator, Mapping
@@ -22,8 +21,6 @@ class Query:
     sql: str
     parameters: dict[str, object]
     writes: bool = False
-    pool_wait: float = math.inf
-    """How many seconds it may wait for a connection of a psycopg pool."""
 
     def positional(self) -> tuple[str, list[object]]:
         return re.sub(r":\w+", "%s", self.sql), [self.parameters[name] for name in re.findall(r":(\w+)", self.sql)]

@@ -28,7 +28,6 @@ CAST(row_to_json("{}".freshness(:path, :principal, :actor,
 '{{"snapshot":"' || CAST(pg_current_snapshot() AS text) || '",' || :tail)) AS text) END"""
 FIRST_POLL, MAX_POLL = 0.005, 0.05
 BRIEF_WAIT = 0.25  # lets a healthy relay deliver before max_staleness applies
-MIN_POOL_WAIT = 2.0  # a request that does not wait for the relay still needs a connection
 STALE_WARNING_INTERVAL = 60.0
 
 logger = logging.getLogger("remit_client")
@@ -117,7 +116,7 @@ class RelayState:
             # It completes the object that the query begins. The last duplicate key wins, so the first snapshot stays.
             "tail": json.dumps(self.horizon | options).removeprefix("{"),
         }
-        return Query(_SQL.format(self.schema), parameters, pool_wait=max(self.wait, MIN_POOL_WAIT))
+        return Query(_SQL.format(self.schema), parameters)
 
     def pause_after(self, result: str, needed: Coverage) -> float:
         """Return how long to wait before running the query again, or 0 once its path is covered."""

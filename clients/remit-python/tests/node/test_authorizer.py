@@ -235,18 +235,20 @@ def test_a_burst_on_a_full_engine_opens_few_connections(s, driver):
     asyncio.run(main())
 
 
-def test_the_wait_for_a_pool_of_psycopg_is_limited(s):
+def test_the_wait_for_a_pool_of_psycopg_ends_with_its_own_timeout(s):
     async def main():
         pool = psycopg_pool.AsyncConnectionPool(s.url, min_size=1, timeout=60, open=False)
         async with s.node.async_client() as remit, pool, pool.connection():
+            pool.timeout = 0.01
             await AsyncAuthorizer(remit, pool, "user:1", wait=0).check(ISSUE, "issue.read", issue())
 
-    with patch("remit_client._freshness.MIN_POOL_WAIT", 0.01):
-        with pytest.raises(RemitError, match=r"after 0.01 sec.*FRESHNESS_UNKNOWN"):
-            asyncio.run(main())
-        with psycopg_pool.ConnectionPool(s.url, min_size=1, timeout=60, open=True) as pool:
-            assert reads(s.remit, pool) is True
-            with pool.connection(), pytest.raises(RemitError, match=r"after 0.01 sec.*FRESHNESS_UNKNOWN"):
+    with pytest.raises(RemitError, match=r"after 0.01 sec.*FRESHNESS_UNKNOWN"):
+        asyncio.run(main())
+    with psycopg_pool.ConnectionPool(s.url, min_size=1, timeout=60, open=True) as pool:
+        assert reads(s.remit, pool) is True
+        with pool.connection():
+            pool.timeout = 0.01
+            with pytest.raises(RemitError, match=r"after 0.01 sec.*FRESHNESS_UNKNOWN"):
                 Authorizer(s.remit, pool, "user:1", wait=0).check(ISSUE, "issue.read", issue())
 
 
