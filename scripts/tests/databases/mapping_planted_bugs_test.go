@@ -56,7 +56,8 @@ var plantedBugs = []plantedBug{
 		right:       `sortedSet(left, v.Running)`,
 		wrong:       `sortedSet(left)`,
 		application: "workspace",
-		finding:     findsDifference,
+		// A request can meet the lost revocation before the comparison does, and that ends the search.
+		finding: findsDifference + "|" + findsRevoked,
 	},
 	{
 		name:        "5 a role returns without its grants",
