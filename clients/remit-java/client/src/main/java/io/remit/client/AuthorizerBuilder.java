@@ -1,5 +1,6 @@
 package io.remit.client;
 
+import io.remit.client.internal.RowStore;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -18,6 +19,7 @@ public final class AuthorizerBuilder {
   private boolean allowStandby;
   private String schema = "remit_sync";
   private Function<String, RuntimeException> denial = DeniedException::new;
+  private @Nullable RowStore store;
 
   AuthorizerBuilder(Remit remit, Subject subject, @Nullable Database database) {
     this.remit = remit;
@@ -73,12 +75,18 @@ public final class AuthorizerBuilder {
     return this;
   }
 
+  /** Makes checks read an entity's stored row too. It is only for the Spring Boot starter, and can change in any release. */
+  public AuthorizerBuilder rowStore(RowStore store) {
+    this.store = store;
+    return this;
+  }
+
   /** Returns the authorizer, which makes no call yet. */
   public Authorizer build() {
     if (allowStale && !maxStaleness.isZero()) {
       throw new IllegalArgumentException("maxStaleness cannot be combined with allowStale, which accepts any staleness");
     }
     var options = new Freshness.Options(remit, subject, database, maxWait, allowStale, maxStaleness, allowStandby, schema);
-    return new RequestAuthorizer(options, Map.copyOf(values), denial);
+    return new RequestAuthorizer(options, Map.copyOf(values), denial, store);
   }
 }

@@ -2,8 +2,14 @@ package io.remit.client;
 
 import static java.util.Objects.requireNonNull;
 
+import io.remit.client.internal.RowReference;
+import io.remit.client.internal.RowReference.States;
+import io.remit.client.internal.RowStore;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,11 +21,25 @@ public final class Check {
   final String permission;
   final @Nullable Boolean expected;
   private final Supplier<Resource> resource;
+  private final @Nullable CheckedRow row;
 
   Check(String permission, @Nullable Boolean expected, Supplier<Resource> bind) {
+    this(permission, expected, bindNow(bind), null);
+  }
+
+  private Check(String permission, @Nullable Boolean expected, Supplier<Resource> resource, @Nullable CheckedRow row) {
     this.permission = requireNonNull(permission, "permission");
     this.expected = expected;
-    this.resource = bindNow(bind);
+    this.resource = resource;
+    this.row = row;
+  }
+
+  static <R> Check ofRow(String permission, ResourceType<R> type, R row, boolean isUnsaved) {
+    var checked = new CheckedRow(type, row, isUnsaved, UnaryOperator.identity());
+    if (row instanceof RowReference reference) {
+      return new Check(permission, null, () -> checked.load(reference), checked);
+    }
+    return new Check(permission, null, bindNow(() -> isUnsaved ? type.unsaved(row) : type.resource(row)), checked);
   }
 
   /** The row can change before the check is made. */
@@ -47,17 +67,28 @@ public final class Check {
   /** Returns the check for a row whose permission is known only at run time. It fails unless the row's type has that permission. */
   @SuppressWarnings("unchecked")
   public static Check of(String permission, Row row) {
-    return new Check(permission, null, () -> ((ResourceType<Row>) row.remitType()).permission(permission).on(row).resource());
+    try {
+      return ((ResourceType<Row>) row.remitType()).permission(permission).on(row);
+    } catch (RuntimeException e) {
+      return new Check(permission, null, () -> {
+        throw e;
+      });
+    }
   }
 
   /** Returns a copy with a value for conditions, like {@link Resource#withValue}. */
   public Check withValue(String name, @Nullable Object value) {
-    return new Check(permission, expected, () -> resource().withValue(name, value));
+    return adding(bound -> bound.withValue(name, value));
   }
 
   /** Returns a copy with another parent, like {@link Resource#withParent}. */
   public Check withParent(String parent) {
-    return new Check(permission, expected, () -> resource().withParent(parent));
+    return adding(bound -> bound.withParent(parent));
+  }
+
+  Check adding(UnaryOperator<Resource> addition) {
+    Supplier<Resource> added = () -> addition.apply(resource());
+    return new Check(permission, expected, isReference() ? added : bindNow(added), row == null ? null : row.adding(addition));
   }
 
   /**
@@ -65,7 +96,7 @@ public final class Check {
    * remit's, unless the client is in {@linkplain RemitBuilder#shadow shadow mode}.
    */
   public Check expecting(boolean decision) {
-    return new Check(permission, decision, resource);
+    return new Check(permission, decision, resource, row);
   }
 
   /** Returns the decision of your previous system, if the check has one. */
@@ -75,5 +106,54 @@ public final class Check {
 
   Resource resource() {
     return resource.get();
+  }
+
+  Check withPermission(String other) {
+    return new Check(other, expected, resource, row);
+  }
+
+  Check withoutExpected() {
+    return new Check(permission, null, resource, row);
+  }
+
+  /** Reports whether its row has no columns until it is loaded. */
+  boolean isReference() {
+    return row != null && row.row() instanceof RowReference;
+  }
+
+  @Nullable RowReference reference(@Nullable RowStore store) {
+    return row == null ? null : row.reference(store);
+  }
+
+  /** Returns the checks that must all pass, given its row's states. None means a denial. */
+  List<Check> inEach(States states) {
+    if (row == null || (states.columns().isEmpty() && !isReference())) {
+      return List.of(this);
+    }
+    var resources = new ArrayList<>(row.resources(states));
+    if (!isReference()) {
+      Optional<Resource> earlier = resourceAtCreation();
+      if (!resources.isEmpty()) {
+        earlier.ifPresent(resources::add);
+      }
+    }
+    var distinct = new ArrayList<Resource>();
+    for (Resource state : resources) {
+      if (distinct.stream().noneMatch(state::isSameAs)) {
+        distinct.add(state);
+      }
+    }
+    return distinct.stream().map(state -> new Check(permission, expected, () -> state)).toList();
+  }
+
+  /** A getter can fail outside of the ORM's session, and has worked for the loaded states. An invalid row or value still fails. */
+  private Optional<Resource> resourceAtCreation() {
+    try {
+      return Optional.of(resource());
+    } catch (RemitException invalid) {
+      throw invalid;
+    } catch (RuntimeException getterFailure) {
+      return Optional.empty();
+    }
   }
 }

@@ -15,10 +15,11 @@ final class Holders {
   private Holders() {}
 
   static ListHoldersResponse read(Remit remit, Check check, List<WhoOption> options) {
-    var request = check.resource().addTo(ListHoldersRequest.newBuilder())
+    Resource resource = check.resource();
+    var request = resource.addTo(ListHoldersRequest.newBuilder())
         .setProjectName(remit.project())
         .setPermission(check.permission)
-        .putAllValues(check.resource().values())
+        .putAllValues(resource.values())
         .setExpandGroups(options.contains(WhoOption.EXPAND_GROUPS))
         .setIncludeConditional(options.contains(WhoOption.INCLUDE_CONDITIONAL));
     // The list is about one resource, so what is stopped or closed below it does not matter.

@@ -1,13 +1,10 @@
 package io.remit.client;
 
 import access.v1.AccessServiceGrpc;
-import access.v1.AccessServiceOuterClass.ColumnType;
 import access.v1.AccessServiceOuterClass.Expression;
 import access.v1.AccessServiceOuterClass.GetListFilterRequest;
 import access.v1.AccessServiceOuterClass.GetListFilterResponse;
 import io.grpc.Status.Code;
-import java.util.Collections;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -69,12 +66,7 @@ public final class Listing<R> {
 
   /** Returns the candidates in place of a filter that is too large. They include rows that are not allowed. */
   ListFilter<R> filterOf(GetListFilterResponse response) {
-    var columns = new LinkedHashMap<String, ColumnType>();
-    permission.type.templates.kinds.forEach((name, kind) -> columns.put(name, switch (kind) {
-      case INT, UUID, BOOL, DECIMAL -> ColumnType.valueOf(kind.name());
-      default -> ColumnType.TEXT;
-    }));
     Expression tree = response.getTooLarge() ? response.getCandidates() : response.getFilter();
-    return new ListFilter<>(tree, Collections.unmodifiableMap(columns), response.getToken());
+    return new ListFilter<>(tree, permission.type.columns(), response.getToken());
   }
 }

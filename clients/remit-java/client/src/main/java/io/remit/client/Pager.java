@@ -2,6 +2,7 @@ package io.remit.client;
 
 import access.v1.AccessServiceOuterClass.GetListFilterResponse;
 import io.grpc.Status.Code;
+import io.remit.client.internal.RowReference;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -84,13 +85,21 @@ final class Pager<R, T extends R, C> {
     var asked = new ArrayList<T>();
     var checks = new ArrayList<Check>();
     for (T row : batch) {
-      Resource resource = listing.permission.type.listed(row, listing.values);
-      if (resource != null) {
+      Check check = checkOf(row);
+      if (check != null) {
         asked.add(row);
-        checks.add(Check.of(listing.permission.name(), resource));
+        checks.add(check);
       }
     }
     List<Boolean> decisions = remit.checkMany(subject, checks);
     return IntStream.range(0, asked.size()).filter(decisions::get).mapToObj(asked::get).toList();
+  }
+
+  private @Nullable Check checkOf(T row) {
+    if (row instanceof RowReference) {
+      return listing.permission.on(row).adding(state -> state.withRequestValues(own -> listing.values));
+    }
+    Resource resource = listing.permission.type.listed(row, listing.values);
+    return resource == null ? null : Check.of(listing.permission.name(), resource);
   }
 }

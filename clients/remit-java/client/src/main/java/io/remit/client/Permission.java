@@ -23,12 +23,12 @@ public final class Permission<R> {
 
   /** Returns the check for a row, as it is now. */
   public Check on(R row) {
-    return new Check(name, null, () -> type.resource(row));
+    return Check.ofRow(name, type, row, /* isUnsaved= */ false);
   }
 
   /** Returns the check for a row without an ID. The path's last column gets a random value, so no existing row's grants apply. */
   public Check onUnsaved(R row) {
-    return new Check(name, null, () -> type.unsaved(row));
+    return Check.ofRow(name, type, row, /* isUnsaved= */ true);
   }
 
   /** Describes the list of the permitted rows on or below a path, usually a tenant. "/" covers all tenants. */

@@ -78,7 +78,7 @@ public final class Remit implements AutoCloseable {
 
   /** Reports whether a subject has a permission on a resource. */
   public boolean check(Subject subject, Check check) {
-    if (check.expected != null) {
+    if (check.expected != null || check.isReference()) {
       return checkMany(subject, List.of(check)).get(0);
     }
     Resource resource = check.resource();
@@ -101,10 +101,14 @@ public final class Remit implements AutoCloseable {
   public List<Boolean> checkMany(List<Question> questions) {
     List<Boolean> expected = shadowDecisions(questions.stream().map(Question::check).toList());
     if (expected == null) {
-      return read().decide(questions);
+      return decide(questions);
     }
-    transport.shadow.run(() -> withTimeout(Shadow.TIMEOUT).read().decide(questions));
+    transport.shadow.run(() -> withTimeout(Shadow.TIMEOUT).decide(questions));
     return expected;
+  }
+
+  private List<Boolean> decide(List<Question> questions) {
+    return new RowChecks(null).decide(questions, states -> read().decide(states));
   }
 
   /** Returns the permissions that a subject has on a resource, sorted by name. */
@@ -117,8 +121,9 @@ public final class Remit implements AutoCloseable {
 
   /** Returns a decision with the grants that allow it, or the reason for its denial. */
   public ExplainResponse explain(Subject subject, Check check) {
-    var request = check.resource().addTo(subject.addTo(ExplainRequest.newBuilder()));
-    request.setProjectName(project()).setPermission(check.permission).putAllValues(check.resource().values());
+    Resource resource = check.resource();
+    var request = resource.addTo(subject.addTo(ExplainRequest.newBuilder()));
+    request.setProjectName(project()).setPermission(check.permission).putAllValues(resource.values());
     return read().send(AccessServiceGrpc.getExplainMethod(), request.build());
   }
 

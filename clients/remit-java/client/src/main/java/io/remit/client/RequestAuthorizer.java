@@ -1,6 +1,7 @@
 package io.remit.client;
 
 import io.remit.client.Freshness.Coverage;
+import io.remit.client.internal.RowStore;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -11,6 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import permio.permissions.v1.Permissions.Link;
 
 /** Remembers decisions, and leaves the database to {@link Freshness}. */
@@ -25,7 +27,7 @@ final class RequestAuthorizer implements Authorizer {
   private record Decision(boolean isAllowed, boolean isReported) {}
 
   /** A refresh replaces it, so that a call in flight adds nothing to the new one. */
-  private record State(Freshness freshness, Map<Key, Decision> decisions) {}
+  private record State(Freshness freshness, RowChecks rows, RowChecks shadowRows, Map<Key, Decision> decisions) {}
 
   /** A check that must be sent, with its index in the caller's list. */
   private record OpenCheck(int index, Key key, Check check) {}
@@ -34,13 +36,16 @@ final class RequestAuthorizer implements Authorizer {
   private final Remit remit;
   private final Map<String, Object> values;
   private final Function<String, RuntimeException> denial;
+  private final @Nullable RowStore store;
   private volatile State state;
 
-  RequestAuthorizer(Freshness.Options options, Map<String, Object> values, Function<String, RuntimeException> denial) {
+  RequestAuthorizer(Freshness.Options options, Map<String, Object> values, Function<String, RuntimeException> denial,
+      @Nullable RowStore store) {
     this.options = options;
     this.remit = options.remit();
     this.values = values;
     this.denial = denial;
+    this.store = store;
     refresh();
   }
 
@@ -88,12 +93,23 @@ final class RequestAuthorizer implements Authorizer {
   }
 
   private static <R> List<Check> allChecks(ResourceType<R> type, List<? extends R> rows) {
-    return rows.stream().map(type::resource).flatMap(row -> type.permissions().stream().map(p -> Check.of(p.name(), row))).toList();
+    var checks = new ArrayList<Check>();
+    for (R row : rows) {
+      Check check = Check.ofRow("", type, row, /* isUnsaved= */ false);
+      type.permissions().forEach(permission -> checks.add(check.withPermission(permission.name())));
+    }
+    return checks;
+  }
+
+  private List<Boolean> decide(List<Check> checks, boolean isShadow) {
+    State current = state;
+    RowChecks rows = isShadow ? current.shadowRows : current.rows;
+    List<Question> questions = checks.stream().map(check -> new Question(options.subject(), check)).toList();
+    return rows.decide(questions, states -> decideStates(current, states.stream().map(Question::check).toList(), isShadow));
   }
 
   /** Sends the checks that it does not remember, and those whose mismatch a node must record. */
-  private List<Boolean> decide(List<Check> checks, boolean isShadow) {
-    State current = state;
+  private List<Boolean> decideStates(State current, List<Check> checks, boolean isShadow) {
     if (current.decisions.size() > MAX_DECISIONS) {
       current.decisions.clear();
     }
@@ -198,7 +214,8 @@ final class RequestAuthorizer implements Authorizer {
 
   @Override
   public void refresh() {
-    state = new State(new Freshness(options), new ConcurrentHashMap<>());
+    var shadowRows = new RowChecks(null); // shadow mode makes no query that a check can do without
+    state = new State(new Freshness(options), new RowChecks(store), shadowRows, new ConcurrentHashMap<>());
   }
 
   @Override

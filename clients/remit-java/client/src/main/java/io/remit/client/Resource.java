@@ -63,6 +63,10 @@ public final class Resource {
     return requestValues.addTo(values);
   }
 
+  boolean isSameAs(Resource other) {
+    return path.equals(other.path) && parents.equals(other.parents) && values().equals(other.values());
+  }
+
   Resource withRequestValues(UnaryOperator<RequestValues> change) {
     return new Resource(path, parents, values, change.apply(requestValues));
   }

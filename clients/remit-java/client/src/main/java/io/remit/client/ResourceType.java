@@ -3,6 +3,7 @@ package io.remit.client;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 
+import access.v1.AccessServiceOuterClass.ColumnType;
 import access.v1.AccessServiceOuterClass.GetListFilterRequest;
 import java.security.SecureRandom;
 import java.util.ArrayList;
@@ -46,6 +47,33 @@ public final class ResourceType<R> {
     return new Builder<>(name, pathTemplate);
   }
 
+  /** Returns its name in the policy. */
+  public String name() {
+    return name;
+  }
+
+  /** Returns the columns of its templates. */
+  public Map<String, ColumnType> columns() {
+    var columns = new LinkedHashMap<String, ColumnType>();
+    templates.kinds.forEach((column, kind) -> columns.put(column, switch (kind) {
+      case INT, UUID, BOOL, DECIMAL -> ColumnType.valueOf(kind.name());
+      default -> ColumnType.TEXT;
+    }));
+    return Collections.unmodifiableMap(columns);
+  }
+
+  /** Returns what its getters read from a row, without the columns that are NULL. */
+  public Map<String, Object> columnValues(R row) {
+    var values = new HashMap<String, Object>();
+    for (String column : templates.kinds.keySet()) {
+      Object value = get(row, column);
+      if (value != null) {
+        values.put(column, value);
+      }
+    }
+    return values;
+  }
+
   /** Returns one of its permissions. */
   public Permission<R> permission(String permission) {
     Permission<R> found = permissions.get(permission);
@@ -67,20 +95,37 @@ public final class ResourceType<R> {
    * @throws RemitException with {@code INVALID_ROW} if a column does not fit its type, or is in the path and forms no valid segment
    */
   public Resource resource(R row) {
-    return bind(read(row, Map.of(), false));
+    return bind(read(column -> get(row, column), false));
   }
 
   Resource unsaved(R row) {
+    return withRandomId(column -> get(row, column));
+  }
+
+  Resource unsavedState(Map<String, Object> columns) {
+    return withRandomId(columns::get);
+  }
+
+  private Resource withRandomId(Function<String, @Nullable Object> row) {
     String id = templates.path.stream().map(Templates.Part::column).filter(column -> !column.isEmpty()).reduce((a, b) -> b)
         .orElseThrow(() -> RemitException.invalid("INVALID_ROW", "the type " + name + " has no ID in its path: check the row itself"));
     // A number is negative, unlike those of sequences.
     Object random = templates.kinds.get(id) == Kind.INT ? RANDOM.nextLong() | Long.MIN_VALUE : UUID.randomUUID();
-    return bind(read(row, Map.of(id, random), false));
+    return bind(read(column -> column.equals(id) ? random : row.apply(column), false));
   }
 
   /** Never fails for data that a filter passes over, or one row would break the list for everyone. Null means that it has no resource. */
   @Nullable Resource listed(R row, RequestValues shared) {
-    Map<String, String> texts = read(row, Map.of(), true);
+    return asListed(column -> get(row, column), shared);
+  }
+
+  /** Reads a stored row as a filter does. Null means that it has no resource. */
+  @Nullable Resource state(Map<String, Object> columns) {
+    return asListed(columns::get, requestValues);
+  }
+
+  private @Nullable Resource asListed(Function<String, @Nullable Object> row, RequestValues shared) {
+    Map<String, String> texts = read(row, true);
     String path = templates.fill(templates.path, texts);
     Map<String, String> values = templates.values(texts);
     values.values().removeIf(text -> text.getBytes(UTF_8).length > MAX_VALUE_BYTES);
@@ -102,15 +147,19 @@ public final class ResourceType<R> {
     return new Resource(path.toString(), templates.parents(texts), templates.values(texts), requestValues);
   }
 
+  private @Nullable Object get(R row, String column) {
+    var getter = getters.get(column);
+    if (getter == null) {
+      throw invalidRow(column, "has no getter: add it to the type with column()");
+    }
+    return getter.apply(requireNonNull(row, "the row is null"));
+  }
+
   /** Leaves out the columns that are NULL. */
-  private Map<String, String> read(R row, Map<String, Object> replaced, boolean isListed) {
+  private Map<String, String> read(Function<String, @Nullable Object> row, boolean isListed) {
     var texts = new HashMap<String, String>();
     templates.kinds.forEach((column, kind) -> {
-      var getter = getters.get(column);
-      if (getter == null) {
-        throw invalidRow(column, "has no getter: add it to the type with column()");
-      }
-      Object value = replaced.containsKey(column) ? replaced.get(column) : getter.apply(requireNonNull(row, "the row is null"));
+      Object value = row.apply(column);
       String text = value == null ? null : kind.textOf(value);
       if (text != null) {
         texts.put(column, text);

@@ -22,10 +22,12 @@ public final class Authorizers {
 
   private record Entry(@Nullable Authentication authentication, Authorizer authorizer) {}
 
+  final Bindings bindings;
   private final boolean isShadow;
   private final Function<Authentication, @Nullable Authorizer> factory;
 
-  Authorizers(boolean isShadow, Function<Authentication, @Nullable Authorizer> factory) {
+  Authorizers(Bindings bindings, boolean isShadow, Function<Authentication, @Nullable Authorizer> factory) {
+    this.bindings = bindings;
     this.isShadow = isShadow;
     this.factory = factory;
   }

@@ -1,5 +1,6 @@
 package io.remit.spring;
 
+import io.remit.client.Remit;
 import java.lang.System.Logger.Level;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.beans.factory.ObjectProvider;
@@ -33,6 +34,16 @@ class MethodSecurityConfiguration {
       if (!(evaluators.getIfUnique() instanceof RemitPermissionEvaluator)) {
         System.getLogger(getClass().getName()).log(Level.WARNING,
             "hasPermission uses your own PermissionEvaluator instead of remit: remove it, or wrap it in a RemitPermissionEvaluator");
+      }
+    };
+  }
+
+  @Bean
+  SmartInitializingSingleton remitPermissionNames(
+      ObjectProvider<PermissionEvaluator> evaluators, Authorizers authorizers, Remit remit, ApplicationContext context) {
+    return () -> {
+      if (evaluators.getIfUnique() instanceof RemitPermissionEvaluator evaluator) {
+        new PermissionNames(authorizers.bindings, remit).verify(PermissionUse.findAll(context), evaluator.hasPrevious());
       }
     };
   }

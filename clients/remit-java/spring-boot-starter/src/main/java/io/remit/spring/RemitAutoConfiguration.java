@@ -6,6 +6,8 @@ import io.remit.client.Database;
 import io.remit.client.Remit;
 import io.remit.client.RemitBuilder;
 import io.remit.client.Subject;
+import io.remit.client.internal.RowStore;
+import io.remit.spring.jpa.JpaConfiguration;
 import java.nio.file.Path;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
@@ -26,7 +28,7 @@ import org.springframework.util.StringUtils;
 /** Provides the client and the authorizers. Your own beans replace them. */
 @AutoConfiguration
 @EnableConfigurationProperties(RemitProperties.class)
-@Import({MethodSecurityConfiguration.class, MonitoringConfiguration.class})
+@Import({JpaConfiguration.class, MethodSecurityConfiguration.class, MonitoringConfiguration.class})
 public final class RemitAutoConfiguration {
   RemitAutoConfiguration() {}
 
@@ -57,11 +59,12 @@ public final class RemitAutoConfiguration {
 
   @Bean
   Authorizers remitAuthorizers(Remit remit, RemitProperties properties, ObjectProvider<Database> databases,
-      ObjectProvider<DataSource> pools, ObjectProvider<SubjectResolver> subjects, ObjectProvider<AuthorizerCustomizer> customizers) {
+      ObjectProvider<DataSource> pools, ObjectProvider<SubjectResolver> subjects, ObjectProvider<AuthorizerCustomizer> customizers,
+      ObjectProvider<RowBinding<?, ?>> bindings, ObjectProvider<RowStore> stores) {
     RemitProperties.Freshness freshness = properties.freshness();
     Database database = freshness.enabled() ? databases.getIfAvailable(() -> databaseOf(pools.getIfUnique())) : null;
     // Those beans are looked up late, because they can depend on services that use the authorizer.
-    return new Authorizers(remit.isShadow(), authentication -> {
+    return new Authorizers(new Bindings(bindings), remit.isShadow(), authentication -> {
       Subject subject = subjects.getObject().resolve(authentication);
       if (subject == null) {
         return null;
@@ -69,6 +72,7 @@ public final class RemitAutoConfiguration {
       AuthorizerBuilder builder = database == null ? remit.authorizerWithoutFreshness(subject) : remit.authorizer(subject, database);
       builder.maxWait(freshness.maxWait()).allowStale(freshness.allowStale()).schema(freshness.schema()).denial(AccessDeniedException::new);
       builder.maxStaleness(freshness.maxStaleness()).allowStandby(freshness.allowStandby());
+      stores.ifAvailable(builder::rowStore);
       customizers.orderedStream().forEach(customizer -> customizer.customize(builder, authentication));
       return builder.build();
     });

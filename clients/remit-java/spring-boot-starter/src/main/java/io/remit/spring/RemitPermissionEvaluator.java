@@ -14,8 +14,9 @@ import org.springframework.security.core.Authentication;
 import org.springframework.util.ClassUtils;
 
 /**
- * Decides {@code hasPermission(target, 'issue.edit')} with the request's authorizer. The target is a {@link Row}, a {@link Resource} or an
- * {@code Optional} of those. Null is denied.
+ * Decides {@code hasPermission(target, 'issue.edit')} with the request's authorizer. The target is an object with a {@link RowBinding}, a
+ * {@link Row}, a {@link Resource} or an {@code Optional} of those. In {@code hasPermission(id, 'issue', 'issue.edit')}, the second argument
+ * names a bound type or its entity. Null is denied.
  */
 public final class RemitPermissionEvaluator implements PermissionEvaluator {
   private final Authorizers authorizers;
@@ -35,28 +36,45 @@ public final class RemitPermissionEvaluator implements PermissionEvaluator {
   @Override
   public boolean hasPermission(Authentication authentication, @Nullable Object target, Object permission) {
     Object object = target instanceof Optional<?> optional ? optional.orElse(null) : target;
-    Check check = null;
-    if (object instanceof Row row) {
-      check = Check.of(permission.toString(), row);
-    } else if (object instanceof Resource resource) {
-      check = Check.of(permission.toString(), resource);
-    }
+    Check check = object == null ? null : checkOf(object, permission.toString());
     if (previous != null) {
       boolean expected = previous.hasPermission(authentication, target, permission);
       return check == null ? expected : decide(authentication, check.expecting(expected));
     }
     if (check == null && object != null) {
-      throw unsupported("a " + ClassUtils.getUserClass(object).getName());
+      throw unsupported("a " + ClassUtils.getUserClass(object).getName() + ": declare an EntityBinding bean for it, or pass a Resource");
     }
     return check != null && decide(authentication, check);
   }
 
   @Override
-  public boolean hasPermission(Authentication authentication, Serializable id, String type, Object permission) {
-    if (previous == null) {
-      throw unsupported("an ID, which lacks the row's parents and values");
+  public boolean hasPermission(Authentication authentication, @Nullable Serializable id, String type, Object permission) {
+    RowBinding<?, ?> binding = authorizers.bindings.forId(type, permission.toString());
+    Check check = binding == null || id == null ? null : binding.checkById(permission.toString(), id);
+    if (previous != null) {
+      @SuppressWarnings("NullAway") // Spring passes null despite its annotations
+      boolean expected = previous.hasPermission(authentication, id, type, permission);
+      return check == null ? expected : decide(authentication, check.expecting(expected));
     }
-    return previous.hasPermission(authentication, id, type, permission);
+    if (binding == null) {
+      throw unsupported("an ID of the type " + type + ": declare an EntityBinding bean for that type");
+    }
+    return check != null && decide(authentication, check);
+  }
+
+  boolean hasPrevious() {
+    return previous != null;
+  }
+
+  private @Nullable Check checkOf(Object target, String permission) {
+    if (target instanceof Resource resource) {
+      return Check.of(permission, resource);
+    }
+    RowBinding<?, ?> binding = authorizers.bindings.forRow(target, permission);
+    if (binding != null) {
+      return binding.check(permission, target);
+    }
+    return target instanceof Row row ? Check.of(permission, row) : null;
   }
 
   private boolean decide(Authentication authentication, Check check) {
@@ -67,8 +85,7 @@ public final class RemitPermissionEvaluator implements PermissionEvaluator {
     }
   }
 
-  private static RemitException unsupported(String target) {
-    return new RemitException(Code.INVALID_ARGUMENT, "INVALID_ROW",
-        "hasPermission got " + target + ": pass a Resource, or an entity that implements an interface from remit generate");
+  private static RemitException unsupported(String problem) {
+    return new RemitException(Code.INVALID_ARGUMENT, "INVALID_ROW", "hasPermission got " + problem);
   }
 }

@@ -41,7 +41,7 @@ final class Servers {
     return server.equals("mysql") ? SqlDialect.MYSQL : SqlDialect.POSTGRESQL;
   }
 
-  private static String url(String server) {
+  static String url(String server) {
     return server.equals("postgres") ? Postgres.jdbcUrl(CASES.map(server).get("host"), "postgres")
         : "jdbc:mysql://localhost/test?user=root&socketFactory=org.newsclub.net.mysql.AFUNIXDatabaseSocketFactoryCJ&junixsocket.file="
             + CASES.map(server).get("socket");

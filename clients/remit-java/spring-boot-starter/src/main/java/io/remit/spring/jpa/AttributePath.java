@@ -8,6 +8,7 @@ import java.util.function.BiFunction;
 import java.util.regex.Pattern;
 import org.hibernate.metamodel.mapping.BasicValuedModelPart;
 import org.hibernate.metamodel.mapping.EmbeddableValuedModelPart;
+import org.hibernate.metamodel.mapping.EntityMappingType;
 import org.hibernate.metamodel.mapping.ForeignKeyDescriptor;
 import org.hibernate.metamodel.mapping.JdbcMapping;
 import org.hibernate.metamodel.mapping.ModelPart;
@@ -56,6 +57,15 @@ record AttributePath(String name, ModelPart part, @Nullable AttributePath rest) 
     return Pattern.compile("_+([^_])").matcher(column).replaceAll(found -> found.group(1).toUpperCase(Locale.ROOT));
   }
 
+  /** Hibernate also finds the attributes of an entity's subclasses, which not every object has. */
+  boolean needsSubclassOf(EntityMappingType entity) {
+    EntityMappingType declaring = part.findContainingEntityMapping();
+    if (declaring != null && !declaring.getMappedJavaType().getJavaTypeClass().isAssignableFrom(entity.getMappedJavaType().getJavaTypeClass())) {
+      return true;
+    }
+    return rest != null && rest.needsSubclassOf(part instanceof ToOneAttributeMapping association ? association.getEntityMappingType() : entity);
+  }
+
   JdbcMapping jdbcMapping() {
     return rest == null ? part.getSingleJdbcMapping() : rest.jdbcMapping();
   }
@@ -74,6 +84,7 @@ record AttributePath(String name, ModelPart part, @Nullable AttributePath rest) 
         && association.getSideNature() == ForeignKeyDescriptor.Nature.KEY
         && association.isReferenceToPrimaryKey()
         && association.isFkOptimizationAllowed()
-        && !association.hasNotFoundAction();
+        && !association.hasNotFoundAction()
+        && !Attributes.isRestricted(association);
   }
 }

@@ -20,12 +20,29 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.StringUtils;
 
-/** Works out how Hibernate stores what checks get from a getter. It accepts only the combinations that are known to be exact. */
+/** Works out how Hibernate stores what checks get. It accepts only the combinations that are known to be exact. */
 record ColumnEncoding(String name, ColumnType declared, JdbcMapping mapping, boolean isNested) {
   private static final Set<Class<?>> INTEGERS = Set.of(Long.class, Integer.class, Short.class, Byte.class);
   private static final String USE_STORED = ": return the stored value from its getter, and declare that with Permitted.storedColumn";
 
-  UnaryOperator<SqlColumn> of(Class<?> entity, boolean isStored) {
+  /** Reports whether a binding must use what is stored, because the results of the attribute's converter cannot be listed. */
+  boolean needsStoredValue() {
+    Class<?> attribute = mapping.getJavaTypeDescriptor().getJavaTypeClass();
+    return mapping.getValueConverter() != null && !attribute.isEnum() && attribute != Boolean.class;
+  }
+
+  UnaryOperator<SqlColumn> ofAttribute() {
+    if (mapping instanceof CustomType) {
+      throw Permitted.unsupported(name, "has a custom type, whose stored value is unknown: bind a plain attribute with the same column");
+    }
+    if (needsStoredValue()) {
+      return unchanged(mapping.getJdbcJavaType().getJavaTypeClass());
+    }
+    Class<?> attribute = mapping.getJavaTypeDescriptor().getJavaTypeClass();
+    return mapping.getValueConverter() != null || attribute.isEnum() ? coded(attribute) : unchanged(attribute);
+  }
+
+  UnaryOperator<SqlColumn> ofGetter(Class<?> entity, boolean isStored) {
     Class<?> attribute = mapping.getJavaTypeDescriptor().getJavaTypeClass();
     Class<?> returned = getterType(entity);
     if (isStored) {
@@ -55,9 +72,17 @@ record ColumnEncoding(String name, ColumnType declared, JdbcMapping mapping, boo
     return unchanged(stored);
   }
 
+  /** Returns the most specific one, because an inherited getter has a bridge method with the interface's type. */
   private @Nullable Class<?> getterType(Class<?> entity) {
-    Method getter = ClassUtils.getMethodIfAvailable(entity, "get" + StringUtils.capitalize(AttributePath.camelCase(name)));
-    return getter == null ? null : ClassUtils.resolvePrimitiveIfNecessary(getter.getReturnType());
+    String getter = "get" + StringUtils.capitalize(AttributePath.camelCase(name));
+    Class<?> found = null;
+    for (Method method : entity.getMethods()) {
+      Class<?> returned = ClassUtils.resolvePrimitiveIfNecessary(method.getReturnType());
+      if (method.getName().equals(getter) && method.getParameterCount() == 0 && (found == null || found.isAssignableFrom(returned))) {
+        found = returned;
+      }
+    }
+    return found;
   }
 
   private UnaryOperator<SqlColumn> unchanged(Class<?> type) {

@@ -1,31 +1,21 @@
 package io.remit.spring.jpa;
 
-import static java.util.Objects.requireNonNull;
-
 import io.grpc.Status.Code;
 import io.remit.client.ListFilter;
 import io.remit.client.RemitException;
-import io.remit.client.sql.Sql;
-import io.remit.client.sql.SqlColumn;
-import io.remit.client.sql.SqlDialect;
 import jakarta.persistence.criteria.CriteriaBuilder;
 import jakarta.persistence.criteria.CriteriaQuery;
 import jakarta.persistence.criteria.Predicate;
 import jakarta.persistence.criteria.Root;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.function.Supplier;
-import org.hibernate.dialect.Dialect;
-import org.hibernate.dialect.MySQLDialect;
-import org.hibernate.dialect.PostgreSQLDialect;
-import org.hibernate.engine.spi.SessionFactoryImplementor;
 import org.hibernate.metamodel.mapping.ModelPartContainer;
-import org.hibernate.query.sqm.NodeBuilder;
 import org.jspecify.annotations.Nullable;
 import org.springframework.data.jpa.domain.Specification;
 
 /**
- * A list filter as a {@link Specification}. Combine it with {@code and}, and never negate it.
+ * A list filter as a {@link Specification}, for an entity that implements a generated interface. Combine it with {@code and}, and never
+ * negate it. Prefer an {@link EntityBinding}, whose checks read the same attributes as its lists.
  *
  * <pre>{@code
  * issues.findAll(Permitted.rows(Issue.class, authz.listFilter(ISSUE_READ.below(tenant))), pageable);
@@ -75,12 +65,8 @@ public final class Permitted<T> implements Specification<T> {
 
   @Override
   public Predicate toPredicate(Root<T> root, @Nullable CriteriaQuery<?> query, CriteriaBuilder criteria) {
-    var builder = (NodeBuilder) criteria;
-    @SuppressWarnings("deprecation") // Hibernate 6 and 7 share no other way
-    SessionFactoryImplementor factory = builder.getTypeConfiguration().getSessionFactory();
-    SqlDialect dialect = dialectOf(factory.getJdbcServices().getDialect());
-    ModelPartContainer mapping = factory.getMappingMetamodel().getEntityDescriptor(entity);
-    var columns = new HashMap<String, Supplier<SqlColumn>>();
+    ModelPartContainer mapping = FilterPredicate.factoryOf(criteria).getMappingMetamodel().getEntityDescriptor(entity);
+    var columns = new HashMap<String, BoundColumn>();
     filter.columns().forEach((name, type) -> {
       Source source = sources.get(name);
       AttributePath path = source == null ? AttributePath.infer(mapping, name) : AttributePath.named(mapping, source.attribute);
@@ -89,27 +75,11 @@ public final class Permitted<T> implements Specification<T> {
             ? "has no clear attribute in " + entity.getSimpleName() + ": name one with Permitted.column"
             : "cannot be " + entity.getSimpleName() + "." + source.attribute + ": expected a basic attribute, such as team.id");
       }
-      var encoding = new ColumnEncoding(name, type, path.jdbcMapping(), path.rest() != null)
-          .of(entity, source != null && source.isStored);
-      columns.put(name, () -> encoding.apply(SqlColumn.of("?", path.from(root))));
+      boolean isStored = source != null && source.isStored;
+      var encoding = new ColumnEncoding(name, type, path.jdbcMapping(), path.rest() != null);
+      columns.put(name, new BoundColumn(path, isStored, encoding.ofGetter(entity, isStored)));
     });
-    Sql sql = dialect.render(filter.tree(), name -> requireNonNull(columns.get(name), name).get());
-    // Hibernate's function "sql" puts each argument in place of a question mark.
-    var arguments = sql.parameters().stream()
-        .map(p -> p instanceof jakarta.persistence.criteria.Expression<?> attribute ? attribute : builder.value(p))
-        .toArray(jakarta.persistence.criteria.Expression<?>[]::new);
-    return criteria.isTrue(builder.sql(sql.text(), Boolean.class, arguments));
-  }
-
-  private static SqlDialect dialectOf(Dialect dialect) {
-    if (dialect instanceof PostgreSQLDialect) {
-      return SqlDialect.POSTGRESQL;
-    }
-    if (dialect instanceof MySQLDialect) {
-      return SqlDialect.MYSQL;
-    }
-    throw new RemitException(Code.UNIMPLEMENTED, "UNSUPPORTED_FILTER",
-        "list filters need PostgreSQL or MySQL, but the dialect is " + dialect.getClass().getSimpleName() + ": use checkMany on the rows");
+    return FilterPredicate.of(filter, columns, root, criteria);
   }
 
   static RemitException unsupported(String column, String problem) {

@@ -1,0 +1,153 @@
+package io.remit.spring.jpa;
+
+import static java.util.Objects.requireNonNull;
+
+import access.v1.AccessServiceOuterClass.ColumnType;
+import io.grpc.Status.Code;
+import io.remit.client.RemitException;
+import io.remit.client.ResourceType;
+import io.remit.client.internal.RowReference;
+import io.remit.client.internal.RowReference.States;
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.criteria.Root;
+import jakarta.persistence.criteria.Selection;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.hibernate.Hibernate;
+import org.jspecify.annotations.Nullable;
+
+/** A validated {@link EntityBinding}. It loads a row's stored state with the expressions that lists compare, so the two agree. */
+final class BoundEntity implements RowReference.Loader {
+  /**
+   * A row to check.
+   *
+   * @param id null if no stored row is to be read
+   * @param given the object's columns, or null if it cannot differ from the stored row
+   * @param mayBeNew whether the object counts without a stored row
+   */
+  private record Reference(BoundEntity loader, @Nullable Object id, @Nullable Map<String, GivenValue> given, boolean mayBeNew)
+      implements RowReference {
+    @Override
+    public ResourceType<?> remitType() {
+      return loader.type;
+    }
+  }
+
+  private final EntityTable table;
+  private final ResourceType<?> type;
+  private final Map<String, BoundColumn> columns = new LinkedHashMap<>();
+
+  BoundEntity(EntityTable table, ResourceType<?> type, Map<String, String> attributes) {
+    this.table = table;
+    this.type = type;
+    type.columns().forEach((name, declared) -> {
+      try {
+        columns.put(name, bind(name, declared, attributes.get(name)));
+      } catch (RemitException e) {
+        String binding = table.persister().getMappedClass().getSimpleName() + " to the type " + type.name();
+        throw new RemitException(e.code(), e.reason(), "cannot bind " + binding + ": " + e.getMessage(), e.metadata());
+      }
+    });
+  }
+
+  private BoundColumn bind(String name, ColumnType declared, @Nullable String attribute) {
+    AttributePath path = attribute == null ? AttributePath.infer(table.persister(), name) : AttributePath.named(table.persister(), attribute);
+    if (path == null) {
+      throw Permitted.unsupported(name, attribute == null
+          ? "has no clear attribute: name one with column()"
+          : "cannot be " + attribute + ": expected a basic attribute, such as team.id");
+    }
+    if (path.needsSubclassOf(table.persister())) {
+      throw Permitted.unsupported(name, "has an attribute that only a subclass declares: bind that subclass");
+    }
+    var encoding = new ColumnEncoding(name, declared, path.jdbcMapping(), path.rest() != null);
+    return new BoundColumn(path, encoding.needsStoredValue(), encoding.ofAttribute());
+  }
+
+  Map<String, BoundColumn> columns() {
+    return columns;
+  }
+
+  RowReference saved(Object entity) {
+    Object id = table.identify(requireNonNull(entity, "the row is null"));
+    if (id == null) { // often a request's fault
+      throw new RemitException(Code.INVALID_ARGUMENT, "INVALID_RESOURCE_URI", "the " + type.name() + " has no ID: for a new row, use onUnsaved");
+    }
+    return Hibernate.isInitialized(entity) ? new Reference(this, id, given(entity), table.isManaged(entity)) : new Reference(this, id, null, false);
+  }
+
+  RowReference unsaved(Object entity) {
+    return new Reference(this, null, given(requireNonNull(entity, "the row is null")), true);
+  }
+
+  /** The current session can have changed the row, or not yet have inserted it. */
+  RowReference byId(Object value) {
+    Object id = table.toIdentifier(value);
+    Object managed = id == null ? null : table.managed(id).orElse(null);
+    return managed == null ? new Reference(this, id, null, false) : saved(managed);
+  }
+
+  private Map<String, GivenValue> given(Object entity) {
+    Object target = Hibernate.unproxy(entity);
+    var values = new HashMap<String, GivenValue>();
+    columns.forEach((name, column) -> values.put(name, GivenValue.read(table, target, column.path())));
+    return values;
+  }
+
+  @Override
+  public List<States> load(List<RowReference> references) {
+    List<Reference> rows = references.stream().map(Reference.class::cast).toList();
+    List<Object> ids = rows.stream().map(Reference::id).filter(Objects::nonNull).toList();
+    return table.sessions().read(session -> {
+      Map<Object, List<@Nullable Object>> stored = table.select(session, ids, root -> selections(root, session));
+      var parents = new ParentValues(session, columns, rows.stream().map(Reference::given).filter(Objects::nonNull).toList());
+      return rows.stream().map(row -> statesOf(row, row.id == null ? null : stored.get(row.id), parents)).toList();
+    });
+  }
+
+  private List<Selection<?>> selections(Root<?> root, EntityManager session) {
+    var all = new ArrayList<Selection<?>>();
+    columns.values().forEach(column -> all.add(column.select(column.path(), root, session.getCriteriaBuilder())));
+    return all;
+  }
+
+  private States statesOf(Reference row, @Nullable List<@Nullable Object> stored, ParentValues parents) {
+    if (stored == null && !row.mayBeNew) {
+      return States.NONE;
+    }
+    var states = new ArrayList<Map<String, Object>>();
+    if (stored != null) {
+      states.add(byName(stored));
+    }
+    if (row.given != null) {
+      states.add(byName(changed(row.given, stored, parents)));
+    }
+    return new States(states);
+  }
+
+  private List<@Nullable Object> changed(Map<String, GivenValue> given, @Nullable List<@Nullable Object> stored, ParentValues parents) {
+    var values = new ArrayList<@Nullable Object>();
+    columns.forEach((name, column) -> {
+      Object value = parents.resolve(name, requireNonNull(given.get(name)));
+      Object before = stored == null ? null : stored.get(values.size());
+      values.add(stored != null && column.isUnchanged(value, before) ? before : value);
+    });
+    return values;
+  }
+
+  private Map<String, Object> byName(List<@Nullable Object> values) {
+    var named = new HashMap<String, Object>();
+    var remaining = values.iterator();
+    for (String name : columns.keySet()) {
+      Object value = remaining.next();
+      if (value != null) {
+        named.put(name, BoundColumn.forCheck(value));
+      }
+    }
+    return named;
+  }
+}

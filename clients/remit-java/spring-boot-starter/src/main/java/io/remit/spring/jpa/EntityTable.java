@@ -1,0 +1,122 @@
+package io.remit.spring.jpa;
+
+import static java.util.Objects.requireNonNull;
+
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
+import jakarta.persistence.PersistenceException;
+import jakarta.persistence.Tuple;
+import jakarta.persistence.criteria.CriteriaBuilder;
+import jakarta.persistence.criteria.CriteriaQuery;
+import jakarta.persistence.criteria.Path;
+import jakarta.persistence.criteria.Root;
+import jakarta.persistence.criteria.Selection;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import org.hibernate.Hibernate;
+import org.hibernate.engine.spi.SessionFactoryImplementor;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.metamodel.mapping.EntityIdentifierMapping;
+import org.hibernate.metamodel.mapping.EntityMappingType;
+import org.hibernate.persister.entity.EntityPersister;
+import org.hibernate.proxy.HibernateProxy;
+import org.jspecify.annotations.Nullable;
+import org.springframework.core.convert.ConversionFailedException;
+import org.springframework.core.convert.support.DefaultConversionService;
+
+/** Identifies the rows of one entity, and selects them by their identifiers. */
+record EntityTable(Sessions sessions, EntityPersister persister) {
+  /** Stays far below the number of parameters that a database accepts. */
+  private static final int BATCH_SIZE = 500;
+
+  /** Returns none unless the factory is Hibernate's, and manages the class. */
+  static Optional<EntityTable> of(EntityManagerFactory factory, Class<?> entity) {
+    SessionFactoryImplementor hibernate;
+    try {
+      hibernate = factory.unwrap(SessionFactoryImplementor.class);
+    } catch (PersistenceException anotherProvider) {
+      return Optional.empty();
+    }
+    EntityPersister persister = hibernate.getMappingMetamodel().findEntityDescriptor(entity);
+    return Optional.ofNullable(persister).map(found -> new EntityTable(new Sessions(factory, hibernate), found));
+  }
+
+  EntityTable related(EntityMappingType entity) {
+    return new EntityTable(sessions, entity.getEntityPersister());
+  }
+
+  /** Returns the identifier under which an object was loaded, as far as that is known: a request can overwrite the attribute. */
+  @Nullable Object identify(Object entity) {
+    if (entity instanceof HibernateProxy proxy) {
+      return proxy.getHibernateLazyInitializer().getInternalIdentifier();
+    }
+    Optional<SessionImplementor> owner = sessions.current().filter(session -> session.contains(entity));
+    return owner.isPresent() ? owner.get().getIdentifier(entity) : persister.getIdentifierMapping().getIdentifier(entity);
+  }
+
+  boolean isManaged(Object entity) {
+    return Hibernate.isInitialized(entity) && sessions.current().filter(session -> session.contains(entity)).isPresent();
+  }
+
+  /** Returns the object that the current session has for an identifier, without a query. */
+  Optional<Object> managed(Object id) {
+    return sessions.current()
+        .map(session -> session.getPersistenceContextInternal().getEntity(session.generateEntityKey(id, persister)))
+        .filter(persister.getMappedClass()::isInstance);
+  }
+
+  /** Returns null for a value that no identifier can have, such as letters for a number. */
+  @Nullable Object toIdentifier(Object value) {
+    try {
+      return DefaultConversionService.getSharedInstance().convert(value, persister.getIdentifierType().getReturnedClass());
+    } catch (ConversionFailedException malformed) {
+      return null;
+    }
+  }
+
+  /** Returns the selected values of each row that exists, by the identifier that was asked for. */
+  Map<Object, List<@Nullable Object>> select(EntityManager session, Collection<Object> ids, Function<Root<?>, List<Selection<?>>> columns) {
+    List<Object> distinct = List.copyOf(new LinkedHashSet<>(ids));
+    var found = new HashMap<Object, List<@Nullable Object>>();
+    for (int first = 0; first < distinct.size(); first += BATCH_SIZE) {
+      List<Object> batch = distinct.subList(first, Math.min(first + BATCH_SIZE, distinct.size()));
+      for (Tuple row : query(session, batch, columns)) {
+        found.put(batch.size() == 1 ? batch.get(0) : requireNonNull(row.get(0)), valuesOf(row));
+      }
+      // The database can match an identifier that Java does not call equal, such as one in another case.
+      for (Object id : batch) {
+        if (batch.size() > 1 && !found.containsKey(id)) {
+          query(session, List.of(id), columns).forEach(row -> found.put(id, valuesOf(row)));
+        }
+      }
+    }
+    return found;
+  }
+
+  @SuppressWarnings("deprecation") // JPA 3.1 has no replacement for multiselect on a tuple that both versions of Hibernate accept
+  private List<Tuple> query(EntityManager session, List<Object> ids, Function<Root<?>, List<Selection<?>>> columns) {
+    CriteriaBuilder criteria = session.getCriteriaBuilder();
+    CriteriaQuery<Tuple> query = criteria.createTupleQuery();
+    Root<?> root = query.from(persister.getMappedClass());
+    String name = persister.getIdentifierPropertyName();
+    Path<Object> id = root.get(name == null ? EntityIdentifierMapping.ID_ROLE_NAME : name);
+    var selections = new ArrayList<Selection<?>>();
+    selections.add(id);
+    selections.addAll(columns.apply(root));
+    return session.createQuery(query.multiselect(selections).where(id.in(ids))).getResultList();
+  }
+
+  private static List<@Nullable Object> valuesOf(Tuple row) {
+    var values = new ArrayList<@Nullable Object>();
+    for (int i = 1; i < row.getElements().size(); i++) {
+      values.add(row.get(i));
+    }
+    return values;
+  }
+}

@@ -1,0 +1,204 @@
+package io.remit.spring.jpa;
+
+import static java.util.Objects.requireNonNull;
+
+import io.remit.client.ResourceType;
+import io.remit.client.internal.RowReference;
+import io.remit.client.internal.RowReference.States;
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.Transient;
+import jakarta.persistence.criteria.JoinType;
+import jakarta.persistence.criteria.Root;
+import jakarta.persistence.criteria.Selection;
+import java.lang.reflect.Field;
+import java.lang.reflect.Modifier;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.hibernate.Hibernate;
+import org.hibernate.metamodel.mapping.AttributeMapping;
+import org.hibernate.metamodel.mapping.ModelPart;
+import org.hibernate.metamodel.mapping.internal.ToOneAttributeMapping;
+import org.jspecify.annotations.Nullable;
+import org.springframework.core.convert.support.DefaultConversionService;
+import org.springframework.util.ReflectionUtils;
+
+/**
+ * Loads the states of entities that implement a generated interface. Their getters can compute anything, so it calls them on a copy that it
+ * loads: first as it is stored, and then with the object's attributes and the stored parents that those refer to.
+ */
+record GetterRows(EntityTable table, ResourceType<Object> type) implements RowReference.Loader {
+  /** Is equal to another if their objects lead to the same states. */
+  private static final class Reference implements RowReference {
+    final GetterRows loader;
+    final Object id;
+    final Object entity;
+    private final List<@Nullable Object> key;
+
+    Reference(GetterRows loader, Object id, Object entity) {
+      this.loader = loader;
+      this.id = id;
+      this.entity = entity;
+      this.key = loader.fingerprint(id, entity);
+    }
+
+    @Override
+    public Loader loader() {
+      return loader;
+    }
+
+    @Override
+    public ResourceType<?> remitType() {
+      return loader.type;
+    }
+
+    @Override
+    public boolean equals(@Nullable Object other) {
+      return other instanceof Reference reference && loader.equals(reference.loader) && key.equals(reference.key);
+    }
+
+    @Override
+    public int hashCode() {
+      return key.hashCode();
+    }
+  }
+
+  /** Returns null for an object without an identifier, which cannot refer to a stored row. */
+  @Nullable RowReference reference(Object entity) {
+    Object id = table.identify(entity);
+    return id == null ? null : new Reference(this, id, entity);
+  }
+
+  private List<@Nullable Object> fingerprint(Object id, Object entity) {
+    var parts = new ArrayList<@Nullable Object>();
+    parts.add(id);
+    try {
+      parts.add(type.columnValues(entity));
+    } catch (RuntimeException outsideOfItsSession) {
+      parts.add(new Object());
+    }
+    if (Hibernate.isInitialized(entity)) {
+      for (AttributeMapping attribute : Attributes.of(table.persister())) {
+        if (attribute instanceof ToOneAttributeMapping) {
+          parts.add(keyOf(Hibernate.unproxy(entity), attribute));
+        }
+      }
+    }
+    return parts;
+  }
+
+  @Override
+  public List<States> load(List<RowReference> references) {
+    List<Reference> rows = references.stream().map(Reference.class::cast).toList();
+    List<Object> ids = rows.stream().map(row -> row.id).toList();
+    return table.sessions().read(session -> {
+      Map<Object, List<@Nullable Object>> copies = table.select(session, ids, this::withRestrictedParents);
+      var all = new ArrayList<States>();
+      for (Reference row : rows) {
+        List<@Nullable Object> found = copies.get(row.id);
+        all.add(found == null ? States.NONE : statesOf(row.entity, Hibernate.unproxy(requireNonNull(found.get(0))), session));
+      }
+      return all;
+    });
+  }
+
+  /** A lazy proxy would have the ID of a parent that lists do not see. */
+  private List<Selection<?>> withRestrictedParents(Root<?> root) {
+    for (AttributeMapping attribute : Attributes.of(table.persister())) {
+      if (attribute instanceof ToOneAttributeMapping association && Attributes.isRestricted(association)) {
+        root.fetch(attribute.getAttributeName(), JoinType.LEFT);
+      }
+    }
+    return List.of(root);
+  }
+
+  private States statesOf(Object entity, Object copy, EntityManager session) {
+    if (!Hibernate.isInitialized(entity)) {
+      return new States(List.of(type.columnValues(copy)));
+    }
+    Object given = Hibernate.unproxy(entity);
+    var undo = new ArrayList<Runnable>(); // the copy can be another row's parent
+    try {
+      fillTransientFields(given, copy, undo);
+      Map<String, Object> stored = type.columnValues(copy);
+      applyChanges(given, copy, session, undo);
+      return new States(List.of(stored, type.columnValues(copy)));
+    } finally {
+      undo.forEach(Runnable::run);
+    }
+  }
+
+  /** A getter can return what the application has put into a field that is not stored. */
+  private static void fillTransientFields(Object given, Object copy, List<Runnable> undo) {
+    ReflectionUtils.doWithFields(copy.getClass(), field -> {
+      ReflectionUtils.makeAccessible(field);
+      Object before = field.get(copy);
+      boolean isUnset = before == null || (field.getType().isPrimitive() && before.toString().matches("0|0\\.0|false"));
+      if (isUnset) {
+        field.set(copy, field.get(given));
+        undo.add(() -> ReflectionUtils.setField(field, copy, before));
+      }
+    }, field -> isTransient(field) && field.getDeclaringClass().isInstance(given));
+  }
+
+  private static boolean isTransient(Field field) {
+    boolean isMarked = Modifier.isTransient(field.getModifiers()) || field.isAnnotationPresent(Transient.class);
+    boolean isHibernates = field.getName().startsWith("$$_");
+    return isMarked && !isHibernates && ReflectionUtils.COPYABLE_FIELDS.matches(field);
+  }
+
+  private void applyChanges(Object given, Object copy, EntityManager session, List<Runnable> undo) {
+    for (AttributeMapping attribute : Attributes.of(table.persister())) {
+      if (attribute.isPluralAttributeMapping() || attribute.isVirtual()) {
+        continue;
+      }
+      Object before = Attributes.get(copy, attribute);
+      Object after = attribute instanceof ToOneAttributeMapping association
+          ? parentOf(given, association, before, session)
+          : valueOf(given, attribute, before);
+      if (!Objects.equals(before, after)) {
+        attribute.setValue(copy, after);
+        undo.add(() -> attribute.setValue(copy, before));
+      }
+    }
+  }
+
+  private @Nullable Object valueOf(Object given, AttributeMapping attribute, @Nullable Object before) {
+    ModelPart writer = Attributes.writerOf(table.persister(), attribute);
+    if (writer.equals(attribute)) {
+      return Attributes.get(given, attribute);
+    }
+    Object key = keyOf(given, attribute);
+    boolean isPrimitive = attribute.getPropertyAccess().getGetter().getReturnTypeClass().isPrimitive();
+    if (key == null) {
+      return isPrimitive ? before : null;
+    }
+    return DefaultConversionService.getSharedInstance().convert(key, attribute.getJavaType().getJavaTypeClass());
+  }
+
+  /** A parent that is not stored is believed only if the application is about to insert it. */
+  private @Nullable Object parentOf(Object given, ToOneAttributeMapping association, @Nullable Object before, EntityManager session) {
+    EntityTable parents = table.related(association.getEntityMappingType());
+    Object object = Attributes.get(given, association);
+    Object key = keyOf(given, association);
+    Object id = key == null ? null : parents.toIdentifier(key);
+    if (id == null) {
+      return Attributes.writerOf(table.persister(), association).equals(association) ? object : null;
+    }
+    if (before != null && id.equals(parents.identify(before))) {
+      return before;
+    }
+    Object stored = session.find(parents.persister().getMappedClass(), id);
+    return stored == null && object != null && parents.isManaged(object) ? object : stored;
+  }
+
+  /** Returns the value that an attribute's column would get, or the identifier of its parent. */
+  private @Nullable Object keyOf(Object entity, AttributeMapping attribute) {
+    ModelPart writer = Attributes.writerOf(table.persister(), attribute);
+    Object value = Attributes.get(entity, writer);
+    return value != null && writer instanceof ToOneAttributeMapping association
+        ? table.related(association.getEntityMappingType()).identify(value)
+        : value;
+  }
+}

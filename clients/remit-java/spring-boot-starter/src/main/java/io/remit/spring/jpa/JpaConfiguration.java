@@ -1,0 +1,28 @@
+package io.remit.spring.jpa;
+
+import jakarta.persistence.EntityManagerFactory;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+
+/** Makes checks distrust an entity's attributes. It is only for the starter's auto-configuration. */
+@Configuration(proxyBeanMethods = false)
+@ConditionalOnClass(name = {"org.hibernate.Session", "org.springframework.orm.jpa.EntityManagerHolder"})
+public final class JpaConfiguration {
+  JpaConfiguration() {}
+
+  @Bean
+  Entities remitEntities(ObjectProvider<EntityManagerFactory> factories) {
+    return new Entities(factories);
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(name = {"org.springframework.web.servlet.DispatcherServlet", "org.springframework.data.jpa.domain.Specification"})
+  static class Mvc {
+    @Bean
+    IdentifierGuard remitIdentifierGuard(Entities entities, ObjectProvider<EntityBinding<?, ?>> bindings) {
+      return new IdentifierGuard(entities, bindings);
+    }
+  }
+}

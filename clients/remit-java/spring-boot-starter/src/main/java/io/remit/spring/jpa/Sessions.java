@@ -1,0 +1,80 @@
+package io.remit.spring.jpa;
+
+import static java.util.Objects.requireNonNull;
+
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Optional;
+import java.util.function.Function;
+import javax.sql.DataSource;
+import org.hibernate.CacheMode;
+import org.hibernate.FlushMode;
+import org.hibernate.Session;
+import org.hibernate.SessionBuilder;
+import org.hibernate.SessionFactory;
+import org.hibernate.engine.spi.SessionFactoryImplementor;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.jspecify.annotations.Nullable;
+import org.springframework.jdbc.core.ConnectionCallback;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.orm.jpa.EntityManagerFactoryInfo;
+import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/**
+ * Reads stored rows in a temporary session, so that the application's own is neither flushed nor believed.
+ *
+ * @param bean the factory under which Spring binds the current entity manager
+ */
+record Sessions(EntityManagerFactory bean, SessionFactoryImplementor hibernate) {
+  Optional<SessionImplementor> current() {
+    return TransactionSynchronizationManager.getResource(bean) instanceof EntityManagerHolder holder
+        ? Optional.of(holder.getEntityManager().unwrap(SessionImplementor.class))
+        : Optional.empty();
+  }
+
+  /** Uses the connection that the thread holds. If it has none, borrows one only for this work. */
+  <V> V read(Function<EntityManager, V> work) {
+    SessionImplementor current = current().orElse(null);
+    Object tenant = current == null ? null : current.getTenantIdentifierValue();
+    if (current != null && holdsConnection(current)) {
+      return current.doReturningWork(connection -> readOnHeld(current, connection, work));
+    }
+    DataSource pool = bean instanceof EntityManagerFactoryInfo info ? info.getDataSource() : null;
+    if (pool != null && TransactionSynchronizationManager.hasResource(pool)) {
+      return requireNonNull(new JdbcTemplate(pool).execute((ConnectionCallback<V>) connection -> readOn(connection, tenant, work)));
+    }
+    return readOn(null, tenant, work);
+  }
+
+  private static boolean holdsConnection(SessionImplementor session) {
+    return session.isJoinedToTransaction() || session.getJdbcCoordinator().getLogicalConnection().isPhysicallyConnected();
+  }
+
+  private <V> V readOnHeld(SessionImplementor owner, Connection connection, Function<EntityManager, V> work) throws SQLException {
+    try {
+      return readOn(connection, owner.getTenantIdentifierValue(), work);
+    } finally {
+      if (!owner.isJoinedToTransaction() && !connection.getAutoCommit()) {
+        connection.rollback(); // or the next transaction could not set its isolation level
+      }
+    }
+  }
+
+  private <V> V readOn(@Nullable Connection connection, @Nullable Object tenant, Function<EntityManager, V> work) {
+    SessionBuilder options = ((SessionFactory) hibernate).withOptions().flushMode(FlushMode.MANUAL).autoJoinTransactions(false);
+    if (connection != null) {
+      options = options.connection(connection);
+    }
+    if (tenant != null) {
+      options = options.tenantIdentifier(tenant);
+    }
+    try (Session session = options.openSession()) {
+      session.setDefaultReadOnly(true);
+      session.setCacheMode(CacheMode.IGNORE);
+      return work.apply(session);
+    }
+  }
+}

@@ -1,0 +1,400 @@
+package io.remit.tests;
+
+import static io.remit.tests.Board.CARD;
+import static io.remit.tests.Board.CARD_EDIT;
+import static io.remit.tests.Board.CARD_READ;
+import static io.remit.tests.Board.COMMENT;
+import static io.remit.tests.Support.reasonOf;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.springframework.security.test.web.servlet.request.SecurityMockMvcRequestPostProcessors.csrf;
+import static org.springframework.security.test.web.servlet.request.SecurityMockMvcRequestPostProcessors.user;
+import static org.springframework.security.test.web.servlet.setup.SecurityMockMvcConfigurers.springSecurity;
+import static org.springframework.test.web.servlet.request.MockMvcRequestBuilders.get;
+import static org.springframework.test.web.servlet.request.MockMvcRequestBuilders.put;
+
+import com.zaxxer.hikari.HikariDataSource;
+import io.remit.client.Authorizer;
+import io.remit.client.Changes;
+import io.remit.client.Check;
+import io.remit.client.Remit;
+import io.remit.client.ResourceType;
+import io.remit.client.Subject;
+import io.remit.junit.RemitNode;
+import io.remit.junit.RemitTest;
+import io.remit.spring.Authorizers;
+import io.remit.spring.jpa.EntityBinding;
+import io.remit.tests.Board.Bug;
+import io.remit.tests.Board.Card;
+import io.remit.tests.Board.CardRow;
+import io.remit.tests.Board.CardWithGetters;
+import io.remit.tests.Board.Comment;
+import io.remit.tests.Board.CommentWithGetters;
+import io.remit.tests.Board.State;
+import io.remit.tests.Board.Team;
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
+import jakarta.persistence.PersistenceContext;
+import jakarta.servlet.DispatcherType;
+import java.io.IOException;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.hibernate.Hibernate;
+import org.hibernate.SessionFactory;
+import org.hibernate.stat.Statistics;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.format.FormatterRegistry;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
+import org.springframework.orm.jpa.support.OpenEntityManagerInViewFilter;
+import org.springframework.security.access.PermissionEvaluator;
+import org.springframework.security.access.prepost.PreAuthorize;
+import org.springframework.security.authentication.TestingAuthenticationToken;
+import org.springframework.security.core.Authentication;
+import org.springframework.test.context.DynamicPropertyRegistry;
+import org.springframework.test.context.DynamicPropertySource;
+import org.springframework.test.web.servlet.MockMvc;
+import org.springframework.test.web.servlet.RequestBuilder;
+import org.springframework.test.web.servlet.setup.MockMvcBuilders;
+import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionTemplate;
+import org.springframework.web.bind.annotation.GetMapping;
+import org.springframework.web.bind.annotation.ModelAttribute;
+import org.springframework.web.bind.annotation.PathVariable;
+import org.springframework.web.bind.annotation.PutMapping;
+import org.springframework.web.bind.annotation.RequestBody;
+import org.springframework.web.bind.annotation.RestController;
+import org.springframework.web.context.WebApplicationContext;
+import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
+
+/** Ada has all of organisation 1, and Tom its team 1. Card 3 and comment 3 belong to organisation 2. The pool has one connection. */
+@SpringBootTest(classes = BindingTest.Application.class, properties = {
+    "remit.freshness.enabled=false", "spring.jpa.open-in-view=false", "spring.data.jpa.repositories.enabled=false",
+    "spring.datasource.hikari.maximum-pool-size=1", "spring.jpa.properties.hibernate.generate_statistics=true"})
+@RemitTest
+class BindingTest {
+  private static final String ROWS = """
+      TRUNCATE board_team, board_card, board_bug, board_comment;
+      INSERT INTO board_team VALUES (1, 1, false), (2, 1, false), (3, 2, false), (4, 2, true);
+      INSERT INTO board_card VALUES (1, 1, 1, 'LIVE', false, 'one'), (2, 1, 2, 'LIVE', false, 'two'), (3, 2, 3, 'LIVE', false, 'theirs'),
+        (4, 1, 1, 'LIVE', false, 'bug');
+      INSERT INTO board_bug VALUES (4, 1);
+      INSERT INTO board_comment VALUES (1, 1), (3, 3)""";
+
+  @Configuration
+  @EnableAutoConfiguration
+  static class Application implements WebMvcConfigurer {
+    @PersistenceContext EntityManager entities;
+
+    @Bean static PersistenceManagedTypes managedTypes() { return Board.entities(); }
+    @Bean EntityBinding<Card, CardRow> cards() { return Board.cards(); }
+    @Bean EntityBinding<Bug, Object> bugs() { return Board.bugs(); }
+    @Bean EntityBinding<Comment, CommentWithGetters> comments() { return Board.comments(); }
+    @Bean Routes routes() { return new Routes(); }
+
+    @Override
+    public void addFormatters(FormatterRegistry registry) {
+      registry.addConverter(String.class, Card.class, id -> entities.find(Card.class, Long.valueOf(id)));
+      registry.addConverter(String.class, CardWithGetters.class, id -> entities.find(CardWithGetters.class, Long.valueOf(id)));
+    }
+  }
+
+  @RestController
+  static class Routes {
+    @PersistenceContext EntityManager entities;
+
+    @PutMapping("/bound") @PreAuthorize("hasPermission(#card, 'edit')") @Transactional
+    public void update(@RequestBody Card card) { entities.merge(card); }
+
+    @PutMapping("/getters") @PreAuthorize("hasPermission(#card, 'edit')") @Transactional
+    public void updateWithGetters(@RequestBody CardWithGetters card) { entities.merge(card); }
+
+    @GetMapping("/bound/{card}") @PreAuthorize("hasPermission(#card, 'read')")
+    public String form(@ModelAttribute("card") Card card) { return card.getTitle(); }
+
+    @GetMapping("/getters/{card}") @PreAuthorize("hasPermission(#card, 'read')")
+    public String formWithGetters(@ModelAttribute("card") CardWithGetters card) { return card.getTitle(); }
+
+    @GetMapping("/ids/{id}") @PreAuthorize("hasPermission(#id, 'card', 'read')")
+    public void byId(@PathVariable String id) {}
+  }
+
+  private static final Authentication ADA = new TestingAuthenticationToken("bound-ada", "", List.of());
+  private static final Authentication TOM = new TestingAuthenticationToken("bound-tom", "", List.of());
+
+  @Autowired WebApplicationContext context;
+  @PersistenceContext EntityManager entities;
+  @Autowired EntityManagerFactory factory;
+  @Autowired JdbcTemplate jdbc;
+  @Autowired TransactionTemplate transactions;
+  @Autowired Authorizers authorizers;
+  @Autowired PermissionEvaluator evaluator;
+  @Autowired EntityBinding<Card, CardRow> cards;
+  @Autowired EntityBinding<Bug, Object> bugs;
+  @Autowired EntityBinding<Comment, CommentWithGetters> comments;
+
+  @DynamicPropertySource
+  static void database(DynamicPropertyRegistry properties) throws IOException {
+    Postgres postgres = Postgres.create("binding");
+    postgres.execute(Board.TABLES);
+    properties.add("spring.datasource.url", postgres::jdbcUrl);
+  }
+
+  @BeforeAll
+  static void grant(RemitNode node) {
+    Board.createPermissions(node);
+    var grants = node.client().transaction();
+    for (String permission : List.of("read", "edit")) {
+      grants.add(Changes.grantPermission("user:bound-ada", permission, "/org/1"));
+      grants.add(Changes.grantPermission("user:bound-tom", permission, "/org/1/team/1"));
+    }
+    grants.add(Changes.grantPermission("user:bound-cy", "read", "/org/1/card")).commit();
+  }
+
+  @BeforeEach
+  void reset() {
+    jdbc.execute(ROWS);
+  }
+
+  private MockMvc server(boolean isOpenInView) {
+    var builder = MockMvcBuilders.webAppContextSetup(context).apply(springSecurity());
+    return (isOpenInView ? builder.addFilter(new OpenEntityManagerInViewFilter(), "view", Map.of(), EnumSet.allOf(DispatcherType.class)) : builder).build();
+  }
+
+  private static String ask(MockMvc server, RequestBuilder request) throws Exception {
+    var response = server.perform(request).andReturn().getResponse();
+    return (response.getStatus() + " " + response.getContentAsString()).strip();
+  }
+
+  private String save(String route, Authentication who, String json) throws Exception {
+    return ask(server(true), put(route).with(user(who.getName())).with(csrf()).contentType("application/json").content(json.replace('\'', '"')));
+  }
+
+  private String stored(long id) {
+    return jdbc.queryForObject("SELECT concat_ws(' ', org_id, team_id, title) FROM board_card WHERE id = ?", String.class, id);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"/bound", "/getters"})
+  void aRequestBodyNeedsAccessToBothStates(String route) throws Exception {
+    assertThat(save(route, ADA, "{'id': 3, 'orgId': 1, 'title': 'taken'}")).as("taking another tenant's row").isEqualTo("403");
+    assertThat(save(route, ADA, "{'id': 1, 'orgId': 2, 'title': 'given'}")).as("moving a row to another tenant").isEqualTo("403");
+    assertThat(save(route, TOM, "{'id': 2, 'orgId': 1, 'team': {'id': 1}}")).as("taking another team's row").isEqualTo("403");
+    assertThat(save(route, TOM, "{'id': 1, 'orgId': 1, 'team': {'id': 2}}")).as("moving a row to another team").isEqualTo("403");
+    assertThat(List.of(stored(1), stored(2), stored(3))).containsExactly("1 1 one", "1 2 two", "2 3 theirs");
+
+    assertThat(save(route, TOM, "{'id': 1, 'orgId': 1, 'team': {'id': 1}, 'title': 'edited'}")).isEqualTo("200");
+    assertThat(save(route, ADA, "{'id': 2, 'orgId': 1, 'team': {'id': 1}, 'title': 'moved'}")).isEqualTo("200");
+    assertThat(List.of(stored(1), stored(2))).containsExactly("1 1 edited", "1 1 moved");
+  }
+
+  @Test
+  void aRowThatDoesNotExistIsDeniedUnlessItIsBeingInserted() throws Exception {
+    assertThat(save("/bound", ADA, "{'id': 9, 'orgId': 1}")).isEqualTo("403");
+    assertThat(save("/bound", ADA, "{'orgId': 1}")).isEqualTo("400");
+    transactions.executeWithoutResult(status -> {
+      Card card = card(9L, 1, null);
+      entities.persist(card);
+      Comment comment = comment(9L, card);
+      entities.persist(comment);
+      var checks = List.of(cards.on(CARD_EDIT, card), cards.onId(CARD_EDIT, 9), comments.on(COMMENT.permission("edit"), comment));
+      assertThat(authorizers.of(ADA).checkMany(checks)).containsOnly(true);
+      assertThat(authorizers.of(TOM).checkMany(checks)).containsOnly(false);
+      assertThat(jdbc.queryForObject("SELECT count(*) FROM board_card WHERE id = 9", Long.class)).as("a check flushes nothing").isZero();
+    });
+  }
+
+  @ParameterizedTest
+  @CsvSource({"/bound, true", "/bound, false", "/getters, true", "/getters, false"})
+  void requestParametersCannotDisguiseALoadedRow(String route, boolean isOpenInView) throws Exception {
+    MockMvc server = server(isOpenInView);
+    assertThat(ask(server, get(route + "/1?title=new").with(user(ADA.getName())))).isEqualTo("200 new");
+    for (String path : List.of("/3", "/3?orgId=1", "/3?orgId=1&id=1", "/3?orgId=1&Id=1", "/1?orgId=2")) {
+      assertThat(ask(server, get(route + path).with(user(ADA.getName())))).as(path).isEqualTo("403");
+    }
+  }
+
+  @Test
+  void aManagedEntityIsCheckedUnderItsLoadedIdentifier() {
+    transactions.executeWithoutResult(status -> {
+      Card card = entities.find(Card.class, 3L);
+      card.setId(1L);
+      card.setOrgId(1L);
+      assertThat(authorizers.of(ADA).check(cards.on(CARD_READ, card))).isFalse();
+      status.setRollbackOnly();
+    });
+  }
+
+  @Test
+  void onlyTheIdentifierOfAParentIsBelieved() {
+    var edit = COMMENT.permission("edit");
+    Card forged = card(3L, 1, null);
+    Authorizer ada = authorizers.of(ADA);
+    assertThat(ada.check(comments.on(edit, comment(1L, forged)))).as("moving a comment under their card").isFalse();
+    assertThat(ada.check(comments.onUnsaved(edit, comment(null, forged)))).as("creating one there").isFalse();
+    assertThat(ada.check(comments.on(edit, comment(3L, card(1L, 1, null))))).as("taking their comment").isFalse();
+    assertThat(ada.check(comments.on(edit, comment(1L, card(2L, 0, null))))).as("a parent with only its ID").isTrue();
+    assertThat(ada.check(comments.onUnsaved(edit, comment(null, card(2L, 0, null))))).isTrue();
+    assertThat(ada.check(comments.onUnsaved(edit, comment(null, card(null, 1, null))))).as("with a new parent").isTrue();
+    assertThat(ada.check(comments.onUnsaved(edit, comment(null, card(null, 2, null))))).isFalse();
+
+    var withGetters = new CommentWithGetters();
+    withGetters.id = 1L;
+    withGetters.card = new CardWithGetters();
+    withGetters.card.id = 3L;
+    withGetters.card.orgId = 1;
+    assertThat(ada.check(edit.on(withGetters))).as("moving a comment with getters").isFalse();
+    withGetters.card.id = 2L;
+    assertThat(ada.check(edit.on(withGetters))).isTrue();
+  }
+
+  @Test
+  void aReadOnlyAttributeFollowsTheOneThatWritesItsColumn() {
+    transactions.executeWithoutResult(status -> {
+      Bug bug = entities.find(Bug.class, 4L);
+      Check before = bugs.on(Board.BUG.permission("read"), bug);
+      bug.setTeam(entities.getReference(Team.class, 2L));
+      assertThat(authorizers.of(TOM).checkMany(List.of(before, bugs.on(Board.BUG.permission("read"), bug)))).containsExactly(true, false);
+      status.setRollbackOnly();
+    });
+  }
+
+  @Test
+  void hasPermissionTakesAnIdentifier() throws Exception {
+    MockMvc server = server(true);
+    for (var expected : Map.of("1", "200", "2", "403", "3", "403", "9", "403", "seven", "403", "99999999999999999999", "403").entrySet()) {
+      assertThat(ask(server, get("/ids/" + expected.getKey()).with(user(TOM.getName())))).as(expected.getKey()).isEqualTo(expected.getValue());
+    }
+    for (String name : List.of("card", "Card", Card.class.getName())) {
+      assertThat(evaluator.hasPermission(TOM, 1, name, "read")).as(name).isTrue();
+    }
+    assertThat(evaluator.hasPermission(TOM, null, "card", "read")).isFalse();
+    assertThat(evaluator.hasPermission(TOM, 1L, "bug", "read")).as("a card that is no bug").isFalse();
+    assertThat(reasonOf(() -> evaluator.hasPermission(TOM, 1L, "crad", "read"))).isEqualTo("INVALID_ROW");
+    assertThat(reasonOf(() -> evaluator.hasPermission(TOM, 1L, "card", "raed"))).isEqualTo("INVALID_NAME");
+  }
+
+  @Test
+  void aSubclassHasItsOwnBindingEvenBehindAProxy() {
+    var cy = new TestingAuthenticationToken("bound-cy", "", List.of()); // reads cards, but no bugs
+    transactions.executeWithoutResult(status -> {
+      assertThat(evaluator.hasPermission(cy, entities.getReference(Card.class, 1L), "read")).isTrue();
+      assertThat(evaluator.hasPermission(cy, entities.getReference(Card.class, 4L), "read")).isFalse();
+      assertThat(evaluator.hasPermission(TOM, entities.getReference(Card.class, 4L), "edit")).as("which only cards have").isTrue();
+    });
+  }
+
+  @Test
+  void aPageCostsOneQueryAndLoadsNoEntity() {
+    Statistics statistics = factory.unwrap(SessionFactory.class).getStatistics();
+    transactions.executeWithoutResult(status -> {
+      List<Card> page = List.of(entities.find(Card.class, 1L), entities.find(Card.class, 2L), entities.getReference(Card.class, 3L));
+      statistics.clear();
+      Authorizer tom = authorizers.of(TOM);
+      assertThat(cards.permissions(tom, page)).containsExactly(Set.of(CARD_READ, CARD_EDIT), Set.of(), Set.of());
+      assertThat(tom.check(cards.on(CARD_EDIT, page.get(0)))).isTrue();
+      assertThat(statistics.getPrepareStatementCount()).isEqualTo(1);
+      assertThat(statistics.getEntityLoadCount()).isZero();
+      assertThat(Hibernate.isInitialized(page.get(2))).isFalse();
+    });
+  }
+
+  @Test
+  void aCheckKeepsNoConnectionThatTheRequestDidNotHave(@Autowired HikariDataSource pool) {
+    EntityManager view = factory.createEntityManager();
+    TransactionSynchronizationManager.bindResource(factory, new EntityManagerHolder(view));
+    try (view) {
+      assertThat(authorizers.of(TOM).check(cards.onId(CARD_READ, 1))).isTrue();
+      assertThat(pool.getHikariPoolMXBean().getActiveConnections()).isZero();
+    } finally {
+      TransactionSynchronizationManager.unbindResource(factory);
+    }
+    new TransactionTemplate(new DataSourceTransactionManager(pool)).executeWithoutResult(status -> {
+      jdbc.update("UPDATE board_card SET team_id = 1 WHERE id = 2");
+      assertThat(authorizers.of(TOM).check(cards.onId(CARD_READ, 2))).as("in a JDBC transaction").isTrue();
+    });
+  }
+
+  @Test
+  void aComparisonIsAboutTheStateThatDecides(RemitNode node) {
+    Card taken = card(3L, 1, null);
+    assertThat(authorizers.of(ADA).check(cards.on(CARD_EDIT, taken).expecting(false))).isFalse();
+    assertThat(authorizers.of(TOM).check(cards.on(CARD_EDIT, card(1L, 1, 2L)).expecting(true))).isFalse();
+    assertThatThrownBy(() -> node.cli("mismatches", "--each")).hasMessageContaining("bound-tom").hasMessageNotContaining("bound-ada");
+  }
+
+  @Test
+  void thePlainClientChecksBothStatesAndExplainsTheStoredOne(@Autowired Remit remit) {
+    Subject ada = Subject.of("user:bound-ada");
+    assertThat(remit.check(ada, cards.on(CARD_EDIT, card(1L, 2, null)))).isFalse();
+    assertThat(remit.check(ada, cards.on(CARD_EDIT, card(3L, 1, null)))).isFalse();
+    assertThat(remit.explain(ada, cards.onId(CARD_EDIT, 1)).getAllowed()).isTrue();
+    assertThat(reasonOf(() -> remit.explain(ada, cards.onId(CARD_EDIT, 9)))).isEqualTo("INVALID_ROW");
+    Check viaTeam = cards.onId(CARD_READ, 2).withParent("/org/1/team/1");
+    assertThat(remit.check(Subject.of("user:bound-tom"), viaTeam)).isTrue();
+  }
+
+  @Test
+  void gettersKeepTheirMeaning() {
+    var regional = ResourceType.<CardWithGetters>builder("card", "/org/{region}/card/{id:int}")
+        .column("region", card -> card.region).column("id", CardWithGetters::getId).permission("read").build().permission("read");
+    CardWithGetters card = entities.find(CardWithGetters.class, 3L);
+    card.region = "1";
+    assertThat(authorizers.of(ADA).check(regional.on(card))).as("a transient field").isTrue();
+    card.orgId = 1;
+    assertThat(authorizers.of(ADA).check(CARD_EDIT.onUnsaved(card))).isTrue();
+    assertThat(authorizers.of(ADA).check(CARD_EDIT.on(card))).isFalse();
+    card.id = 9L;
+    assertThat(authorizers.of(ADA).check(CARD_EDIT.on(card))).as("a row that is not stored").isTrue();
+    card.id = null;
+    assertThat(reasonOf(() -> authorizers.of(ADA).check(CARD_EDIT.on(card)))).isEqualTo("INVALID_ROW");
+  }
+
+  @Test
+  void aBindingThatCannotBeExactFails() {
+    Map<String, EntityBinding<?, ?>> bindings = Map.of(
+        "cannot bind Team to the type card: the column team_id has no clear attribute", EntityBinding.of(Team.class, CARD),
+        "the column team_id cannot be team: expected a basic attribute", Board.cards().column("team_id", "team"),
+        "the column team_id is declared as int", Board.cards().column("team_id", "title"),
+        "only a subclass declares", Board.cards().column("team_id", "severity"),
+        "java.lang.String is not an entity", EntityBinding.of(String.class, CARD));
+    bindings.forEach((message, binding) ->
+        assertThatThrownBy(binding.in(factory)::afterSingletonsInstantiated).hasMessageContaining(message));
+    assertThatThrownBy(() -> Board.cards().column("teamId", "team.id")).hasMessageContaining("is not in the type card");
+    assertThatThrownBy(() -> authorizers.of(ADA).check(Board.cards().onId(CARD_READ, 1))).hasMessageContaining("declare it as a bean");
+  }
+
+  private static Card card(Long id, long org, Long team) {
+    var card = new Card();
+    card.id = id;
+    card.orgId = org;
+    card.state = State.LIVE;
+    if (team != null) {
+      card.team = new Team();
+      card.team.id = team;
+    }
+    return card;
+  }
+
+  private static Comment comment(Long id, Card card) {
+    var comment = new Comment();
+    comment.id = id;
+    comment.card = card;
+    return comment;
+  }
+}
