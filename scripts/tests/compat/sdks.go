@@ -93,7 +93,11 @@ func (c *comparison) sdkReadmes(ctx context.Context) error {
 	if !c.hasSDKs() {
 		return nil
 	}
-	c.count("SDKs, by their READMEs", len(sdks))
-	_, err := harness.Go(ctx, "", "run", "./scripts/tests/clients", "-only", "readme", "-pages", c.sources, "remit-python", "remit-typescript")
+	names := []string{"remit-python", "remit-typescript"}
+	if c.has(javaSDK) {
+		names = append(names, "remit-java")
+	}
+	c.count("SDKs, by their READMEs", len(names))
+	_, err := harness.Go(ctx, "", append([]string{"run", "./scripts/tests/clients", "-only", "readme", "-pages", c.sources}, names...)...)
 	return err
 }
