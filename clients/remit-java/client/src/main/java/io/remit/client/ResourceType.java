@@ -99,19 +99,20 @@ public final class ResourceType<R> {
   }
 
   Resource unsaved(R row) {
-    return withRandomId(column -> get(row, column));
+    return bind(read(withRandomId(column -> get(row, column)), false));
   }
 
-  Resource unsavedState(Map<String, Object> columns) {
-    return withRandomId(columns::get);
+  /** Null means that the row would have no resource, as without a parent that its path needs. */
+  @Nullable Resource unsavedState(Map<String, Object> columns) {
+    return asListed(withRandomId(columns::get), requestValues);
   }
 
-  private Resource withRandomId(Function<String, @Nullable Object> row) {
+  private Function<String, @Nullable Object> withRandomId(Function<String, @Nullable Object> row) {
     String id = templates.path.stream().map(Templates.Part::column).filter(column -> !column.isEmpty()).reduce((a, b) -> b)
         .orElseThrow(() -> RemitException.invalid("INVALID_ROW", "the type " + name + " has no ID in its path: check the row itself"));
     // A number is negative, unlike those of sequences.
     Object random = templates.kinds.get(id) == Kind.INT ? RANDOM.nextLong() | Long.MIN_VALUE : UUID.randomUUID();
-    return bind(read(column -> column.equals(id) ? random : row.apply(column), false));
+    return column -> column.equals(id) ? random : row.apply(column);
   }
 
   /** Never fails for data that a filter passes over, or one row would break the list for everyone. Null means that it has no resource. */

@@ -4,6 +4,7 @@ import static io.remit.tests.Board.CARD;
 import static io.remit.tests.Board.CARD_EDIT;
 import static io.remit.tests.Board.CARD_READ;
 import static io.remit.tests.Board.COMMENT;
+import static io.remit.tests.Board.LABEL;
 import static io.remit.tests.Support.reasonOf;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -23,6 +24,7 @@ import io.remit.client.Subject;
 import io.remit.junit.RemitNode;
 import io.remit.junit.RemitTest;
 import io.remit.spring.Authorizers;
+import io.remit.spring.RemitAutoConfiguration;
 import io.remit.spring.jpa.EntityBinding;
 import io.remit.tests.Board.Bug;
 import io.remit.tests.Board.Card;
@@ -30,13 +32,24 @@ import io.remit.tests.Board.CardRow;
 import io.remit.tests.Board.CardWithGetters;
 import io.remit.tests.Board.Comment;
 import io.remit.tests.Board.CommentWithGetters;
+import io.remit.tests.Board.LabelKey;
 import io.remit.tests.Board.State;
 import io.remit.tests.Board.Team;
+import io.remit.tests.BoardVariants.CascadingComment;
+import io.remit.tests.BoardVariants.DerivedLabel;
+import io.remit.tests.BoardVariants.FilteredCard;
+import io.remit.tests.BoardVariants.FixedCard;
+import io.remit.tests.BoardVariants.KeyedLabel;
+import io.remit.tests.BoardVariants.ObservedCard;
+import io.remit.tests.BoardVariants.ObservedComment;
+import io.remit.tests.BoardVariants.Place;
+import io.remit.tests.BoardVariants.PlacedCard;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.PersistenceContext;
 import jakarta.servlet.DispatcherType;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
@@ -51,14 +64,20 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.beans.factory.support.AbstractBeanDefinition;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.format.FormatterRegistry;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.orm.jpa.JpaTransactionManager;
+import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
+import org.springframework.orm.jpa.SharedEntityManagerCreator;
 import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.orm.jpa.support.OpenEntityManagerInViewFilter;
 import org.springframework.security.access.PermissionEvaluator;
@@ -82,7 +101,10 @@ import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.context.WebApplicationContext;
 import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
 
-/** Ada has all of organisation 1, and Tom its team 1. Card 3 and comment 3 belong to organisation 2. The pool has one connection. */
+/**
+ * Ada has all of organisation 1. Tom has its team 1, and edits organisation 7. Card 3 and comment 3 belong to organisation 2. The pool has
+ * one connection.
+ */
 @SpringBootTest(classes = BindingTest.Application.class, properties = {
     "remit.freshness.enabled=false", "spring.jpa.open-in-view=false", "spring.data.jpa.repositories.enabled=false",
     "spring.datasource.hikari.maximum-pool-size=1", "spring.jpa.properties.hibernate.generate_statistics=true"})
@@ -163,6 +185,7 @@ class BindingTest {
       grants.add(Changes.grantPermission("user:bound-ada", permission, "/org/1"));
       grants.add(Changes.grantPermission("user:bound-tom", permission, "/org/1/team/1"));
     }
+    grants.add(Changes.grantPermission("user:bound-tom", "edit", "/org/7"));
     grants.add(Changes.grantPermission("user:bound-cy", "read", "/org/1/card")).commit();
   }
 
@@ -272,6 +295,168 @@ class BindingTest {
       assertThat(authorizers.of(TOM).checkMany(List.of(before, bugs.on(Board.BUG.permission("read"), bug)))).containsExactly(true, false);
       status.setRollbackOnly();
     });
+  }
+
+  @Test
+  void anEmbeddableCanWriteTheColumn() {
+    var binding = EntityBinding.of(PlacedCard.class, CARD).in(factory);
+    PlacedCard card = entities.find(PlacedCard.class, 1L);
+    assertThat(authorizers.of(TOM).check(binding.on(CARD_EDIT, card))).isTrue();
+    card.place = new Place(2L);
+    assertThat(authorizers.of(TOM).check(binding.on(CARD_EDIT, card))).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, 2", "2, 1"})
+  void aNewRowIsCheckedWhereItIsInserted(long inKey, long inAssociation) {
+    var keyed = new KeyedLabel();
+    keyed.key = new LabelKey(inKey, "keyed");
+    keyed.org = entities.find(Team.class, inAssociation);
+    assertCheckedAsInserted(EntityBinding.of(KeyedLabel.class, LABEL), keyed, inKey);
+
+    var derived = new DerivedLabel();
+    derived.key.orgId = inKey;
+    derived.key.name = "derived";
+    derived.org = keyed.org;
+    assertCheckedAsInserted(EntityBinding.of(DerivedLabel.class, LABEL).column("org_id", "key.orgId"), derived, inAssociation);
+  }
+
+  private <T> void assertCheckedAsInserted(EntityBinding<T, Object> binding, T label, long org) {
+    Check check = binding.column("name", "key.name").in(factory).onUnsaved(LABEL.permission("read"), label);
+    assertThat(authorizers.of(ADA).check(check)).as("%s", binding).isEqualTo(org == 1);
+    transactions.executeWithoutResult(status -> {
+      if (label instanceof DerivedLabel derived) {
+        derived.org = entities.find(Team.class, derived.org.id); // persist needs a managed one
+      }
+      entities.persist(label);
+      entities.flush();
+      assertThat(jdbc.queryForObject("SELECT org_id FROM board_label", Long.class)).isEqualTo(org);
+      status.setRollbackOnly();
+    });
+  }
+
+  @Test
+  void aColumnThatIsNotUpdatedCannotJustifyAMove() {
+    var binding = EntityBinding.of(FixedCard.class, CARD).in(factory);
+    FixedCard card = entities.find(FixedCard.class, 1L);
+    card.orgId = 7L;
+    assertThat(authorizers.of(TOM).checkMany(List.of(binding.on(CARD_EDIT, card), CARD_EDIT.on(card)))).containsExactly(true, true);
+    card.teamId = 2L; // saving it gives team 2 of organisation 1
+    assertThat(authorizers.of(TOM).checkMany(List.of(binding.on(CARD_EDIT, card), CARD_EDIT.on(card)))).containsExactly(false, false);
+  }
+
+  @Test
+  void aChangeOfAManagedParentMustBeAllowedToo() {
+    var edit = COMMENT.permission("edit");
+    transactions.executeWithoutResult(status -> {
+      Comment comment = entities.find(Comment.class, 1L);
+      comment.card.setOrgId(2L);
+      assertThat(authorizers.of(ADA).check(comments.on(edit, comment))).as("moving it with its card").isFalse();
+      comment.card = entities.find(Card.class, 3L);
+      comment.card.setOrgId(1L);
+      assertThat(authorizers.of(ADA).check(comments.on(edit, comment))).as("taking their card").isFalse();
+      comment.card = entities.find(Card.class, 2L);
+      assertThat(authorizers.of(ADA).check(comments.on(edit, comment))).isTrue();
+      status.setRollbackOnly();
+    });
+  }
+
+  @Test
+  void aChangeOfAParentThatIsMergedMustBeAllowedToo() {
+    var binding = EntityBinding.of(CascadingComment.class, COMMENT)
+        .column("org_id", "card.orgId").column("team_id", "card.team.id").column("state", "card.state").in(factory);
+    var comment = new CascadingComment();
+    comment.id = 1L;
+    comment.card = card(1L, 1, 1L);
+    assertThat(authorizers.of(ADA).check(binding.on(COMMENT.permission("edit"), comment))).isTrue();
+    comment.card.orgId = 2;
+    assertThat(authorizers.of(ADA).check(binding.on(COMMENT.permission("edit"), comment))).isFalse();
+  }
+
+  @Test
+  void aNewRowWithoutItsParentIsDeniedAlone() {
+    var edit = COMMENT.permission("edit");
+    var checks = List.of(
+        comments.onUnsaved(edit, comment(null, card(99L, 1, null))),
+        comments.onUnsaved(edit, comment(null, null)),
+        comments.onUnsaved(edit, comment(null, card(1L, 1, null))));
+    assertThat(authorizers.of(ADA).checkMany(checks)).containsExactly(false, false, true);
+  }
+
+  @Test
+  void aFilterDoesNotHideTheRowThatMergeOverwrites() {
+    var binding = EntityBinding.of(FilteredCard.class, CARD).in(factory);
+    transactions.executeWithoutResult(status -> {
+      FilteredCard card = entities.find(FilteredCard.class, 3L);
+      card.orgId = 1;
+      assertThat(authorizers.of(ADA).checkMany(List.of(binding.on(CARD_EDIT, card), CARD_EDIT.on(card)))).containsExactly(false, false);
+      status.setRollbackOnly();
+    });
+  }
+
+  @Test
+  void aLoadedRowThatIsHiddenIsNotTakenForANewOne() {
+    var type = ResourceType.builder("team", "/org/{org_id:int}/team/{id:int}").permission("read").build();
+    var binding = EntityBinding.of(Team.class, type).in(factory);
+    transactions.executeWithoutResult(status -> {
+      Team team = (Team) entities.createNativeQuery("SELECT * FROM board_team WHERE id = 4", Team.class).getSingleResult();
+      team.orgId = 1;
+      assertThat(authorizers.of(ADA).check(binding.on(type.permission("read"), team))).isFalse();
+      status.setRollbackOnly();
+    });
+  }
+
+  @Test
+  void gettersSeeAnotherParentThatIsEqual() {
+    var type = ResourceType.<ObservedComment>builder("comment", "/org/{org_id:int}/comment/{id:int}")
+        .column("org_id", comment -> comment.card.orgId).column("id", comment -> comment.id).permission("edit").build();
+    ObservedComment comment = entities.find(ObservedComment.class, 1L);
+    comment.card.id = 3L;
+    assertThat(authorizers.of(ADA).check(type.permission("edit").on(comment))).isFalse();
+  }
+
+  @Test
+  void aListenerCanCheckTheEntityThatIsLoaded() {
+    var decisions = new ArrayList<Boolean>();
+    ObservedCard.listener = card -> {
+      assertThat(Thread.currentThread().getStackTrace().length).as("the depth of the stack").isLessThan(500);
+      decisions.add(authorizers.of(ADA).check(CARD_READ.on(card)));
+    };
+    try {
+      transactions.executeWithoutResult(status -> entities.find(ObservedCard.class, 1L));
+    } finally {
+      ObservedCard.listener = card -> {};
+    }
+    assertThat(decisions).containsOnly(true);
+  }
+
+  @Test
+  void gettersAreReadThroughTheFactoryThatIsInUse(@Autowired Remit remit) throws IOException {
+    Postgres other = Postgres.create("binding_other");
+    other.execute(Board.TABLES + "; INSERT INTO board_card VALUES (3, 1, NULL, 'LIVE', false, 'ours')");
+    new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(RemitAutoConfiguration.class))
+        .withPropertyValues("remit.freshness.enabled=false")
+        .withBean(Remit.class, () -> remit.atLeast("")) // closing a view does nothing
+        .withBean("first", LocalContainerEntityManagerFactoryBean.class, () -> Board.factory(jdbc.getDataSource()),
+            definition -> ((AbstractBeanDefinition) definition).setDefaultCandidate(false))
+        .withBean("second", LocalContainerEntityManagerFactoryBean.class, () -> Board.factory(other.source()),
+            definition -> definition.setPrimary(true))
+        .run(application -> {
+          Authorizers both = application.getBean(Authorizers.class);
+          Map.of("first", false, "second", true).forEach((name, expected) -> {
+            var used = application.getBean(name, EntityManagerFactory.class);
+            new TransactionTemplate(new JpaTransactionManager(used)).executeWithoutResult(status -> {
+              CardWithGetters card = SharedEntityManagerCreator.createSharedEntityManager(used).find(CardWithGetters.class, 3L);
+              card.orgId = 1;
+              assertThat(both.of(ADA).check(CARD_READ.on(card))).as(name).isEqualTo(expected);
+              status.setRollbackOnly();
+            });
+          });
+          var detached = new CardWithGetters();
+          detached.id = 3L;
+          detached.orgId = 1;
+          assertThat(both.of(ADA).check(CARD_READ.on(detached))).as("the primary one").isTrue();
+        });
   }
 
   @Test

@@ -28,8 +28,11 @@ import jakarta.persistence.Table;
 import jakarta.persistence.Transient;
 import java.io.Serializable;
 import java.util.stream.Stream;
+import javax.sql.DataSource;
 import org.hibernate.annotations.SQLRestriction;
+import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
 import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
+import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
 import permio.permissions.v1.Permissions.CreateRoleRequest;
 
 /** Entities as applications have them: with superclasses, lazy and soft-deleted parents, primitives and composite keys. */
@@ -180,8 +183,17 @@ final class Board {
       .parent("/org/{org_id}/team/{team_id:int}").permission("read").build();
 
   static PersistenceManagedTypes entities() {
-    return PersistenceManagedTypes.of(Stream.of(Team.class, Card.class, Bug.class, Comment.class, Label.class, Tag.class,
-        CardWithGetters.class, CommentWithGetters.class).map(Class::getName).toArray(String[]::new));
+    Stream<Class<?>> own = Stream.of(Team.class, Card.class, Bug.class, Comment.class, Label.class, Tag.class,
+        CardWithGetters.class, CommentWithGetters.class);
+    return PersistenceManagedTypes.of(Stream.concat(own, BoardVariants.ENTITIES.stream()).map(Class::getName).toArray(String[]::new));
+  }
+
+  static LocalContainerEntityManagerFactoryBean factory(DataSource source) {
+    var bean = new LocalContainerEntityManagerFactoryBean();
+    bean.setDataSource(source);
+    bean.setManagedTypes(entities());
+    bean.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
+    return bean;
   }
 
   static EntityBinding<Card, CardRow> cards() {

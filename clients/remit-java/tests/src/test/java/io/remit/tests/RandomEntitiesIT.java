@@ -50,7 +50,6 @@ import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
 import org.springframework.orm.jpa.SharedEntityManagerCreator;
-import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
 import org.springframework.security.authentication.TestingAuthenticationToken;
 import org.springframework.transaction.support.TransactionTemplate;
 
@@ -85,14 +84,10 @@ class RandomEntitiesIT {
     jdbc = new JdbcTemplate(connection);
     jdbc.execute("DROP TABLE IF EXISTS board_team, board_card, board_bug, board_comment, board_label");
     Arrays.stream(Board.TABLES.split(";")).forEach(jdbc::execute);
-    var bean = new LocalContainerEntityManagerFactoryBean();
-    bean.setDataSource(connection);
-    bean.setManagedTypes(Board.entities());
-    bean.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
 
     new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(RemitAutoConfiguration.class))
         .withPropertyValues("remit.freshness.enabled=false")
-        .withBean(LocalContainerEntityManagerFactoryBean.class, () -> bean)
+        .withBean(LocalContainerEntityManagerFactoryBean.class, () -> Board.factory(connection))
         .withBean(Remit.class, () -> remit.atLeast("")) // closing a view does nothing
         .run(context -> {
           factory = context.getBean(EntityManagerFactory.class);

@@ -60,10 +60,29 @@ record AttributePath(String name, ModelPart part, @Nullable AttributePath rest) 
   /** Hibernate also finds the attributes of an entity's subclasses, which not every object has. */
   boolean needsSubclassOf(EntityMappingType entity) {
     EntityMappingType declaring = part.findContainingEntityMapping();
-    if (declaring != null && !declaring.getMappedJavaType().getJavaTypeClass().isAssignableFrom(entity.getMappedJavaType().getJavaTypeClass())) {
+    if (declaring != null && !classOf(declaring).isAssignableFrom(classOf(entity))) {
       return true;
     }
-    return rest != null && rest.needsSubclassOf(part instanceof ToOneAttributeMapping association ? association.getEntityMappingType() : entity);
+    EntityMappingType next = part instanceof ToOneAttributeMapping association ? association.getEntityMappingType() : entity;
+    return rest != null && rest.needsSubclassOf(next);
+  }
+
+  private static Class<?> classOf(EntityMappingType entity) {
+    return entity.getMappedJavaType().getJavaTypeClass();
+  }
+
+  /** Returns the part of it that starts with a basic attribute or an association. */
+  AttributePath afterEmbeddables() {
+    return rest == null || part instanceof ToOneAttributeMapping ? this : rest.afterEmbeddables();
+  }
+
+  /** Returns the attribute with which {@link #afterEmbeddables} starts. */
+  OwnAttribute own(EntityMappingType entity) {
+    return own(OwnAttribute.of(entity, part));
+  }
+
+  private OwnAttribute own(OwnAttribute first) {
+    return rest == null || part instanceof ToOneAttributeMapping ? first : rest.own(first.nested(rest.part));
   }
 
   JdbcMapping jdbcMapping() {

@@ -8,16 +8,21 @@ import io.remit.client.RemitException;
 import io.remit.client.ResourceType;
 import io.remit.client.internal.RowReference;
 import io.remit.client.internal.RowReference.States;
+import io.remit.spring.jpa.GivenValue.Parents;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.criteria.Root;
 import jakarta.persistence.criteria.Selection;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import org.hibernate.Hibernate;
+import org.hibernate.persister.entity.EntityPersister;
 import org.jspecify.annotations.Nullable;
 
 /** A validated {@link EntityBinding}. It loads a row's stored state with the expressions that lists compare, so the two agree. */
@@ -29,13 +34,19 @@ final class BoundEntity implements RowReference.Loader {
    * @param given the object's columns, or null if it cannot differ from the stored row
    * @param mayBeNew whether the object counts without a stored row
    */
-  private record Reference(BoundEntity loader, @Nullable Object id, @Nullable Map<String, GivenValue> given, boolean mayBeNew)
-      implements RowReference {
+  private record Reference(BoundEntity loader, @Nullable Object id, @Nullable Given given, boolean mayBeNew) implements RowReference {
     @Override
     public ResourceType<?> remitType() {
       return loader.type;
     }
   }
+
+  /**
+   * An object's values by column.
+   *
+   * @param fixed the columns that an update leaves as they are
+   */
+  private record Given(Map<String, GivenValue> withStoredParents, Map<String, GivenValue> withSavedParents, Set<String> fixed) {}
 
   private final EntityTable table;
   private final ResourceType<?> type;
@@ -55,13 +66,14 @@ final class BoundEntity implements RowReference.Loader {
   }
 
   private BoundColumn bind(String name, ColumnType declared, @Nullable String attribute) {
-    AttributePath path = attribute == null ? AttributePath.infer(table.persister(), name) : AttributePath.named(table.persister(), attribute);
+    EntityPersister entity = table.persister();
+    AttributePath path = attribute == null ? AttributePath.infer(entity, name) : AttributePath.named(entity, attribute);
     if (path == null) {
       throw Permitted.unsupported(name, attribute == null
           ? "has no clear attribute: name one with column()"
           : "cannot be " + attribute + ": expected a basic attribute, such as team.id");
     }
-    if (path.needsSubclassOf(table.persister())) {
+    if (path.needsSubclassOf(entity)) {
       throw Permitted.unsupported(name, "has an attribute that only a subclass declares: bind that subclass");
     }
     var encoding = new ColumnEncoding(name, declared, path.jdbcMapping(), path.rest() != null);
@@ -75,9 +87,11 @@ final class BoundEntity implements RowReference.Loader {
   RowReference saved(Object entity) {
     Object id = table.identify(requireNonNull(entity, "the row is null"));
     if (id == null) { // often a request's fault
-      throw new RemitException(Code.INVALID_ARGUMENT, "INVALID_RESOURCE_URI", "the " + type.name() + " has no ID: for a new row, use onUnsaved");
+      String message = "the " + type.name() + " has no ID: for a new row, use onUnsaved";
+      throw new RemitException(Code.INVALID_ARGUMENT, "INVALID_RESOURCE_URI", message);
     }
-    return Hibernate.isInitialized(entity) ? new Reference(this, id, given(entity), table.isManaged(entity)) : new Reference(this, id, null, false);
+    Given given = Hibernate.isInitialized(entity) ? given(entity) : null;
+    return new Reference(this, id, given, table.awaitsInsert(entity));
   }
 
   RowReference unsaved(Object entity) {
@@ -91,20 +105,33 @@ final class BoundEntity implements RowReference.Loader {
     return managed == null ? new Reference(this, id, null, false) : saved(managed);
   }
 
-  private Map<String, GivenValue> given(Object entity) {
+  private Given given(Object entity) {
     Object target = Hibernate.unproxy(entity);
-    var values = new HashMap<String, GivenValue>();
-    columns.forEach((name, column) -> values.put(name, GivenValue.read(table, target, column.path())));
-    return values;
+    var given = new Given(new HashMap<>(), new HashMap<>(), new HashSet<>());
+    columns.forEach((name, column) -> {
+      given.withStoredParents.put(name, GivenValue.read(table, target, column.path(), Parents.STORED));
+      given.withSavedParents.put(name, GivenValue.read(table, target, column.path(), Parents.SAVED));
+      if (!column.path().own(table.persister()).writer(target).isUpdatable()) {
+        given.fixed.add(name);
+      }
+    });
+    return given;
   }
 
   @Override
   public List<States> load(List<RowReference> references) {
     List<Reference> rows = references.stream().map(Reference.class::cast).toList();
     List<Object> ids = rows.stream().map(Reference::id).filter(Objects::nonNull).toList();
+    var givenValues = new ArrayList<Map<String, GivenValue>>();
+    for (Reference row : rows) {
+      if (row.given != null) {
+        givenValues.add(row.given.withStoredParents);
+        givenValues.add(row.given.withSavedParents);
+      }
+    }
     return table.sessions().read(session -> {
       Map<Object, List<@Nullable Object>> stored = table.select(session, ids, root -> selections(root, session));
-      var parents = new ParentValues(session, columns, rows.stream().map(Reference::given).filter(Objects::nonNull).toList());
+      var parents = new ParentValues(session, columns, givenValues);
       return rows.stream().map(row -> statesOf(row, row.id == null ? null : stored.get(row.id), parents)).toList();
     });
   }
@@ -119,22 +146,26 @@ final class BoundEntity implements RowReference.Loader {
     if (stored == null && !row.mayBeNew) {
       return States.NONE;
     }
-    var states = new ArrayList<Map<String, Object>>();
+    var states = new LinkedHashSet<Map<String, Object>>();
     if (stored != null) {
       states.add(byName(stored));
     }
     if (row.given != null) {
-      states.add(byName(changed(row.given, stored, parents)));
+      // Saving it can store a mix of the object and the row, which may be denied although each of them is allowed.
+      states.add(byName(changed(row.given.withStoredParents, row.given.fixed, stored, parents)));
+      states.add(byName(changed(row.given.withSavedParents, Set.of(), stored, parents)));
     }
-    return new States(states);
+    return new States(List.copyOf(states));
   }
 
-  private List<@Nullable Object> changed(Map<String, GivenValue> given, @Nullable List<@Nullable Object> stored, ParentValues parents) {
+  private List<@Nullable Object> changed(
+      Map<String, GivenValue> given, Set<String> fixed, @Nullable List<@Nullable Object> stored, ParentValues parents) {
     var values = new ArrayList<@Nullable Object>();
     columns.forEach((name, column) -> {
       Object value = parents.resolve(name, requireNonNull(given.get(name)));
       Object before = stored == null ? null : stored.get(values.size());
-      values.add(stored != null && column.isUnchanged(value, before) ? before : value);
+      boolean isKept = stored != null && (fixed.contains(name) || column.isUnchanged(value, before));
+      values.add(isKept ? before : value);
     });
     return values;
   }

@@ -4,9 +4,11 @@ import io.remit.client.ResourceType;
 import io.remit.client.internal.RowReference;
 import io.remit.client.internal.RowStore;
 import jakarta.persistence.EntityManagerFactory;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import org.hibernate.Hibernate;
 import org.hibernate.proxy.HibernateProxy;
 import org.jspecify.annotations.Nullable;
@@ -15,23 +17,34 @@ import org.springframework.beans.factory.ObjectProvider;
 /** Recognizes the application's entities. */
 final class Entities implements RowStore {
   private final ObjectProvider<EntityManagerFactory> factories;
-  private final Map<Class<?>, Optional<EntityTable>> tables = new ConcurrentHashMap<>();
+  private final Map<Class<?>, List<EntityTable>> tables = new ConcurrentHashMap<>();
 
   Entities(ObjectProvider<EntityManagerFactory> factories) {
     this.factories = factories;
   }
 
+  /** Among several factories, prefers the one that manages the object, then one with a transaction, and then the primary one. */
   Optional<EntityTable> tableOf(Object row) {
     Class<?> type = row instanceof HibernateProxy proxy && !Hibernate.isInitialized(row)
         ? proxy.getHibernateLazyInitializer().getPersistentClass()
         : Hibernate.unproxy(row).getClass();
-    return tables.computeIfAbsent(type, entity -> factories.orderedStream().flatMap(each -> EntityTable.of(each, entity).stream()).findFirst());
+    List<EntityTable> candidates = tables.computeIfAbsent(type, this::tablesOf);
+    return candidates.stream().filter(table -> table.isManaged(row)).findFirst()
+        .or(() -> candidates.stream().filter(table -> table.sessions().isInTransaction()).findFirst())
+        .or(() -> candidates.stream().findFirst());
+  }
+
+  private List<EntityTable> tablesOf(Class<?> entity) {
+    Stream<EntityManagerFactory> primary = Stream.ofNullable(factories.getIfUnique());
+    return Stream.concat(primary, factories.stream()).distinct().flatMap(factory -> EntityTable.of(factory, entity).stream()).toList();
   }
 
   @Override
   @SuppressWarnings("unchecked")
   public @Nullable RowReference find(ResourceType<?> type, @Nullable Object row) {
-    EntityTable table = row == null ? null : tableOf(row).orElse(null);
-    return row == null || table == null ? null : new GetterRows(table, (ResourceType<Object>) type).reference(row);
+    if (row == null) {
+      return null;
+    }
+    return tableOf(row).map(table -> new GetterRows(table, (ResourceType<Object>) type).reference(row)).orElse(null);
   }
 }

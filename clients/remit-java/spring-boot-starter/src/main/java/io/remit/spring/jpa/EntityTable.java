@@ -20,10 +20,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
 import org.hibernate.Hibernate;
+import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionFactoryImplementor;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.metamodel.mapping.EntityIdentifierMapping;
 import org.hibernate.metamodel.mapping.EntityMappingType;
+import org.hibernate.metamodel.mapping.internal.ToOneAttributeMapping;
 import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.proxy.HibernateProxy;
 import org.jspecify.annotations.Nullable;
@@ -62,6 +64,23 @@ record EntityTable(Sessions sessions, EntityPersister persister) {
 
   boolean isManaged(Object entity) {
     return Hibernate.isInitialized(entity) && sessions.current().filter(session -> session.contains(entity)).isPresent();
+  }
+
+  /** Reports whether the current session has persisted an object, but not yet inserted it. */
+  boolean awaitsInsert(Object entity) {
+    if (!isManaged(entity)) {
+      return false;
+    }
+    EntityEntry entry = sessions.current().orElseThrow().getPersistenceContextInternal().getEntry(Hibernate.unproxy(entity));
+    return entry != null && !entry.isExistsInDatabase();
+  }
+
+  /** Returns what an attribute's value puts into its column: for a parent, that is its identifier. */
+  @Nullable Object keyOf(OwnAttribute attribute, @Nullable Object value) {
+    if (value != null && attribute.part() instanceof ToOneAttributeMapping association) {
+      return related(association.getEntityMappingType()).identify(value);
+    }
+    return value;
   }
 
   /** Returns the object that the current session has for an identifier, without a query. */

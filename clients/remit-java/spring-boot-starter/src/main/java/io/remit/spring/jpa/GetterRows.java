@@ -18,7 +18,7 @@ import java.util.Map;
 import java.util.Objects;
 import org.hibernate.Hibernate;
 import org.hibernate.metamodel.mapping.AttributeMapping;
-import org.hibernate.metamodel.mapping.ModelPart;
+import org.hibernate.metamodel.mapping.BasicValuedModelPart;
 import org.hibernate.metamodel.mapping.internal.ToOneAttributeMapping;
 import org.jspecify.annotations.Nullable;
 import org.springframework.core.convert.support.DefaultConversionService;
@@ -29,6 +29,9 @@ import org.springframework.util.ReflectionUtils;
  * loads: first as it is stored, and then with the object's attributes and the stored parents that those refer to.
  */
 record GetterRows(EntityTable table, ResourceType<Object> type) implements RowReference.Loader {
+  /** Is set while copies are loaded, because an entity listener can check them, and would then load further copies without end. */
+  private static final ThreadLocal<Boolean> IS_LOADING = ThreadLocal.withInitial(() -> false);
+
   /** Is equal to another if their objects lead to the same states. */
   private static final class Reference implements RowReference {
     final GetterRows loader;
@@ -64,8 +67,11 @@ record GetterRows(EntityTable table, ResourceType<Object> type) implements RowRe
     }
   }
 
-  /** Returns null for an object without an identifier, which cannot refer to a stored row. */
+  /** Returns null for a copy, and for an object without an identifier, which cannot refer to a stored row. */
   @Nullable RowReference reference(Object entity) {
+    if (IS_LOADING.get()) {
+      return null;
+    }
     Object id = table.identify(entity);
     return id == null ? null : new Reference(this, id, entity);
   }
@@ -91,16 +97,23 @@ record GetterRows(EntityTable table, ResourceType<Object> type) implements RowRe
   @Override
   public List<States> load(List<RowReference> references) {
     List<Reference> rows = references.stream().map(Reference.class::cast).toList();
+    IS_LOADING.set(true);
+    try {
+      return table.sessions().read(session -> load(rows, session));
+    } finally {
+      IS_LOADING.remove();
+    }
+  }
+
+  private List<States> load(List<Reference> rows, EntityManager session) {
     List<Object> ids = rows.stream().map(row -> row.id).toList();
-    return table.sessions().read(session -> {
-      Map<Object, List<@Nullable Object>> copies = table.select(session, ids, this::withRestrictedParents);
-      var all = new ArrayList<States>();
-      for (Reference row : rows) {
-        List<@Nullable Object> found = copies.get(row.id);
-        all.add(found == null ? States.NONE : statesOf(row.entity, Hibernate.unproxy(requireNonNull(found.get(0))), session));
-      }
-      return all;
-    });
+    Map<Object, List<@Nullable Object>> copies = table.select(session, ids, this::withRestrictedParents);
+    var all = new ArrayList<States>();
+    for (Reference row : rows) {
+      List<@Nullable Object> found = copies.get(row.id);
+      all.add(found == null ? States.NONE : statesOf(row.entity, Hibernate.unproxy(requireNonNull(found.get(0))), session));
+    }
+    return all;
   }
 
   /** A lazy proxy would have the ID of a parent that lists do not see. */
@@ -148,25 +161,30 @@ record GetterRows(EntityTable table, ResourceType<Object> type) implements RowRe
     return isMarked && !isHibernates && ReflectionUtils.COPYABLE_FIELDS.matches(field);
   }
 
+  /** Makes the changes that saving the object would store. */
   private void applyChanges(Object given, Object copy, EntityManager session, List<Runnable> undo) {
     for (AttributeMapping attribute : Attributes.of(table.persister())) {
-      if (attribute.isPluralAttributeMapping() || attribute.isVirtual()) {
+      if (attribute.isPluralAttributeMapping() || attribute.isVirtual() || !writerOf(given, attribute).isUpdatable()) {
         continue;
       }
       Object before = Attributes.get(copy, attribute);
       Object after = attribute instanceof ToOneAttributeMapping association
           ? parentOf(given, association, before, session)
           : valueOf(given, attribute, before);
-      if (!Objects.equals(before, after)) {
+      if (!isSame(attribute, before, after)) {
         attribute.setValue(copy, after);
         undo.add(() -> attribute.setValue(copy, before));
       }
     }
   }
 
+  @SuppressWarnings("ReferenceEquality") // the equals of an entity or an embeddable can ignore what the getters read
+  private static boolean isSame(AttributeMapping attribute, @Nullable Object before, @Nullable Object after) {
+    return attribute instanceof BasicValuedModelPart ? Objects.equals(before, after) : before == after;
+  }
+
   private @Nullable Object valueOf(Object given, AttributeMapping attribute, @Nullable Object before) {
-    ModelPart writer = Attributes.writerOf(table.persister(), attribute);
-    if (writer.equals(attribute)) {
+    if (writerOf(given, attribute).part().equals(attribute)) {
       return Attributes.get(given, attribute);
     }
     Object key = keyOf(given, attribute);
@@ -184,21 +202,22 @@ record GetterRows(EntityTable table, ResourceType<Object> type) implements RowRe
     Object key = keyOf(given, association);
     Object id = key == null ? null : parents.toIdentifier(key);
     if (id == null) {
-      return Attributes.writerOf(table.persister(), association).equals(association) ? object : null;
+      return writerOf(given, association).part().equals(association) ? object : null;
     }
     if (before != null && id.equals(parents.identify(before))) {
       return before;
     }
     Object stored = session.find(parents.persister().getMappedClass(), id);
-    return stored == null && object != null && parents.isManaged(object) ? object : stored;
+    return stored == null && object != null && parents.awaitsInsert(object) ? object : stored;
   }
 
   /** Returns the value that an attribute's column would get, or the identifier of its parent. */
   private @Nullable Object keyOf(Object entity, AttributeMapping attribute) {
-    ModelPart writer = Attributes.writerOf(table.persister(), attribute);
-    Object value = Attributes.get(entity, writer);
-    return value != null && writer instanceof ToOneAttributeMapping association
-        ? table.related(association.getEntityMappingType()).identify(value)
-        : value;
+    OwnAttribute writer = writerOf(entity, attribute);
+    return table.keyOf(writer, writer.get(entity));
+  }
+
+  private OwnAttribute writerOf(Object entity, AttributeMapping attribute) {
+    return OwnAttribute.of(table.persister(), attribute).writer(entity);
   }
 }

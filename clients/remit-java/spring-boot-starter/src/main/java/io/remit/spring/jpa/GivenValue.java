@@ -3,14 +3,10 @@ package io.remit.spring.jpa;
 import static java.util.Objects.requireNonNull;
 
 import org.hibernate.Hibernate;
-import org.hibernate.metamodel.mapping.ModelPart;
 import org.hibernate.metamodel.mapping.internal.ToOneAttributeMapping;
 import org.jspecify.annotations.Nullable;
 
-/**
- * What a column would be if an object were saved. Of a parent, only the identifier is believed, because a request can supply its other
- * attributes too.
- */
+/** What a column would be if an object were saved. */
 sealed interface GivenValue {
   /** An attribute that the object has itself. */
   record Known(@Nullable Object attribute) implements GivenValue {}
@@ -22,37 +18,44 @@ sealed interface GivenValue {
    */
   record InParent(EntityTable parent, Object id, AttributePath rest, GivenValue otherwise) implements GivenValue {}
 
+  /** Which of a parent's attributes count. A request can supply all of them, so the stored ones must always be allowed. */
+  enum Parents {
+    /** Those of the stored row with the parent's identifier. */
+    STORED,
+    /** Those of the parent object, if Hibernate would save it too. */
+    SAVED
+  }
+
   GivenValue NULL = new Known(null);
 
   /** Reads an object that is no proxy. */
-  static GivenValue read(EntityTable table, Object entity, AttributePath path) {
-    return read(table, entity, path, Attributes.writerOf(table.persister(), path.part()));
-  }
-
-  private static GivenValue read(EntityTable table, Object owner, AttributePath path, ModelPart writer) {
-    Object value = Attributes.get(owner, writer);
+  static GivenValue read(EntityTable table, Object entity, AttributePath path, Parents parents) {
+    OwnAttribute writer = path.own(table.persister()).writer(entity);
+    Object value = writer.get(entity);
     if (value == null) {
       return NULL;
     }
-    boolean isParent = writer instanceof ToOneAttributeMapping;
-    Object key = writer instanceof ToOneAttributeMapping association ? table.related(association.getEntityMappingType()).identify(value) : value;
-    AttributePath rest = path.rest();
-    if (rest == null) {
+    Object key = table.keyOf(writer, value);
+    AttributePath last = path.afterEmbeddables();
+    if (!(last.part() instanceof ToOneAttributeMapping association)) {
       return new Known(key);
     }
-    if (!(path.part() instanceof ToOneAttributeMapping association)) {
-      return read(table, value, rest, rest.part()); // an embeddable
-    }
     EntityTable parent = table.related(association.getEntityMappingType());
-    return inParent(parent, key == null ? null : parent.toIdentifier(key), isParent ? value : null, rest);
-  }
-
-  private static GivenValue inParent(EntityTable parent, @Nullable Object id, @Nullable Object object, AttributePath rest) {
+    Object id = key == null ? null : parent.toIdentifier(key);
+    AttributePath rest = requireNonNull(last.rest());
     if (id != null && rest.rest() == null && rest.part().isEntityIdentifierMapping()) {
       return new Known(id);
     }
-    boolean mayBeNew = object != null && (id == null || parent.isManaged(object));
-    GivenValue ifNew = mayBeNew ? read(parent, Hibernate.unproxy(requireNonNull(object)), rest) : NULL;
-    return id == null ? ifNew : new InParent(parent, id, rest, ifNew);
+    GivenValue ifNew = NULL;
+    if (writer.part() instanceof ToOneAttributeMapping written && Hibernate.isInitialized(value)) {
+      boolean isSavedToo = parent.isManaged(value) || Attributes.cascadesMerge(written);
+      if (id == null || (parents == Parents.SAVED && isSavedToo)) {
+        return read(parent, Hibernate.unproxy(value), rest, parents);
+      }
+      if (parent.awaitsInsert(value)) {
+        ifNew = read(parent, Hibernate.unproxy(value), rest, parents);
+      }
+    }
+    return id == null ? NULL : new InParent(parent, id, rest, ifNew);
   }
 }

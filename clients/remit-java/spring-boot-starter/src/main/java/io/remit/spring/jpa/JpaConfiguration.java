@@ -1,6 +1,7 @@
 package io.remit.spring.jpa;
 
 import jakarta.persistence.EntityManagerFactory;
+import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.context.annotation.Bean;
@@ -12,9 +13,10 @@ import org.springframework.context.annotation.Configuration;
 public final class JpaConfiguration {
   JpaConfiguration() {}
 
+  /** An injected provider would lack a factory that is no default candidate, which is how Spring Boot recommends adding a second one. */
   @Bean
-  Entities remitEntities(ObjectProvider<EntityManagerFactory> factories) {
-    return new Entities(factories);
+  Entities remitEntities(BeanFactory beans) {
+    return new Entities(beans.getBeanProvider(EntityManagerFactory.class));
   }
 
   @Configuration(proxyBeanMethods = false)

@@ -14,6 +14,7 @@ import org.hibernate.FlushMode;
 import org.hibernate.Session;
 import org.hibernate.SessionBuilder;
 import org.hibernate.SessionFactory;
+import org.hibernate.engine.spi.FilterDefinition;
 import org.hibernate.engine.spi.SessionFactoryImplementor;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +34,10 @@ record Sessions(EntityManagerFactory bean, SessionFactoryImplementor hibernate) 
     return TransactionSynchronizationManager.getResource(bean) instanceof EntityManagerHolder holder
         ? Optional.of(holder.getEntityManager().unwrap(SessionImplementor.class))
         : Optional.empty();
+  }
+
+  boolean isInTransaction() {
+    return current().filter(SessionImplementor::isJoinedToTransaction).isPresent();
   }
 
   /** Uses the connection that the thread holds. If it has none, borrows one only for this work. */
@@ -74,7 +79,17 @@ record Sessions(EntityManagerFactory bean, SessionFactoryImplementor hibernate) 
     try (Session session = options.openSession()) {
       session.setDefaultReadOnly(true);
       session.setCacheMode(CacheMode.IGNORE);
+      disableQueryFilters(session);
       return work.apply(session);
+    }
+  }
+
+  /** A filter that applies only to queries would hide a row that find loads and merge overwrites. */
+  private void disableQueryFilters(Session session) {
+    for (FilterDefinition filter : hibernate.getAutoEnabledFilters()) {
+      if (!filter.isAppliedToLoadByKey()) {
+        session.disableFilter(filter.getFilterName());
+      }
     }
   }
 }

@@ -1,0 +1,106 @@
+package io.remit.tests;
+
+import io.remit.tests.Board.Base;
+import io.remit.tests.Board.Card;
+import io.remit.tests.Board.CardRow;
+import io.remit.tests.Board.Content;
+import io.remit.tests.Board.LabelKey;
+import io.remit.tests.Board.State;
+import io.remit.tests.Board.Team;
+import jakarta.persistence.CascadeType;
+import jakarta.persistence.Column;
+import jakarta.persistence.Embeddable;
+import jakarta.persistence.Embedded;
+import jakarta.persistence.EmbeddedId;
+import jakarta.persistence.Entity;
+import jakarta.persistence.EnumType;
+import jakarta.persistence.Enumerated;
+import jakarta.persistence.JoinColumn;
+import jakarta.persistence.ManyToOne;
+import jakarta.persistence.MapsId;
+import jakarta.persistence.PostLoad;
+import jakarta.persistence.Table;
+import java.io.Serializable;
+import java.util.List;
+import java.util.function.Consumer;
+import org.hibernate.annotations.Filter;
+import org.hibernate.annotations.FilterDef;
+
+/** Other mappings of the board's tables, with which Hibernate does not simply read and write each attribute. */
+final class BoardVariants {
+  static final List<Class<?>> ENTITIES = List.of(FixedCard.class, FilteredCard.class, PlacedCard.class, ObservedCard.class,
+      CascadingComment.class, ObservedComment.class, KeyedLabel.class, DerivedLabel.class);
+
+  private BoardVariants() {}
+
+  @Entity(name = "FixedCard") @Table(name = "board_card")
+  public static class FixedCard extends Base<Long> implements CardRow {
+    @Column(name = "org_id", updatable = false) Long orgId;
+    @Column(name = "team_id") Long teamId;
+    @Enumerated(EnumType.STRING) State state;
+
+    @Override public Long getOrgId() { return orgId; }
+    @Override public Long getTeamId() { return teamId; }
+    @Override public State getState() { return state; }
+  }
+
+  /** Its filter applies to queries, but not to find and merge. */
+  @Entity(name = "FilteredCard") @Table(name = "board_card")
+  @FilterDef(name = "own", defaultCondition = "org_id = 1", autoEnabled = true) @Filter(name = "own")
+  public static class FilteredCard extends Content implements CardRow {
+    @Column(name = "team_id") Long teamId;
+
+    @Override public Long getTeamId() { return teamId; }
+  }
+
+  @Embeddable
+  public record Place(@Column(name = "team_id") Long team) {}
+
+  @Entity(name = "PlacedCard") @Table(name = "board_card")
+  public static class PlacedCard extends Content {
+    @Embedded Place place;
+    @Column(name = "team_id", insertable = false, updatable = false) Long teamId;
+  }
+
+  /** Has a listener, and the equals that Lombok writes for a class whose fields are inherited. */
+  @Entity(name = "ObservedCard") @Table(name = "board_card")
+  public static class ObservedCard extends Content implements CardRow {
+    static Consumer<ObservedCard> listener = card -> {};
+
+    @PostLoad void loaded() { listener.accept(this); }
+    @Override public Long getTeamId() { return null; }
+    @Override public boolean equals(Object other) { return other instanceof ObservedCard; }
+    @Override public int hashCode() { return 1; }
+  }
+
+  @Entity(name = "ObservedComment") @Table(name = "board_comment")
+  public static class ObservedComment extends Base<Long> {
+    @ManyToOne @JoinColumn(name = "card_id") ObservedCard card;
+  }
+
+  @Entity(name = "CascadingComment") @Table(name = "board_comment")
+  public static class CascadingComment extends Base<Long> {
+    @ManyToOne(cascade = CascadeType.ALL) @JoinColumn(name = "card_id") Card card;
+  }
+
+  /** A team stands in for the organisation. */
+  @Entity(name = "KeyedLabel") @Table(name = "board_label")
+  public static class KeyedLabel {
+    @EmbeddedId LabelKey key;
+    @ManyToOne @JoinColumn(name = "org_id", insertable = false, updatable = false) Team org;
+    @Column(name = "team_id") Long teamId;
+  }
+
+  @Embeddable
+  public static class DerivedKey implements Serializable {
+    Long orgId;
+    String name;
+  }
+
+  @Entity(name = "DerivedLabel") @Table(name = "board_label")
+  public static class DerivedLabel {
+    @EmbeddedId DerivedKey key = new DerivedKey();
+    @MapsId("orgId") @ManyToOne @JoinColumn(name = "org_id") Team org;
+    @Column(name = "team_id") Long teamId;
+  }
+}
