@@ -32,6 +32,7 @@ import io.remit.tests.Board.CardRow;
 import io.remit.tests.Board.CardWithGetters;
 import io.remit.tests.Board.Comment;
 import io.remit.tests.Board.CommentWithGetters;
+import io.remit.tests.Board.Content;
 import io.remit.tests.Board.LabelKey;
 import io.remit.tests.Board.State;
 import io.remit.tests.Board.Team;
@@ -136,6 +137,13 @@ class BindingTest {
     }
   }
 
+  public static class Form {
+    private Card card;
+
+    public Card getCard() { return card; }
+    public void setCard(Card card) { this.card = card; }
+  }
+
   @RestController
   static class Routes {
     @PersistenceContext EntityManager entities;
@@ -151,6 +159,9 @@ class BindingTest {
 
     @GetMapping("/getters/{card}") @PreAuthorize("hasPermission(#card, 'read')")
     public String formWithGetters(@ModelAttribute("card") CardWithGetters card) { return card.getTitle(); }
+
+    @GetMapping("/forms") @PreAuthorize("hasPermission(#form.card, 'read')")
+    public String nested(@ModelAttribute Form form) { return form.card.getTitle(); }
 
     @GetMapping("/ids/{id}") @PreAuthorize("hasPermission(#id, 'card', 'read')")
     public void byId(@PathVariable String id) {}
@@ -250,6 +261,57 @@ class BindingTest {
     for (String path : List.of("/3", "/3?orgId=1", "/3?orgId=1&id=1", "/3?orgId=1&Id=1", "/1?orgId=2")) {
       assertThat(ask(server, get(route + path).with(user(ADA.getName())))).as(path).isEqualTo("403");
     }
+  }
+
+  @Test
+  void nestedRequestParametersCannotDisguiseALoadedRow() throws Exception {
+    MockMvc server = server(false);
+    assertThat(ask(server, get("/forms?card=1").with(user(ADA.getName())))).isEqualTo("200 one");
+    assertThat(ask(server, get("/forms?card=3&card.id=1&card.orgId=1").with(user(ADA.getName())))).isEqualTo("403");
+  }
+
+  /** A PATCH route often copies the whole body into the entity that it has loaded. */
+  @ParameterizedTest
+  @CsvSource({"3, 1, false", "3, 9, false", "1, 3, false", "1, 2, true"})
+  void aDetachedEntityWithAnotherIdentifierNeedsAccessToBothRows(long loaded, long claimed, boolean expected) {
+    List<Card> loadedCards = List.of(entities.find(Card.class, loaded), transactions.execute(status -> {
+      Card proxy = entities.getReference(Card.class, loaded);
+      Hibernate.initialize(proxy);
+      return proxy;
+    }));
+    CardWithGetters withGetters = entities.find(CardWithGetters.class, loaded);
+    for (Content card : List.of(loadedCards.get(0), loadedCards.get(1), withGetters)) {
+      card.setId(claimed);
+      card.setOrgId(1L);
+      assertThat(evaluator.hasPermission(ADA, card, "edit")).as(card.getClass().getName()).isEqualTo(expected);
+    }
+  }
+
+  @Test
+  void aKeyThatIsChangedInPlaceCannotDisguiseALoadedRow() {
+    var binding = EntityBinding.of(DerivedLabel.class, LABEL).column("org_id", "key.orgId").column("name", "key.name").in(factory);
+    binding.afterSingletonsInstantiated();
+    transactions.executeWithoutResult(status -> {
+      jdbc.update("INSERT INTO board_label VALUES (1, 'a', 1), (1, 'b', 2)");
+      DerivedLabel label = entities.createQuery("FROM DerivedLabel WHERE teamId = 2", DerivedLabel.class).getSingleResult();
+      label.key.name = "a";
+      label.teamId = 1L;
+      assertThat(authorizers.of(TOM).check(binding.on(LABEL.permission("read"), label))).isFalse();
+      status.setRollbackOnly();
+    });
+  }
+
+  @Test
+  void aCopyThatIsInsertedIsANewRow() {
+    Card copy = entities.find(Card.class, 3L);
+    copy.id = 9L;
+    copy.orgId = 1;
+    copy.team = null;
+    transactions.executeWithoutResult(status -> {
+      entities.persist(copy);
+      assertThat(evaluator.hasPermission(ADA, copy, "edit")).isTrue();
+    });
+    assertThat(evaluator.hasPermission(ADA, copy, "edit")).isTrue();
   }
 
   @Test
@@ -544,8 +606,10 @@ class BindingTest {
     card.orgId = 1;
     assertThat(authorizers.of(ADA).check(CARD_EDIT.onUnsaved(card))).isTrue();
     assertThat(authorizers.of(ADA).check(CARD_EDIT.on(card))).isFalse();
-    card.id = 9L;
-    assertThat(authorizers.of(ADA).check(CARD_EDIT.on(card))).as("a row that is not stored").isTrue();
+    var created = new CardWithGetters();
+    created.id = 9L;
+    created.orgId = 1;
+    assertThat(authorizers.of(ADA).check(CARD_EDIT.on(created))).as("a row that is not stored").isTrue();
     card.id = null;
     assertThat(reasonOf(() -> authorizers.of(ADA).check(CARD_EDIT.on(card)))).isEqualTo("INVALID_ROW");
   }

@@ -30,11 +30,11 @@ final class BoundEntity implements RowReference.Loader {
   /**
    * A row to check.
    *
-   * @param id null if no stored row is to be read
+   * @param ids those of {@link EntityTable#identifiers}, or none if no stored row is to be read
    * @param given the object's columns, or null if it cannot differ from the stored row
    * @param mayBeNew whether the object counts without a stored row
    */
-  private record Reference(BoundEntity loader, @Nullable Object id, @Nullable Given given, boolean mayBeNew) implements RowReference {
+  private record Reference(BoundEntity loader, List<Object> ids, @Nullable Given given, boolean mayBeNew) implements RowReference {
     @Override
     public ResourceType<?> remitType() {
       return loader.type;
@@ -63,6 +63,7 @@ final class BoundEntity implements RowReference.Loader {
         throw new RemitException(e.code(), e.reason(), "cannot bind " + binding + ": " + e.getMessage(), e.metadata());
       }
     });
+    LoadedIdentifiers.track(table.persister());
   }
 
   private BoundColumn bind(String name, ColumnType declared, @Nullable String attribute) {
@@ -85,24 +86,26 @@ final class BoundEntity implements RowReference.Loader {
   }
 
   RowReference saved(Object entity) {
-    Object id = table.identify(requireNonNull(entity, "the row is null"));
-    if (id == null) { // often a request's fault
+    List<Object> ids = table.identifiers(requireNonNull(entity, "the row is null"));
+    if (ids.isEmpty()) { // often a request's fault
       String message = "the " + type.name() + " has no ID: for a new row, use onUnsaved";
       throw new RemitException(Code.INVALID_ARGUMENT, "INVALID_RESOURCE_URI", message);
     }
     Given given = Hibernate.isInitialized(entity) ? given(entity) : null;
-    return new Reference(this, id, given, table.awaitsInsert(entity));
+    return new Reference(this, ids, given, table.awaitsInsert(entity));
   }
 
   RowReference unsaved(Object entity) {
-    return new Reference(this, null, given(requireNonNull(entity, "the row is null")), true);
+    return new Reference(this, List.of(), given(requireNonNull(entity, "the row is null")), true);
   }
 
   /** The current session can have changed the row, or not yet have inserted it. */
   RowReference byId(Object value) {
     Object id = table.toIdentifier(value);
-    Object managed = id == null ? null : table.managed(id).orElse(null);
-    return managed == null ? new Reference(this, id, null, false) : saved(managed);
+    if (id == null) {
+      return new Reference(this, List.of(), null, false);
+    }
+    return table.managed(id).map(this::saved).orElseGet(() -> new Reference(this, List.of(id), null, false));
   }
 
   private Given given(Object entity) {
@@ -121,7 +124,7 @@ final class BoundEntity implements RowReference.Loader {
   @Override
   public List<States> load(List<RowReference> references) {
     List<Reference> rows = references.stream().map(Reference.class::cast).toList();
-    List<Object> ids = rows.stream().map(Reference::id).filter(Objects::nonNull).toList();
+    List<Object> ids = rows.stream().flatMap(row -> row.ids.stream()).toList();
     var givenValues = new ArrayList<Map<String, GivenValue>>();
     for (Reference row : rows) {
       if (row.given != null) {
@@ -132,7 +135,7 @@ final class BoundEntity implements RowReference.Loader {
     return table.sessions().read(session -> {
       Map<Object, List<@Nullable Object>> stored = table.select(session, ids, root -> selections(root, session));
       var parents = new ParentValues(session, columns, givenValues);
-      return rows.stream().map(row -> statesOf(row, row.id == null ? null : stored.get(row.id), parents)).toList();
+      return rows.stream().map(row -> statesOf(row, stored, parents)).toList();
     });
   }
 
@@ -142,14 +145,13 @@ final class BoundEntity implements RowReference.Loader {
     return all;
   }
 
-  private States statesOf(Reference row, @Nullable List<@Nullable Object> stored, ParentValues parents) {
+  private States statesOf(Reference row, Map<Object, List<@Nullable Object>> storedRows, ParentValues parents) {
+    List<@Nullable Object> stored = row.ids.isEmpty() ? null : storedRows.get(row.ids.get(0));
     if (stored == null && !row.mayBeNew) {
       return States.NONE;
     }
     var states = new LinkedHashSet<Map<String, Object>>();
-    if (stored != null) {
-      states.add(byName(stored));
-    }
+    row.ids.stream().map(storedRows::get).filter(Objects::nonNull).map(this::byName).forEach(states::add);
     if (row.given != null) {
       // Saving it can store a mix of the object and the row, which may be denied although each of them is allowed.
       states.add(byName(changed(row.given.withStoredParents, row.given.fixed, stored, parents)));

@@ -1,6 +1,7 @@
 package io.remit.spring.jpa;
 
 import io.remit.client.ResourceType;
+import io.remit.client.Row;
 import io.remit.client.internal.RowReference;
 import io.remit.client.internal.RowStore;
 import jakarta.persistence.EntityManagerFactory;
@@ -13,9 +14,10 @@ import org.hibernate.Hibernate;
 import org.hibernate.proxy.HibernateProxy;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.SmartInitializingSingleton;
 
 /** Recognizes the application's entities. */
-final class Entities implements RowStore {
+final class Entities implements RowStore, SmartInitializingSingleton {
   private final ObjectProvider<EntityManagerFactory> factories;
   private final Map<Class<?>, List<EntityTable>> tables = new ConcurrentHashMap<>();
 
@@ -23,8 +25,20 @@ final class Entities implements RowStore {
     this.factories = factories;
   }
 
+  /** Tracks the entities with generated interfaces. A binding tracks its own. */
+  @Override
+  public void afterSingletonsInstantiated() {
+    for (Sessions sessions : factories.stream().flatMap(factory -> Sessions.of(factory).stream()).toList()) {
+      sessions.hibernate().getMappingMetamodel().forEachEntityDescriptor(entity -> {
+        if (Row.class.isAssignableFrom(entity.getMappedJavaType().getJavaTypeClass())) {
+          LoadedIdentifiers.track(entity);
+        }
+      });
+    }
+  }
+
   /** Among several factories, prefers the one that manages the object, then one with a transaction, and then the primary one. */
-  Optional<EntityTable> tableOf(Object row) {
+  private Optional<EntityTable> tableOf(Object row) {
     Class<?> type = row instanceof HibernateProxy proxy && !Hibernate.isInitialized(row)
         ? proxy.getHibernateLazyInitializer().getPersistentClass()
         : Hibernate.unproxy(row).getClass();

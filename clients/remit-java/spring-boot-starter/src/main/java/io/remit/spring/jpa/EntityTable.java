@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNull;
 
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
-import jakarta.persistence.PersistenceException;
 import jakarta.persistence.Tuple;
 import jakarta.persistence.criteria.CriteriaBuilder;
 import jakarta.persistence.criteria.CriteriaQuery;
@@ -17,11 +16,11 @@ import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Function;
 import org.hibernate.Hibernate;
 import org.hibernate.engine.spi.EntityEntry;
-import org.hibernate.engine.spi.SessionFactoryImplementor;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.metamodel.mapping.EntityIdentifierMapping;
 import org.hibernate.metamodel.mapping.EntityMappingType;
@@ -39,27 +38,38 @@ record EntityTable(Sessions sessions, EntityPersister persister) {
 
   /** Returns none unless the factory is Hibernate's, and manages the class. */
   static Optional<EntityTable> of(EntityManagerFactory factory, Class<?> entity) {
-    SessionFactoryImplementor hibernate;
-    try {
-      hibernate = factory.unwrap(SessionFactoryImplementor.class);
-    } catch (PersistenceException anotherProvider) {
-      return Optional.empty();
-    }
-    EntityPersister persister = hibernate.getMappingMetamodel().findEntityDescriptor(entity);
-    return Optional.ofNullable(persister).map(found -> new EntityTable(new Sessions(factory, hibernate), found));
+    return Sessions.of(factory).flatMap(sessions -> {
+      EntityPersister persister = sessions.hibernate().getMappingMetamodel().findEntityDescriptor(entity);
+      return Optional.ofNullable(persister).map(found -> new EntityTable(sessions, found));
+    });
   }
 
   EntityTable related(EntityMappingType entity) {
     return new EntityTable(sessions, entity.getEntityPersister());
   }
 
-  /** Returns the identifier under which an object was loaded, as far as that is known: a request can overwrite the attribute. */
+  /** Returns the identifier by which Hibernate refers to an object. For a proxy or a managed entity, that need not be its attribute. */
   @Nullable Object identify(Object entity) {
     if (entity instanceof HibernateProxy proxy) {
       return proxy.getHibernateLazyInitializer().getInternalIdentifier();
     }
     Optional<SessionImplementor> owner = sessions.current().filter(session -> session.contains(entity));
     return owner.isPresent() ? owner.get().getIdentifier(entity) : persister.getIdentifierMapping().getIdentifier(entity);
+  }
+
+  /**
+   * Returns the identifiers of all rows that an object stands for, starting with that of {@link #identify}. A request can overwrite the
+   * attribute, so that the object has the content of one row, and saving it overwrites another.
+   */
+  List<Object> identifiers(Object entity) {
+    var all = new ArrayList<@Nullable Object>();
+    all.add(identify(entity));
+    if (Hibernate.isInitialized(entity) && !awaitsInsert(entity)) {
+      Object target = Hibernate.unproxy(entity);
+      all.add(persister.getIdentifierMapping().getIdentifier(target));
+      all.add(LoadedIdentifiers.of(target));
+    }
+    return all.stream().filter(Objects::nonNull).distinct().toList();
   }
 
   boolean isManaged(Object entity) {

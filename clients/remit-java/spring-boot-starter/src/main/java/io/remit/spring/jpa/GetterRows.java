@@ -35,15 +35,15 @@ record GetterRows(EntityTable table, ResourceType<Object> type) implements RowRe
   /** Is equal to another if their objects lead to the same states. */
   private static final class Reference implements RowReference {
     final GetterRows loader;
-    final Object id;
+    final List<Object> ids;
     final Object entity;
     private final List<@Nullable Object> key;
 
-    Reference(GetterRows loader, Object id, Object entity) {
+    Reference(GetterRows loader, List<Object> ids, Object entity) {
       this.loader = loader;
-      this.id = id;
+      this.ids = ids;
       this.entity = entity;
-      this.key = loader.fingerprint(id, entity);
+      this.key = loader.fingerprint(ids, entity);
     }
 
     @Override
@@ -72,13 +72,13 @@ record GetterRows(EntityTable table, ResourceType<Object> type) implements RowRe
     if (IS_LOADING.get()) {
       return null;
     }
-    Object id = table.identify(entity);
-    return id == null ? null : new Reference(this, id, entity);
+    List<Object> ids = table.identifiers(entity);
+    return ids.isEmpty() ? null : new Reference(this, ids, entity);
   }
 
-  private List<@Nullable Object> fingerprint(Object id, Object entity) {
+  private List<@Nullable Object> fingerprint(List<Object> ids, Object entity) {
     var parts = new ArrayList<@Nullable Object>();
-    parts.add(id);
+    parts.add(ids);
     try {
       parts.add(type.columnValues(entity));
     } catch (RuntimeException outsideOfItsSession) {
@@ -106,12 +106,19 @@ record GetterRows(EntityTable table, ResourceType<Object> type) implements RowRe
   }
 
   private List<States> load(List<Reference> rows, EntityManager session) {
-    List<Object> ids = rows.stream().map(row -> row.id).toList();
+    List<Object> ids = rows.stream().flatMap(row -> row.ids.stream()).toList();
     Map<Object, List<@Nullable Object>> copies = table.select(session, ids, this::withRestrictedParents);
     var all = new ArrayList<States>();
     for (Reference row : rows) {
-      List<@Nullable Object> found = copies.get(row.id);
-      all.add(found == null ? States.NONE : statesOf(row.entity, Hibernate.unproxy(requireNonNull(found.get(0))), session));
+      var states = new ArrayList<Map<String, Object>>();
+      for (Object id : row.ids) {
+        List<@Nullable Object> found = copies.get(id);
+        if (found != null) {
+          Object copy = Hibernate.unproxy(requireNonNull(found.get(0)));
+          states.addAll(statesOf(row.entity, copy, session));
+        }
+      }
+      all.add(new States(states));
     }
     return all;
   }
@@ -126,9 +133,9 @@ record GetterRows(EntityTable table, ResourceType<Object> type) implements RowRe
     return List.of(root);
   }
 
-  private States statesOf(Object entity, Object copy, EntityManager session) {
+  private List<Map<String, Object>> statesOf(Object entity, Object copy, EntityManager session) {
     if (!Hibernate.isInitialized(entity)) {
-      return new States(List.of(type.columnValues(copy)));
+      return List.of(type.columnValues(copy));
     }
     Object given = Hibernate.unproxy(entity);
     var undo = new ArrayList<Runnable>(); // the copy can be another row's parent
@@ -136,7 +143,7 @@ record GetterRows(EntityTable table, ResourceType<Object> type) implements RowRe
       fillTransientFields(given, copy, undo);
       Map<String, Object> stored = type.columnValues(copy);
       applyChanges(given, copy, session, undo);
-      return new States(List.of(stored, type.columnValues(copy)));
+      return List.of(stored, type.columnValues(copy));
     } finally {
       undo.forEach(Runnable::run);
     }

@@ -2,7 +2,6 @@ package io.remit.spring.jpa;
 
 import jakarta.persistence.EntityManagerFactory;
 import org.springframework.beans.factory.BeanFactory;
-import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
@@ -17,14 +16,5 @@ public final class JpaConfiguration {
   @Bean
   Entities remitEntities(BeanFactory beans) {
     return new Entities(beans.getBeanProvider(EntityManagerFactory.class));
-  }
-
-  @Configuration(proxyBeanMethods = false)
-  @ConditionalOnClass(name = {"org.springframework.web.servlet.DispatcherServlet", "org.springframework.data.jpa.domain.Specification"})
-  static class Mvc {
-    @Bean
-    IdentifierGuard remitIdentifierGuard(Entities entities, ObjectProvider<EntityBinding<?, ?>> bindings) {
-      return new IdentifierGuard(entities, bindings);
-    }
   }
 }

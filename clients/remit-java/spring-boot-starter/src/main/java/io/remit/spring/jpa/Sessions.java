@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
+import jakarta.persistence.PersistenceException;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Optional;
@@ -30,6 +31,15 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * @param bean the factory under which Spring binds the current entity manager
  */
 record Sessions(EntityManagerFactory bean, SessionFactoryImplementor hibernate) {
+  /** Returns none unless the factory is Hibernate's. */
+  static Optional<Sessions> of(EntityManagerFactory bean) {
+    try {
+      return Optional.ofNullable(bean.unwrap(SessionFactoryImplementor.class)).map(hibernate -> new Sessions(bean, hibernate));
+    } catch (PersistenceException anotherProvider) {
+      return Optional.empty();
+    }
+  }
+
   Optional<SessionImplementor> current() {
     return TransactionSynchronizationManager.getResource(bean) instanceof EntityManagerHolder holder
         ? Optional.of(holder.getEntityManager().unwrap(SessionImplementor.class))
