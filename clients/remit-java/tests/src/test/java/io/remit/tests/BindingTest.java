@@ -41,10 +41,13 @@ import io.remit.tests.BoardVariants.DerivedLabel;
 import io.remit.tests.BoardVariants.FilteredCard;
 import io.remit.tests.BoardVariants.FixedCard;
 import io.remit.tests.BoardVariants.KeyedLabel;
+import io.remit.tests.BoardVariants.NamedCard;
 import io.remit.tests.BoardVariants.ObservedCard;
 import io.remit.tests.BoardVariants.ObservedComment;
 import io.remit.tests.BoardVariants.Place;
 import io.remit.tests.BoardVariants.PlacedCard;
+import io.remit.tests.BoardVariants.TitledCard;
+import io.remit.tests.BoardVariants.TitledLabel;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.PersistenceContext;
@@ -383,6 +386,14 @@ class BindingTest {
     assertCheckedAsInserted(EntityBinding.of(DerivedLabel.class, LABEL).column("org_id", "key.orgId"), derived, inAssociation);
   }
 
+  @Test
+  void anIdentifierStandsForTheParentThatItIsDerivedFrom() {
+    var binding = EntityBinding.of(DerivedLabel.class, LABEL).column("name", "key.name").in(factory);
+    var label = new DerivedLabel();
+    label.key.orgId = 1L;
+    assertThat(authorizers.of(ADA).check(binding.onUnsaved(LABEL.permission("read"), label))).isTrue();
+  }
+
   private <T> void assertCheckedAsInserted(EntityBinding<T, Object> binding, T label, long org) {
     Check check = binding.column("name", "key.name").in(factory).onUnsaved(LABEL.permission("read"), label);
     assertThat(authorizers.of(ADA).check(check)).as("%s", binding).isEqualTo(org == 1);
@@ -433,6 +444,31 @@ class BindingTest {
     assertThat(authorizers.of(ADA).check(binding.on(COMMENT.permission("edit"), comment))).isTrue();
     comment.card.orgId = 2;
     assertThat(authorizers.of(ADA).check(binding.on(COMMENT.permission("edit"), comment))).isFalse();
+  }
+
+  @Test
+  void aParentIsAlsoFoundByTheColumnThatIsReferenced() {
+    var binding = EntityBinding.of(TitledLabel.class, LABEL).column("org_id", "card.orgId").column("name", "card.title").in(factory);
+    var label = new TitledLabel();
+    label.card = entities.find(TitledCard.class, 1L);
+    assertThat(authorizers.of(ADA).check(binding.onUnsaved(LABEL.permission("read"), label))).isTrue();
+    label.card.title = "theirs"; // is what persist writes
+    assertThat(authorizers.of(ADA).check(binding.onUnsaved(LABEL.permission("read"), label))).isFalse();
+  }
+
+  @Test
+  void aHiddenParentCountsAsMissingAfterAMoveToo() {
+    jdbc.update("UPDATE board_team SET deleted = true WHERE id = 1");
+    assertThat(authorizers.of(TOM).check(cards.onUnsaved(CARD_EDIT, card(null, 1, 1L)))).isFalse();
+    assertThat(authorizers.of(ADA).check(cards.on(CARD_EDIT, card(2L, 1, 1L)))).isTrue();
+  }
+
+  @Test
+  void anIdentifierThatTheDatabaseRejectsIsDeniedAlone() {
+    var type = ResourceType.builder("card", "/org/{org_id:int}/card/{title}").permission("read").build();
+    var binding = EntityBinding.of(NamedCard.class, type).in(factory);
+    var checks = List.of(binding.onId(type.permission("read"), "one"), binding.onId(type.permission("read"), "one\0"));
+    assertThat(authorizers.of(ADA).checkMany(checks)).containsExactly(true, false);
   }
 
   @Test
@@ -621,6 +657,8 @@ class BindingTest {
         "the column team_id cannot be team: expected a basic attribute", Board.cards().column("team_id", "team"),
         "the column team_id is declared as int", Board.cards().column("team_id", "title"),
         "only a subclass declares", Board.cards().column("team_id", "severity"),
+        "the column name has a read-only attribute, and cannot be derived from card, which writes it",
+        EntityBinding.of(TitledLabel.class, LABEL).column("org_id", "card.orgId"),
         "java.lang.String is not an entity", EntityBinding.of(String.class, CARD));
     bindings.forEach((message, binding) ->
         assertThatThrownBy(binding.in(factory)::afterSingletonsInstantiated).hasMessageContaining(message));

@@ -5,6 +5,7 @@ import io.remit.tests.Board.Card;
 import io.remit.tests.Board.CardRow;
 import io.remit.tests.Board.Content;
 import io.remit.tests.Board.LabelKey;
+import io.remit.tests.Board.Owned;
 import io.remit.tests.Board.State;
 import io.remit.tests.Board.Team;
 import jakarta.persistence.CascadeType;
@@ -15,6 +16,7 @@ import jakarta.persistence.EmbeddedId;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EnumType;
 import jakarta.persistence.Enumerated;
+import jakarta.persistence.Id;
 import jakarta.persistence.JoinColumn;
 import jakarta.persistence.ManyToOne;
 import jakarta.persistence.MapsId;
@@ -29,7 +31,8 @@ import org.hibernate.annotations.FilterDef;
 /** Other mappings of the board's tables, with which Hibernate does not simply read and write each attribute. */
 final class BoardVariants {
   static final List<Class<?>> ENTITIES = List.of(FixedCard.class, FilteredCard.class, PlacedCard.class, ObservedCard.class,
-      CascadingComment.class, ObservedComment.class, KeyedLabel.class, DerivedLabel.class);
+      CascadingComment.class, ObservedComment.class, KeyedLabel.class, DerivedLabel.class, TitledCard.class, TitledLabel.class,
+      NamedCard.class);
 
   private BoardVariants() {}
 
@@ -81,6 +84,25 @@ final class BoardVariants {
   @Entity(name = "CascadingComment") @Table(name = "board_comment")
   public static class CascadingComment extends Base<Long> {
     @ManyToOne(cascade = CascadeType.ALL) @JoinColumn(name = "card_id") Card card;
+  }
+
+  @Entity(name = "TitledCard") @Table(name = "board_card")
+  public static class TitledCard extends Owned {
+    @Column(unique = true) String title;
+  }
+
+  @Entity(name = "NamedCard") @Table(name = "board_card")
+  public static class NamedCard {
+    @Id String title;
+    @Column(name = "org_id") long orgId;
+  }
+
+  /** Its foreign key references another column than the ID. */
+  @Entity(name = "TitledLabel") @Table(name = "board_label")
+  public static class TitledLabel {
+    @Id @Column(name = "team_id") Long teamId;
+    @ManyToOne @JoinColumn(name = "name", referencedColumnName = "title") TitledCard card;
+    @Column(insertable = false, updatable = false) String name;
   }
 
   /** A team stands in for the organisation. */

@@ -71,6 +71,10 @@ record AttributePath(String name, ModelPart part, @Nullable AttributePath rest) 
     return entity.getMappedJavaType().getJavaTypeClass();
   }
 
+  boolean isIdentifier() {
+    return rest == null && part.isEntityIdentifierMapping();
+  }
+
   /** Returns the part of it that starts with a basic attribute or an association. */
   AttributePath afterEmbeddables() {
     return rest == null || part instanceof ToOneAttributeMapping ? this : rest.afterEmbeddables();

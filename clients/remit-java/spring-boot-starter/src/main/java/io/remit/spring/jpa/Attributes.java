@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.hibernate.engine.spi.CascadingActions;
 import org.hibernate.metamodel.mapping.AttributeMapping;
+import org.hibernate.metamodel.mapping.BasicValuedModelPart;
 import org.hibernate.metamodel.mapping.EntityIdentifierMapping;
 import org.hibernate.metamodel.mapping.EntityMappingType;
 import org.hibernate.metamodel.mapping.ModelPart;
@@ -30,6 +31,13 @@ final class Attributes {
   static boolean isRestricted(ToOneAttributeMapping association) {
     EntityPersister target = association.getEntityMappingType().getEntityPersister();
     return target.hasWhereRestrictions() || target.getSoftDeleteMapping() != null || target.hasFilterForLoadByKey();
+  }
+
+  /** Returns null unless a foreign key references one basic attribute that is not the identifier. */
+  static @Nullable ModelPart referencedInsteadOfIdentifier(ToOneAttributeMapping association) {
+    String name = association.getReferencedPropertyName();
+    ModelPart part = name == null ? null : association.getEntityMappingType().findSubPart(name, null);
+    return part instanceof BasicValuedModelPart ? part : null;
   }
 
   static boolean cascadesMerge(ToOneAttributeMapping association) {

@@ -8,6 +8,7 @@ import io.remit.client.RemitException;
 import io.remit.client.ResourceType;
 import io.remit.client.internal.RowReference;
 import io.remit.client.internal.RowReference.States;
+import io.remit.spring.jpa.GivenValue.InParent;
 import io.remit.spring.jpa.GivenValue.Parents;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.criteria.Root;
@@ -76,6 +77,11 @@ final class BoundEntity implements RowReference.Loader {
     }
     if (path.needsSubclassOf(entity)) {
       throw Permitted.unsupported(name, "has an attribute that only a subclass declares: bind that subclass");
+    }
+    OwnAttribute writer = path.own(entity).unusableWriter();
+    if (writer != null) {
+      throw Permitted.unsupported(name, "has a read-only attribute, and cannot be derived from " + writer.part().getPartName()
+          + ", which writes it: name a path through that attribute with column()");
     }
     var encoding = new ColumnEncoding(name, declared, path.jdbcMapping(), path.rest() != null);
     return new BoundColumn(path, encoding.needsStoredValue(), encoding.ofAttribute());
@@ -164,10 +170,15 @@ final class BoundEntity implements RowReference.Loader {
       Map<String, GivenValue> given, Set<String> fixed, @Nullable List<@Nullable Object> stored, ParentValues parents) {
     var values = new ArrayList<@Nullable Object>();
     columns.forEach((name, column) -> {
-      Object value = parents.resolve(name, requireNonNull(given.get(name)));
+      GivenValue wanted = requireNonNull(given.get(name));
       Object before = stored == null ? null : stored.get(values.size());
-      boolean isKept = stored != null && (fixed.contains(name) || column.isUnchanged(value, before));
-      values.add(isKept ? before : value);
+      boolean hasSameParent = wanted instanceof InParent parent && parent.isIdentifier(before); // saves the query for it
+      if (stored != null && (fixed.contains(name) || hasSameParent)) {
+        values.add(before);
+        return;
+      }
+      Object value = parents.resolve(name, wanted);
+      values.add(stored != null && column.isUnchanged(value, before) ? before : value);
     });
     return values;
   }

@@ -102,6 +102,9 @@ record EntityTable(Sessions sessions, EntityPersister persister) {
 
   /** Returns null for a value that no identifier can have, such as letters for a number. */
   @Nullable Object toIdentifier(Object value) {
+    if (value instanceof String text && text.contains("\0")) { // PostgreSQL would abort the transaction
+      return null;
+    }
     try {
       return DefaultConversionService.getSharedInstance().convert(value, persister.getIdentifierType().getReturnedClass());
     } catch (ConversionFailedException malformed) {
@@ -111,30 +114,40 @@ record EntityTable(Sessions sessions, EntityPersister persister) {
 
   /** Returns the selected values of each row that exists, by the identifier that was asked for. */
   Map<Object, List<@Nullable Object>> select(EntityManager session, Collection<Object> ids, Function<Root<?>, List<Selection<?>>> columns) {
+    return select(session, identifierName(), ids, columns);
+  }
+
+  /** Identifies the rows by any unique attribute. */
+  Map<Object, List<@Nullable Object>> select(
+      EntityManager session, String key, Collection<Object> ids, Function<Root<?>, List<Selection<?>>> columns) {
     List<Object> distinct = List.copyOf(new LinkedHashSet<>(ids));
     var found = new HashMap<Object, List<@Nullable Object>>();
     for (int first = 0; first < distinct.size(); first += BATCH_SIZE) {
       List<Object> batch = distinct.subList(first, Math.min(first + BATCH_SIZE, distinct.size()));
-      for (Tuple row : query(session, batch, columns)) {
+      for (Tuple row : query(session, key, batch, columns)) {
         found.put(batch.size() == 1 ? batch.get(0) : requireNonNull(row.get(0)), valuesOf(row));
       }
       // The database can match an identifier that Java does not call equal, such as one in another case.
       for (Object id : batch) {
         if (batch.size() > 1 && !found.containsKey(id)) {
-          query(session, List.of(id), columns).forEach(row -> found.put(id, valuesOf(row)));
+          query(session, key, List.of(id), columns).forEach(row -> found.put(id, valuesOf(row)));
         }
       }
     }
     return found;
   }
 
+  String identifierName() {
+    String name = persister.getIdentifierPropertyName();
+    return name == null ? EntityIdentifierMapping.ID_ROLE_NAME : name;
+  }
+
   @SuppressWarnings("deprecation") // JPA 3.1 has no replacement for multiselect on a tuple that both versions of Hibernate accept
-  private List<Tuple> query(EntityManager session, List<Object> ids, Function<Root<?>, List<Selection<?>>> columns) {
+  private List<Tuple> query(EntityManager session, String key, List<Object> ids, Function<Root<?>, List<Selection<?>>> columns) {
     CriteriaBuilder criteria = session.getCriteriaBuilder();
     CriteriaQuery<Tuple> query = criteria.createTupleQuery();
     Root<?> root = query.from(persister.getMappedClass());
-    String name = persister.getIdentifierPropertyName();
-    Path<Object> id = root.get(name == null ? EntityIdentifierMapping.ID_ROLE_NAME : name);
+    Path<Object> id = root.get(key);
     var selections = new ArrayList<Selection<?>>();
     selections.add(id);
     selections.addAll(columns.apply(root));

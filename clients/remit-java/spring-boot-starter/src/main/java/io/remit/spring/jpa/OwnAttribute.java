@@ -3,7 +3,11 @@ package io.remit.spring.jpa;
 import jakarta.persistence.MapsId;
 import java.lang.reflect.AnnotatedElement;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
+import java.util.Set;
 import org.hibernate.metamodel.mapping.AttributeMapping;
 import org.hibernate.metamodel.mapping.BasicValuedModelPart;
 import org.hibernate.metamodel.mapping.EmbeddableValuedModelPart;
@@ -11,7 +15,6 @@ import org.hibernate.metamodel.mapping.EntityMappingType;
 import org.hibernate.metamodel.mapping.ForeignKeyDescriptor;
 import org.hibernate.metamodel.mapping.ModelPart;
 import org.hibernate.metamodel.mapping.NonAggregatedIdentifierMapping;
-import org.hibernate.metamodel.mapping.SelectableMapping;
 import org.hibernate.metamodel.mapping.internal.ToOneAttributeMapping;
 import org.jspecify.annotations.Nullable;
 
@@ -39,22 +42,50 @@ record OwnAttribute(EntityMappingType entity, @Nullable OwnAttribute embeddable,
    * one is read-only, and does not follow a change of the other.
    */
   OwnAttribute writer(Object row) {
-    SelectableMapping column = column();
-    if (column == null || (isWritten() && !identifierParts().contains(this))) {
-      return this;
+    List<OwnAttribute> candidates = isUnsetDerivation(row) ? sharingColumns(identifierParts()) : otherWriters();
+    return candidates.stream().filter(other -> isInterchangeable(other) && !other.isUnsetDerivation(row)).findFirst().orElse(this);
+  }
+
+  /** Without the parent of {@code @MapsId}, the identifier stays as it is. */
+  private boolean isUnsetDerivation(Object row) {
+    return derivesIdentifier() && get(row) == null;
+  }
+
+  /** Returns an attribute that writes this one's columns, but whose value does not say what it writes. */
+  @Nullable OwnAttribute unusableWriter() {
+    return otherWriters().stream().filter(other -> !isInterchangeable(other)).findFirst().orElse(null);
+  }
+
+  /** Returns the attributes that override this one in any of its columns. An association with {@code @MapsId} comes first. */
+  private List<OwnAttribute> otherWriters() {
+    List<OwnAttribute> identifierParts = identifierParts();
+    boolean isInIdentifier = identifierParts.contains(this);
+    if (derivesIdentifier() || (isWritten() && !isInIdentifier)) {
+      return List.of();
     }
     List<OwnAttribute> others = otherParts();
-    for (OwnAttribute other : others) {
-      if (other.hasColumn(column) && other.derivesIdentifier() && other.get(row) != null) {
-        return other;
-      }
+    var writers = new ArrayList<OwnAttribute>();
+    others.stream().filter(OwnAttribute::derivesIdentifier).forEach(writers::add);
+    if (!isInIdentifier) {
+      writers.addAll(identifierParts);
+      others.stream().filter(OwnAttribute::isWritten).forEach(writers::add);
     }
-    for (OwnAttribute other : identifierParts()) {
-      if (other.hasColumn(column)) {
-        return other;
-      }
-    }
-    return others.stream().filter(other -> other.hasColumn(column) && other.isWritten()).findFirst().orElse(this);
+    return sharingColumns(writers);
+  }
+
+  private List<OwnAttribute> sharingColumns(List<OwnAttribute> others) {
+    Set<String> own = columns();
+    return others.stream().filter(other -> !Collections.disjoint(own, other.columns())).toList();
+  }
+
+  private boolean isInterchangeable(OwnAttribute other) {
+    return isOneKey() && other.isOneKey();
+  }
+
+  /** Reports whether it has one column, which stores its value or its parent's identifier. */
+  private boolean isOneKey() {
+    boolean isOtherReference = part instanceof ToOneAttributeMapping association && !association.isReferenceToPrimaryKey();
+    return columns().size() == 1 && !isOtherReference;
   }
 
   /** Reports whether saving a row that is already stored writes this attribute. */
@@ -108,18 +139,13 @@ record OwnAttribute(EntityMappingType entity, @Nullable OwnAttribute embeddable,
     }
   }
 
-  private @Nullable SelectableMapping column() {
-    if (part instanceof ToOneAttributeMapping association) {
-      boolean hasKey = association.getSideNature() == ForeignKeyDescriptor.Nature.KEY && association.isReferenceToPrimaryKey();
-      return hasKey && association.getJdbcTypeCount() == 1 ? association.getSelectable(0) : null;
+  private Set<String> columns() {
+    var names = new HashSet<String>();
+    boolean hasKey = part instanceof ToOneAttributeMapping association && association.getSideNature() == ForeignKeyDescriptor.Nature.KEY;
+    if (hasKey || part instanceof BasicValuedModelPart) {
+      part.forEachSelectable((index, column) ->
+          names.add(column.getContainingTableExpression() + "." + column.getSelectionExpression().toLowerCase(Locale.ROOT)));
     }
-    return part instanceof BasicValuedModelPart basic ? basic : null;
-  }
-
-  private boolean hasColumn(SelectableMapping other) {
-    SelectableMapping own = column();
-    return own != null
-        && own.getContainingTableExpression().equals(other.getContainingTableExpression())
-        && own.getSelectionExpression().equalsIgnoreCase(other.getSelectionExpression());
+    return names;
   }
 }

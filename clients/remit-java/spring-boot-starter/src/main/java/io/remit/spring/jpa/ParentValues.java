@@ -13,7 +13,11 @@ import org.jspecify.annotations.Nullable;
 
 /** Resolves the given values of some rows. It makes one query for each column that is in a parent, for all rows at once. */
 final class ParentValues {
-  private record Source(String column, AttributePath rest) {}
+  private record Source(String column, String key, AttributePath rest) {
+    Source(String column, InParent wanted) {
+      this(column, wanted.key(), wanted.rest());
+    }
+  }
 
   private final EntityManager session;
   private final Map<String, BoundColumn> columns;
@@ -29,7 +33,7 @@ final class ParentValues {
   /** Returns a value in the form that {@link BoundColumn#select} has. */
   @Nullable Object resolve(String column, GivenValue value) {
     if (value instanceof InParent wanted) {
-      var parents = loaded.computeIfAbsent(new Source(column, wanted.rest()), source -> load(source, wanted.parent()));
+      var parents = loaded.computeIfAbsent(new Source(column, wanted), source -> load(source, wanted.parent()));
       List<@Nullable Object> parent = parents.get(wanted.id());
       return parent == null ? resolve(column, wanted.otherwise()) : parent.get(0);
     }
@@ -40,12 +44,12 @@ final class ParentValues {
     var ids = new ArrayList<Object>();
     for (Map<String, GivenValue> row : rows) {
       for (GivenValue value = row.get(source.column); value instanceof InParent wanted; value = wanted.otherwise()) {
-        if (wanted.rest().equals(source.rest)) {
+        if (new Source(source.column, wanted).equals(source)) {
           ids.add(wanted.id());
         }
       }
     }
     BoundColumn column = requireNonNull(columns.get(source.column));
-    return parent.select(session, ids, root -> List.of(column.select(source.rest, root, session.getCriteriaBuilder())));
+    return parent.select(session, source.key, ids, root -> List.of(column.select(source.rest, root, session.getCriteriaBuilder())));
   }
 }
