@@ -61,7 +61,8 @@ final class ObjectReader {
       }
       if (!fits(declared, attribute.type)) {
         String kind = declared.name().toLowerCase(Locale.ROOT);
-        throw unsupported(rowClass, column, "is declared as " + kind + ", but is a " + attribute.type.getSimpleName() + ": change one of them");
+        String actual = attribute.type.getSimpleName();
+        throw unsupported(rowClass, column, "is declared as " + kind + ", but is a " + actual + ": change one of them");
       }
       attributes.put(column, attribute);
     });
@@ -93,7 +94,8 @@ final class ObjectReader {
     return step(owner, parts[0], parts.length > 1 ? parts[1] : "", ObjectReader::find);
   }
 
-  private static @Nullable Attribute step(Class<?> owner, String name, String rest, BiFunction<Class<?>, String, @Nullable Attribute> find) {
+  private static @Nullable Attribute step(
+      Class<?> owner, String name, String rest, BiFunction<Class<?>, String, @Nullable Attribute> find) {
     Attribute first = own(owner, name);
     if (first == null || rest.isEmpty()) {
       return first;

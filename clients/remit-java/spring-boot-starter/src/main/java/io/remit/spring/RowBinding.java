@@ -19,7 +19,8 @@ import org.springframework.core.annotation.MergedAnnotations;
  * Binds a resource type to the attributes of a class that is no JPA entity, such as a record that your query returns. Declare it as a bean,
  * so that it is validated at startup, and {@code hasPermission} finds it.
  *
- * <p><b>A check believes the object</b>, so never pass one that was bound from a request. An {@code EntityBinding} reads the stored row too.
+ * <p><b>A check believes the object</b>, so never pass one that was bound from a request. An {@code EntityBinding} reads the stored row
+ * too.
  *
  * @param <T> your class
  * @param <R> the type's generated interface, which your class need not implement

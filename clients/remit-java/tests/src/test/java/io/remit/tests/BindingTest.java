@@ -210,7 +210,10 @@ class BindingTest {
 
   private MockMvc server(boolean isOpenInView) {
     var builder = MockMvcBuilders.webAppContextSetup(context).apply(springSecurity());
-    return (isOpenInView ? builder.addFilter(new OpenEntityManagerInViewFilter(), "view", Map.of(), EnumSet.allOf(DispatcherType.class)) : builder).build();
+    if (isOpenInView) {
+      builder.addFilter(new OpenEntityManagerInViewFilter(), "view", Map.of(), EnumSet.allOf(DispatcherType.class));
+    }
+    return builder.build();
   }
 
   private static String ask(MockMvc server, RequestBuilder request) throws Exception {
@@ -219,7 +222,8 @@ class BindingTest {
   }
 
   private String save(String route, Authentication who, String json) throws Exception {
-    return ask(server(true), put(route).with(user(who.getName())).with(csrf()).contentType("application/json").content(json.replace('\'', '"')));
+    String body = json.replace('\'', '"');
+    return ask(server(true), put(route).with(user(who.getName())).with(csrf()).contentType("application/json").content(body));
   }
 
   private String stored(long id) {
@@ -561,7 +565,8 @@ class BindingTest {
   void hasPermissionTakesAnIdentifier() throws Exception {
     MockMvc server = server(true);
     for (var expected : Map.of("1", "200", "2", "403", "3", "403", "9", "403", "seven", "403", "99999999999999999999", "403").entrySet()) {
-      assertThat(ask(server, get("/ids/" + expected.getKey()).with(user(TOM.getName())))).as(expected.getKey()).isEqualTo(expected.getValue());
+      String response = ask(server, get("/ids/" + expected.getKey()).with(user(TOM.getName())));
+      assertThat(response).as(expected.getKey()).isEqualTo(expected.getValue());
     }
     for (String name : List.of("card", "Card", Card.class.getName())) {
       assertThat(evaluator.hasPermission(TOM, 1, name, "read")).as(name).isTrue();

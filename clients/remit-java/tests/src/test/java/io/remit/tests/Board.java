@@ -171,7 +171,8 @@ final class Board {
       .parent("/org/{org_id}/team/{team_key:int}").value("secret", "{secret:bool}").value("severity", "{severity:int}")
       .value("cents", "{cents:int}").permission("read").build();
 
-  static final ResourceType<CommentWithGetters> COMMENT = ResourceType.<CommentWithGetters>builder("comment", "/org/{org_id:int}/comment/{id:int}")
+  static final ResourceType<CommentWithGetters> COMMENT = ResourceType
+      .<CommentWithGetters>builder("comment", "/org/{org_id:int}/comment/{id:int}")
       .parent("/org/{org_id}/team/{team_id:int}").value("state", "{state}")
       .column("id", Base::getId)
       .column("org_id", comment -> comment.card == null ? null : comment.card.getOrgId())
@@ -205,7 +206,8 @@ final class Board {
   }
 
   static EntityBinding<Comment, CommentWithGetters> comments() {
-    return EntityBinding.of(Comment.class, COMMENT).column("org_id", "card.orgId").column("team_id", "card.team.id").column("state", "card.state");
+    return EntityBinding.of(Comment.class, COMMENT)
+        .column("org_id", "card.orgId").column("team_id", "card.team.id").column("state", "card.state");
   }
 
   static void createPermissions(RemitNode node) {
@@ -214,8 +216,8 @@ final class Board {
   }
 
   static void createRole(Remit remit, String name, String condition) {
-    remit.transaction().add(
-        Change.newBuilder().setCreateRole(CreateRoleRequest.newBuilder().setName(name).addPermissions("read")).build(),
-        Change.newBuilder().setSetRoleConditions(SetRoleConditionsRequest.newBuilder().setRole(name).addConditions(condition)).build()).commit();
+    var role = Change.newBuilder().setCreateRole(CreateRoleRequest.newBuilder().setName(name).addPermissions("read"));
+    var conditions = Change.newBuilder().setSetRoleConditions(SetRoleConditionsRequest.newBuilder().setRole(name).addConditions(condition));
+    remit.transaction().add(role.build(), conditions.build()).commit();
   }
 }

@@ -140,7 +140,8 @@ class RandomEntitiesIT {
       if (random.nextBoolean()) { // its binding has the foreign key itself, which no restriction hides
         int severity = random.nextInt(3);
         jdbc.update("INSERT INTO board_bug VALUES (?, ?)", id, severity);
-        model.get("bug").put(id, resource(org, "bug/" + id, team).withValue("secret", secret).withValue("severity", severity).withValue("cents", cents));
+        Resource bug = resource(org, "bug/" + id, team);
+        model.get("bug").put(id, bug.withValue("secret", secret).withValue("severity", severity).withValue("cents", cents));
       }
       jdbc.update("INSERT INTO board_label VALUES (?, ?, ?)", org, "n" + id, team);
       model.get("label").put(new LabelKey(org, "n" + id), resource(org, "label/n" + id, liveTeam));
@@ -179,7 +180,8 @@ class RandomEntitiesIT {
     compare(user, Board.bugs(), BUG.permission("read"), expected(user, "bug"));
     compare(user, Board.comments(), COMMENT.permission("read"), expected(user, "comment"));
     Map<Object, Boolean> labels = expected(user, "label");
-    compare(user, EntityBinding.of(Label.class, LABEL).column("org_id", "key.orgId").column("name", "key.name"), LABEL.permission("read"), labels);
+    var withEmbeddedId = EntityBinding.of(Label.class, LABEL).column("org_id", "key.orgId").column("name", "key.name");
+    compare(user, withEmbeddedId, LABEL.permission("read"), labels);
     var tags = new LinkedHashMap<Object, Boolean>();
     labels.forEach((key, isAllowed) -> tags.put(new TagKey(((LabelKey) key).orgId(), ((LabelKey) key).name()), isAllowed));
     compare(user, EntityBinding.of(Tag.class, LABEL), LABEL.permission("read"), tags);
@@ -192,7 +194,8 @@ class RandomEntitiesIT {
 
   private Map<Object, Boolean> expected(String user, String table) {
     var decisions = new LinkedHashMap<Object, Boolean>();
-    model.get(table).forEach((id, resource) -> decisions.put(id, resource != null && remit.check(Subject.of("user:" + user), Check.of("read", resource))));
+    Subject subject = Subject.of("user:" + user);
+    model.get(table).forEach((id, resource) -> decisions.put(id, resource != null && remit.check(subject, Check.of("read", resource))));
     allowed += allowedIds(decisions).size();
     denied += decisions.size() - allowedIds(decisions).size();
     return decisions;
