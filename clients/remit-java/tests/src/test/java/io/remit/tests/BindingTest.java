@@ -58,6 +58,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.hibernate.Hibernate;
 import org.hibernate.SessionFactory;
 import org.hibernate.stat.Statistics;
@@ -188,6 +189,7 @@ class BindingTest {
   static void database(DynamicPropertyRegistry properties) throws IOException {
     Postgres postgres = Postgres.create("binding");
     postgres.execute(Board.TABLES);
+    postgres.execute(BoardVariants.TABLES);
     properties.add("spring.datasource.url", postgres::jdbcUrl);
   }
 
@@ -468,11 +470,11 @@ class BindingTest {
   }
 
   @Test
-  void anIdentifierThatTheDatabaseRejectsIsDeniedAlone() {
+  void theDatabaseDecidesWhichRowAnIdentifierMeans() {
     var type = ResourceType.builder("card", "/org/{org_id:int}/card/{title}").permission("read").build();
     var binding = EntityBinding.of(NamedCard.class, type).in(factory);
-    var checks = List.of(binding.onId(type.permission("read"), "one"), binding.onId(type.permission("read"), "one\0"));
-    assertThat(authorizers.of(ADA).checkMany(checks)).containsExactly(true, false);
+    var checks = Stream.of("one", "ONE", "THEIRS", "one\0").map(id -> binding.onId(type.permission("read"), id)).toList();
+    assertThat(authorizers.of(ADA).checkMany(checks)).containsExactly(true, true, false, false);
   }
 
   @Test

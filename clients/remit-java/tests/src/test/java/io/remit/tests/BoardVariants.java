@@ -34,6 +34,13 @@ final class BoardVariants {
       CascadingComment.class, ObservedComment.class, KeyedLabel.class, DerivedLabel.class, TitledCard.class, TitledLabel.class,
       NamedCard.class);
 
+  /** Hibernate 6 confuses entities that have different keys in one table. */
+  static final String TABLES = """
+      CREATE COLLATION any_case (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+      CREATE TABLE board_named_card (title text COLLATE any_case PRIMARY KEY, org_id bigint);
+      INSERT INTO board_named_card VALUES ('one', 1), ('theirs', 2);
+      CREATE TABLE board_titled_label (team_id bigint PRIMARY KEY, name text)""";
+
   private BoardVariants() {}
 
   @Entity(name = "FixedCard") @Table(name = "board_card")
@@ -91,14 +98,14 @@ final class BoardVariants {
     @Column(unique = true) String title;
   }
 
-  @Entity(name = "NamedCard") @Table(name = "board_card")
+  @Entity(name = "NamedCard") @Table(name = "board_named_card")
   public static class NamedCard {
     @Id String title;
     @Column(name = "org_id") long orgId;
   }
 
   /** Its foreign key references another column than the ID. */
-  @Entity(name = "TitledLabel") @Table(name = "board_label")
+  @Entity(name = "TitledLabel") @Table(name = "board_titled_label")
   public static class TitledLabel {
     @Id @Column(name = "team_id") Long teamId;
     @ManyToOne @JoinColumn(name = "name", referencedColumnName = "title") TitledCard card;
