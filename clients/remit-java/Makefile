@@ -14,7 +14,8 @@ tests/target/compiled: pom.xml $(wildcard */pom.xml ../../proto/*/v1/*.proto) $(
 	touch $@
 
 # BOOT=3.5.16 runs the same SDK with another Spring Boot, and so with its Hibernate and JUnit.
-TEST = $(if $(BOOT),rm -rf tests/target && )REMIT_TEST_CASES="$(CASES)" $(MVN) -Pdev test $(BOOT:%=-Dtested-spring-boot.version=%)
+TEST = $(if $(BOOT),rm -rf tests/target && )REMIT_TEST_CASES="$(CASES)" $(MVN) -Pdev test $(BOOT:%=-Dtested-spring-boot.version=%) \
+	$(if $(filter 3.%,$(BOOT)),-Dboot3)
 
 # Needs ../../bin/remit and PostgreSQL.
 test: install

@@ -51,6 +51,9 @@ final class Call {
   private @Nullable String connectionProblem;
   private volatile boolean wasSent;
   private boolean mayBeApplied;
+  private boolean failsFast;
+  /** A probe tries each node once, even in a confirmed outage. */
+  private boolean isProbe;
 
   /** A write has a request ID in its headers. */
   Call(Transport transport, Deadline deadline, Metadata headers) {
@@ -66,19 +69,72 @@ final class Call {
   <Q extends Message, A> A run(MethodDescriptor<Q, A> method, Q request, Duration delay) {
     return transport.observe(requireNonNull(method.getBareMethodName()), () -> {
       requireValidText(request);
-      while (true) {
-        Node node = nextNode();
-        try {
-          wasSent = false;
-          Channel channel = ClientInterceptors.intercept(node.channel(), MetadataUtils.newAttachHeadersInterceptor(headers));
-          A response = ClientCalls.blockingUnaryCall(channel, method, attemptOptions(delay), request);
-          node.cooldown = null;
-          return response;
-        } catch (StatusRuntimeException e) {
-          throwUnlessRetryable(node, RemitException.from(e));
+      failsFast = transport.outage.appliesTo(method.getFullMethodName()) && !transport.nodes.isClosed();
+      isProbe = failsFast && transport.outage.admit();
+      try {
+        return retry(method, request, delay);
+      } finally {
+        if (isProbe) {
+          transport.outage.endProbe();
         }
       }
     });
+  }
+
+  private <Q, A> A retry(MethodDescriptor<Q, A> method, Q request, Duration delay) {
+    while (true) {
+      Node node = nextNode();
+      Deadline timeout = after(delay.plusMillis(attemptMillis));
+      try {
+        A response = failsFast ? countedAttempt(node, method, request, timeout) : attempt(node, method, request, timeout);
+        node.cooldown = null;
+        return response;
+      } catch (StatusRuntimeException e) {
+        throwUnlessRetryable(node, RemitException.from(e));
+      }
+    }
+  }
+
+  private <Q, A> A attempt(Node node, MethodDescriptor<Q, A> method, Q request, Deadline timeout) {
+    wasSent = false;
+    try {
+      Channel channel = ClientInterceptors.intercept(node.channel(), MetadataUtils.newAttachHeadersInterceptor(headers));
+      return ClientCalls.blockingUnaryCall(channel, method, attemptOptions(timeout), request);
+    } catch (StatusRuntimeException e) {
+      RemitException local = LocalFailures.of(e);
+      throw local == null ? e : afterAttempt(local);
+    } catch (LinkageError e) {
+      throw afterAttempt(LocalFailures.of(e));
+    }
+  }
+
+  private RemitException afterAttempt(RemitException local) {
+    mayBeApplied |= wasSent;
+    return withOutcome(local);
+  }
+
+  /** Makes an attempt, and notes what it says about an outage. */
+  private <Q, A> A countedAttempt(Node node, MethodDescriptor<Q, A> method, Q request, Deadline timeout) {
+    Outage outage = transport.outage;
+    outage.beginAttempt();
+    try {
+      A response = attempt(node, method, request, timeout);
+      outage.noteResponse(node);
+      return response;
+    } catch (StatusRuntimeException e) {
+      RemitException error = RemitException.from(e);
+      boolean hasTimedOut = error.code() == Code.DEADLINE_EXCEEDED || deadline.isExpired();
+      boolean isCutShort = isCancelled() || (hasTimedOut && deadline.isBefore(timeout));
+      Evidence evidence = Evidence.of(error, isCutShort);
+      if (evidence == Evidence.NODE_IS_UP) {
+        outage.noteResponse(node);
+      } else if (evidence == Evidence.NODE_IS_DOWN) {
+        outage.noteFailure(node, transport.nodes.all(), isNoResponse(error) ? outageError(problemOf(node, error)) : error);
+      }
+      throw e;
+    } finally {
+      outage.endAttempt();
+    }
   }
 
   Node lastNode() {
@@ -98,6 +154,9 @@ final class Call {
 
   private Node nextNode() {
     while (!deadline.isExpired() && !transport.nodes.isClosed() && !isCancelled()) {
+      if (failsFast && !isProbe) {
+        transport.outage.throwIfConfirmed();
+      }
       Node node = transport.nodes.next(tried);
       if (node != null) {
         tried.add(node);
@@ -108,6 +167,9 @@ final class Call {
         continue;
       }
       transport.nodes.resolveAgain();
+      if (failsFast) {
+        endRound();
+      }
       sleep(Math.min(ThreadLocalRandom.current().nextLong(backoffMillis / 2, backoffMillis), millisLeft() + 1));
       tried.clear();
       attemptMillis = Math.min(2 * attemptMillis, millisLeft() + 1);
@@ -116,8 +178,16 @@ final class Call {
     throw giveUp();
   }
 
-  private CallOptions attemptOptions(Duration delay) {
-    var options = CallOptions.DEFAULT.withDeadline(deadline.minimum(after(delay.plusMillis(attemptMillis))));
+  /** A confirmed outage ends even a probe, once that has tried every node. */
+  private void endRound() {
+    if (tried.isEmpty()) {
+      transport.outage.noteFailure(null, List.of(), outageError(transport.nodes.lookupProblem));
+    }
+    transport.outage.throwIfConfirmed();
+  }
+
+  private CallOptions attemptOptions(Deadline timeout) {
+    var options = CallOptions.DEFAULT.withDeadline(deadline.minimum(timeout));
     return requestId == null ? options : options.withStreamTracerFactory(new ClientStreamTracer.Factory() {
       @Override
       public ClientStreamTracer newClientStreamTracer(ClientStreamTracer.StreamInfo info, Metadata unused) {
@@ -131,10 +201,18 @@ final class Call {
     });
   }
 
+  static boolean isNoResponse(RemitException error) {
+    return error.is("", "DEADLINE_EXCEEDED", "CANCELLED") && NO_RESPONSE.contains(error.code());
+  }
+
+  private static String problemOf(Node node, RemitException error) {
+    return node.address + ": " + error.getMessage();
+  }
+
   private void throwUnlessRetryable(Node node, RemitException error) {
-    if (error.is("", "DEADLINE_EXCEEDED", "CANCELLED") && NO_RESPONSE.contains(error.code())) {
+    if (isNoResponse(error)) {
       mayBeApplied |= wasSent;
-      connectionProblem = node.address + ": " + error.getMessage();
+      connectionProblem = problemOf(node, error);
       if (!isCancelled()) {
         Nodes.markFailed(node);
       }
@@ -167,9 +245,18 @@ final class Call {
     if (isCancelled() && !deadline.isExpired()) {
       return withOutcome(new RemitException(Code.CANCELLED, "CANCELLED", "the call was cancelled"));
     }
-    String message = "no node responded in " + budgetMillis + " ms: " + requireNonNullElse(connectionProblem, transport.nodes.lookupProblem)
-        + "; check that remit is running, that the address has its gRPC port, and that the CA file is correct";
-    return withOutcome(nodeError != null ? nodeError : new RemitException(Code.UNAVAILABLE, "NO_ANSWER", message));
+    String problem = requireNonNullElse(connectionProblem, transport.nodes.lookupProblem);
+    return withOutcome(nodeError != null ? nodeError : noAnswer("no node responded in " + budgetMillis + " ms", problem));
+  }
+
+  private static RemitException outageError(String problem) {
+    return noAnswer("no node has responded lately, so checks fail at once until one does", problem);
+  }
+
+  private static RemitException noAnswer(String summary, String problem) {
+    String advice = "check that remit is running, that the address has its gRPC port, and that the CA file is correct";
+    String otherCause = GrpcVersions.areMixed() ? "; grpc-java may also be at fault: " + GrpcVersions.advice() : "";
+    return new RemitException(Code.UNAVAILABLE, "NO_ANSWER", summary + ": " + problem + "; " + advice + otherCause);
   }
 
   private RemitException withOutcome(RemitException last) {

@@ -34,9 +34,9 @@ public interface Database {
   /** Runs a query on the connection that the request already holds, if there is one, so that it does not wait for its own pool. */
   String query(Query query) throws SQLException;
 
-  /** Opens a second connection, which is in no transaction, for when the request's own cannot see the latest commits. */
+  /** Opens a second connection, to the primary and in no transaction, for when the request's own cannot see the latest commits. */
   default Connection connect() throws SQLException {
-    throw new SQLException("this transaction is not READ COMMITTED, or has altered a table");
+    throw new SQLException("this transaction is not READ COMMITTED, has altered a table, or is on a standby");
   }
 
   /** Writes an ORM's pending changes. Only the test fixture calls it. */

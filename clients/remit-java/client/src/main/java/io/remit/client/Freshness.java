@@ -22,13 +22,18 @@ import org.jspecify.annotations.Nullable;
 /** Waits until the relay has delivered what was committed before an authorizer's first use. The rules are in the SQL function. */
 final class Freshness {
   /**
-   * Returns NULL where the function would abort the application's transaction. The options travel in the horizon, where
+   * Returns "standby" or NULL where the function would abort the application's transaction. The options travel in the horizon, where
    * earlier releases of the function ignore them. Those need a snapshot in every horizon.
    */
   private static final String QUERY = """
-      SELECT CASE WHEN current_setting('transaction_isolation') = 'read committed' THEN
-        row_to_json("SCHEMA".freshness(?::text, ?::text, ?::text,
-          '{"snapshot":"' || pg_current_snapshot()::text || '",' || ?::text))::text END""";
+      SELECT CASE
+        WHEN pg_is_in_recovery() AND NOT ?::boolean THEN 'standby'
+        WHEN current_setting('transaction_isolation') = 'read committed' THEN
+          row_to_json("SCHEMA".freshness(?::text, ?::text, ?::text,
+            '{"snapshot":"' || pg_current_snapshot()::text || '",' || ?::text))::text END""";
+  private static final String STANDBY = "standby";
+  private static final String STANDBY_ADVICE =
+      "on a standby, it needs a connection to the primary; allowStandby accepts decisions that are only as fresh as the standby";
   private static final long FIRST_POLL_MILLIS = 5;
   private static final long MAX_POLL_MILLIS = 50;
   /** Lets a healthy relay deliver before a staleness bound applies. */
@@ -77,12 +82,17 @@ final class Freshness {
     Fixture fixture = remit.transport.settings.fixture();
     if (database != null && fixture != null) {
       if (fixtureRows.isEmpty()) {
-        fixtureRows = fixture.read(database);
+        fixtureRows = fixture.read(database, options.allowStandby);
       }
       return fixture.with(fixtureRows, fresh -> call.apply(remit.atLeast(fresh)));
     }
-    if (database == null || isShadow) {
-      return call.apply(isShadow ? remit.withTimeout(Shadow.TIMEOUT) : remit);
+    if (database == null) {
+      T result = call.apply(isShadow ? remit.withTimeout(Shadow.TIMEOUT) : remit);
+      remit.transport.mappingReporter.reportIfMapped();
+      return result;
+    }
+    if (isShadow) {
+      return call.apply(remit.withTimeout(Shadow.TIMEOUT));
     }
     return readAt(cover(paths, Coverage.OWN_CHANGES), call);
   }
@@ -116,6 +126,9 @@ final class Freshness {
       for (String path : paths) {
         if (scopes.stream().noneMatch(scope -> scope.covers(path, needed))) {
           String valid = Names.requirePath(path, true); // the function's error would abort the application's transaction
+          if (needed != Coverage.ALL_CHANGES) { // a token or a refresh makes no call
+            remit.transport.outage.throwIfRejecting(); // before it takes a connection
+          }
           extend(database, valid, needed);
         }
       }
@@ -211,18 +224,22 @@ final class Freshness {
     String advice = "it must be the primary PostgreSQL server, after remit sync init; a test needs @RemitTest with a mapping";
     try {
       String result = database.query(connection -> queryOn(connection, path, needed));
-      if (result.isEmpty() || result.contains("\"scope\":null")) {
-        advice = "this transaction needs a second connection, unless you call refresh(tenant) before it";
+      if (result.equals(STANDBY) || result.isEmpty() || result.contains("\"scope\":null")) {
+        advice = result.equals(STANDBY)
+            ? STANDBY_ADVICE
+            : "this transaction needs a second connection, unless you call refresh(tenant) before it";
         try (Connection second = database.connect()) {
           result = queryReadCommitted(second, path, needed);
         }
       }
+      if (result.equals(STANDBY)) {
+        advice = STANDBY_ADVICE;
+        throw new SQLException("every connection goes to a standby");
+      }
       return result;
     } catch (SQLException | RuntimeException e) {
-      if (e.toString().contains("not a standby")) {
-        advice = options.allowStandby
-            ? "allowStandby needs a newer schema: run remit sync init --mapping FILE on the primary"
-            : "allowStandby accepts decisions that are only as fresh as the standby";
+      if (options.allowStandby && e.toString().contains("not a standby")) {
+        advice = "allowStandby needs a newer schema: run remit sync init --mapping FILE on the primary";
       }
       var failure = new RemitException(Code.UNAVAILABLE, "FRESHNESS_UNKNOWN", "cannot ask the database whether the relay has caught up: "
           + e.getMessage() + " (" + advice + ")");
@@ -246,10 +263,11 @@ final class Freshness {
   private String queryOn(Connection connection, String path, Coverage needed) throws SQLException {
     try (PreparedStatement statement = connection.prepareStatement(QUERY.replace("SCHEMA", options.schema.replace("\"", "\"\"")))) {
       statement.setQueryTimeout((int) Math.min(remit.timeout.toSeconds() + 1, Integer.MAX_VALUE));
-      statement.setString(1, path);
-      statement.setString(2, options.subject.isEveryone() ? "*" : options.subject.principal());
-      statement.setString(3, requireNonNullElse(options.subject.actor(), ""));
-      statement.setString(4, horizonTail(needed));
+      statement.setBoolean(1, options.allowStandby);
+      statement.setString(2, path);
+      statement.setString(3, options.subject.isEveryone() ? "*" : options.subject.principal());
+      statement.setString(4, requireNonNullElse(options.subject.actor(), ""));
+      statement.setString(5, horizonTail(needed));
       try (ResultSet row = statement.executeQuery()) {
         return row.next() ? requireNonNullElse(row.getString(1), "") : "";
       }

@@ -78,6 +78,10 @@ final class Nodes {
     node.cooldown = Deadline.after(COOLDOWN_SECONDS, TimeUnit.SECONDS);
   }
 
+  synchronized List<Node> all() {
+    return List.copyOf(all);
+  }
+
   synchronized boolean isUnresolvable() {
     return all.isEmpty() && resolving.isEmpty();
   }

@@ -47,7 +47,11 @@ final class Read {
   }
 
   <Q extends Message, A extends Message> A send(MethodDescriptor<Q, A> method, Q request, Metadata headers) {
-    Function<Q, A> call = fresh -> new Call(transport, deadline, headers).run(method, fresh, Duration.ZERO);
+    Function<Q, A> call = fresh -> {
+      A response = new Call(transport, deadline, headers).run(method, fresh, Duration.ZERO);
+      transport.mappingReporter.note(fresh, response);
+      return response;
+    };
     if (!isConsistent) {
       try {
         return call.apply(token.isEmpty() ? request : Fields.with(request, "token", token));

@@ -1,5 +1,7 @@
 package io.remit.client;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.net.HostAndPort;
 import com.google.common.net.InetAddresses;
 import io.grpc.ChannelCredentials;
@@ -28,8 +30,10 @@ public final class RemitBuilder {
   private String project = environment("REMIT_PROJECT", "");
   private @Nullable Path caFile = environment("REMIT_TLS_CA", "").isEmpty() ? null : Path.of(environment("REMIT_TLS_CA", ""));
   private boolean tls = isSet("REMIT_TLS");
+  private @Nullable Supplier<ChannelCredentials> tlsCredentials;
   private boolean insecure = isSet("REMIT_INSECURE");
   private Duration timeout = Duration.ofSeconds(10);
+  private Duration failFastAfter = Duration.ZERO;
   private boolean shadow;
   private final List<ClientInterceptor> interceptors = new ArrayList<>();
   private final List<RemitObserver> observers = new ArrayList<>();
@@ -56,6 +60,11 @@ public final class RemitBuilder {
     return this;
   }
 
+  /** Reports whether an API key is set. */
+  public boolean hasKey() {
+    return !key.isBlank();
+  }
+
   /** Sets the project ({@code REMIT_PROJECT}), which is optional with a project key. */
   public RemitBuilder project(String project) {
     this.project = project;
@@ -74,6 +83,12 @@ public final class RemitBuilder {
     return this;
   }
 
+  /** Enables TLS with your own credentials, in place of a CA file or the JVM's CAs. The supplier is asked for each new connection. */
+  public RemitBuilder tlsCredentials(@Nullable Supplier<ChannelCredentials> tlsCredentials) {
+    this.tlsCredentials = tlsCredentials;
+    return this;
+  }
+
   /** Allows sending the key to remote hosts without TLS ({@code REMIT_INSECURE}). */
   public RemitBuilder insecure(boolean insecure) {
     this.insecure = insecure;
@@ -86,6 +101,18 @@ public final class RemitBuilder {
     return this;
   }
 
+  /**
+   * Makes checks and list filters fail at once after all nodes have been unavailable for this long, until one responds to a probe. Five
+   * seconds outlast an election. With the default, zero, each call retries until its timeout.
+   */
+  public RemitBuilder failFastAfter(Duration failFastAfter) {
+    if (failFastAfter.isNegative()) {
+      throw new IllegalArgumentException("invalid failFastAfter " + failFastAfter + ": expected a positive duration, or zero");
+    }
+    this.failFastAfter = failFastAfter;
+    return this;
+  }
+
   /** Makes a check with {@link Check#expecting} return that decision. It then waits at most half a second, and only logs an error. */
   public RemitBuilder shadow(boolean shadow) {
     this.shadow = shadow;
@@ -94,7 +121,7 @@ public final class RemitBuilder {
 
   /** Adds an interceptor to each attempt, for example for tracing. */
   public RemitBuilder interceptor(ClientInterceptor interceptor) {
-    interceptors.add(interceptor);
+    interceptors.add(new ClosingInterceptor(interceptor));
     return this;
   }
 
@@ -123,10 +150,20 @@ public final class RemitBuilder {
     // With only a token, a partitioned node would serve reads indefinitely.
     headers.put(Metadata.Key.of("remit-bounded-staleness", Metadata.ASCII_STRING_MARSHALLER), "true");
     var all = Stream.concat(Stream.of(MetadataUtils.newAttachHeadersInterceptor(headers)), interceptors.stream()).toList();
-    Supplier<ChannelCredentials> credentials = tls ? TlsChannelCredentials::create : InsecureChannelCredentials::create;
-    var settings = new Settings(addresses.stream().map(this::parse).toList(), caFile == null ? credentials : new CaFile(caFile), all,
-        project, shadow, List.copyOf(observers), fixture);
+    List<HostAndPort> parsed = addresses.stream().map(this::parse).toList();
+    var settings = new Settings(parsed, credentials(), all, project, shadow, failFastAfter, List.copyOf(observers), fixture);
     return new Remit(new Transport(settings), timeout, "", /* isConsistent= */ false, /* isView= */ false);
+  }
+
+  private Supplier<ChannelCredentials> credentials() {
+    if (tlsCredentials != null) {
+      requireNonNull(tlsCredentials.get(), "tlsCredentials"); // so that a mistake fails now, and not each call
+      return tlsCredentials;
+    }
+    if (caFile != null) {
+      return new CaFile(caFile);
+    }
+    return tls ? TlsChannelCredentials::create : InsecureChannelCredentials::create;
   }
 
   private HostAndPort parse(String text) {
@@ -136,7 +173,8 @@ public final class RemitBuilder {
     }
     String host = address.getHost();
     boolean isLocal = InetAddresses.isInetAddress(host) ? InetAddresses.forString(host).isLoopbackAddress() : host.equals("localhost");
-    if (!isLocal && !tls && caFile == null && !insecure) {
+    boolean isEncrypted = tls || caFile != null || tlsCredentials != null;
+    if (!isLocal && !isEncrypted && !insecure) {
       throw new IllegalArgumentException(
           "the API key would be sent to " + address + " unencrypted: set REMIT_TLS_CA, or allow this with REMIT_INSECURE=true");
     }

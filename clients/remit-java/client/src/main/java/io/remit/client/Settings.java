@@ -4,6 +4,7 @@ import com.google.common.net.HostAndPort;
 import io.grpc.ChannelCredentials;
 import io.grpc.ClientInterceptor;
 import io.remit.client.internal.Fixture;
+import java.time.Duration;
 import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -15,5 +16,6 @@ record Settings(
     List<ClientInterceptor> interceptors,
     String project,
     boolean isShadow,
+    Duration failFastAfter,
     List<RemitObserver> observers,
     @Nullable Fixture fixture) {}

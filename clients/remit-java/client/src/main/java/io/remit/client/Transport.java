@@ -5,21 +5,25 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** What all views of a client share: its nodes, its latest revision token, and the state of shadow mode. */
+/** What all views of a client share: its nodes, its latest revision token, and the state of an outage and of shadow mode. */
 final class Transport {
   final Settings settings;
   final Nodes nodes;
+  final Outage outage;
   final Shadow shadow;
   final Agreements agreements;
   final StaleReporter staleReporter;
+  final MappingReporter mappingReporter;
   final AtomicReference<@Nullable Token> latest = new AtomicReference<>();
 
   Transport(Settings settings) {
     this.settings = settings;
     this.nodes = new Nodes(settings);
+    this.outage = new Outage(settings.failFastAfter(), System::nanoTime);
     this.shadow = new Shadow(settings.observers());
     this.agreements = new Agreements(nodes, settings.project());
     this.staleReporter = new StaleReporter(settings.observers());
+    this.mappingReporter = new MappingReporter(settings);
   }
 
   /** Makes later reads see the state of a response. */

@@ -22,6 +22,8 @@ final class MappingFixture implements Fixture {
   private final List<String> errors = new CopyOnWriteArrayList<>();
   private final Thread errorReader;
   private volatile String sql = "";
+  /** The result that yielded the query, which names the mapped tables. */
+  private volatile String catalog = "";
   private String delivered = "";
   private String token = "";
 
@@ -39,8 +41,16 @@ final class MappingFixture implements Fixture {
 
   /** Queries without the lock, since a parallel test may hold what the query waits for. */
   @Override
-  public String read(Database database) {
+  public String read(Database database, boolean allowStandby) {
+    var connection = new ConnectionCheck(database, allowStandby);
+    connection.requirePostgres();
     database.flush();
+    String rows = readRows(database);
+    connection.warnIfUnusable(catalog);
+    return rows;
+  }
+
+  private String readRows(Database database) {
     while (true) {
       String asked = sql;
       String rows = query(database, asked);
@@ -82,6 +92,7 @@ final class MappingFixture implements Fixture {
     }
     if (reply.has("sql")) {
       sql = reply.get("sql").getAsString();
+      catalog = result;
     }
     if (reply.has("token")) {
       token = reply.get("token").getAsString();

@@ -83,7 +83,7 @@ public final class RemitNode implements AutoCloseable, RemitBuilder.Customizer {
   /** Points another client to this node. */
   @Override
   public void customize(RemitBuilder builder) {
-    builder.addresses(List.of(address)).key(key).project(PROJECT).caFile(null).tls(false);
+    builder.addresses(List.of(address)).key(key).project(PROJECT).caFile(null).tls(false).tlsCredentials(null);
     if (fixture != null) {
       builder.fixture(fixture);
     }

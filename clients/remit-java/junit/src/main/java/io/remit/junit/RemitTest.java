@@ -10,7 +10,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
  * Runs a test class with a real node. Tests can take a {@link RemitNode} or a {@link Remit} as a parameter, and the client of a
- * {@code @SpringBootTest} points to the node. Classes with the same files share a node until the JVM exits.
+ * {@code @SpringBootTest} or a slice points to the node. Classes with the same files share a node until the JVM exits.
  *
  * <p>With a mapping, each authorizer sees the rows that its own connection sees, so {@code @Transactional} tests work unchanged. There is
  * no relay, and nothing is installed in the database. The binary is {@code REMIT_BINARY}, or else {@code remit} on the PATH.

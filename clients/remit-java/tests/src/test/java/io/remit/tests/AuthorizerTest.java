@@ -127,6 +127,15 @@ class AuthorizerTest {
     assertThat(reasonOf(() -> bystander.token("/ws/1"))).isEqualTo("RELAY_BEHIND");
   }
 
+  @Test
+  void anAuthorizerWithoutADatabaseReportsTheMappingOnce() {
+    Supplier<String> logOfACheck = () ->
+        Logs.of(Remit.class.getName(), () -> node.client().authorizerWithoutFreshness(Subject.of("user:1")).build().check(READ));
+    assertThat(Logs.of(Remit.class.getName(), () -> builder().build().check(READ))).isEmpty();
+    assertThat(logOfACheck.get()).contains("the project has a mapping", "remit.freshness.enabled=false");
+    assertThat(logOfACheck.get()).isEmpty();
+  }
+
   record FreshnessVector(String name, String outcome, String invalid, JsonElement result) {}
 
   @TestFactory

@@ -15,12 +15,16 @@ import io.remit.junit.RemitTest;
 import io.remit.spring.SpringDatabase;
 import jakarta.persistence.EntityManager;
 import java.io.IOException;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Statement;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.security.access.AccessDeniedException;
 import org.springframework.security.test.context.support.WithMockUser;
 import org.springframework.test.context.DynamicPropertyRegistry;
@@ -51,6 +55,34 @@ class FixtureTest {
     assertThat(routes.keyset(0)).isEmpty();
     entities.createQuery("update members set ws = 1").executeUpdate();
     assertThat(routes.later(1)).isPresent();
+  }
+
+  @Test
+  void warnsOfTheConnectionsThatARelayRejects(Remit remit, @Autowired DataSource pool) throws SQLException {
+    try (Connection connection = pool.getConnection(); Statement statement = connection.createStatement()) {
+      statement.execute("BEGIN; LOCK TABLE bans");
+      assertThat(warningsOf(remit, Database.of(connection))).isEmpty();
+      statement.execute("TRUNCATE bans");
+      assertThat(warningsOf(remit, Database.of(connection))).contains("FRESHNESS_UNKNOWN", "truncated the mapped table bans");
+      statement.execute("ROLLBACK; BEGIN ISOLATION LEVEL REPEATABLE READ");
+      assertThat(warningsOf(remit, Database.of(connection))).contains("FRESHNESS_UNKNOWN", "is REPEATABLE READ");
+      statement.execute("ROLLBACK");
+    }
+    entities.createNativeQuery("TRUNCATE bans").executeUpdate();
+    assertThat(warningsOf(remit, new SpringDatabase(pool))).as("with a second connection").isEmpty();
+  }
+
+  private static String warningsOf(Remit remit, Database database) {
+    Authorizer authorizer = remit.authorizer(Subject.of("user:1"), database).build();
+    return Logs.of("io.remit.junit.ConnectionCheck", () -> authorizer.check(ISSUE_READ.on(issue(1, 1))));
+  }
+
+  @Test
+  void saysWhatItNeeds(Remit remit) {
+    assertThatThrownBy(() -> warningsOf(remit, Database.of(new DriverManagerDataSource("jdbc:h2:mem:"))))
+        .hasMessageContaining("needs PostgreSQL, but the database is H2");
+    Authorizer authorizer = remit.authorizerWithoutFreshness(Subject.of("user:1")).build();
+    assertThat(Logs.of(Remit.class.getName(), () -> authorizer.check(ISSUE_READ.on(issue(1, 1))))).contains("does not see this test");
   }
 
   @Nested
