@@ -6,6 +6,7 @@ import io.remit.client.Remit;
 import io.remit.client.RemitBuilder;
 import io.remit.client.RemitException;
 import io.remit.client.RemitObserver;
+import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.Map;
@@ -44,8 +45,14 @@ class MonitoringConfiguration {
   SmartInitializingSingleton remitStartupProbe(Remit remit) {
     return () -> {
       Probe probe = Probe.of(remit);
-      if (!probe.status.equals("UP")) {
-        System.getLogger(getClass().getName()).log(Level.WARNING, "remit is not available yet: {0}", probe.details.get("error"));
+      if (probe.status.equals("UP")) {
+        return;
+      }
+      Logger log = System.getLogger(getClass().getName());
+      switch (probe.details.getOrDefault("reason", "")) {
+        case DenyingNode.REASON -> log.log(Level.WARNING, "{0}", probe.details.get("error"));
+        case "CLIENT_ERROR", "INCOMPATIBLE_GRPC" -> log.log(Level.ERROR, "the remit client cannot work: {0}", probe.details.get("error"));
+        default -> log.log(Level.WARNING, "remit is not available yet: {0}", probe.details.get("error"));
       }
     };
   }

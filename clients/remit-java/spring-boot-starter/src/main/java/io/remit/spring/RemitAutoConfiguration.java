@@ -1,14 +1,12 @@
 package io.remit.spring;
 
 import io.remit.client.Authorizer;
-import io.remit.client.AuthorizerBuilder;
 import io.remit.client.Database;
 import io.remit.client.Remit;
 import io.remit.client.RemitBuilder;
 import io.remit.client.Subject;
 import io.remit.client.internal.RowStore;
 import io.remit.spring.jpa.JpaConfiguration;
-import java.nio.file.Path;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ObjectProvider;
@@ -16,14 +14,16 @@ import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.ssl.SslBundles;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
-import org.springframework.security.access.AccessDeniedException;
 import org.springframework.security.authentication.AuthenticationTrustResolverImpl;
+import org.springframework.security.core.Authentication;
 import org.springframework.security.core.context.SecurityContextHolder;
 import org.springframework.security.core.context.SecurityContextHolderStrategy;
 import org.springframework.util.StringUtils;
+import org.springframework.web.servlet.HandlerExceptionResolver;
 
 /** Provides the client and the authorizers. Your own beans replace them. */
 @AutoConfiguration
@@ -33,19 +33,30 @@ public final class RemitAutoConfiguration {
   RemitAutoConfiguration() {}
 
   @Bean
+  ClientFactory remitClientFactory(RemitProperties properties, ObjectProvider<SslBundles> bundles, ObjectProvider<TestSlice> slice) {
+    return new ClientFactory(properties, bundles, slice.getIfAvailable() != null);
+  }
+
+  @Bean
   @ConditionalOnMissingBean
-  Remit remit(RemitProperties properties, ObjectProvider<RemitBuilder.Customizer> customizers) {
-    RemitBuilder builder = Remit.builder()
-        .addresses(properties.addr())
-        .key(properties.key())
-        .project(properties.project())
-        .caFile(properties.tlsCa().isEmpty() ? null : Path.of(properties.tlsCa()))
-        .tls(properties.tls())
-        .insecure(properties.insecure())
-        .timeout(properties.timeout())
-        .shadow(properties.shadow());
-    customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
-    return builder.build();
+  Remit remit(ClientFactory factory, ObjectProvider<RemitBuilder.Customizer> customizers) {
+    return factory.create(customizers.orderedStream().toList());
+  }
+
+  /** It depends on the client, because the factory knows only afterwards whether that has a key. */
+  @Bean
+  FreshnessDatabase remitFreshnessDatabase(Remit remit, ClientFactory factory, RemitProperties properties,
+      ObjectProvider<Database> databases, ObjectProvider<DataSource> pools, ObjectProvider<TestSlice> slice) {
+    if (!properties.freshness().enabled() || factory.deniesEverything()) {
+      return FreshnessDatabase.none();
+    }
+    Database own = databases.getIfAvailable();
+    if (own != null) {
+      return FreshnessDatabase.of(own);
+    }
+    DataSource pool = pools.getIfUnique();
+    boolean isSliceWithoutDatabase = pool == null && slice.getIfAvailable() != null;
+    return isSliceWithoutDatabase ? FreshnessDatabase.none() : FreshnessDatabase.of(pool, properties.freshness().maxWait());
   }
 
   @Bean
@@ -58,38 +69,21 @@ public final class RemitAutoConfiguration {
   }
 
   @Bean
-  Authorizers remitAuthorizers(Remit remit, RemitProperties properties, ObjectProvider<Database> databases,
-      ObjectProvider<DataSource> pools, ObjectProvider<SubjectResolver> subjects, ObjectProvider<AuthorizerCustomizer> customizers,
+  Authorizers remitAuthorizers(Remit remit, RemitProperties properties, FreshnessDatabase database,
+      ObjectProvider<SubjectResolver> subjects, ObjectProvider<AuthorizerCustomizer> customizers,
       ObjectProvider<RowBinding<?, ?>> bindings, ObjectProvider<RowStore> stores) {
-    RemitProperties.Freshness freshness = properties.freshness();
-    Database database = freshness.enabled() ? databases.getIfAvailable(() -> databaseOf(pools.getIfUnique())) : null;
-    // Those beans are looked up late, because they can depend on services that use the authorizer.
-    return new Authorizers(new Bindings(bindings), remit.isShadow(), authentication -> {
-      Subject subject = subjects.getObject().resolve(authentication);
-      if (subject == null) {
-        return null;
-      }
-      AuthorizerBuilder builder = database == null ? remit.authorizerWithoutFreshness(subject) : remit.authorizer(subject, database);
-      builder.maxWait(freshness.maxWait()).allowStale(freshness.allowStale()).schema(freshness.schema()).denial(AccessDeniedException::new);
-      builder.maxStaleness(freshness.maxStaleness()).allowStandby(freshness.allowStandby());
-      stores.ifAvailable(builder::rowStore);
-      customizers.orderedStream().forEach(customizer -> customizer.customize(builder, authentication));
-      return builder.build();
-    });
-  }
-
-  private static Database databaseOf(@Nullable DataSource pool) {
-    if (pool == null) {
-      throw new IllegalStateException("remit finds no primary DataSource to ask whether the relay has caught up: define a SpringDatabase "
-          + "bean or, if you have no mapping, set remit.freshness.enabled=false");
-    }
-    return new SpringDatabase(pool);
+    var factory = new AuthorizerFactory(remit, database.get(), properties.freshness(), subjects, customizers, stores);
+    return new Authorizers(factory, new Bindings(bindings));
   }
 
   @Bean
   @ConditionalOnMissingBean
   Authorizer remitAuthorizer(Authorizers authorizers, ObjectProvider<SecurityContextHolderStrategy> holders) {
-    return authorizers.proxy(() -> holders.getIfUnique(SecurityContextHolder::getContextHolderStrategy).getContext().getAuthentication());
+    return authorizers.proxy(() -> currentUser(holders));
+  }
+
+  private static @Nullable Authentication currentUser(ObjectProvider<SecurityContextHolderStrategy> holders) {
+    return holders.getIfUnique(SecurityContextHolder::getContextHolderStrategy).getContext().getAuthentication();
   }
 
   @Configuration(proxyBeanMethods = false)
@@ -98,6 +92,12 @@ public final class RemitAutoConfiguration {
     @Bean
     RemitExceptionResolver remitExceptionResolver() {
       return new RemitExceptionResolver();
+    }
+
+    @Bean
+    HiddenDenialResolver remitHiddenDenialResolver(RemitProperties properties, ObjectProvider<HandlerExceptionResolver> resolvers,
+        ObjectProvider<SecurityContextHolderStrategy> holders) {
+      return new HiddenDenialResolver(properties.hideDenials(), resolvers, () -> currentUser(holders));
     }
   }
 }

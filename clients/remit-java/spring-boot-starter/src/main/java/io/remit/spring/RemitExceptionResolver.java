@@ -26,7 +26,7 @@ final class RemitExceptionResolver implements HandlerExceptionResolver {
     for (Throwable cause : Throwables.getCausalChain(exception)) {
       int status = statusOf(cause);
       if (status != 0 && !response.isCommitted()) {
-        LOG.log(status >= 500 ? Level.ERROR : Level.WARNING, "cannot authorize {0}: {1}", request.getRequestURI(), cause.toString());
+        log(status >= 500 ? Level.ERROR : Level.WARNING, request.getRequestURI(), cause);
         try {
           response.sendError(status);
         } catch (IOException e) {
@@ -36,6 +36,12 @@ final class RemitExceptionResolver implements HandlerExceptionResolver {
       }
     }
     return null;
+  }
+
+  /** Only a programming error needs its stack trace. In an outage, those would flood the log. */
+  private static void log(Level level, String path, Throwable cause) {
+    boolean isBug = cause instanceof RemitException failure && failure.reason().equals("CLIENT_ERROR");
+    LOG.log(level, "cannot authorize " + path + ": " + cause, isBug ? cause.getCause() : null);
   }
 
   private static int statusOf(Throwable cause) {

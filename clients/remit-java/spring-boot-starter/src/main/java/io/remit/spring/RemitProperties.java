@@ -10,27 +10,42 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  *
  * @param addr gRPC addresses of the nodes, as host:port.
  * @param key API key. List filters need the admin role viewer.
+ * @param requireKey Whether a missing API key fails the start. Otherwise, as by default in tests, every check is denied.
  * @param project Project, which is optional with a project key.
  * @param tlsCa File with the CAs of the nodes' certificates.
  * @param tls Whether to use TLS with the JVM's CAs, if there is no CA file.
+ * @param ssl TLS with an SSL bundle.
  * @param insecure Whether the key may be sent to remote hosts without TLS.
  * @param timeout Limit for each call, including its retries.
+ * @param failFastAfter How long all nodes must be unavailable before checks fail at once, such as 5s. Zero turns that off.
  * @param shadow Whether a check with an expected decision returns that decision.
  * @param principalPrefix Text that precedes the name of an authentication in its principal.
+ * @param hideDenials Whether a denial is 404 instead of 403, unless a route has its own HideDenials annotation.
  * @param freshness How requests wait for the relay.
  */
 @ConfigurationProperties("remit")
 record RemitProperties(
     @DefaultValue("127.0.0.1:7601") List<String> addr,
     @DefaultValue("") String key,
+    @DefaultValue("true") boolean requireKey,
     @DefaultValue("") String project,
     @DefaultValue("") String tlsCa,
     boolean tls,
+    @DefaultValue Ssl ssl,
     boolean insecure,
     @DefaultValue("10s") Duration timeout,
+    @DefaultValue("0s") Duration failFastAfter,
     boolean shadow,
     @DefaultValue("user:") String principalPrefix,
+    boolean hideDenials,
     @DefaultValue Freshness freshness) {
+
+  /**
+   * The properties below {@code remit.ssl}.
+   *
+   * @param bundle Name of an SSL bundle, in place of a CA file. After a reload, new connections use its new certificates.
+   */
+  record Ssl(@DefaultValue("") String bundle) {}
 
   /**
    * The properties below {@code remit.freshness}.

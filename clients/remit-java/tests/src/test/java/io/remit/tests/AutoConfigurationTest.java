@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import access.v1.AccessServiceOuterClass.Operator;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.remit.client.Authorizer;
 import io.remit.client.Changes;
@@ -15,8 +16,10 @@ import io.remit.client.Check;
 import io.remit.client.Database;
 import io.remit.client.Remit;
 import io.remit.client.RemitBuilder;
+import io.remit.client.Subject;
 import io.remit.junit.RemitNode;
 import io.remit.junit.RemitTest;
+import io.remit.spring.AuthorizerCustomizer;
 import io.remit.spring.Authorizers;
 import io.remit.spring.RemitAutoConfiguration;
 import io.remit.spring.RemitPermissionEvaluator;
@@ -26,6 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.Bean;
+import org.springframework.mock.web.MockHttpServletRequest;
 import org.springframework.security.access.AccessDeniedException;
 import org.springframework.security.access.PermissionEvaluator;
 import org.springframework.security.access.expression.DenyAllPermissionEvaluator;
@@ -38,6 +42,8 @@ import org.springframework.security.core.Authentication;
 import org.springframework.security.core.context.SecurityContextHolder;
 import org.springframework.test.context.ContextConfiguration;
 import org.springframework.test.context.TestContextManager;
+import org.springframework.web.context.request.RequestContextHolder;
+import org.springframework.web.context.request.ServletRequestAttributes;
 
 @RemitTest(policy = POLICY)
 class AutoConfigurationTest {
@@ -80,6 +86,44 @@ class AutoConfigurationTest {
   void freshnessIsNeverDroppedSilently() {
     runner.withPropertyValues("remit.freshness.enabled=true")
         .run(context -> assertThat(context).getFailure().hasStackTraceContaining("remit.freshness.enabled=false"));
+  }
+
+  @Test
+  void aMissingKeyFailsTheStartOrDenies() {
+    var keyless = new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(RemitAutoConfiguration.class));
+    keyless.run(context -> assertThat(context).getFailure().hasStackTraceContaining("API key is missing"));
+    keyless.withPropertyValues("remit.require-key=false", "remit.addr=unset").run(context -> {
+      Authorizer authorizer = context.getBean(Authorizer.class);
+      Remit remit = context.getBean(Remit.class);
+      Check check = ISSUE_READ.on(issue(23, 1));
+      assertThat(Logs.of("io.remit.spring.DenyingNode", () -> assertThat(authorizer.check(check)).isFalse())).contains("set REMIT_KEY");
+      assertThat(authorizer.listFilter(ISSUE_READ.below("/ws/23").withFixed("id", 1)).tree().getOperator()).isEqualTo(Operator.NEVER);
+      assertThat(remit.check(Subject.EVERYONE, check)).isFalse();
+      assertThat(reasonOf(() -> remit.transaction().add(Changes.link("/a", "/b")).commit())).isEqualTo("NO_API_KEY");
+    });
+  }
+
+  @Test
+  void aCustomizerNeverKeepsWhatItReadFromAnEndedRequest(Remit remit) {
+    remit.transaction().add(Changes.grantRole("user:a", Types.Roles.MAINTAINER, "/ws/24")).commit();
+    AuthorizerCustomizer overtaken = (authorizer, user) -> {
+      if (RequestContextHolder.getRequestAttributes() instanceof ServletRequestAttributes current) {
+        current.requestCompleted();
+        authorizer.value("mfa", true); // of the next user of the recycled request
+      }
+    };
+    var attributes = new ServletRequestAttributes(new MockHttpServletRequest());
+    RequestContextHolder.setRequestAttributes(attributes);
+    try {
+      runner.withBean(AuthorizerCustomizer.class, () -> overtaken).run(context -> {
+        Check check = ISSUE_READ.on(issue(24, 1));
+        assertThat(context.getBean(Authorizer.class).check(check)).isFalse();
+        assertThat(context.getBean(Authorizer.class).check(check.withValue("mfa", true))).isTrue();
+        assertThat(RequestContextHolder.getRequestAttributes()).isSameAs(attributes);
+      });
+    } finally {
+      RequestContextHolder.resetRequestAttributes();
+    }
   }
 
   @Test

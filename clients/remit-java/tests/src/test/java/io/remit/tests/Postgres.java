@@ -71,7 +71,7 @@ record Postgres(String name) {
     return relay;
   }
 
-  record Standby(Process server, DataSource source) implements AutoCloseable {
+  record Standby(Process server, DriverManagerDataSource source) implements AutoCloseable {
     @Override
     public void close() {
       server.destroy();
@@ -81,7 +81,7 @@ record Postgres(String name) {
 
   /** Starts a streaming standby, which may not accept connections yet. Its feedback keeps an open snapshot from blocking replay. */
   Standby startStandby() throws IOException, InterruptedException {
-    Path standby = directory.resolve("standby");
+    Path standby = directory.resolve("standby-" + name);
     Path log = Path.of("target/standby.log");
     Process backup = new ProcessBuilder(SCRIPT, "exec", "pg_basebackup", "-h", directory.toString(), "-p", "5432", "-U", "postgres",
         "-D", standby + "/data", "-R", "--checkpoint=fast", "--no-sync").redirectErrorStream(true).redirectOutput(log.toFile()).start();

@@ -3,6 +3,7 @@ package io.remit.tests;
 import static io.remit.tests.Support.POLICY;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.micrometer.core.instrument.MeterRegistry;
 import io.remit.junit.RemitNode;
@@ -37,6 +38,22 @@ class SpringTest {
     }
   }
 
+  private void expectRouteOptions(RemitNode node) throws Exception {
+    expect(200, "/options/hidden/1", "/options/public/1");
+    expect(404, "/options/hidden/2", "/options/hidden/9", "/options/public/2");
+    expect(409, "/options/shown/2"); // the controller's own handler
+    expect(401, "/options/public/1");
+    node.cli("grant", "--everyone", "--role", "reader", "--on", "/ws/1/issue/3");
+    await().atMost(Duration.ofMinutes(1)).until(() -> get("/options/public/3", false).statusCode() == 200);
+    expect(401, "/options/hidden/3", "/options/forward/3");
+  }
+
+  private void expectChecksAfterTheRequest(OptionRoutes routes) throws Exception {
+    expect(200, "/options/later");
+    // The server can send its response before the request ends.
+    await().atMost(Duration.ofMinutes(1)).until(() -> routes.checkLater().equals("true without a request"));
+  }
+
   @Test
   void routesFollowTheTablesAndFailClosed() throws Exception {
     Postgres postgres = Postgres.create("spring");
@@ -45,7 +62,8 @@ class SpringTest {
     Process relay = postgres.startRelay(node);
     Command key = new Command(Command.of(node.cli("key", "create", "app", "--admin-role", "viewer", "-o", "json")).map("api_key"));
     AuthorizerCustomizer patience = (authorizer, user) -> authorizer.maxWait(Duration.ofSeconds(relay.isAlive() ? 60 : 0));
-    var application = new SpringApplicationBuilder(Tracker.class).initializers(c -> c.getBeanFactory().registerSingleton("p", patience));
+    var application = new SpringApplicationBuilder(Tracker.class, OptionRoutes.class)
+        .initializers(c -> c.getBeanFactory().registerSingleton("p", patience));
     try (var context = application.run("--server.address=127.0.0.1", "--server.port=0",
         "--spring.datasource.url=" + postgres.jdbcUrl(), "--spring.datasource.hikari.maximum-pool-size=2",
         "--spring.datasource.hikari.auto-commit=false", "--spring.security.user.name=1", "--spring.security.user.password=password",
@@ -67,6 +85,10 @@ class SpringTest {
       expect(503, "/issues/1/misspelt");
       assertThat(get("/ws/1/issues?size=2&sort=id,desc", true).body()).isEqualTo("[5, 3] of 3");
       assertThat(get("/ws/1/after/1", true).body()).isEqualTo("[3,5]");
+
+      assertThat(get("/options/connections", true).body()).as("the connections that a request holds after a check").isEqualTo("0");
+      expectRouteOptions(node);
+      expectChecksAfterTheRequest(context.getBean(OptionRoutes.class));
 
       postgres.execute("UPDATE members SET role = 'maintainer' WHERE ws = 1");
       expect(200, "/issues/2");

@@ -29,6 +29,7 @@ import io.remit.client.sql.Sql;
 import io.remit.client.sql.SqlDialect;
 import io.remit.junit.RemitNode;
 import io.remit.junit.RemitTest;
+import io.remit.spring.RemitAutoConfiguration;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -40,6 +41,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
@@ -47,6 +49,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.ssl.DefaultSslBundleRegistry;
+import org.springframework.boot.ssl.SslBundle;
+import org.springframework.boot.ssl.SslBundles;
+import org.springframework.boot.ssl.pem.PemSslStoreBundle;
+import org.springframework.boot.ssl.pem.PemSslStoreDetails;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 
 /** Responses that a real node does not give. scripts/tests/clients has the faults of real clusters. */
 @RemitTest(policy = POLICY)
@@ -162,8 +171,8 @@ class TransportTest {
     }
   }
 
-  @Test
-  void theCaFileIsReadForEachConnection(RemitNode node, @TempDir Path directory) throws Exception {
+  /** Creates the CAs "old" and "new", each in a directory of that name, and returns the servers' settings. */
+  private static Map<String, UnaryOperator<NettyServerBuilder>> certificates(RemitNode node, Path directory) {
     var tls = new HashMap<String, UnaryOperator<NettyServerBuilder>>();
     for (String name : List.of("old", "new")) {
       Path files = directory.resolve(name);
@@ -171,6 +180,12 @@ class TransportTest {
       node.cli("cert", "node", "--name", "n", "--host", "127.0.0.1", "--dir", files.toString());
       tls.put(name, server -> server.useTransportSecurity(files.resolve("n.pem").toFile(), files.resolve("n-key.pem").toFile()));
     }
+    return tls;
+  }
+
+  @Test
+  void theCaFileIsReadForEachConnection(RemitNode node, @TempDir Path directory) throws Exception {
+    var tls = certificates(node, directory);
     Path ca = Files.copy(directory.resolve("old/ca.pem"), directory.resolve("ca.pem"));
     String replacement = Files.readString(directory.resolve("new/ca.pem"));
     try (Remit remit = serve(0, tls.get("old")).caFile(ca).build()) {
@@ -185,6 +200,33 @@ class TransportTest {
       serve(port, tls.get("new"));
       assertThat(check(remit)).isEqualTo(true);
     }
+  }
+
+  @Test
+  void newConnectionsUseAReloadedSslBundle(RemitNode node, @TempDir Path directory) throws Exception {
+    var tls = certificates(node, directory);
+    Function<String, SslBundle> trusting = name ->
+        SslBundle.of(new PemSslStoreBundle(null, PemSslStoreDetails.forCertificate("file:" + directory.resolve(name + "/ca.pem"))));
+    var bundles = new DefaultSslBundleRegistry("cluster", trusting.apply("old"));
+    serve(0, tls.get("old"));
+    int port = servers.get(0).getPort();
+    var runner = new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(RemitAutoConfiguration.class))
+        .withBean(SslBundles.class, () -> bundles)
+        .withPropertyValues("remit.addr=127.0.0.1:" + port, "remit.key=secret", "remit.timeout=1m", "remit.freshness.enabled=false",
+            "remit.ssl.bundle=cluster");
+    runner.run(context -> {
+      Remit remit = context.getBean(Remit.class);
+      assertThat(check(remit)).isEqualTo(true);
+      stop();
+      serve(port, tls.get("new"));
+      assertThat(check(remit.withTimeout(Duration.ofMillis(500)))).isEqualTo("NO_ANSWER");
+      bundles.updateBundle("cluster", trusting.apply("new"));
+      assertThat(check(remit)).isEqualTo(true);
+    });
+    runner.withPropertyValues("remit.ssl.bundle=clutser")
+        .run(context -> assertThat(context).getFailure().hasStackTraceContaining("invalid remit.ssl.bundle \"clutser\""));
+    runner.withPropertyValues("remit.tls-ca=ca.pem")
+        .run(context -> assertThat(context).getFailure().hasStackTraceContaining("cannot be combined with remit.tls-ca"));
   }
 
   @ParameterizedTest
