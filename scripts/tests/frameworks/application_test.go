@@ -33,7 +33,7 @@ func selectApplications(t *testing.T, pattern string) (selected []application) {
 	wanted, err := regexp.Compile(pattern)
 	must(t, err)
 	prepared := map[string]bool{}
-	for _, a := range slices.Concat(goApplications, pythonApplications, typescriptApplications) {
+	for _, a := range slices.Concat(goApplications, javaApplications, pythonApplications, typescriptApplications) {
 		if !wanted.MatchString(a.name) {
 			continue
 		}
@@ -51,7 +51,7 @@ func selectApplications(t *testing.T, pattern string) (selected []application) {
 		}
 	}
 	if len(selected) == 0 {
-		t.Fatalf("no application matches %q: see the lists in go_test.go, python_test.go and typescript_test.go", pattern)
+		t.Fatalf("no application matches %q: see the lists in go_test.go, java_test.go, python_test.go and typescript_test.go", pattern)
 	}
 	return selected
 }
