@@ -36,13 +36,17 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
 import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
+import org.springframework.orm.jpa.JpaTransactionManager;
+import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
+import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
+import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
@@ -94,6 +98,15 @@ class PoolTest {
 
   private static TransactionTemplate transaction(DataSource source) {
     return new TransactionTemplate(new DataSourceTransactionManager(source));
+  }
+
+  private static TransactionTemplate jpaTransaction(DataSource source) {
+    var factory = new LocalContainerEntityManagerFactoryBean();
+    factory.setDataSource(source);
+    factory.setManagedTypes(PersistenceManagedTypes.of(Tracker.Member.class.getName()));
+    factory.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
+    factory.afterPropertiesSet();
+    return new TransactionTemplate(new JpaTransactionManager(factory.getObject()));
   }
 
   private static TransactionTemplate repeatableRead(DataSource source) {
@@ -160,11 +173,11 @@ class PoolTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"lazy", "router"})
-  void aTransactionOnAStandbyAsksThePrimary(String pattern) throws Exception {
+  @CsvSource({"lazy, false", "router, false", "router, true"})
+  void aTransactionOnAStandbyAsksThePrimary(String pattern, boolean isJpa) throws Exception {
     DataSource source = routing(pattern);
     var jdbc = new JdbcTemplate(source);
-    TransactionTemplate readOnly = transaction(source);
+    TransactionTemplate readOnly = isJpa ? jpaTransaction(source) : transaction(source);
     readOnly.setReadOnly(true);
     try (var database = new SpringDatabase(source)) {
       assertBurstIsAllowed(barrier -> readOnly.execute(status -> {
