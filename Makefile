@@ -227,7 +227,7 @@ bench-routes: build ## compare a check route and a list route with hand-written 
 test-deploy: build ## deploy and roll back random pairs of policy and mapping under traffic (needs PostgreSQL; PAIRS=200)
 	REMIT_TEST_PAIRS=$(or $(PAIRS),200) $(DATABASES) -vet=off -timeout 60m -run TestDeployRandom .
 
-test-frameworks: build ## run the same scenarios against a real server of each framework (needs PostgreSQL, Python and Node.js; APPS=django RUN=burst)
+test-frameworks: build ## run the same scenarios against a real server of each framework (needs PostgreSQL, Python, Node.js, a JDK and Maven; APPS=django RUN=burst)
 	REMIT_TEST_FRAMEWORKS='$(or $(APPS),.)' $(GO) test -vet=off -count=1 -v -timeout 15m -run 'TestFrameworks/$(RUN)' ./scripts/tests/frameworks
 
 test-routine: build ## do routine database work under traffic, and require that bystanders are served (also needs pg_repack; ROWS=600000 OPERATIONS="vacuum-full reindex")

@@ -7,7 +7,7 @@ import io.remit.client.Subject;
 import io.remit.spring.AllowAnonymous;
 import io.remit.spring.Authorizers;
 import io.remit.spring.HideDenials;
-import io.remit.spring.jpa.Permitted;
+import io.remit.spring.jpa.EntityBinding;
 import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
 import java.net.URI;
@@ -39,12 +39,9 @@ public class Pages {
   private static final String READS_PAGE = "hasPermission(T(io.remit.client.Resource).of('/ws/' + #ws + '/page/' + #id), 'page.read')";
 
   @Entity(name = "pages")
-  static class Page implements Types.PageRow {
+  static class Page {
     @Id Integer id;
-    Integer workspaceId;
-
-    @Override public Integer getId() { return id; }
-    @Override public Integer getWorkspaceId() { return workspaceId; }
+    int workspaceId;
   }
 
   interface Repository extends JpaRepository<Page, Integer>, JpaSpecificationExecutor<Page> {}
@@ -52,6 +49,7 @@ public class Pages {
   @RestController
   static class Routes {
     @Autowired Repository pages;
+    @Autowired EntityBinding<Page, Types.PageRow> binding;
     @Autowired Authorizer authz;
     @Autowired Authorizers authorizers;
     @Autowired JdbcTemplate jdbc;
@@ -59,7 +57,7 @@ public class Pages {
     @GetMapping("/ws/{ws}/guarded/{id}")
     @PreAuthorize(READS_PAGE)
     void guarded(@PathVariable String ws, @PathVariable String id) {
-      authz.require(PAGE_READ.on(pages.findById(Integer.valueOf(id)).orElseThrow()));
+      authz.require(binding.on(PAGE_READ, pages.findById(Integer.valueOf(id)).orElseThrow()));
     }
 
     @GetMapping("/ws/{ws}/pages/{id}")
@@ -67,7 +65,7 @@ public class Pages {
     void row(@PathVariable int id) throws InterruptedException {
       Page page = pages.findById(id).orElseThrow();
       Thread.sleep(20);
-      authz.require(PAGE_READ.on(page));
+      authz.require(binding.on(PAGE_READ, page));
     }
 
     @GetMapping("/ws/{ws}/hidden/{id}")
@@ -82,19 +80,24 @@ public class Pages {
 
     @GetMapping("/ws/{ws}/pages")
     List<Integer> list(@PathVariable int ws) {
-      var readable = Permitted.rows(Page.class, authz.listFilter(PAGE_READ.below("/ws/" + ws)));
-      return pages.findAll(readable, Sort.by("id")).stream().map(Page::getId).toList();
+      var readable = authz.listFilter(PAGE_READ.below("/ws/" + ws));
+      return pages.findAll(binding.rows(readable), Sort.by("id")).stream().map(page -> page.id).toList();
     }
 
     @GetMapping("/jobs/{user}/{ws}/{id}")
     boolean job(@PathVariable String user, @PathVariable int id) {
-      return authorizers.forJob(Subject.of("user:" + user)).check(PAGE_READ.on(pages.findById(id).orElseThrow()));
+      return authorizers.forJob(Subject.of("user:" + user)).check(binding.onId(PAGE_READ, id));
     }
 
     @GetMapping("/health")
     void health() {
       jdbc.execute("SELECT 1");
     }
+  }
+
+  @Bean
+  EntityBinding<Page, Types.PageRow> binding() {
+    return EntityBinding.of(Page.class, Types.PAGE);
   }
 
   /** Trusts the header X-User. Basic authentication provides the 401. */
