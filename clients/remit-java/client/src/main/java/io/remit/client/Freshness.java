@@ -87,7 +87,8 @@ final class Freshness {
       return fixture.with(fixtureRows, fresh -> call.apply(remit.atLeast(fresh)));
     }
     if (database == null) {
-      T result = call.apply(isShadow ? remit.withTimeout(Shadow.TIMEOUT) : remit);
+      Remit client = isShadow ? remit.withTimeout(Shadow.TIMEOUT) : remit;
+      T result = fixture == null ? call.apply(client) : fixture.withoutRows(fresh -> call.apply(client.atLeast(fresh)));
       remit.transport.mappingReporter.reportIfMapped();
       return result;
     }

@@ -12,6 +12,7 @@ import java.io.UncheckedIOException;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
@@ -25,6 +26,8 @@ final class MappingFixture implements Fixture {
   /** The result that yielded the query, which names the mapped tables. */
   private volatile String catalog = "";
   private String delivered = "";
+  /** The result of the query if all tables were empty. It is known after the first delivery. */
+  private String noRows = "";
   private String token = "";
 
   MappingFixture(Process process) {
@@ -70,6 +73,16 @@ final class MappingFixture implements Fixture {
     return call.apply(token);
   }
 
+  @Override
+  public synchronized <T> T withoutRows(Function<String, T> call) {
+    return noRows.isEmpty() ? call.apply("") : with(noRows, call);
+  }
+
+  private static String emptied(String result) {
+    int tables = JsonParser.parseString(result).getAsJsonObject().getAsJsonArray("Dumps").size();
+    return "{\"Dumps\": [" + String.join(", ", Collections.nCopies(tables, "{}")) + "]}";
+  }
+
   private static String query(Database database, String sql) {
     try {
       return database.query(connection -> {
@@ -97,6 +110,9 @@ final class MappingFixture implements Fixture {
     if (reply.has("token")) {
       token = reply.get("token").getAsString();
       delivered = result;
+      if (noRows.isEmpty()) {
+        noRows = emptied(result);
+      }
     }
     return reply.has("token");
   }

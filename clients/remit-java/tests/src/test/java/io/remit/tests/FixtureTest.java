@@ -10,7 +10,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.remit.client.Authorizer;
 import io.remit.client.Database;
 import io.remit.client.Remit;
+import io.remit.client.RemitBuilder;
 import io.remit.client.Subject;
+import io.remit.junit.RemitNode;
 import io.remit.junit.RemitTest;
 import io.remit.spring.SpringDatabase;
 import jakarta.persistence.EntityManager;
@@ -78,11 +80,26 @@ class FixtureTest {
   }
 
   @Test
-  void saysWhatItNeeds(Remit remit) {
+  void saysWhatItNeeds(Remit remit, RemitNode node) {
     assertThatThrownBy(() -> warningsOf(remit, Database.of(new DriverManagerDataSource("jdbc:h2:mem:"))))
         .hasMessageContaining("needs PostgreSQL, but the database is H2");
-    Authorizer authorizer = remit.authorizerWithoutFreshness(Subject.of("user:1")).build();
-    assertThat(Logs.of(Remit.class.getName(), () -> authorizer.check(ISSUE_READ.on(issue(1, 1))))).contains("does not see this test");
+    RemitBuilder builder = Remit.builder();
+    node.customize(builder);
+    try (Remit own = builder.build()) { // a client logs this only once a minute
+      Authorizer authorizer = own.authorizerWithoutFreshness(Subject.of("user:1")).build();
+      assertThat(Logs.of(Remit.class.getName(), () -> authorizer.check(ISSUE_READ.on(issue(1, 1))))).contains("does not see this test");
+    }
+  }
+
+  @Test
+  void anAuthorizerWithoutADatabaseSeesNoRowsOfAnother(Remit remit, @Autowired DataSource pool) {
+    entities.persist(new Tracker.Member());
+    Subject member = Subject.of("user:1");
+    Authorizer withRows = remit.authorizer(member, new SpringDatabase(pool)).build();
+    assertThat(withRows.check(ISSUE_READ.on(issue(1, 1)))).isTrue();
+    Authorizer withoutRows = remit.authorizerWithoutFreshness(member).build();
+    assertThat(withoutRows.check(ISSUE_READ.on(issue(1, 1)))).isFalse();
+    assertThat(withRows.check(ISSUE_READ.on(issue(1, 2)))).isTrue();
   }
 
   @Nested

@@ -10,4 +10,7 @@ public interface Fixture {
 
   /** Makes a call, with its revision token, while the node has exactly those rows. */
   <T> T with(String rows, Function<String, T> call);
+
+  /** Makes a call, with its revision token if there is one, while the node has no mapped rows. */
+  <T> T withoutRows(Function<String, T> call);
 }
