@@ -33,7 +33,8 @@ final class ClientFactory {
         .shadow(properties.shadow());
     addBundle(builder);
     customizers.forEach(customizer -> customizer.customize(builder));
-    deniesEverything = !builder.hasKey() && !properties.requireKey();
+    boolean requiresKey = properties.requireKey() && !isSlice;
+    deniesEverything = !builder.hasKey() && !requiresKey;
     if (deniesEverything) {
       DenyingNode.install(builder, isSlice);
     }

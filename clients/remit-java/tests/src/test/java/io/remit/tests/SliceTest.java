@@ -77,7 +77,7 @@ class SliceTest {
   @Nested
   @Slices.Web
   @ContextConfiguration(classes = Controller.class)
-  @TestPropertySource(properties = "remit.hide-denials=true")
+  @TestPropertySource(properties = {"remit.hide-denials=true", "remit.require-key=true"})
   class WebWithoutANode {
     @Test
     void deniesAndSaysWhy(@Autowired MockMvc mvc, @Autowired Controller controller) throws Exception {
