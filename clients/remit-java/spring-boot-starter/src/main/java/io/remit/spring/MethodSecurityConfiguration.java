@@ -24,8 +24,8 @@ import org.springframework.util.ClassUtils;
 class MethodSecurityConfiguration {
   @Bean
   @ConditionalOnMissingBean
-  PermissionEvaluator remitPermissionEvaluator(Authorizers authorizers) {
-    return new RemitPermissionEvaluator(authorizers, null);
+  PermissionEvaluator remitPermissionEvaluator(Authorizers authorizers, Bindings bindings) {
+    return new RemitPermissionEvaluator(authorizers, bindings, null);
   }
 
   @Bean
@@ -40,10 +40,10 @@ class MethodSecurityConfiguration {
 
   @Bean
   SmartInitializingSingleton remitPermissionNames(
-      ObjectProvider<PermissionEvaluator> evaluators, Authorizers authorizers, Remit remit, ApplicationContext context) {
+      ObjectProvider<PermissionEvaluator> evaluators, Bindings bindings, Remit remit, ApplicationContext context) {
     return () -> {
       if (evaluators.getIfUnique() instanceof RemitPermissionEvaluator evaluator) {
-        new PermissionNames(authorizers.bindings, remit).verify(PermissionUse.findAll(context), evaluator.hasPrevious());
+        new PermissionNames(bindings, remit).verify(PermissionUse.findAll(context), evaluator.hasPrevious());
       }
     };
   }

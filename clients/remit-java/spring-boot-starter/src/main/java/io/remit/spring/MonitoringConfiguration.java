@@ -44,11 +44,17 @@ class MonitoringConfiguration {
   @Bean
   SmartInitializingSingleton remitStartupProbe(Remit remit) {
     return () -> {
-      Probe probe = Probe.of(remit);
+      Logger log = System.getLogger(getClass().getName());
+      Probe probe;
+      try {
+        probe = Probe.of(remit);
+      } catch (RuntimeException e) { // as from a mock of the client
+        log.log(Level.WARNING, "cannot probe remit: {0}", e.toString());
+        return;
+      }
       if (probe.status.equals("UP")) {
         return;
       }
-      Logger log = System.getLogger(getClass().getName());
       switch (probe.details.getOrDefault("reason", "")) {
         case DenyingNode.REASON -> log.log(Level.WARNING, "{0}", probe.details.get("error"));
         case "CLIENT_ERROR", "INCOMPATIBLE_GRPC" -> log.log(Level.ERROR, "the remit client cannot work: {0}", probe.details.get("error"));

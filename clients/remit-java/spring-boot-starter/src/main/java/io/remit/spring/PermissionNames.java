@@ -65,9 +65,9 @@ final class PermissionNames {
   }
 
   private void lookUp(List<PermissionUse> uses) {
-    var stub = PermissionsServiceGrpc.newBlockingStub(remit.withTimeout(LOOKUP_TIMEOUT).channel());
     for (PermissionUse use : uses) {
       try {
+        var stub = PermissionsServiceGrpc.newBlockingStub(remit.withTimeout(LOOKUP_TIMEOUT).channel());
         stub.getPermission(GetPermissionRequest.newBuilder().setName(use.permission()).build());
       } catch (StatusRuntimeException e) {
         RemitException failure = RemitException.from(e);
@@ -76,6 +76,9 @@ final class PermissionNames {
           return;
         }
         LOG.log(Level.WARNING, "{0} has the unknown permission {1}: correct it, or add it to the policy", use.where(), use.permission());
+      } catch (RuntimeException e) { // as from a mock of the client
+        LOG.log(Level.INFO, "cannot verify the permissions of hasPermission: {0}", e.toString());
+        return;
       }
     }
   }

@@ -68,12 +68,18 @@ public final class RemitAutoConfiguration {
         : null;
   }
 
+  /** It is a bean of its own, so that {@code hasPermission} works in a test that mocks {@link Authorizers}. */
+  @Bean
+  Bindings remitBindings(ObjectProvider<RowBinding<?, ?>> beans) {
+    return new Bindings(beans);
+  }
+
   @Bean
   Authorizers remitAuthorizers(Remit remit, RemitProperties properties, FreshnessDatabase database,
       ObjectProvider<SubjectResolver> subjects, ObjectProvider<AuthorizerCustomizer> customizers,
-      ObjectProvider<RowBinding<?, ?>> bindings, ObjectProvider<RowStore> stores) {
+      Bindings bindings, ObjectProvider<RowStore> stores) {
     var factory = new AuthorizerFactory(remit, database.get(), properties.freshness(), subjects, customizers, stores);
-    return new Authorizers(factory, new Bindings(bindings));
+    return new Authorizers(factory, bindings);
   }
 
   @Bean

@@ -20,6 +20,7 @@ import org.springframework.util.ClassUtils;
  */
 public final class RemitPermissionEvaluator implements PermissionEvaluator {
   private final Authorizers authorizers;
+  private final Bindings bindings;
   private final @Nullable PermissionEvaluator previous;
 
   /**
@@ -29,7 +30,12 @@ public final class RemitPermissionEvaluator implements PermissionEvaluator {
    *     other targets.
    */
   public RemitPermissionEvaluator(Authorizers authorizers, @Nullable PermissionEvaluator previous) {
+    this(authorizers, authorizers.bindings, previous);
+  }
+
+  RemitPermissionEvaluator(Authorizers authorizers, Bindings bindings, @Nullable PermissionEvaluator previous) {
     this.authorizers = authorizers;
+    this.bindings = bindings;
     this.previous = previous;
   }
 
@@ -49,7 +55,7 @@ public final class RemitPermissionEvaluator implements PermissionEvaluator {
 
   @Override
   public boolean hasPermission(Authentication authentication, @Nullable Serializable id, String type, Object permission) {
-    RowBinding<?, ?> binding = authorizers.bindings.forId(type, permission.toString());
+    RowBinding<?, ?> binding = bindings.forId(type, permission.toString());
     Check check = binding == null || id == null ? null : binding.checkById(permission.toString(), id);
     if (previous != null) {
       @SuppressWarnings("NullAway") // Spring passes null despite its annotations
@@ -70,7 +76,7 @@ public final class RemitPermissionEvaluator implements PermissionEvaluator {
     if (target instanceof Resource resource) {
       return Check.of(permission, resource);
     }
-    RowBinding<?, ?> binding = authorizers.bindings.forRow(target, permission);
+    RowBinding<?, ?> binding = bindings.forRow(target, permission);
     if (binding != null) {
       return binding.check(permission, target);
     }

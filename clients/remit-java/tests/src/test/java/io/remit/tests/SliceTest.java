@@ -6,6 +6,9 @@ import static io.remit.tests.Support.issue;
 import static io.remit.tests.Types.ISSUE_READ;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.mockito.ArgumentMatchers.any;
+import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.when;
 import static org.springframework.test.web.servlet.request.MockMvcRequestBuilders.get;
 import static org.springframework.test.web.servlet.result.MockMvcResultMatchers.status;
 
@@ -15,6 +18,7 @@ import io.remit.client.Remit;
 import io.remit.client.Resource;
 import io.remit.client.Subject;
 import io.remit.junit.RemitTest;
+import io.remit.spring.Authorizers;
 import io.remit.spring.RemitAutoConfiguration;
 import jakarta.persistence.EntityManager;
 import java.io.IOException;
@@ -29,13 +33,16 @@ import org.springframework.context.annotation.Import;
 import org.springframework.data.jpa.repository.config.EnableJpaRepositories;
 import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.security.access.AccessDeniedException;
+import org.springframework.security.access.PermissionEvaluator;
 import org.springframework.security.access.prepost.PreAuthorize;
+import org.springframework.security.authentication.TestingAuthenticationToken;
 import org.springframework.security.test.context.support.WithMockUser;
 import org.springframework.test.context.ContextConfiguration;
 import org.springframework.test.context.DynamicPropertyRegistry;
 import org.springframework.test.context.DynamicPropertySource;
 import org.springframework.test.context.TestContextManager;
 import org.springframework.test.context.TestPropertySource;
+import org.springframework.test.context.bean.override.mockito.MockitoBean;
 import org.springframework.test.web.servlet.MockMvc;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PathVariable;
@@ -84,6 +91,33 @@ class SliceTest {
       Runnable call = () -> assertThatThrownBy(() -> controller.workspace(30)).isInstanceOf(AccessDeniedException.class);
       assertThat(Logs.of("io.remit.spring.DenyingNode", call)).contains("add @RemitTest");
       mvc.perform(get("/ws/30")).andExpect(status().isNotFound());
+    }
+  }
+
+  @Nested
+  @Slices.Web
+  @ContextConfiguration(classes = Controller.class)
+  class WebWithAMockedClient {
+    @MockitoBean Remit remit;
+
+    @Test
+    void startsAndNeverAllows(@Autowired Controller controller) {
+      assertThatThrownBy(() -> controller.workspace(30)).isInstanceOf(RuntimeException.class);
+    }
+  }
+
+  @Nested
+  @Slices.Web
+  @ContextConfiguration(classes = Controller.class)
+  class WebWithMockedAuthorizers {
+    @MockitoBean Authorizers authorizers;
+
+    @Test
+    void theMockDecides(@Autowired PermissionEvaluator evaluator) {
+      Authorizer authorizer = mock(Authorizer.class);
+      when(authorizer.check(any())).thenReturn(true);
+      when(authorizers.of(any())).thenReturn(authorizer);
+      assertThat(evaluator.hasPermission(new TestingAuthenticationToken("1", ""), issue(1, 1), "issue.read")).isTrue();
     }
   }
 
