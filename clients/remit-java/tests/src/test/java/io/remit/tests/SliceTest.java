@@ -28,6 +28,7 @@ import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.test.autoconfigure.json.JsonTest;
 import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 import org.springframework.data.jpa.repository.config.EnableJpaRepositories;
@@ -156,6 +157,10 @@ class SliceTest {
   @ContextConfiguration(classes = Controller.class)
   static class OwnImport {}
 
+  @JsonTest(properties = "spring.autoconfigure.exclude=io.remit.spring.RemitAutoConfiguration")
+  @ContextConfiguration(classes = Controller.class)
+  static class Excluded {}
+
   @SpringBootTest(classes = RemitAutoConfiguration.class, properties = "remit.key=", webEnvironment = SpringBootTest.WebEnvironment.NONE)
   static class WithoutAKey {}
 
@@ -163,6 +168,12 @@ class SliceTest {
   void aSliceThatImportsTheStarterKeepsItsSettings() {
     assertThatThrownBy(new TestContextManager(OwnImport.class).getTestContext()::getApplicationContext)
         .hasStackTraceContaining("cannot read the CA file missing.pem");
+  }
+
+  @Test
+  void aSliceCanExcludeTheStarter() {
+    ApplicationContext context = new TestContextManager(Excluded.class).getTestContext().getApplicationContext();
+    assertThat(context.getBeanNamesForType(Remit.class)).isEmpty();
   }
 
   @Test

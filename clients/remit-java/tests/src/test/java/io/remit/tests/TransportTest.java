@@ -16,7 +16,9 @@ import access.v1.AccessServiceOuterClass.GetListFilterResponse;
 import com.google.common.net.InetAddresses;
 import io.grpc.Server;
 import io.grpc.Status;
+import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+import io.grpc.netty.shaded.io.netty.handler.ssl.ClientAuth;
 import io.grpc.stub.StreamObserver;
 import io.remit.client.Authorizer;
 import io.remit.client.Changes;
@@ -50,6 +52,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.autoconfigure.ssl.SslAutoConfiguration;
 import org.springframework.boot.ssl.DefaultSslBundleRegistry;
 import org.springframework.boot.ssl.SslBundle;
 import org.springframework.boot.ssl.SslBundles;
@@ -227,6 +230,28 @@ class TransportTest {
         .run(context -> assertThat(context).getFailure().hasStackTraceContaining("invalid remit.ssl.bundle \"clutser\""));
     runner.withPropertyValues("remit.tls-ca=ca.pem")
         .run(context -> assertThat(context).getFailure().hasStackTraceContaining("cannot be combined with remit.tls-ca"));
+  }
+
+  @Test
+  void anSslBundleCanHaveAClientCertificate(RemitNode node, @TempDir Path directory) throws Exception {
+    node.cli("cert", "ca", "--dir", directory.toString());
+    node.cli("cert", "node", "--name", "proxy", "--host", "127.0.0.1", "--dir", directory.toString());
+    node.cli("cert", "client", "--name", "app", "--dir", directory.toString());
+    var mutualTls = GrpcSslContexts.forServer(directory.resolve("proxy.pem").toFile(), directory.resolve("proxy-key.pem").toFile())
+        .trustManager(directory.resolve("ca.pem").toFile())
+        .clientAuth(ClientAuth.REQUIRE)
+        .build();
+    serve(0, server -> server.sslContext(mutualTls));
+    String bundle = "spring.ssl.bundle.pem.cluster.";
+    var runner = new ApplicationContextRunner()
+        .withConfiguration(AutoConfigurations.of(SslAutoConfiguration.class, RemitAutoConfiguration.class))
+        .withPropertyValues("remit.addr=127.0.0.1:" + servers.get(0).getPort(), "remit.key=secret", "remit.timeout=1m",
+            "remit.freshness.enabled=false", "remit.ssl.bundle=cluster",
+            bundle + "truststore.certificate=file:" + directory.resolve("ca.pem"));
+    runner.run(context -> assertThat(check(context.getBean(Remit.class).withTimeout(Duration.ofMillis(500)))).isEqualTo("NO_ANSWER"));
+    runner.withPropertyValues(bundle + "keystore.certificate=file:" + directory.resolve("app.pem"))
+        .withPropertyValues(bundle + "keystore.private-key=file:" + directory.resolve("app-key.pem"))
+        .run(context -> assertThat(check(context.getBean(Remit.class))).isEqualTo(true));
   }
 
   @ParameterizedTest
