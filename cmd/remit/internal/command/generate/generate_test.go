@@ -60,6 +60,18 @@ func TestFilesOfTheSDKs(t *testing.T) {
 	}
 }
 
+// TestFilesOfTheFrameworkScenarios keeps current the files of the applications that scripts/tests/frameworks runs.
+func TestFilesOfTheFrameworkScenarios(t *testing.T) {
+	const scenarios = clients + "../scripts/tests/frameworks/"
+	for _, file := range []string{
+		scenarios + "goapp/types/types.go",
+		clients + "remit-python/tests/frameworks/page_types.py",
+		clients + "remit-java/tests/src/test/java/io/remit/frameworks/Types.java",
+	} {
+		clitest.Succeeds(t, "generate", "-f", scenarios+"testdata/policy.yaml", fmt.Sprint("--check=", !*update), file)
+	}
+}
+
 // TestRows holds the cases of the other SDKs to the reference, which the Go SDK calls.
 func TestRows(t *testing.T) {
 	var cases []struct {
