@@ -58,11 +58,16 @@ public final class SpringDatabase implements Database, AutoCloseable {
   }
 
   private String queryOnBorrowed(Query query) {
-    try (Connection connection = mayWaitForItself() ? second.open() : pool.getConnection()) {
+    try (Connection connection = borrow()) {
       return query.runOn(connection);
     } catch (SQLException e) {
       throw new UncategorizedSQLException("a query of remit", null, e);
     }
+  }
+
+  /** Borrows a connection for one short query, even if the thread holds the last one of the pool. The caller closes it. */
+  public Connection borrow() throws SQLException {
+    return mayWaitForItself() ? second.open() : pool.getConnection();
   }
 
   /** A request can hold a connection that is out of reach: that of a suspended transaction, or of a result that it is reading. */

@@ -53,6 +53,8 @@ import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.PersistenceContext;
 import jakarta.servlet.DispatcherType;
 import java.io.IOException;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -618,6 +620,21 @@ class BindingTest {
       jdbc.update("UPDATE board_card SET team_id = 1 WHERE id = 2");
       assertThat(authorizers.of(TOM).check(cards.onId(CARD_READ, 2))).as("in a JDBC transaction").isTrue();
     });
+  }
+
+  @Test
+  void aCheckInsideAResultNeedsNoConnectionOfThePool(@Autowired HikariDataSource pool) throws SQLException {
+    var held = new ArrayList<Connection>();
+    try {
+      while (held.size() < pool.getMaximumPoolSize()) {
+        held.add(pool.getConnection());
+      }
+      assertThat(authorizers.of(TOM).check(cards.onId(CARD_READ, 1))).isTrue();
+    } finally {
+      for (Connection connection : held) {
+        connection.close();
+      }
+    }
   }
 
   @Test

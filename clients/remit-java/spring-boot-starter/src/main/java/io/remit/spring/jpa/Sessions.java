@@ -2,6 +2,7 @@ package io.remit.spring.jpa;
 
 import static java.util.Objects.requireNonNull;
 
+import io.remit.spring.SpringDatabase;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.PersistenceException;
@@ -19,6 +20,7 @@ import org.hibernate.engine.spi.FilterDefinition;
 import org.hibernate.engine.spi.SessionFactoryImplementor;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.jspecify.annotations.Nullable;
+import org.springframework.jdbc.UncategorizedSQLException;
 import org.springframework.jdbc.core.ConnectionCallback;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.orm.jpa.EntityManagerFactoryInfo;
@@ -61,7 +63,20 @@ record Sessions(EntityManagerFactory bean, SessionFactoryImplementor hibernate) 
     if (pool != null && TransactionSynchronizationManager.hasResource(pool)) {
       return requireNonNull(new JdbcTemplate(pool).execute((ConnectionCallback<V>) connection -> readOn(connection, tenant, work)));
     }
-    return readOn(null, tenant, work);
+    if (pool == null || !hasUniformConnections(pool)) {
+      return readOn(null, tenant, work);
+    }
+    try (Connection connection = new SpringDatabase(pool).borrow()) {
+      return readOn(connection, tenant, work);
+    } catch (SQLException e) {
+      throw new UncategorizedSQLException("reading the row of a check", null, e);
+    }
+  }
+
+  /** A wrapper or a connection provider can choose a tenant's schema, which a connection from elsewhere would lack. */
+  private boolean hasUniformConnections(DataSource pool) {
+    return pool.getClass().getName().equals("com.zaxxer.hikari.HikariDataSource")
+        && !hibernate.getSessionFactoryOptions().isMultiTenancyEnabled();
   }
 
   private static boolean holdsConnection(SessionImplementor session) {
