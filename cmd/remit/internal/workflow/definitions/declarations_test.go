@@ -1,6 +1,7 @@
 package definitions
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
@@ -22,7 +23,8 @@ func FuzzDeclarations(f *testing.F) {
 	f.Add(uint8(0), "a b", "/a\n", `"`, "if \x00\xff")
 	f.Fuzz(func(t *testing.T, kind uint8, principal, resource, name, part string) {
 		_, _ = ParseDeclarations(part)
-		record := planner.Record{Kind: planner.Kind(kind) % planner.Kinds, Principal: principal, Resource: resource, Name: name}
+		kinds := slices.Collect(planner.Kinds)
+		record := planner.Record{Kind: kinds[int(kind)%len(kinds)], Principal: principal, Resource: resource, Name: name}
 		want := Declarations{{Record: record, Part: part}: true}
 		if got, err := ParseDeclarations(want.Text()); err != nil || !got.Equal(want) {
 			t.Errorf("got %v, %v, want %v", got, err, want)
