@@ -21,11 +21,19 @@ const (
 	cursorBytes, maxCursors = 128, 256
 	// AnyName stands for whichever role or permission is granted. An expression must accept it.
 	AnyName = "\x00"
+	// UnscopedRole is the kind of a further line that a role without a scope must match. A pattern for any role does not cover the policy's.
+	UnscopedRole fsm.RecordType = "unscoped_role"
 )
 
 // Line is what an expression matches. The kind is a record type, and the name is "role:NAME" or "permission:NAME" for a grant.
 func Line(kind fsm.RecordType, principal, resource, name string) string {
 	return fsm.MappedLine(kind, principal, resource, name)
+}
+
+// OwnsUnscopedRole reports whether a mapping's patterns cover a role without a scope.
+func OwnsUnscopedRole(patterns fsm.MappedPatterns, name string) bool {
+	var work fsm.MatchingWork
+	return patterns.Match(Line(UnscopedRole, "", "", name), &work) && patterns.Match(Line(fsm.TypeRole, "", "", name), &work)
 }
 
 // CursorName returns the name of the cursor with a part of the text.
@@ -141,7 +149,7 @@ func (m *Mapped) Reverts(c *fsm.Change) bool {
 		}
 		return HasRestriction(m.project, g.Principal, g.URI, names...)
 	case fsm.TypeRole:
-		return m.project.ScopeOf(c.Name) != "" && m.Has(c.Type, "", "", c.Name)
+		return m.Has(c.Type, "", "", c.Name) && (m.project.ScopeOf(c.Name) != "" || m.Has(UnscopedRole, "", "", c.Name))
 	default:
 		return m.Has(c.Type, g.Principal, g.URI, cmp.Or(c.Parent, c.Name))
 	}

@@ -975,9 +975,11 @@ type FollowMappingResponse struct {
 	// to another.
 	ObsoleteRedirects []uint64 `protobuf:"varint,10,rep,packed,name=obsolete_redirects,json=obsoleteRedirects,proto3" json:"obsolete_redirects,omitempty"`
 	// The revision token of this read.
-	Token         string `protobuf:"bytes,11,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,11,opt,name=token,proto3" json:"token,omitempty"`
+	// Whether a permission or a role without a scope has changed. Mapped roles can depend on those.
+	DefinitionsChanged bool `protobuf:"varint,12,opt,name=definitions_changed,json=definitionsChanged,proto3" json:"definitions_changed,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *FollowMappingResponse) Reset() {
@@ -1085,6 +1087,13 @@ func (x *FollowMappingResponse) GetToken() string {
 		return x.Token
 	}
 	return ""
+}
+
+func (x *FollowMappingResponse) GetDefinitionsChanged() bool {
+	if x != nil {
+		return x.DefinitionsChanged
+	}
+	return false
 }
 
 // ChangedRecord is a record with the value that a change has left.
@@ -1451,7 +1460,7 @@ const file_proto_mappings_v1_mappings_service_proto_rawDesc = "" +
 	"\x05after\x18\x03 \x01(\tR\x05after\x12%\n" +
 	"\x0eafter_redirect\x18\x04 \x01(\x04R\rafterRedirect\x12>\n" +
 	"\vconsistency\x18n \x01(\x0e2\x1c.organisation.v1.ConsistencyR\vconsistency\x12\x14\n" +
-	"\x05token\x18o \x01(\tR\x05token\"\xad\x03\n" +
+	"\x05token\x18o \x01(\tR\x05token\"\xde\x03\n" +
 	"\x15FollowMappingResponse\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\tR\x06digest\x12\x14\n" +
 	"\x05owned\x18\x02 \x01(\tR\x05owned\x124\n" +
@@ -1466,7 +1475,8 @@ const file_proto_mappings_v1_mappings_service_proto_rawDesc = "" +
 	"\bmeanings\x18\t \x03(\v2\x14.mappings.v1.MeaningR\bmeanings\x12-\n" +
 	"\x12obsolete_redirects\x18\n" +
 	" \x03(\x04R\x11obsoleteRedirects\x12\x14\n" +
-	"\x05token\x18\v \x01(\tR\x05token\"\xb7\x02\n" +
+	"\x05token\x18\v \x01(\tR\x05token\x12/\n" +
+	"\x13definitions_changed\x18\f \x01(\bR\x12definitionsChanged\"\xb7\x02\n" +
 	"\rChangedRecord\x12*\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x16.history.v1.RecordTypeR\x04type\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12\x1a\n" +

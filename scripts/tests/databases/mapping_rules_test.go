@@ -22,7 +22,7 @@ var impossibleRules = [][]impossibleRule{{
 	{"member", "who: group:{name}, of: group:{name}", "itself", "group:x"},
 	{"role", "name: r@/ws/{id}, includes: r@/ws/{id}", "itself", "r@/ws/"},
 	{"role", "name: r@/other/{id}, includes: own@/ws/1", "outside the scope", "scope"},
-	{"role", "name: r@/ws/{id}, permissions: plan", "reserved", "reserved"},
+	{"role", "name: r@/ws/{id}, permissions: plan", "reserved", `warning: the permission "plan" is reserved`},
 	{"role", "name: r@/ws/{id}, permissions: read, conditions: region = {name}", "region", "region"},
 }, {
 	{"grant", "to: key:{uid}, role: viewer, on: /ws/{id}", "not a user", "not a user"},
@@ -114,7 +114,11 @@ func (s *mappingRig) testImpossibleRules() {
 func (s *mappingRig) findBadRows(first int, rules []impossibleRule) error {
 	status, _ := s.command(s.t.Context(), "sync status").CombinedOutput() // bad rows make it fail
 	for i, r := range rules {
-		if err := findLine(string(status), fmt.Sprintf(`row ["%d"] of t`, first+i), r.relay); err != nil {
+		marker := fmt.Sprintf(`row ["%d"] of t`, first+i)
+		if strings.HasPrefix(r.relay, "warning: ") { // the role exists without that part
+			marker = ""
+		}
+		if err := findLine(string(status), marker, r.relay); err != nil {
 			return err
 		}
 	}

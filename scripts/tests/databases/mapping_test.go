@@ -199,14 +199,14 @@ func (s *mappingRig) testConditions() {
 	s.exec(`CREATE TABLE roles (ws int PRIMARY KEY, most text); INSERT INTO roles VALUES (1, '5')`)
 	s.install(`{tenant: "/ws/{ws}", tables: {roles: [role: {name: buyer@., includes: viewer, permissions: [read, write], conditions: "amount <= {most}"}]}}`)
 	r := s.relay("--repair-interval 1s")
-	s.has("role viewer buyer@/ws/1", "role write buyer@/ws/1", "role amount <= 5 buyer@/ws/1")
+	s.has("role viewer buyer@/ws/1", "role read buyer@/ws/1", "role write buyer@/ws/1", "role amount <= 5 buyer@/ws/1")
 	s.awaitRepair()
-	s.awaitMetrics(r, "mapping_drift_total 0") // although remit does not store the inherited permission
+	s.awaitMetrics(r, "mapping_drift_total 0")
 	s.prints("no differences", "sync diff")
 	s.exec(`UPDATE roles SET most = NULL`)
 	s.keeps("role amount <= 5 buyer@/ws/1")
 	s.exec(`UPDATE roles SET most = '7'`)
-	s.has("role viewer buyer@/ws/1", "role write buyer@/ws/1", "role amount <= 7 buyer@/ws/1")
+	s.has("role viewer buyer@/ws/1", "role read buyer@/ws/1", "role write buyer@/ws/1", "role amount <= 7 buyer@/ws/1")
 }
 
 // awaitRounds waits until nothing is pending, for work that takes many rounds. Only each round has a time limit.
@@ -492,23 +492,24 @@ func (s *mappingRig) testLocks() {
 
 func (s *mappingRig) testValidation() {
 	s.exec(`CREATE EXTENSION citext; CREATE TABLE t (id int PRIMARY KEY, email citext, n numeric, ok boolean, at date, tags text[]);
-		CREATE TABLE keyless (id int UNIQUE); CREATE VIEW v AS TABLE t; CREATE UNLOGGED TABLE u (id int PRIMARY KEY)`)
+		CREATE TABLE keyless (id boolean); CREATE VIEW v AS TABLE t; CREATE UNLOGGED TABLE u (id int PRIMARY KEY)`)
 	const rules = `rules: [close: {on: "/a/{id}"}]`
 	for table, want := range map[string]string{
-		`keyless: {` + rules + `}`:                            "no unique key",
-		`v: {` + rules + `}`:                                  "can change without a trigger",
-		`u: {` + rules + `}`:                                  "can change without a trigger",
-		`t: {with: {o: t.email = 'a'}, ` + rules + `}`:        "cannot be looked up",
-		`t: {with: {o: t.id = n}, ` + rules + `}`:             "add a cast",
-		`t: [close: {on: "/a/{ok}"}]`:                         "has the type bool",
-		`t: [close: {on: "/a/{tags}"}]`:                       "is an array",
-		`t: [member: {who: a, of: "group:a", until: at}]`:     "a column in braces",
-		`t: [member: {who: a, of: "group:a", until: "{id}"}]`: "convert it to a time",
-		`t: [close: {on: /a, if: id}]`:                        "expected a boolean",
-		`t: [close: {on: /a, if: id = 'x'}]`:                  "invalid input syntax",
-		`t: [close: {on: /a, if: at < 'today'}]`:              "reads the clock",
-		`t: [close: {on: /a, if: id in (select 1)}]`:          "can only read columns",
-		`t: [close: {on: /a, if: email = 'a@b.example'}]`:     "does not compare like text",
+		`keyless: [close: {on: /a, if: id}]`:                              "no unique key",
+		`v: {` + rules + `}`:                                              "can change without a trigger",
+		`u: {` + rules + `}`:                                              "can change without a trigger",
+		`t: {with: {o: t.n = 1}, ` + rules + `}`:                          "cannot be looked up",
+		`t: {with: {o: t.id = n}, ` + rules + `}`:                         "add a cast",
+		`t: [close: {on: "/a/{ok}"}]`:                                     "has the type bool",
+		`t: {let: {x: "coalesce(tags)"}, rules: [close: {on: "/a/{x}"}]}`: "is an array",
+		`t: {each: {x: id}, ` + rules + `}`:                               "expected an array or JSON",
+		`t: [member: {who: a, of: "group:a", until: at}]`:                 "a column in braces",
+		`t: [member: {who: a, of: "group:a", until: "{id}"}]`:             "convert it to a time",
+		`t: [close: {on: /a, if: id}]`:                                    "expected a boolean",
+		`t: [close: {on: /a, if: id = 'x'}]`:                              "invalid input syntax",
+		`t: [close: {on: /a, if: at < 'today'}]`:                          "reads the clock",
+		`t: [close: {on: /a, if: id in (select 1)}]`:                      "can only read columns",
+		`t: [close: {on: /a, if: email = 'a@b.example'}]`:                 "does not compare like text",
 	} {
 		s.fails(want, "sync init --mapping "+s.file("tables: {"+table+"}"))
 	}

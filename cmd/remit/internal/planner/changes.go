@@ -131,28 +131,37 @@ func (d *Difference) Change() *changesv1.Change {
 func (d *Difference) roleChanges() (all []*changesv1.Change) {
 	role, was := d.Definition, cmp.Or(d.StoredDefinition, undefined)
 	if d.Action != Update || !role.HasSameContent(was) || role.Description != was.Description {
-		includes := &permissionsv1.IncludedRoles{Roles: role.Includes} // also if there are none, so that others go
-		put := &changesv1.Change{Change: &changesv1.Change_CreateRole{CreateRole: &permissionsv1.CreateRoleRequest{
-			Name: d.Name, Description: role.Description, Permissions: role.Permissions, IncludedRoles: includes,
-		}}}
-		if name, scope := index.SplitScopedName(d.Name); scope != "" && !role.IsUnscoped {
-			put.Change = &changesv1.Change_CreateScopedRole{CreateScopedRole: &accessv1.CreateScopedRoleRequest{
-				Name: name, Scope: scope, Description: role.Description, Permissions: role.Permissions, IncludedRoles: includes,
-			}}
+		// A node ignores a new permission that the role inherits, but keeps one that it had before.
+		if role.KeepsOwn && len(role.Includes) > 0 && len(role.Permissions.Minus(was.Permissions)) > 0 {
+			all = append(all, d.putRole(nil))
 		}
-		all = append(all, put)
+		all = append(all, d.putRole(role.Includes))
 	}
 	if !slices.Equal(role.Conditions, was.Conditions) {
 		conditions := role.WrittenConditions
 		if !slices.Equal(SetOf(conditions), role.Conditions) { // as in an intermediate definition
 			conditions = role.Conditions
 		}
-		all = append(all, &changesv1.Change{Change: &changesv1.Change_SetRoleConditions{SetRoleConditions: &accessv1.SetRoleConditionsRequest{
+		set := &changesv1.Change{Change: &changesv1.Change_SetRoleConditions{SetRoleConditions: &accessv1.SetRoleConditionsRequest{
 			Role: d.Name, Conditions: conditions, Always: len(conditions) == 0,
-		}}})
-	}
-	if d.Action == Widen { // so that the new content is never subject to the old conditions alone
-		slices.Reverse(all)
+		}}}
+		if d.Action == Widen { // so that the new content is never subject to the old conditions alone
+			return slices.Insert(all, 0, set)
+		}
+		all = append(all, set)
 	}
 	return all
+}
+
+func (d *Difference) putRole(included []string) *changesv1.Change {
+	role := d.Definition
+	includes := &permissionsv1.IncludedRoles{Roles: included} // also if there are none, so that others go
+	if name, scope := index.SplitScopedName(d.Name); scope != "" && !role.IsUnscoped {
+		return &changesv1.Change{Change: &changesv1.Change_CreateScopedRole{CreateScopedRole: &accessv1.CreateScopedRoleRequest{
+			Name: name, Scope: scope, Description: role.Description, Permissions: role.Permissions, IncludedRoles: includes,
+		}}}
+	}
+	return &changesv1.Change{Change: &changesv1.Change_CreateRole{CreateRole: &permissionsv1.CreateRoleRequest{
+		Name: d.Name, Description: role.Description, Permissions: role.Permissions, IncludedRoles: includes,
+	}}}
 }

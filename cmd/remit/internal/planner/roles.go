@@ -19,6 +19,8 @@ type Definition struct {
 	WrittenConditions []string `json:"-"`
 	// IsUnscoped says that a role or group has no scope, even if its name looks as if it had.
 	IsUnscoped bool `json:"-"`
+	// KeepsOwn makes a role's permissions its own even if it inherits them, so that it keeps one that an included role drops.
+	KeepsOwn bool `json:"-"`
 	// ID is that of a stored role, if it is to be deleted by ID and not by name.
 	ID string `json:"-"`
 }

@@ -142,6 +142,9 @@ func isRemoval(c *fsm.Change) bool { return c.Action == fsm.Revoked || c.Action 
 
 func (f *follower) addChange(c *fsm.Change) {
 	isNamed := c.Type == fsm.TypeRole || c.Type == fsm.TypePermission
+	if isNamed && (c.Type == fsm.TypePermission || f.project.ScopeOf(c.Name) == "") {
+		f.resp.DefinitionsChanged = true
+	}
 	switch {
 	case isNamed && (c.Action == fsm.Deleted || c.IsUndeletion()): // which reaches grants that no change names
 		f.resp.Incomplete = true

@@ -145,6 +145,9 @@ func (e *endpoints) isInstalled(ctx context.Context, db *outbox.Database, in *st
 
 func (e *endpoints) printPreview(cmd *cobra.Command, p *relay.Preview, project string) error {
 	lines := describeBadRows(p.BadRows, p.Bad)
+	for _, warning := range p.Warnings {
+		lines = append(lines, "warning: "+cli.Printable(warning))
+	}
 	if p.IsInstalled != nil && !*p.IsInstalled {
 		lines = append(lines, "this file is not the installed mapping, so its rules are not in force: run remit deploy")
 	}

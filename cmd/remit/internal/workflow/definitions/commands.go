@@ -99,6 +99,9 @@ func readProject(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInte
 	if err := l.lookAtTypes(f.types); err != nil {
 		return looker{}, nil, err
 	}
+	if err := l.lookAtMappedRoles(node, f); err != nil {
+		return looker{}, nil, err
+	}
 	now := l.project
 	dangling := f.dropDangling(now)
 	if err := f.resolve("project "+cli.Name(c.Project), now).failure(cmd, f.path); err != nil {
@@ -126,7 +129,7 @@ func makePlan(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInterfa
 	p := newPlan(f, now, prune, time.Now())
 	p.project = c.Project
 	p.keepsRules = prune && len(f.omittedRules(now)) > 0
-	if err := l.requireRules(p); err != nil {
+	if err := cmp.Or(l.requireOwnRoles(p), l.requireRules(p)); err != nil {
 		return nil, err
 	}
 	if err := l.checkTypes(cmd, f, p); err != nil {

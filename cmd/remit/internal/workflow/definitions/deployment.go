@@ -307,12 +307,17 @@ func (d *Deployment) Removes(r planner.Record) bool {
 // Narrowing returns the part that precedes a change of the mapping. It takes away what the file does not give, and creates the definitions
 // that the new mapping may name. A dropped role stays until the mapping has replaced its grants, but is emptied if others are left.
 // A new definition that the old mapping could grant must give nothing yet, so such a role is empty, and such a permission comes later.
-func (d *Deployment) Narrowing(isStillUsed map[string]bool, isRevivable map[planner.Record]bool) *Deployment {
+// A permission is reserved early if the new mapping's roles could otherwise get it, and never released before the old ones are gone.
+func (d *Deployment) Narrowing(isStillUsed map[string]bool, isRevivable map[planner.Record]bool, mayList func(permission string) bool) *Deployment {
 	whole := d.plan
 	desired := planner.NewState()
 	isChanged := map[planner.Record]bool{}
 	isPostponed := func(permission string) bool {
 		return isRevivable[planner.Record{Kind: planner.Permission, Name: permission}]
+	}
+	isUnlistable := func(permission string) bool {
+		reserved := planner.Record{Kind: planner.Reserved, Name: permission}
+		return isPostponed(permission) || whole.comparison.Stored.Has(reserved) && d.Removes(reserved)
 	}
 	for _, difference := range d.Differences() {
 		r, value := difference.Record, difference.Value
@@ -324,7 +329,7 @@ func (d *Deployment) Narrowing(isStillUsed map[string]bool, isRevivable map[plan
 			value = emptied(difference.Definition)
 		case r.Kind == planner.Role && difference.Action == planner.Add:
 			role := *difference.Definition
-			role.Permissions = slices.DeleteFunc(slices.Clone(role.Permissions), isPostponed)
+			role.Permissions = slices.DeleteFunc(slices.Clone(role.Permissions), isUnlistable)
 			value.Definition = &role
 		case (r.Kind == planner.Permission || r.Kind == planner.Requirement || r.Kind == planner.StoppedOn) && isPostponed(r.Name):
 			continue
@@ -332,7 +337,7 @@ func (d *Deployment) Narrowing(isStillUsed map[string]bool, isRevivable map[plan
 		case isDefinition && difference.Action == planner.Remove && r.Kind != planner.Group:
 			continue
 		case r.Kind == planner.Reserved: // which only limits what roles may have
-			if difference.Restricts() {
+			if !difference.Restricts() || isPostponed(r.Name) || !mayList(r.Name) {
 				continue
 			}
 		case !difference.Restricts():

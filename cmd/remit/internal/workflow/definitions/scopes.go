@@ -85,7 +85,7 @@ func (f *file) ownsDefinition(scope string, ownsUnscoped bool) bool {
 func (f *file) ownsPermission(*project, string) bool { return f.ownsPermissions }
 
 func (f *file) ownsRole(now *project, name string) bool {
-	return f.ownsDefinition(now.roles[name].GetScope(), f.ownsRoles)
+	return !now.mappedRoles[name] && f.ownsDefinition(now.roles[name].GetScope(), f.ownsRoles)
 }
 
 func (f *file) ownsGroup(now *project, name string) bool {

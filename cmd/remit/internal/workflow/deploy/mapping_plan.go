@@ -249,6 +249,9 @@ func (d *Deployer) previewMapping(ctx context.Context, p *mappingPlan) (err erro
 		p.preview, err = relay.PreviewTransition(ctx, d.Database, d.project(), p.transition.Mapping(), d.Files.Policy.State)
 	case unchanged, byReplacement:
 	}
+	if err == nil && p.preview != nil {
+		p.warnings = append(p.warnings, p.preview.Warnings...)
+	}
 	return err
 }
 

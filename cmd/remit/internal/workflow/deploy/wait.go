@@ -118,8 +118,16 @@ func (d *Deployer) awaitInterruptedDelivery(ctx context.Context, digest string) 
 // awaitAdditions includes the rejected records, which the new policy may have made valid. It fails if bad rows hold some back.
 func (r *run) awaitAdditions(ctx context.Context) error {
 	status, err := relay.ReadStatus(ctx, r.Database)
-	if err != nil || status.Bad == 0 && !r.plan.mapping.changesRecords() && !r.plan.hasRevived() {
+	if err != nil {
 		return err
+	}
+	state, err := r.Database.ReadState(ctx)
+	if err != nil {
+		return err
+	}
+	needsAudit := r.plan.hasRevived() || r.plan.changesMappedRoles(state)
+	if status.Bad == 0 && !r.plan.mapping.changesRecords() && !needsAudit {
+		return nil
 	}
 	if status.Bad > 0 {
 		if err := r.Database.RetryRejected(ctx); err != nil {
@@ -128,7 +136,7 @@ func (r *run) awaitAdditions(ctx context.Context) error {
 	}
 	digest := r.plan.mapping.digestInForce()
 	var round int64
-	if r.plan.hasRevived() {
+	if needsAudit {
 		if round, err = r.awaitAudit(ctx, digest); err != nil {
 			return err
 		}
@@ -136,7 +144,7 @@ func (r *run) awaitAdditions(ctx context.Context) error {
 	var blocked blockage
 	_, err = r.awaitState(ctx, digest, func(*store.State) (bool, error) {
 		left, err := r.Database.CountUndelivered(ctx, round)
-		if err != nil || left.Additions == 0 {
+		if err != nil || left.Additions == 0 && left.Revocations == left.Rejected {
 			return true, err
 		}
 		status, err := relay.ReadStatus(ctx, r.Database)

@@ -117,11 +117,17 @@ func (s *Source) equalColumn(w *Watch, c reference) *column {
 		return c.column
 	}
 	for i, position := range w.values {
-		if value, isColumn := s.columnAt(position); isColumn && value == c {
-			return w.key[i]
+		if value, isColumn := s.columnAt(position); isColumn && value == c && w.key[i].hasTextOf(c.column) {
+			return w.key[i].column
 		}
 	}
 	return nil
+}
+
+// hasTextOf reports whether it spells a value like another column that has an equal one.
+func (c keyColumn) hasTextOf(other *column) bool {
+	isPaddedAlike := c.folding == foldPadding && c.Storage.Declared == other.Storage.Declared && c.Storage.Declared != "bpchar"
+	return c.folding == noFolding || isPaddedAlike
 }
 
 // hasFixedText reports whether its values have the same text in every session.

@@ -14,14 +14,15 @@ type Relation struct {
 	Columns      map[string]*column
 	// Keys are the unique keys without NULLs, with the primary key first.
 	Keys [][]string
-	// Indexed are the columns with which an index starts.
-	Indexed []string
+	// Indexed are the columns with which an index starts, and IndexedLowercase those whose lower() it starts with.
+	Indexed, IndexedLowercase []string
 	// IsRegular means that it and its partitions are logged tables, so that only statements change their rows.
 	IsRegular bool
 }
 
 type column struct {
-	Name string
+	Name     string
+	Position int
 	// Type is the base type of a domain, without a length.
 	Type               string
 	IsNullable, IsEnum bool
@@ -30,10 +31,12 @@ type column struct {
 	Storage storage
 }
 
-// storage is what decides how the values of a column are spelled. Only warnings depend on it.
+func (c *column) isArray() bool { return strings.HasSuffix(c.Type, "[]") }
+
+// storage is what decides how the values of a column are spelled and compared.
 type storage struct {
-	// Type is the name in pg_type below all domains. Declared is its SQL name with any length, such as numeric(9,2).
-	Type, Declared string
+	// Type and Schema are its names in pg_type below all domains. Declared is its SQL name with any length, such as numeric(9,2).
+	Type, Schema, Declared string
 	// Locale is that of a nondeterministic collation, and otherwise empty.
 	Locale string
 	// IsLowercase means that a constraint allows only lowercase values.
@@ -48,6 +51,7 @@ const storageSQL = `(
 		SELECT d.typbasetype, d.typtypmod FROM chain JOIN pg_type d ON d.oid = chain.type WHERE d.typtype = 'd')
 	SELECT json_build_object(
 		'Type', base.typname,
+		'Schema', (SELECT nspname FROM pg_namespace WHERE oid = base.typnamespace),
 		'Declared', format_type(base.oid, chain.modifier),
 		'Locale', (
 			SELECT coalesce(to_json(l) ->> 'colllocale', to_json(l) ->> 'colliculocale', l.collcollate::text)
@@ -101,7 +105,7 @@ func (m *Mapping) CatalogSQL() string {
 		SELECT coalesce(json_object_agg(w.written, json_build_object('Schema', w.schema, 'Name', w.name,
 			'Columns', (
 				SELECT json_object_agg(attname, json_build_object('Name', attname, 'Type', format_type(b.oid, -1), 'IsNullable', NOT attnotnull,
-					'IsEnum', b.typtype = 'e', 'Storage', ` + storageSQL + `,
+					'Position', attnum, 'IsEnum', b.typtype = 'e', 'Storage', ` + storageSQL + `,
 					'IsLoose', b.typname = 'citext' OR EXISTS (SELECT FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic)))
 				FROM pg_attribute JOIN pg_type t ON t.oid = atttypid JOIN pg_type b ON b.oid = coalesce(nullif(t.typbasetype, 0), t.oid)
 				WHERE attrelid = c.oid AND attnum > 0 AND attgenerated <> 'v'),
@@ -111,6 +115,9 @@ func (m *Mapping) CatalogSQL() string {
 					JOIN pg_attribute ON attrelid = c.oid AND attnum = number AND attnotnull WHERE n <= indnkeyatts) k
 				WHERE indrelid = c.oid AND indisunique AND indisvalid AND indpred IS NULL AND cardinality(k.names) = indnkeyatts),
 			'Indexed', ARRAY(SELECT attname FROM pg_index JOIN pg_attribute ON attrelid = c.oid AND attnum = indkey[0] WHERE indrelid = c.oid),
+			'IndexedLowercase', ARRAY(
+				SELECT attname FROM pg_index JOIN pg_attribute ON attrelid = c.oid AND attnum = substring(indexprs::text, 'varattno ([0-9]+)')::int
+				WHERE indrelid = c.oid AND indkey[0] = 0 AND substring(indexprs::text, 'funcid ([0-9]+)')::oid = 'lower(text)'::regprocedure::oid),
 			'IsRegular', (
 				WITH RECURSIVE tree (oid) AS (SELECT c.oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = tree.oid)
 				SELECT bool_and(p.relkind IN ('r', 'p') AND p.relpersistence = 'p' AND (p.relispartition OR p.oid = c.oid))

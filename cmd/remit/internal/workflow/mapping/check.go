@@ -69,6 +69,9 @@ func (c ruleCheck) run() (warnings []string, _ error) {
 			}
 		}
 	}
+	for _, problem := range slices.Concat(c.doubtfulBits(), c.doubtfulArrays()) {
+		warnings = append(warnings, subject+" "+problem)
+	}
 	if leak := cmp.Or(c.listRace(), c.bypassedLink()); leak != "" {
 		warnings = append(warnings, subject+" "+leak)
 	}

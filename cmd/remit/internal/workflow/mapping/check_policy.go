@@ -43,6 +43,9 @@ func (c ruleCheck) checkDefinition(t *template, kind planner.Kind, nameSlot slot
 		return nil
 	}
 	names := c.yields(t)
+	if c.rule.leavesOpen(t) {
+		names = strings.ReplaceAll(names, `\*`, `.*`)
+	}
 	for _, defined := range c.source.mapping.templatesOf(kind, nameSlot) {
 		if overlaps(names, defined.pattern()) {
 			return nil

@@ -25,10 +25,12 @@ const (
 
 // columnOf returns the column that a placeholder names. It is false for an expression.
 func (c ruleCheck) columnOf(p part) (_ reference, isColumn bool) {
-	if _, isExpression := c.source.lets[p.name]; isExpression {
+	name := strings.TrimSuffix(p.name, listSuffix)
+	e, _ := c.source.resolve(name) // binding has done that before
+	if _, isExpression := c.source.lets[name]; isExpression || !e.isColumn() {
 		return reference{}, false
 	}
-	return c.source.outputs[c.source.placeholders[p.name]].reads[0], true
+	return e.reads[0], true
 }
 
 // familyOf returns the family of a placeholder's type, or "" if that is unknown.
@@ -87,7 +89,17 @@ func (t *template) hasFragment() bool {
 
 // checkTemplate fails if a template is invalid with all samples.
 func (c ruleCheck) checkTemplate(t *template) error {
-	return c.trySamples(t, nil, func(text string) error { return validateField(c.rule.kind, t.slot, text) })
+	return c.trySamples(t, nil, func(text string) error {
+		switch {
+		case c.rule.leavesOpen(t):
+			text = strings.ReplaceAll(text, "*", "any")
+		case t.slot == permissionsSlot && strings.Contains(text, "*"):
+			return errors.New("a pattern needs patterns: true in its rule")
+		case t.slot == roleSlot && t.isUnscoped():
+			return messageOf(fsm.ValidateRoleName(text, fsm.MaxLevel))
+		}
+		return validateField(c.rule.kind, t.slot, text)
+	})
 }
 
 // trySamples renders a template with each combination of samples, until one is valid.

@@ -12,7 +12,15 @@ func (m *Mapping) MayGrant(definition planner.Record) bool {
 	if definition.Kind == planner.Role {
 		return m.mayYield(planner.Grant, roleSlot, definition.Name) || m.mayYield(planner.Role, includesSlot, definition.Name)
 	}
-	return m.mayYield(planner.Grant, permissionSlot, definition.Name) || m.mayYield(planner.Role, permissionsSlot, definition.Name)
+	return m.mayYield(planner.Grant, permissionSlot, definition.Name) || m.MayList(definition.Name)
+}
+
+// MayList reports whether a row could put a permission into a role.
+func (m *Mapping) MayList(permission string) bool {
+	return slices.ContainsFunc(m.roleRules(), func(r *rule) bool {
+		fits := func(pattern *regexp.Regexp) bool { return r.Patterns || pattern.MatchString(permission) }
+		return !slices.Contains(r.Except, permission) && slices.ContainsFunc(r.patterns[permissionsSlot], fits)
+	})
 }
 
 // MayStop reports whether a row could place a stop for a permission.

@@ -18,6 +18,9 @@ type Dump struct {
 func (s *Source) DumpSQL() string {
 	var outputs, types, texts []string
 	for i, e := range s.outputs {
+		if e.sql == nowSQL { // a test's transaction can be long
+			e.sql = strings.Replace(nowSQL, "now()", "statement_timestamp()", 1)
+		}
 		outputs = append(outputs, fmt.Sprintf("%s AS c%d", e.sql, i))
 		// As in a result's description, coalesce has the base type of a domain, and concat writes a boolean as t or f.
 		types = append(types, fmt.Sprintf("pg_typeof(coalesce(c%d, NULL))::oid::bigint", i))
@@ -49,6 +52,9 @@ func (s *Source) EvaluateDump(d Dump) (map[string]*Row, error) {
 			}
 		}
 		r.addTo(all)
+	}
+	for _, row := range all {
+		row.finish()
 	}
 	return all, nil
 }

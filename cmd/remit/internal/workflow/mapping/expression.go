@@ -24,9 +24,12 @@ func words(text string) map[string]bool {
 var (
 	keywords  = words("all and any array between case distinct else end false from ilike in is like not null or then true when")
 	functions = words(`abs array_length array_position array_remove array_to_string btrim cardinality coalesce concat concat_ws greatest least
-		left length lower lpad ltrim make_interval md5 num_nonnulls nullif regexp_replace replace right rpad rtrim split_part starts_with
+		left length lower lpad ltrim make_interval md5 num_nonnulls nullif regexp_replace regexp_split_to_array replace right rpad rtrim split_part starts_with
 		string_to_array strpos substr substring to_timestamp trim trim_scale upper`)
-	castTypes = words("bigint bool boolean date int int2 int4 int8 integer interval jsonb numeric smallint text timestamp timestamptz uuid varchar")
+	// ltreeFunctions are in the schema of that extension.
+	ltreeFunctions = words("nlevel subpath")
+	arrayFunctions = words("array_remove regexp_split_to_array string_to_array")
+	castTypes      = words("bigint bool boolean date int int2 int4 int8 integer interval jsonb numeric smallint text timestamp timestamptz uuid varchar")
 
 	token      = regexp.MustCompile(`^(?:[\pL_][\pL\pN_]*|"(?:[^"]|"")+"|'(?:[^']|'')*'|\d+(?:\.\d+)?|::|[-+*/<>=~!@#%^&|?]+|[(),.\[\]])`)
 	identifier = regexp.MustCompile(`^[\pL_"]`)
@@ -74,9 +77,13 @@ func unquote(token string) string {
 }
 
 // An equality compares a column of a looked-up table with an expression.
-type equality struct{ column, value string }
+type equality struct {
+	column, value string
+	// isLowercased means that it compares lower(column).
+	isLowercased bool
+}
 
-// parseLookup reads "members.id = member_id", or several of these with "and".
+// parseLookup reads "members.id = member_id" or "lower(users.email) = email", or several of these with "and".
 func parseLookup(text string) (table string, all []equality, err error) {
 	tokens, err := tokenize(text)
 	start, depth := 0, 0
@@ -86,8 +93,13 @@ func parseLookup(text string) (table string, all []equality, err error) {
 		}
 		term := tokens[start:i]
 		n := slices.Index(term, "=")
+		isLowercased := n > 3 && strings.EqualFold(term[0], "lower") && term[1] == "(" && term[n-1] == ")"
+		if isLowercased {
+			term = slices.Concat(term[2:n-1], term[n:])
+			n -= 3
+		}
 		if n != 3 && n != 5 || term[1] != "." || term[n-2] != "." || n == len(term)-1 {
-			return "", nil, errors.New("expected TABLE.COLUMN = EXPRESSION, or several of these with and")
+			return "", nil, errors.New("expected TABLE.COLUMN = EXPRESSION or lower(TABLE.COLUMN) = EXPRESSION, or several of these with and")
 		}
 		name := unquote(term[n-3])
 		if n == 5 {
@@ -96,7 +108,7 @@ func parseLookup(text string) (table string, all []equality, err error) {
 		if table != "" && name != table {
 			return "", nil, errors.New("it can read only one table: add another lookup")
 		}
-		table, all, start = name, append(all, equality{unquote(term[n-1]), strings.Join(term[n+1:], " ")}), i+1
+		table, all, start = name, append(all, equality{unquote(term[n-1]), strings.Join(term[n+1:], " "), isLowercased}), i+1
 	}
 	return table, all, err
 }
@@ -114,11 +126,43 @@ type expression struct {
 	reads []reference
 	// mayBeNull is a guess, for a warning.
 	mayBeNull bool
+	// isArray is set where that is evident. Only the result of the query has the types of all expressions.
+	isArray bool
+	// lists are those on whose elements it depends.
+	lists listSet
+}
+
+// isArrayCall reports whether some tokens are one call of a function that returns an array.
+func isArrayCall(tokens []string) bool {
+	if len(tokens) < 3 || !arrayFunctions[strings.ToLower(tokens[0])] {
+		return false
+	}
+	depth := 0
+	for _, t := range tokens[1 : len(tokens)-1] {
+		depth += nesting[t]
+		if depth == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// ltreeFunction qualifies a name with the schema of the type, which a column that the source can read must have.
+func (s *Source) ltreeFunction(name string) (string, error) {
+	for _, w := range s.Watches {
+		for _, c := range w.Relation.Columns {
+			if c.Storage.Type == "ltree" {
+				return pgx.Identifier{c.Storage.Schema}.Sanitize() + "." + name, nil
+			}
+		}
+	}
+	return "", fmt.Errorf("the function %s needs a column of the type ltree", name)
 }
 
 // compile resolves the names in an expression.
 func (s *Source) compile(text string) (e expression, err error) {
 	tokens, err := tokenize(text)
+	e.isArray = isArrayCall(tokens)
 	var out strings.Builder
 	hasTime, hasClock, hasDefault := false, false, false
 	for tokens = append(tokens, "", ""); err == nil && tokens[0] != ""; tokens = tokens[1:] {
@@ -136,6 +180,8 @@ func (s *Source) compile(text string) (e expression, err error) {
 			hasDefault = hasDefault || t == ")" && next == "is"
 		case next == "(" && functions[word], castTypes[word] && strings.HasPrefix(next, "'"):
 			hasTime, hasDefault = hasTime || timeType.MatchString(word), hasDefault || word == "coalesce"
+		case next == "(" && ltreeFunctions[word]:
+			t, err = s.ltreeFunction(word)
 		case clockWord.MatchString(word) && (next == "(" || strings.ContainsRune(word, '_')):
 			err = errClock
 		case next == "(":
@@ -147,6 +193,10 @@ func (s *Source) compile(text string) (e expression, err error) {
 			}
 			var named expression
 			named, err = s.resolve(name)
+			e.lists |= named.lists
+			if isAlone := out.Len() == 0 && tokens[1] == ""; isAlone {
+				e.isArray = named.isArray
+			}
 			isTested := strings.EqualFold(tokens[1], "is")
 			for _, r := range named.reads {
 				if hasTime = hasTime || timeType.MatchString(r.Type); r.IsLoose && r.sql() == named.sql && tokens[1] != "::" && !isTested {
@@ -172,10 +222,13 @@ func (s *Source) compile(text string) (e expression, err error) {
 	return e, nil
 }
 
-// resolve returns what a name stands for: an expression under let, a column, or a column of a lookup.
+// resolve returns what a name stands for: an expression under let, an element of a list, a column, or a column of a lookup.
 func (s *Source) resolve(name string) (expression, error) {
 	if e, ok := s.lets[name]; ok {
 		return e, nil
+	}
+	if e, isElement, err := s.resolveElement(name); isElement {
+		return e, err
 	}
 	of := s.Watches[0]
 	if lookup, rest, isQualified := strings.Cut(name, "."); isQualified {
@@ -190,5 +243,5 @@ func (s *Source) resolve(name string) (expression, error) {
 		return expression{}, err
 	}
 	r := reference{c, of}
-	return expression{r.sql(), []reference{r}, c.IsNullable || of.Lookup != ""}, nil
+	return expression{sql: r.sql(), reads: []reference{r}, mayBeNull: c.IsNullable || of.Lookup != "", isArray: c.isArray(), lists: of.lists}, nil
 }

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -43,9 +44,29 @@ type Table struct {
 	// Key identifies a row. Binding sets it if the file does not.
 	Key   []string     `json:"key"`
 	With  []Definition `json:"with,omitempty"`
+	Each  []List       `json:"each,omitempty"`
 	Let   []Definition `json:"let,omitempty"`
 	Rules []*Rule      `json:"rules"`
-	line  int
+	// NullableKey and Foldings say how the triggers write keys. Binding sets them while the table isNew, that is, not yet installed.
+	NullableKey bool               `json:"nullable_key,omitempty"`
+	Foldings    map[string]Folding `json:"foldings,omitempty"`
+	isNew       bool
+	line        int
+}
+
+// A List names the elements of an array, of JSON, or of a bit mask. A rule that uses the name repeats for each.
+type List struct {
+	Definition
+	IsMask bool `json:"mask,omitempty"`
+	// Bits are the elements of a mask. Without them, each bit that is set is one.
+	Bits []Bit `json:"bits,omitempty"`
+}
+
+// A Bit is an element that a mask has if all of some bits are set.
+type Bit struct {
+	// Mask is a string in JSON, which has no 64-bit numbers.
+	Mask uint64 `json:"mask,string"`
+	Name string `json:"name"`
 }
 
 // A Definition names a lookup or an expression.
@@ -63,6 +84,9 @@ type Rule struct {
 	If       string              `json:"if,omitempty"`
 	Everyone bool                `json:"everyone,omitempty"`
 	Optional bool                `json:"optional,omitempty"`
+	// Patterns lets a role's permissions have a *. Except are permissions that the rule never puts into its role.
+	Patterns bool     `json:"patterns,omitempty"`
+	Except   []string `json:"except,omitempty"`
 	line     int
 }
 
@@ -191,11 +215,12 @@ func (p *parser) tenant(n *yaml.Node, inherited string) string {
 func (p *parser) table(key, n *yaml.Node, tenant string) *Table {
 	fields := map[string]*yaml.Node{"rules": n}
 	if n.Kind != yaml.SequenceNode {
-		fields = p.fields(n, "tenant", "key", "with", "let", "rules")
+		fields = p.fields(n, "tenant", "key", "with", "each", "let", "rules")
 	}
 	t := &Table{
 		Name: key.Value, Tenant: p.tenant(fields["tenant"], tenant), Key: p.texts(fields["key"]),
 		With: p.definitions(fields["with"]), Let: p.definitions(fields["let"]), Rules: p.rules(fields["rules"]), line: key.Line,
+		Each: p.lists(fields["each"]), isNew: true,
 	}
 	if len(t.Rules) == 0 && len(p.errors) == 0 {
 		p.fail(key, "table %s has no rules", t.Name)
@@ -207,6 +232,42 @@ func (p *parser) definitions(n *yaml.Node) (all []Definition) {
 	p.entries(n, func(key, value *yaml.Node) { all = append(all, Definition{key.Value, p.text(value), key.Line}) })
 	return all
 }
+
+func (p *parser) lists(n *yaml.Node) (all []List) {
+	p.entries(n, func(key, value *yaml.Node) {
+		l := List{Definition: Definition{Name: key.Value, line: key.Line}, IsMask: value.Kind == yaml.MappingNode}
+		if l.IsMask {
+			fields := p.fields(value, "bits", "names")
+			l.SQL = p.text(fields["bits"])
+			l.Bits = p.bits(fields["names"])
+		} else {
+			l.SQL = p.text(value)
+		}
+		if l.SQL == "" {
+			p.fail(value, "each %s needs an array, JSON, or a mask as in {bits: permissions, names: {1: doc.read}}", l.Name)
+		}
+		all = append(all, l)
+	})
+	return all
+}
+
+func (p *parser) bits(n *yaml.Node) (all []Bit) {
+	p.entries(n, func(key, value *yaml.Node) {
+		mask, err := strconv.ParseUint(key.Value, 0, 64)
+		if err != nil || mask == 0 || looksOctal.MatchString(key.Value) {
+			p.fail(key, "invalid bit %q: expected its value in the mask, such as 1, 2, 4 or 0x100, not its position", key.Value)
+		}
+		for _, name := range p.texts(value) {
+			all = append(all, Bit{Mask: mask, Name: name})
+		}
+	})
+	if n != nil && len(all) == 0 {
+		p.fail(n, "names is empty: remove it, or add a bit")
+	}
+	return all
+}
+
+var looksOctal = regexp.MustCompile(`^0[0-9_]`)
 
 func (p *parser) rules(n *yaml.Node) (all []*Rule) {
 	if !p.is(n, yaml.SequenceNode, "a list of rules, each starting with -") {
@@ -227,10 +288,15 @@ func (p *parser) rules(n *yaml.Node) (all []*Rule) {
 func (p *parser) rule(key, n *yaml.Node) *Rule {
 	slots := syntaxes[key.Value].slots
 	names := slices.Sorted(maps.Keys(slots))
-	fields := p.fields(n, append(names, "everyone", "if", "optional")...)
+	options := []string{"everyone", "if", "optional"}
+	if key.Value == "role" {
+		options = append(options, "patterns", "except")
+	}
+	fields := p.fields(n, slices.Concat(names, options)...)
 	r := &Rule{
 		Kind: key.Value, Fields: map[string][]string{}, If: p.text(fields["if"]),
 		Everyone: p.truth(fields["everyone"]), Optional: p.truth(fields["optional"]), line: key.Line,
+		Patterns: p.truth(fields["patterns"]), Except: p.texts(fields["except"]),
 	}
 	for _, name := range names {
 		switch value := fields[name]; {

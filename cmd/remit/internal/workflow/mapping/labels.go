@@ -31,7 +31,7 @@ func (m *Mapping) BindWithoutLabels(t *Table, catalog Catalog) *Source {
 	}
 	table := *t
 	table.Let, uses = usedDefinitions(t.Let, uses)
-	table.With, _ = usedDefinitions(t.With, uses)
+	table.With, table.Each = usedJoins(t, uses)
 	s, err := m.bind(&table, rules, m.tenants[t], catalog)
 	if err != nil {
 		return nil
@@ -49,6 +49,22 @@ func (r *rule) expressions() []string {
 		}
 	}
 	return all
+}
+
+// usedJoins is usedDefinitions for lookups and lists, which can use each other in any order.
+func usedJoins(t *Table, uses []string) (lookups []Definition, lists []List) {
+	for count := -1; len(lookups)+len(lists) > count; {
+		count = len(lookups) + len(lists)
+		lookups, uses = usedDefinitions(t.With, uses)
+		lists = nil
+		for _, l := range t.Each {
+			if used, more := usedDefinitions([]Definition{l.Definition}, uses); len(used) > 0 {
+				lists = append(lists, l)
+				uses = more
+			}
+		}
+	}
+	return lookups, lists
 }
 
 // usedDefinitions returns those that some expressions may use, directly or through later ones, and the expressions with theirs added. It

@@ -30,11 +30,14 @@ var syntaxes = map[string]struct {
 		map[string]slot{"name": roleSlot, "permissions": permissionsSlot, "includes": includesSlot, "conditions": conditionsSlot, "description": labelSlot},
 		[]string{"name"},
 	},
+	"stop": {
+		planner.StoppedOn, map[string]slot{"who": principalSlot, "on": resourceSlot, "permission": permissionSlot, "until": untilSlot},
+		[]string{"who or everyone"},
+	},
 	"group":          {planner.Group, map[string]slot{"name": groupSlot}, []string{"name"}},
 	"member":         {planner.Membership, map[string]slot{"who": principalSlot, "of": groupSlot, "until": untilSlot}, []string{"who", "of"}},
 	"link":           {planner.Link, map[string]slot{"from": resourceSlot, "to": parentSlot}, []string{"from", "to"}},
-	"close":          {planner.Closed, map[string]slot{"on": resourceSlot}, []string{"on"}},
-	"stop":           {planner.StoppedOn, map[string]slot{"who": principalSlot, "on": resourceSlot, "permission": permissionSlot}, []string{"who or everyone"}},
+	"close":          {planner.Closed, map[string]slot{"on": resourceSlot, "until": untilSlot}, []string{"on"}},
 	"display_name":   {planner.DisplayName, map[string]slot{"of": resourceSlot, "is": labelSlot}, []string{"of", "is"}},
 	"principal_name": {planner.PrincipalName, map[string]slot{"of": principalSlot, "is": labelSlot}, []string{"of", "is"}},
 }
@@ -57,6 +60,8 @@ type Mapping struct {
 	// owned are the patterns in owns, and the rules of the kinds that have none there.
 	owned    map[planner.Kind][]*rule
 	declared map[planner.Kind]bool
+	// unscopedRoles match the names of those that its rules can yield.
+	unscopedRoles []*regexp.Regexp
 
 	// WithTransition sets these. owners are the versions whose ownership counts.
 	previous *Mapping
@@ -82,6 +87,7 @@ func New(f *File) (*Mapping, error) {
 	anyTenant := ""
 	for _, t := range f.Tables {
 		all, anyTenant = append(all, at(t.line, m.addTenant(t))), max(anyTenant, t.Tenant)
+		all = append(all, t.checkListNames())
 	}
 	for _, written := range f.Owns {
 		r, err := newRule(written, anyTenant)
@@ -99,10 +105,29 @@ func New(f *File) (*Mapping, error) {
 			if all, m.rules[t] = append(all, at(r.line, err)), append(m.rules[t], r); !m.declared[r.kind] {
 				m.owned[r.kind] = append(m.owned[r.kind], r)
 			}
+			m.addUnscopedRoles(r)
 			m.LinksTenants = m.LinksTenants || r.kind == planner.Link && (!r.isWithin(resourceSlot, t.Tenant) || !r.isWithin(parentSlot, t.Tenant))
 		}
 	}
 	return m, errors.Join(all...)
+}
+
+func (t *Table) checkListNames() error {
+	for _, l := range t.Each {
+		isTaken := slices.ContainsFunc(slices.Concat(t.With, t.Let), func(d Definition) bool { return d.Name == l.Name })
+		if isTaken || strings.Contains(l.Name, ".") {
+			return at(l.line, fmt.Errorf("invalid name %q under each: expected one without a dot that with and let do not have", l.Name))
+		}
+	}
+	return nil
+}
+
+func (m *Mapping) addUnscopedRoles(r *rule) {
+	for i, t := range r.templates[roleSlot] {
+		if r.kind == planner.Role && t.isUnscoped() {
+			m.unscopedRoles = append(m.unscopedRoles, r.patterns[roleSlot][i])
+		}
+	}
 }
 
 func (m *Mapping) addTenant(t *Table) error {
@@ -172,16 +197,35 @@ func (r *rule) validate() error {
 		return errors.New("a stop of everyone or of one permission needs the field on")
 	case r.Everyone && r.kind != planner.Grant && r.kind != planner.StoppedOn:
 		return fmt.Errorf("%s cannot have the field everyone", r.Kind)
-	case r.kind == planner.Role && slices.ContainsFunc(r.templates[roleSlot], func(t *template) bool { return !strings.Contains(t.text, "@") }):
-		return errors.New(`a role needs a scope, as in "{name}@.": define other roles in a policy file`)
+	case r.kind == planner.Role && slices.ContainsFunc(r.templates[roleSlot], lacksScopeAndPrefix):
+		return errors.New(`a role needs a scope, as in "{name}@.", or a prefix that keeps it apart from the policy's roles, as in "role:{id}"`)
+	}
+	for _, name := range r.Except {
+		if err := messageOf(fsm.ValidatePermissionName(name)); err != nil {
+			return fmt.Errorf("except: %w", err)
+		}
 	}
 	return nil
 }
+
+func lacksScopeAndPrefix(t *template) bool { return !strings.Contains(t.text, "@") && !t.isUnscoped() }
 
 // AffectsAccess is false if it yields only display names.
 func (t *Table) AffectsAccess() bool {
 	return slices.ContainsFunc(t.Rules, func(r *Rule) bool { return !syntaxes[r.Kind].kind.IsName() })
 }
+
+// HasTimers reports whether a restriction of either version can expire.
+func (m *Mapping) HasTimers() bool {
+	for _, rules := range m.rules {
+		if slices.ContainsFunc(rules, (*rule).hasTimer) {
+			return true
+		}
+	}
+	return m.previous != nil && m.previous.HasTimers()
+}
+
+func (r *rule) hasTimer() bool { return r.kind.IsRestriction() && r.has(untilSlot) }
 
 // restricts reports whether a new row can take access away.
 func (r *rule) restricts() bool { return r.kind.IsRestriction() || r.has(conditionsSlot) }
@@ -226,7 +270,7 @@ func (m *Mapping) Owns(record planner.Record) bool {
 
 // covers is Owns for the mapping's own version.
 func (m *Mapping) covers(record planner.Record) bool {
-	if namesProviderGroup(record) || record.Kind == planner.Role && api.ScopeInName(record.Name) == "" {
+	if namesProviderGroup(record) || record.Kind == planner.Role && api.ScopeInName(record.Name) == "" && !m.mayYieldUnscoped(record.Name) {
 		return false
 	}
 	return slices.ContainsFunc(m.owned[record.Kind], func(r *rule) bool { return r.matches(record) })
@@ -279,12 +323,12 @@ func (m *Mapping) isMisspelled(who *template) bool {
 	return len(forms) > 0 && !slices.Contains(forms, who.pattern())
 }
 
-// Names returns the roles and permissions that the rules name without a placeholder, other than scoped roles.
+// Names returns the roles and permissions that the rules name without a placeholder, other than patterns and roles that rows yield.
 func (m *Mapping) Names() (roles, permissions planner.Set) {
 	literals := func(slots ...slot) (all []string) {
 		for _, r := range slices.Concat(slices.Collect(maps.Values(m.rules))...) {
 			for _, t := range slices.Concat(r.templates[slots[0]], r.templates[slots[1]]) {
-				if len(t.parts) == 0 && api.ScopeInName(t.text) == "" {
+				if len(t.parts) == 0 && api.ScopeInName(t.text) == "" && !r.leavesOpen(t) && !(t.isScopable && m.mayYieldUnscoped(t.text)) {
 					all = append(all, t.text)
 				}
 			}
@@ -292,4 +336,9 @@ func (m *Mapping) Names() (roles, permissions planner.Set) {
 		return planner.SetOf(all)
 	}
 	return literals(roleSlot, includesSlot), literals(permissionSlot, permissionsSlot)
+}
+
+// leavesOpen reports whether a template is a pattern.
+func (r *rule) leavesOpen(t *template) bool {
+	return r.Patterns && t.slot == permissionsSlot && strings.Contains(t.text, "*")
 }

@@ -46,6 +46,13 @@ func (m *Mapping) OwnedExpression() string {
 			}
 		}
 	}
+	for _, owner := range owners {
+		for _, t := range owner.templatesOf(planner.Role, roleSlot) {
+			if t.isUnscoped() {
+				all = append(all, ownership.Line(ownership.UnscopedRole, "", "", t.pattern()))
+			}
+		}
+	}
 	return strings.Join(planner.SetOf(all), "|")
 }
 

@@ -30,7 +30,9 @@ func (m *Mapping) CheckPolicies(policies []*definitions.Policy) error {
 	require(planner.Permission, permissions)
 	for _, p := range policies {
 		for _, r := range slices.SortedFunc(maps.Keys(p.Records), planner.Record.Compare) {
-			if !r.Kind.IsRestriction() && m.Owns(r) {
+			if r.Kind == planner.Role && m.mayYieldUnscoped(r.Name) {
+				all = append(all, fmt.Errorf("a row could change the role %q of %s: give the mapping's roles another prefix", r.Name, p.Path))
+			} else if !r.Kind.IsRestriction() && m.Owns(r) {
 				all = append(all, fmt.Errorf("the mapping would delete a %s of %s (%s): narrow the mapping with owns",
 					r.Kind.Noun(), p.Path, syncing.Describe(&planner.Difference{Record: r})))
 			}

@@ -3,7 +3,6 @@ package mapping
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -25,11 +24,7 @@ const Settings = `SET LOCAL search_path = pg_catalog; SET LOCAL row_security = o
 // maxResults bounds what the lookups of one row can multiply to.
 const maxResults = 50_000
 
-var (
-	errTooMany = fmt.Errorf("its lookups match more than %d rows: put the rule on the table that has them", maxResults)
-	// keyCharacters finds most keys of another type without a query for each.
-	keyCharacters = map[string]string{"integer": "-0123456789", "uuid": "-0123456789abcdef"}
-)
+var errTooMany = fmt.Errorf("its lookups match more than %d rows and list elements: put the rule on the table that has them", maxResults)
 
 // query runs a statement, whose failure leaves the transaction usable.
 func query(ctx context.Context, tx pgx.Tx, read func(pgx.Rows) error, sql string, args ...any) error {
@@ -46,29 +41,6 @@ func query(ctx context.Context, tx pgx.Tx, read func(pgx.Rows) error, sql string
 		err = fmt.Errorf("%w: grant the database user SELECT, and BYPASSRLS if the table has row-level security", err)
 	}
 	return err
-}
-
-// page returns a query for some expressions of the next rows after a key, or of the first rows.
-func (s *Source) page(expressions, after string, limit int) string {
-	w := s.Watches[0]
-	var where string
-	if values := s.parseKey(after); values != nil {
-		for i, c := range w.key {
-			values[i] = Literal(values[i]) + "::" + c.Type
-		}
-		where = " WHERE (" + s.keyList() + ") > (" + strings.Join(values, ", ") + ")"
-	}
-	return fmt.Sprintf("SELECT %s FROM %s t%s ORDER BY %s LIMIT %d", expressions, w.Relation.SQL(), where, s.keyList(), limit)
-}
-
-func (s *Source) keyList() string { return strings.Join(s.Watches[0].keyColumns("t"), ", ") }
-
-func (s *Source) columnList() string {
-	var names []string
-	for _, name := range s.Watches[0].Columns {
-		names = append(names, pgx.Identifier{name}.Sanitize())
-	}
-	return strings.Join(names, ", ")
 }
 
 // Keys returns the keys of the next rows after one, or of the first rows.
@@ -90,6 +62,7 @@ func (s *Source) Skim(ctx context.Context, tx pgx.Tx, after string, limit int, v
 		isFirst := string(r.values[0]) != key
 		if isFirst {
 			if key != "" {
+				row.finish()
 				visit(key, row)
 				after = key
 				limit--
@@ -109,44 +82,6 @@ func (s *Source) Skim(ctx context.Context, tx pgx.Tx, after string, limit int, v
 		visit(key, nil)
 	}
 	return err
-}
-
-// parseKey returns nil if no row can have the key, as after a change of its type.
-func (s *Source) parseKey(key string) (values []string) {
-	columns := s.Watches[0].key
-	if inner, ok := strings.CutPrefix(key, `["`); ok && strings.Count(key, `"`) == 2 && !strings.Contains(key, `\`) { // as most are
-		values = []string{strings.TrimSuffix(inner, `"]`)}
-	} else if json.Unmarshal([]byte(key), &values) != nil {
-		return nil
-	}
-	if len(values) != len(columns) {
-		return nil
-	}
-	for i, c := range columns {
-		if valid := keyCharacters[c.family()]; valid != "" && strings.Trim(values[i], valid) != "" || c.Type == "uuid" && len(values[i]) != 36 {
-			return nil
-		}
-	}
-	return values
-}
-
-// from returns a FROM clause for the rows with some keys.
-func (s *Source) from(keys []string) (sql string, args []any) {
-	w := s.Watches[0]
-	columns := make([][]string, len(w.key))
-	for _, key := range keys {
-		for i, value := range s.parseKey(key) {
-			columns[i] = append(columns[i], value)
-		}
-	}
-	var arrays, names, on []string
-	for i, name := range w.keyColumns("t") {
-		arrays, names = append(arrays, fmt.Sprintf("$%d::%s[]", i+1, w.key[i].Type)), append(names, fmt.Sprint("c", i))
-		on, args = append(on, name+" = k."+names[i]), append(args, columns[i])
-	}
-	// OFFSET keeps the planner from reading the whole table for each page of a scan.
-	return fmt.Sprintf(" FROM unnest(%s) k (%s) CROSS JOIN LATERAL (SELECT %s FROM %s t WHERE %s OFFSET 0) t", strings.Join(arrays, ", "),
-		strings.Join(names, ", "), s.columnList(), w.Relation.SQL(), strings.Join(on, " AND ")), args
 }
 
 // Evaluate returns those of the first n rows that exist, by key. It stops early at many bad or large rows, but always makes progress.
@@ -214,6 +149,9 @@ func (s *Source) read(ctx context.Context, tx pgx.Tx, keys []string) (map[string
 	all := map[string]*Row{}
 	from, args := s.from(keys)
 	err := s.readResults(ctx, tx, from+s.joins, args, func(r *result) { r.addTo(all) })
+	for _, row := range all {
+		row.finish()
+	}
 	return all, err
 }
 
@@ -247,7 +185,7 @@ func (r *result) typeAt(i int) string {
 	if t, isBuiltIn := r.types.TypeForOID(r.fields[i].DataTypeOID); isBuiltIn {
 		return t.Name
 	}
-	if e := r.outputs[i]; slices.ContainsFunc(e.reads, func(c reference) bool { return strings.HasSuffix(c.Type, "[]") }) {
+	if e := r.outputs[i]; slices.ContainsFunc(e.reads, func(c reference) bool { return c.isArray() }) {
 		return "_text"
 	}
 	return "text"
@@ -256,12 +194,8 @@ func (r *result) typeAt(i int) string {
 func (r *result) isArray(p part) bool { return r.typeAt(r.placeholders[p.name])[0] == '_' }
 
 func (r *result) checkTypes() error {
-	for _, w := range r.Watches[1:] {
-		for i, at := range w.values {
-			if c := w.key[i]; !c.IsEnum && familiesByOID[r.fields[at].DataTypeOID] != c.family() {
-				return fmt.Errorf("lookup %s compares %s (%s) with a value of the type %s: add a cast", w.Lookup, c.Name, c.Type, r.typeAt(at))
-			}
-		}
+	if err := cmp.Or(r.checkLookupTypes(), r.checkListTypes()); err != nil {
+		return err
 	}
 	for _, rule := range r.rules {
 		if i, ok := r.ifs[rule]; ok && r.fields[i].DataTypeOID != pgtype.BoolOID {
@@ -271,11 +205,13 @@ func (r *result) checkTypes() error {
 			for i, p := range t.parts {
 				switch name := r.typeAt(r.placeholders[p.name]); {
 				case r.isArray(p) && (!t.slot.isList() || i > 0):
-					return at(rule.line, fmt.Errorf("%s is an array, which can only be the first placeholder in a role's list", p.name))
+					return at(rule.line, fmt.Errorf("%s is an array: name its elements under each, and use that name", p.name))
+				case p.isList() && !r.isArray(p):
+					return at(rule.line, fmt.Errorf("%s has the type %s: expected an array, as from string_to_array under let", p.name, name))
 				case t.slot == untilSlot && !slices.Contains([]string{"date", "timestamp", "timestamptz", "text", "varchar"}, name):
 					return at(rule.line, fmt.Errorf("until %s has the type %s: convert it to a time under let, as with to_timestamp", p.name, name))
 				case slices.Contains([]string{"bool", "bytea", "json", "jsonb", "record", "float4", "float8"}, name): // its text would pass for a name
-					return at(rule.line, fmt.Errorf("%s has the type %s: convert it to text under let", p.name, name))
+					return at(rule.line, fmt.Errorf("%s has the type %s: convert it to text under let, or name its elements under each", p.name, name))
 				}
 			}
 		}

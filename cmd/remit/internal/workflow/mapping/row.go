@@ -6,15 +6,16 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
-	"github.com/remit-io/remit/server/conditions"
 )
 
 // A Row is what one row of a source yields.
@@ -31,6 +32,11 @@ type Row struct {
 	Stops string
 	// LacksLabels means that it was read without its labels, and without what it looks up for those.
 	LacksLabels bool
+	// ChangesAt is when the first of its restrictions expires, or zero. Nodes cannot expire those, so the row must be evaluated again then.
+	ChangesAt planner.Expiry
+
+	// roles are not yet among the records.
+	roles map[planner.Record]*planner.Definition
 }
 
 // A Probe is a value that a lookup has searched for.
@@ -120,16 +126,20 @@ func (r *result) merge(row *Row, isFirst bool) {
 		}
 	}
 	for _, rule := range r.rules {
-		record, v, err := r.yield(rule)
+		if !r.isInPass(rule) {
+			continue
+		}
+		err := r.add(row, rule)
+		if err == nil || rule.kind.IsName() {
+			continue
+		}
+		row.Err = cmp.Or(row.Err, fmt.Errorf("%s: %w", rule.Kind, err))
 		switch {
-		case err != nil && !rule.kind.IsName():
-			row.Err = cmp.Or(row.Err, fmt.Errorf("%s: %w", rule.Kind, err))
-			// If the tenant is NULL or empty, no request can name the path that the restriction would be on.
-			if rule.restricts() && tenantErr == nil {
-				r.noteMissingRestriction(row, rule)
-			}
-		case err == nil && v.Until > 0:
-			row.Add(record, v)
+		case !rule.restricts() || errors.Is(err, errExpiry):
+		case errors.Is(err, errList) && r.Watches[0].user == nil:
+			row.hold("")
+		case tenantErr == nil || errors.Is(err, errList): // if the tenant is NULL or empty, no request can name the restriction's path
+			r.noteMissingRestriction(row, rule)
 		}
 	}
 }
@@ -169,35 +179,79 @@ func (r *result) hasSearched(w *Watch) bool {
 	return !slices.ContainsFunc(w.values, func(at int) bool { return r.values[at] == nil })
 }
 
-// yield returns the zero value if the rule does not apply.
-func (r *result) yield(rule *rule) (record planner.Record, v Value, err error) {
-	isUnknown := false
-	if i, ok := r.ifs[rule]; ok {
-		if isUnknown = r.values[i] == nil; string(r.values[i]) == "f" || isUnknown && !rule.restricts() {
-			return record, v, nil
-		}
+// test evaluates the rule's if.
+func (r *result) test(rule *rule) (isTrue, isUnknown bool) {
+	position, hasIf := r.ifs[rule]
+	if !hasIf {
+		return true, false
 	}
-	if record, err = r.identify(rule); errors.Is(err, errNull) && (rule.Optional || !rule.kind.IsRestriction()) {
-		return record, v, nil
-	} else if err != nil {
-		return record, v, err
+	return string(r.values[position]) == "t", r.values[position] == nil
+}
+
+// add gives a row the record that a rule yields, if any.
+func (r *result) add(row *Row, rule *rule) error {
+	if err := r.checkLists(r.listsOf[rule]); err != nil {
+		return err
 	}
-	label, _ := r.first(rule, labelSlot) // NULL is no label
-	switch v.Until = planner.Never; {
+	if rule.kind == planner.Role {
+		return r.addRole(row, rule)
+	}
+	isTrue, isUnknown := r.test(rule)
+	applies := isTrue || isUnknown && rule.restricts()
+	if !applies || r.lacksElement(r.listsOf[rule], rule.restricts()) {
+		return nil
+	}
+	record, err := r.identify(rule)
+	if errors.Is(err, errNull) && (rule.Optional || !rule.kind.IsRestriction()) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	v := Value{Until: planner.Never}
+	switch {
 	case rule.kind.IsName():
-		if v.Content = fsm.CleanDisplayName(label, fsm.MaxLevel); v.Content == "" {
-			v.Until = 0
+		label, _ := r.first(rule, labelSlot) // NULL is no label
+		v.Content = fsm.CleanDisplayName(label, fsm.MaxLevel)
+		if v.Content == "" {
+			return nil
 		}
-	case rule.kind == planner.Role:
-		role := &planner.Definition{Description: fsm.CleanDescription(label)}
-		if err = r.define(rule, role); isUnknown { // only its conditions apply
-			role.Permissions, role.Includes = nil, nil
-		}
-		v = RoleValue(role)
+	case rule.hasTimer():
+		return r.addUntilExpired(row, rule, record)
 	case rule.has(untilSlot):
 		v.Until, err = r.expiry(rule)
 	}
-	return record, v, err
+	if err == nil && v.Exists() {
+		row.Add(record, v)
+	}
+	return err
+}
+
+// nowSQL is never later than the snapshot, in which somebody may have extended a restriction.
+const nowSQL = "floor(extract(epoch FROM now()) * 1000)::bigint"
+
+// errExpiry marks the error of a restriction that is in place all the same.
+var errExpiry = errors.New("it does not expire")
+
+func (r *result) addUntilExpired(row *Row, rule *rule, record planner.Record) error {
+	until := planner.Never
+	text, err := r.first(rule, untilSlot)
+	if err == nil {
+		until, err = syncing.ParseExpiry(text)
+	}
+	now, _ := strconv.ParseInt(string(r.values[r.nowAt]), 10, 64)
+	if err == nil && until <= planner.Expiry(now) {
+		return nil
+	}
+	row.Add(record, Value{Until: planner.Never})
+	switch {
+	case errors.Is(err, errNull):
+	case err != nil:
+		return fmt.Errorf("%w: %w", errExpiry, err)
+	case until != planner.Never:
+		row.ChangesAt = min(cmp.Or(row.ChangesAt, until), until)
+	}
+	return nil
 }
 
 func (r *result) identify(rule *rule) (record planner.Record, err error) {
@@ -212,7 +266,7 @@ func (r *result) identify(rule *rule) (record planner.Record, err error) {
 		}
 	}
 	if err == nil {
-		record, err = syncing.Canonical(record)
+		record, err = r.mapping.canonical(record)
 	}
 	// remit would reject even the removal of the first two, which would hold the tenant for good.
 	switch {
@@ -225,6 +279,14 @@ func (r *result) identify(rule *rule) (record planner.Record, err error) {
 		err = fmt.Errorf("owns does not cover %s", syncing.Describe(&planner.Difference{Record: record}))
 	}
 	return record, err
+}
+
+// canonical is syncing.Canonical, which does not know the roles without a scope.
+func (m *Mapping) canonical(record planner.Record) (planner.Record, error) {
+	if record.Kind == planner.Role && api.ScopeInName(record.Name) == "" && m.mayYieldUnscoped(record.Name) {
+		return record, messageOf(fsm.ValidateRoleName(record.Name, fsm.MaxLevel))
+	}
+	return syncing.Canonical(record)
 }
 
 // first renders the first alternative without a NULL. It never skips an invalid one.
@@ -255,56 +317,3 @@ func (r *result) expiry(rule *rule) (planner.Expiry, error) {
 	}
 	return planner.Never, nil
 }
-
-func (r *result) define(rule *rule, role *planner.Definition) (err error) {
-	if role.Permissions, err = r.list(rule, permissionsSlot); err != nil {
-		return err
-	}
-	if role.Includes, err = r.list(rule, includesSlot); err != nil {
-		return err
-	}
-	texts, err := r.list(rule, conditionsSlot)
-	for _, text := range texts {
-		comparisons, invalid := conditions.Parse(text)
-		for _, c := range comparisons {
-			role.Conditions = planner.SetOf(role.Conditions, []string{c.Text})
-		}
-		err = cmp.Or(err, invalid)
-	}
-	return err
-}
-
-// list renders each template, once for each element if its first placeholder is an array.
-func (r *result) list(rule *rule, s slot) (all planner.Set, err error) {
-	for _, t := range rule.templates[s] {
-		array, elements := "", []*string{nil}
-		if len(t.parts) > 0 && r.isArray(t.parts[0]) && r.value(t.parts[0].name) != nil {
-			array = t.parts[0].name
-			if err := r.types.Scan(pgtype.TextArrayOID, pgtype.TextFormatCode, r.value(array), &elements); err != nil {
-				return nil, fmt.Errorf("%s: %w", array, err)
-			}
-		}
-		for _, element := range elements {
-			text, err := t.render(func(name string) []byte {
-				if name != array {
-					return r.value(name)
-				} else if element != nil {
-					return []byte(*element)
-				}
-				return nil
-			})
-			switch {
-			case len(all) == fsm.MaxCallRights || len(text) > maxElementBytes:
-				return nil, fmt.Errorf("%s yields more than %d elements, or one of over %d bytes", t.text, fsm.MaxCallRights, maxElementBytes)
-			case err == nil:
-				all = append(all, text)
-			case !errors.Is(err, errNull) || s == conditionsSlot && !rule.Optional:
-				return nil, err
-			}
-		}
-	}
-	return planner.SetOf(all), nil
-}
-
-// maxElementBytes is above the longest valid name or condition.
-const maxElementBytes = 8 << 10

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
@@ -48,10 +49,8 @@ type part struct {
 }
 
 var (
-	placeholder = regexp.MustCompile(`\{([^{}:]+)(:path)?\}`)
+	placeholder = regexp.MustCompile(`\{([^{}:]+(?::list)?)(:path)?\}`)
 	ownTenant   = regexp.MustCompile(`^([^/]*@)?\.(/.*)?$`)
-	// plainValue cannot add a comparison or a list element to a condition.
-	plainValue = regexp.MustCompile(`^[\pL\pN_.:/+@-]+$`)
 	// escapes are those of the SDKs, so that an application's checks name the same path.
 	escapes = strings.NewReplacer("%", "%25", "/", "%2F", "*", "%2A")
 	errNull = errors.New("is NULL")
@@ -79,6 +78,8 @@ func parseTemplate(text string, s slot, tenant string) (*template, error) {
 	switch {
 	case strings.ContainsAny(placeholder.ReplaceAllString(text, ""), "{}"):
 		return nil, fmt.Errorf("invalid template %q: expected placeholders such as {id}, {m.user_id} or {location:path}", text)
+	case slices.ContainsFunc(t.parts, part.isList) && (s != conditionsSlot || len(t.parts) > 1 || !listComparison.MatchString(text)):
+		return nil, fmt.Errorf(`invalid template %q: %s is for a condition of its own, as in "region in {regions:list}"`, text, listSuffix)
 	case (s == resourceSlot || s == parentSlot) && !strings.HasPrefix(text, "/") && !t.startsWithPath():
 		return nil, fmt.Errorf("invalid path %q: it must start with /, with ./ for the tenant, or with a column such as {location:path}", text)
 	case s == untilSlot && len(t.parts) == 0:
@@ -109,11 +110,11 @@ func (t *template) render(value func(name string) []byte) (string, error) {
 		case t.slot == labelSlot:
 		case text == "":
 			return "", fmt.Errorf("%s is empty", p.name)
-		case t.slot == conditionsSlot && t.text != "{"+p.name+"}" && !plainValue.MatchString(text):
-			return "", fmt.Errorf("%s is %.100q, but a value within a condition can only have letters, digits and _.:/+@-", p.name, text)
 		case p.isPath:
 		case p.isSegment:
 			text = escapes.Replace(text)
+		case t.slot == includesSlot: // a slash could start a scope, so it makes the name an unknown one
+			text = strings.ReplaceAll(text, "/", "%2F")
 		case t.isScopable && strings.Contains(text, "/"):
 			return "", fmt.Errorf("%s is %.100q, but the name of a role or group cannot have a slash", p.name, text)
 		}
@@ -144,7 +145,7 @@ func (t *template) admit(name string) error {
 		if name == fsm.Everyone || fsm.IsKeyPrincipal(name) || fsm.IsGroup(name) && !t.isScopable && !t.startsWithPath() {
 			return fmt.Errorf("%s yields %.100q, which is not a user", t.text, name)
 		}
-	case roleSlot, includesSlot, permissionSlot, permissionsSlot:
+	case roleSlot, permissionSlot:
 		if _, isID := fsm.ParseID(name); isID {
 			return fmt.Errorf("%s yields %q, which remit would take for an ID: use a name", t.text, name)
 		}

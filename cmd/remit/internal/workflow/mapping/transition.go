@@ -117,10 +117,11 @@ func renamedTo(table *Table, from, to Version, isPaired map[string]bool) *Table 
 	return nil
 }
 
-// rowIdentity returns the current names of a table and of its key's columns.
+// rowIdentity returns the current names of a table and of its key's columns, with their foldings.
 func (v Version) rowIdentity(t *Table) []string {
 	identity := []string{v.RelationName(t.Name)}
 	for _, name := range t.Key {
+		identity = append(identity, string(t.Foldings["."+name]))
 		if relation := v.Catalog[t.Name]; relation != nil {
 			if c, err := relation.find(name); err == nil {
 				name = c.Name

@@ -34,6 +34,7 @@ func (v Value) Role() *planner.Definition {
 	if json.Unmarshal([]byte(v.Content), d) != nil {
 		return new(planner.Definition)
 	}
+	d.KeepsOwn = true
 	return d
 }
 

@@ -21,7 +21,10 @@ type Watch struct {
 	InsertRevokes, DeleteRevokes bool
 
 	alias string
-	key   []*column
+	key   []keyColumn
+	// allowsNull is for the key of the source's own table. lists are those on whose elements a lookup depends.
+	allowsNull bool
+	lists      listSet
 	// tenant has one of its columns in each placeholder. It is nil if a change can affect any tenant.
 	tenant *template
 	// user is the same for the only user whom a change can affect.
@@ -129,21 +132,6 @@ func (s *Source) tenantIn(w *Watch) *template {
 	return t
 }
 
-// keySQL returns a JSON array of texts. Unlike a cast, concat cannot run a function that the application has defined.
-func keySQL(values []string) string {
-	return "to_json(ARRAY[concat(" + strings.Join(values, "), concat(") + ")])::text"
-}
-
-func (w *Watch) keyColumns(row string) (all []string) {
-	for _, c := range w.key {
-		all = append(all, row+"."+pgx.Identifier{c.Name}.Sanitize())
-	}
-	return all
-}
-
-// KeySQL returns an expression for the key of a row, or for the value by which it is looked up.
-func (w *Watch) KeySQL(row string) string { return keySQL(w.keyColumns(row)) }
-
 // TenantSQL returns an expression for the tenant that a row can affect. It is NULL if that can be any.
 func (w *Watch) TenantSQL(row string) string {
 	if w.tenant == nil {
@@ -159,14 +147,17 @@ func (w *Watch) TenantSQL(row string) string {
 
 // MayHaveDates reports whether the texts of its key or tenant can depend on DateStyle or TimeZone.
 func (w *Watch) MayHaveDates() bool {
-	columns := slices.Clone(w.key)
+	var columns []*column
+	for _, c := range w.key {
+		columns = append(columns, c.column)
+	}
 	if w.tenant != nil {
 		for _, p := range w.tenant.parts {
 			columns = append(columns, w.Relation.Columns[p.name])
 		}
 	}
 	return slices.ContainsFunc(columns, func(c *column) bool {
-		return c.family() == "date" || c.family() == "" && c.Type != "numeric" && c.Type != "bpchar"
+		return c.family() == "date" || c.family() == "" && c.Type != "numeric" && c.Type != "bpchar" && !c.isOfExtension()
 	})
 }
 

@@ -39,6 +39,8 @@ type auditor struct {
 	audit       *ledger.Audit
 	exportAfter string
 	ledgerAfter uuid.UUID
+	// omitted are those since the audit began.
+	omitted schedule.Omissions
 }
 
 func newAuditor(t *term) *auditor {
@@ -62,6 +64,7 @@ func (a *auditor) nextPage(ctx context.Context, round *schedule.Round, priority 
 	if a.audit == nil {
 		a.audit = ledger.NewAudit(a.follower.redirects, a.progress.AuditScope())
 		a.progress.StartAudit(a.sources, round.Began)
+		a.omitted = nil
 		a.exportAfter = ""
 		a.ledgerAfter = uuid.Nil
 	}
@@ -112,13 +115,19 @@ func (a *auditor) readLedger(ctx context.Context, limit int) (ledger.Observed, e
 
 // addFindings sets the finding of each observed record that needs a correction. It calls remit, so no snapshot may be open.
 func (a *auditor) addFindings(ctx context.Context, observed ledger.Observed, tallies ledger.Tallies, now planner.Expiry) error {
+	desired := make(map[uuid.UUID]mapping.Value, len(observed))
+	for id, o := range observed {
+		desired[id] = a.desired(id, o, tallies)
+	}
+	resolved, err := a.resolve(ctx, observed, desired)
+	if err != nil {
+		return err
+	}
 	var differing []uuid.UUID
-	desired := map[uuid.UUID]mapping.Value{}
 	reported := 0
 	for id, o := range observed {
-		if value := a.desired(id, o, tallies); o.Stored != value {
+		if o.Stored != resolved[id] {
 			differing = append(differing, id)
-			desired[id] = value
 		}
 		if o.IsReported {
 			reported++
@@ -137,7 +146,7 @@ func (a *auditor) addFindings(ctx context.Context, observed ledger.Observed, tal
 	}
 	for _, id := range differing {
 		tally := tallies[id]
-		m := ledger.Mismatch{Record: tally.Record, Stored: observed[id].Stored, Desired: desired[id], IsDirty: isDirty[id]}
+		m := ledger.Mismatch{Record: tally.Record, Stored: observed[id].Stored, Desired: resolved[id], IsDirty: isDirty[id]}
 		if a.withholding.Explains(id, m) {
 			continue
 		}
@@ -153,14 +162,62 @@ func (a *auditor) addFindings(ctx context.Context, observed ledger.Observed, tal
 		} else {
 			tally.Finding = a.audit.Assess(m, now, a.progress.Load != nil)
 		}
-		if tally.Finding != nil && a.progress.IsRestored { // which explains the difference
-			tally.Finding.Cause.IsDrift = false
+		if tally.Finding == nil {
+			continue
 		}
-		if tally.Finding != nil && m.Desired != tally.After {
-			tally.Finding.Redirected = &m.Desired
+		a.explain(tally.Finding, observed[id])
+		if desired[id] != tally.After {
+			tally.Finding.Redirected = new(desired[id])
+		}
+		if resolved[id] != desired[id] {
+			tally.Finding.Resolved = new(resolved[id])
 		}
 	}
 	return nil
+}
+
+// explain keeps a finding with a known cause from counting as drift.
+func (a *auditor) explain(f *ledger.Finding, o ledger.Observation) {
+	if a.progress.IsRestored {
+		f.Cause.IsDrift = false
+		return
+	}
+	isResolvedAnew := a.progress.HasNewPolicy && o.Record.Kind == planner.Role && o.Stored.Exists() && !o.IsReported
+	if isResolvedAnew && f.Cause.Note.Reason == ledger.DriftReason {
+		f.Cause.IsDrift = false
+		f.Cause.Note.Reason = ledger.PolicyReason
+	}
+}
+
+// resolve returns the desired values with the roles among them resolved.
+func (a *auditor) resolve(ctx context.Context, observed ledger.Observed, desired map[uuid.UUID]mapping.Value) (map[uuid.UUID]mapping.Value, error) {
+	var roles []mapping.Value
+	for id, o := range observed {
+		if o.Record.Kind == planner.Role && desired[id].Exists() {
+			roles = append(roles, desired[id])
+		}
+	}
+	if len(roles) == 0 {
+		return desired, nil
+	}
+	resolver, err := newResolver(ctx, a.db, a.project, a.mapping, roles)
+	if err != nil {
+		return nil, err
+	}
+	resolved := make(map[uuid.UUID]mapping.Value, len(desired))
+	for id, o := range observed {
+		var omitted []mapping.Omission
+		resolved[id], omitted = resolver.Resolve(o.Record.Kind, desired[id])
+		a.noteOmitted(o.Record.Name, omitted)
+	}
+	return resolved, nil
+}
+
+// noteOmitted also takes those of a delivery, because the audit may have passed its role.
+func (a *auditor) noteOmitted(role string, omitted []mapping.Omission) {
+	a.log.omitted(role, omitted)
+	a.omitted.Forget(role, omitted)
+	a.omitted, _ = a.omitted.With(role, omitted)
 }
 
 // whichAreDirty also counts a record whose source is dirty. A load must see that its delivery deletes the record.
@@ -210,6 +267,7 @@ func (a *auditor) finishIfDone(seen view, tallies ledger.Tallies) (unused []uint
 	if a.progress.Load == nil { // whose deletions need them, and whose mapping may be a mistake
 		unused = a.audit.UnusedRedirects(a.progress.EvaluatedUntil)
 	}
+	a.progress.Omitted = maps.Clone(a.omitted)
 	a.progress.FinishAudit(time.Now())
 	if a.audit.HasReliedOn(unused) || a.audit.IsOvertaken() {
 		a.progress.RequestAudit()

@@ -28,6 +28,7 @@ type deliverer struct {
 	progress    *schedule.Progress
 	pacer       *schedule.Pacer
 	logger      *slog.Logger
+	auditor     *auditor
 	withholding *ledger.Withholding
 	journal     *fencing.Journal
 
@@ -46,6 +47,7 @@ func newDeliverer(t *term) *deliverer {
 		progress:    t.progress,
 		pacer:       t.pacer,
 		logger:      t.config.Logger,
+		auditor:     t.auditor,
 		withholding: t.withholding,
 		journal:     &t.memory.journal,
 		callWeight:  &t.memory.callWeight,
@@ -89,10 +91,12 @@ func (d *deliverer) place(ctx context.Context, records []*ledger.Dirty) (*delive
 func (d *deliverer) planRoles(ctx context.Context, batch *delivery.Batch) error {
 	var items []*delivery.Item
 	var names []string
+	var values []mapping.Value
 	for _, it := range batch.Items {
 		if it.Record.Kind == planner.Role && !it.Pending.IsZero() {
 			items = append(items, it)
 			names = append(names, it.Record.Name)
+			values = append(values, it.Value)
 		}
 	}
 	if len(items) == 0 {
@@ -102,8 +106,17 @@ func (d *deliverer) planRoles(ctx context.Context, batch *delivery.Batch) error 
 	if err != nil {
 		return err
 	}
+	resolver, err := newResolver(ctx, d.db, d.project, d.mapping, values)
+	if err != nil {
+		return err
+	}
 	for _, it := range items {
-		it.PlanRole(current[it.Record.Name])
+		resolved, omitted := resolver.Resolve(planner.Role, it.Value)
+		it.PlanRole(current[it.Record.Name], resolved)
+		if d.progress.Omitted.Forget(it.Record.Name, omitted) { // only an audit can tell whether other roles omit the same
+			d.progress.RequestAudit()
+		}
+		d.auditor.noteOmitted(it.Record.Name, omitted)
 	}
 	return nil
 }

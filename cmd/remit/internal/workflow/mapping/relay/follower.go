@@ -159,6 +159,9 @@ func (f *follower) nextChanges(ctx context.Context, round *schedule.Round) (ledg
 	if resp.Incomplete {
 		f.progress.RequestAudit()
 	}
+	if resp.DefinitionsChanged && f.progress.FollowsPolicy(f.mapping) {
+		f.progress.NotePolicyChange()
+	}
 	if resp.MoreChanges {
 		f.followAt = time.Time{}
 		round.NoteMore()

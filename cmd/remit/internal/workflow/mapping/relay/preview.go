@@ -12,6 +12,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/remote"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
 )
@@ -31,6 +32,8 @@ type Preview struct {
 	// Bad counts the bad rows, of which BadRows are the first 100.
 	Bad     int            `json:"bad"`
 	BadRows []store.BadRow `json:"bad_rows"`
+	// Warnings are about the names that mapped roles do not get.
+	Warnings []string `json:"warnings,omitempty"`
 	// IsInstalled is set by a caller that has compared a file with the installed mapping.
 	IsInstalled *bool `json:"installed,omitempty"`
 
@@ -131,7 +134,7 @@ func (p *Preview) checkName(r planner.Record) error {
 	if r.IsRole {
 		named.Kind = planner.Role
 	}
-	isDefined := p.stored.Has(named) || p.policy.Has(named)
+	isDefined := p.stored.Has(named) || p.policy.Has(named) || p.mapping.Owns(named)
 	if r.Name == "" || api.ScopeInName(r.Name) != "" || isDefined || p.redirects.IsRenamed(ledger.Name{Text: r.Name, IsRole: r.IsRole}) {
 		return nil
 	}
@@ -140,15 +143,31 @@ func (p *Preview) checkName(r planner.Record) error {
 
 func (p *Preview) compare(isOurs planner.Boundary, now planner.Expiry) []*planner.Difference {
 	c := planner.Comparison{Stored: p.stored.State, Desired: planner.NewState(), Boundary: isOurs}
-	for r, v := range p.desired {
+	isYielded := func(role string) bool { return p.desired[roleNamed(role).Record].Exists() }
+	resolver := p.mapping.NewResolver(p.definitions(isOurs), isYielded)
+	var all schedule.Omissions
+	for r, spelled := range p.desired {
+		v, omitted := resolver.Resolve(r.Kind, spelled)
+		all, _ = all.With(r.Name, omitted)
 		if v.Until > now {
 			v.PutInto(c.Desired, r)
 		}
-		if role := p.stored.Role(r.Name); r.Kind == planner.Role && role != nil {
-			ledger.IncludeInherited(p.stored.State, r.Name, role, v.Role())
+	}
+	p.Warnings = all.Messages()
+	return c.SplitRoles(c.Differences())
+}
+
+// definitions returns the permissions and roles that will exist by then, except for the mapping's own roles.
+func (p *Preview) definitions(isOurs planner.Boundary) planner.State {
+	all := planner.NewState()
+	for _, state := range []planner.State{p.stored.State, p.policy} {
+		for r, v := range state.Records {
+			if r.Kind == planner.Permission || r.Kind == planner.Reserved || r.Kind == planner.Role && !isOurs(r) {
+				all.Records[r] = v
+			}
 		}
 	}
-	return c.SplitRoles(c.Differences())
+	return all
 }
 
 // addDifferences omits the restrictions that the relay would not lift.

@@ -22,6 +22,7 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	mappingsv1 "github.com/remit-io/remit/proto/mappings/v1"
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/server/ownership"
 )
 
 const (
@@ -111,8 +112,10 @@ func (r *Removal) readOwner(ctx context.Context) (owns func(planner.Record) bool
 	}
 	patterns, err := fsm.CompileMappedPatterns(resp.Owned)
 	matches := func(record planner.Record) bool {
-		isSharedRole := record.Kind == planner.Role && api.ScopeInName(record.Name) == ""
-		return !isSharedRole && patterns.Match(mapping.Mapped(record).Line(), new(fsm.MatchingWork))
+		if record.Kind == planner.Role && api.ScopeInName(record.Name) == "" {
+			return ownership.OwnsUnscopedRole(patterns, record.Name)
+		}
+		return patterns.Match(mapping.Mapped(record).Line(), new(fsm.MatchingWork))
 	}
 	return func(record planner.Record) bool { return redirects.OwnsBy(matches, record) }, err
 }

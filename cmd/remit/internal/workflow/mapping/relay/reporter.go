@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/grpc/status"
 
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/ledger"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
 )
@@ -54,6 +55,15 @@ func (r *reporter) setWarnings(warnings []string) {
 		}
 	}
 	r.progress.Warnings = warnings
+}
+
+// omitted logs what a role does not get, unless the status has that already.
+func (r *reporter) omitted(role string, found []mapping.Omission) {
+	var added []string
+	r.progress.Omitted, added = r.progress.Omitted.With(role, found)
+	for _, message := range added {
+		r.logger.Warn(message)
+	}
 }
 
 // badRows logs the rows that have become bad.

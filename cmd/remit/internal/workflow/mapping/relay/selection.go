@@ -9,7 +9,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/schedule"
 )
 
-// selectRows selects the rows that markers stand for, and the next ones of a deployment and of the scans.
+// selectRows selects the rows that markers stand for, those whose timers are due, and the next ones of a deployment and of the scans.
 func (e *evaluation) selectRows(ctx context.Context) error {
 	if err := e.takeMarkers(ctx); err != nil {
 		return err
@@ -20,7 +20,32 @@ func (e *evaluation) selectRows(ctx context.Context) error {
 	if err := e.selectSteps(ctx); err != nil {
 		return err
 	}
+	if err := e.selectTimers(ctx); err != nil {
+		return err
+	}
 	return e.continueScans(ctx)
+}
+
+// selectTimers precedes the scans, or a sweep would take an expiry for drift.
+func (e *evaluation) selectTimers(ctx context.Context) error {
+	if e.round.Kind == schedule.Brief || !e.mapping.HasTimers() {
+		return nil
+	}
+	var unreadable []string
+	for name, source := range e.sources {
+		if e.isSuspended(source) {
+			unreadable = append(unreadable, name)
+		}
+	}
+	due, err := e.snapshot.DueTimers(ctx, unreadable, schedule.SmallMarkers)
+	cause := ledger.Cause{Lane: ledger.SmallLane, Note: ledger.Note{Reason: ledger.ExpiryReason}}
+	for _, timer := range due {
+		e.selectRow(timer.Source, timer.Key, cause)
+	}
+	if len(due) == schedule.SmallMarkers {
+		e.round.NoteMore()
+	}
+	return err
 }
 
 func (e *evaluation) selectRow(source, key string, cause ledger.Cause) *ledger.Row {

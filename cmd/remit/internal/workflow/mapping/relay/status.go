@@ -119,7 +119,7 @@ func ReadStatus(ctx context.Context, db *store.Database) (*Status, error) {
 	if s.Relays, err = db.Heartbeats(ctx); err != nil {
 		return nil, err
 	}
-	s.Warnings = slices.Clone(state.Progress.Warnings)
+	s.Warnings = slices.Concat(state.Progress.Warnings, state.Progress.Omitted.Messages())
 	if state.Format != store.CurrentFormat {
 		s.Warnings = append(s.Warnings, earlierFormatWarning)
 	}

@@ -51,16 +51,17 @@ func (it *Item) PlanRemoval() {
 	it.Pending.Adds = false
 }
 
-// PlanRole plans a role from what remit stores, because narrowing one takes the intersection with that.
-func (it *Item) PlanRole(current mapping.Value) {
+// PlanRole plans a role from what remit stores, because narrowing one takes the intersection with that. resolved is what the
+// item's value comes to under the policy.
+func (it *Item) PlanRole(current, resolved mapping.Value) {
 	if it.OnlyUpdates && !current.Exists() {
 		it.Pending = ledger.Effect{}
 		return
 	}
-	differences := ledger.RoleDifferences(it.Record, current, it.Value)
+	differences := ledger.RoleDifferences(it.Record, current, resolved)
 	narrows := len(differences) > 0 && differences[0].Action == planner.Narrow
 	if narrows && it.Attempts > 0 {
-		differences = it.viaEmptyRole(current)
+		differences = it.viaEmptyRole(current, resolved)
 	}
 	it.Pending = ledger.Effect{}
 	for _, d := range differences {
@@ -75,13 +76,13 @@ func (it *Item) PlanRole(current mapping.Value) {
 }
 
 // viaEmptyRole is for a role whose new conditions remit has rejected. It gives nothing until they are accepted.
-func (it *Item) viaEmptyRole(current mapping.Value) []*planner.Difference {
+func (it *Item) viaEmptyRole(current, resolved mapping.Value) []*planner.Difference {
 	role := current.Role()
 	empty := mapping.RoleValue(&planner.Definition{Conditions: role.Conditions, Description: role.Description})
 	fill := &planner.Difference{
 		Action:           planner.Widen,
 		Record:           it.Record.Record,
-		Value:            planner.Value{Definition: it.Value.Role()},
+		Value:            planner.Value{Definition: resolved.Role()},
 		StoredDefinition: empty.Role(),
 	}
 	return append(ledger.RoleDifferences(it.Record, current, empty), fill)

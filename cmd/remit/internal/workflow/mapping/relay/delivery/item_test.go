@@ -49,7 +49,7 @@ func TestPlanRole(t *testing.T) {
 	for attempts, meanwhile := range []planner.Set{{"read"}, nil} {
 		it := batchOf(planner.Record{Kind: planner.Role, Name: "buyer@/ws/1"}, mapping.Value{}, desired).Items[0]
 		it.Attempts = attempts
-		it.PlanRole(current)
+		it.PlanRole(current, it.Value)
 		if !it.Pending.Revokes || !slices.Equal(it.revocation.Definition.Permissions, meanwhile) {
 			t.Errorf("after %d attempts, the revocation is %+v", attempts, it.revocation)
 		}

@@ -34,8 +34,7 @@ type AuditStage int
 const (
 	// ReadExport compares what remit stores, except for roles and restrictions.
 	ReadExport AuditStage = iota
-	// CompareDeferred compares those two, a few at a time. A restriction can take a call for its claim. A role needs all other roles,
-	// because a node does not store a permission as a role's own if that inherits it.
+	// CompareDeferred compares those two, a few at a time. A restriction can take a call for its claim, and roles take some to be resolved.
 	CompareDeferred
 	// FindMissing looks for records of the ledger that the export has lacked.
 	FindMissing
@@ -294,6 +293,8 @@ type Finding struct {
 	Cause  Cause
 	// Redirected is the desired value if that is not simply the ledger's.
 	Redirected *mapping.Value
+	// Resolved is what that value comes to under the policy, if it is another one.
+	Resolved *mapping.Value
 }
 
 // needsNoCorrection is true for a mismatch that does not matter, or is not the mapping's.
@@ -325,20 +326,8 @@ func (a *Audit) Assess(m Mismatch, now planner.Expiry, isLoading bool) *Finding 
 	case wasDelivered && m.Desired.Until.IsZero(): // of an expiry, a delivery may have corrected only one direction
 		return nil
 	}
-	if m.Record.Kind == planner.Role && m.Stored.Exists() {
-		role := m.Stored.Role()
-		IncludeInherited(a.roles, m.Record.Name, role, m.Desired.Role())
-		m.Stored = mapping.RoleValue(role)
-	}
 	if isLoading {
 		return &Finding{Stored: m.Stored, Cause: Cause{Lane: LoadLane, Note: Note{Reason: LoadReason}}}
 	}
 	return &Finding{Stored: m.Stored, Cause: Cause{Lane: BulkLane, Note: Note{Reason: DriftReason}, IsDrift: !wasDelivered && !m.IsDirty}}
-}
-
-// IncludeInherited adds to a stored role those of the desired permissions that it inherits.
-func IncludeInherited(roles planner.State, name string, role, desired *planner.Definition) {
-	inherited := planner.Roles(roles.Role).Inherited([]string{name})[name]
-	undesired := inherited.Minus(desired.Permissions)
-	role.Permissions = planner.SetOf(role.Permissions, inherited.Minus(undesired))
 }

@@ -26,6 +26,7 @@ const (
 	DeploymentReason = "Deployment of the mapping"
 	LoadReason       = "Load of the mapping"
 	DriftReason      = "Repair of drift"
+	PolicyReason     = "Change of the policy"
 	FailoverReason   = "Failover of the database"
 )
 

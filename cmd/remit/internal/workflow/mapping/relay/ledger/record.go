@@ -11,7 +11,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/remit-io/remit/cmd/remit/internal/client/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/syncing"
@@ -83,7 +82,7 @@ func (r Record) IsDefinition() bool { return r.Kind == planner.Role || r.Kind ==
 // HasContent reports whether its value is more than an expiry.
 func (r Record) HasContent() bool { return r.Kind == planner.Role || r.Kind.IsName() }
 
-// Needs returns the IDs of the groups and scoped roles whose deletion takes the record, or a part of it, out of remit.
+// Needs returns the IDs of the groups and mapped roles whose deletion takes the record, or a part of it, out of remit.
 func (r Record) Needs(v mapping.Value) (all uuid.UUIDs) {
 	groups := []string{r.Principal}
 	var roles []string
@@ -101,7 +100,7 @@ func (r Record) Needs(v mapping.Value) (all uuid.UUIDs) {
 		}
 	}
 	for _, name := range roles {
-		if api.ScopeInName(name) != "" {
+		if mapping.MayBeMapped(name) {
 			all = append(all, Record{planner.Record{Kind: planner.Role, Name: name}}.ID())
 		}
 	}

@@ -9,12 +9,13 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 )
 
-// An Entry of the ledger is one of four things about a row:
+// An Entry of the ledger is one of five things about a row:
 //
 //   - A record with its value, under the record's ID.
 //   - A probe, which is a value that the row has looked up, under its ProbeID. It has only a tenant.
 //   - The error of a bad row, under its RowID. Value.Content is then the only principal whose stop may be missing, if that is known.
 //   - A Step of a deployment. Its value has StepUntil and the position.
+//   - A Timer. Its value has TimerUntil and the time.
 type Entry struct {
 	Record Record
 	Value  mapping.Value
@@ -64,12 +65,15 @@ func (r *Row) SetResult(m *mapping.Mapping, result *mapping.Row, hasTenant bool)
 	eachEntry(m, r.Source, result, hasTenant, func(id uuid.UUID, e Entry) { r.After[id] = e })
 }
 
-// eachEntry visits the records and the probes of a result.
+// eachEntry visits the records, the probes and the timer of a result.
 func eachEntry(m *mapping.Mapping, source string, result *mapping.Row, hasTenant bool, visit func(uuid.UUID, Entry)) {
 	for record, value := range result.Records {
 		e := Entry{Record: Record{record}, Value: value}
 		e.Tenant, e.Parent = TenantsOf(m, e.Record)
 		visit(e.Record.ID(), e)
+	}
+	if result.ChangesAt != 0 {
+		visit(newTimer(result.ChangesAt))
 	}
 	probe := Entry{Tenant: AnyTenant} // a change of the looked-up row can move this one anywhere
 	if hasTenant {
@@ -83,7 +87,7 @@ func eachEntry(m *mapping.Mapping, source string, result *mapping.Row, hasTenant
 // keepLabels keeps the display names, the descriptions of roles, and the probes, since those of the labels are among them.
 func (r *Row) keepLabels(result *mapping.Row) {
 	for id, e := range r.Before {
-		isProbe := !e.isRecord() && e.Error == ""
+		isProbe := !e.isRecord() && !e.isTimer() && e.Error == ""
 		if isProbe || e.isRecord() && e.Record.Kind.IsName() {
 			r.After[id] = e
 		}
@@ -102,7 +106,7 @@ func (r *Row) failClosed(result *mapping.Row) {
 	for id, e := range r.Before {
 		if e.isRecord() {
 			records[e.Record.Record] = e.Value
-		} else if queryFailed { // a change of what it had looked up may fix that
+		} else if queryFailed && !e.isTimer() { // a change of what it had looked up may fix that
 			r.After[id] = e
 		}
 	}

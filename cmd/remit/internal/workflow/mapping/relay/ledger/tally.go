@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"maps"
 
 	"github.com/google/uuid"
@@ -86,8 +87,9 @@ func (all Tallies) Dirty(m *mapping.Mapping) (dirty []*Dirty) {
 			if t.Finding.Redirected != nil {
 				d.Value = *t.Finding.Redirected
 			}
-			d.IsDeletion = isDeletion(t.Record, t.Finding.Stored, d.Value)
-			d.Pending = d.Pending.Or(EffectOf(t.Record, t.Finding.Stored, d.Value))
+			resolved := *cmp.Or(t.Finding.Resolved, &d.Value)
+			d.IsDeletion = isDeletion(t.Record, t.Finding.Stored, resolved)
+			d.Pending = d.Pending.Or(EffectOf(t.Record, t.Finding.Stored, resolved))
 		}
 		if hasChanged {
 			d.Value = t.After

@@ -48,8 +48,8 @@ func (r *Row) SetVersions(m *mapping.Mapping, change mapping.SourceChange, front
 	r.After = s.entries
 }
 
-// isNote is true of a probe or an error.
-func (e Entry) isNote() bool { return e.Value.Until == 0 }
+// isNote is true of a probe, an error or a timer.
+func (e Entry) isNote() bool { return e.Value.Until == 0 || e.isTimer() }
 
 func (all Entries) notes() Entries {
 	notes := maps.Clone(all)

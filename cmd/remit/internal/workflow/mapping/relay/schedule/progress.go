@@ -40,6 +40,9 @@ type Progress struct {
 	Problems map[string]string `json:"problems,omitempty"`
 	// Warnings are what the relay has learned from remit, for the status, which reads only the database.
 	Warnings []string `json:"warnings,omitempty"`
+	// Omitted are for the status too. HasNewPolicy means that the requested audit follows a change of permissions or roles.
+	Omitted      Omissions `json:"omitted,omitempty"`
+	HasNewPolicy bool      `json:"new_policy,omitempty"`
 	// TypeConflicts are for commands without a node. They are nil until the relay has read the resource types, and then usually empty.
 	TypeConflicts []mapping.Declaration `json:"type_conflicts,omitzero"`
 	// RepairBegan and RepairEnded are the times of the latest search for drift.

@@ -129,6 +129,7 @@ func (p *Progress) StartAudit(sources Sources, now time.Time) {
 // was only requested: those could otherwise put the sweeps off for ever.
 func (p *Progress) FinishAudit(now time.Time) {
 	p.NeedsAudit = p.isAuditLate
+	p.HasNewPolicy = p.HasNewPolicy && p.NeedsAudit
 	p.AuditEnded = now
 	if p.isAuditExtra {
 		return

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
@@ -78,7 +79,8 @@ func (d *Database) RecordsOf(ctx context.Context, source string) (all []ledger.R
 	return all, err
 }
 
-// RecordsNaming returns the ledger's grants and roles that give some roles or permissions, with their expiries.
+// RecordsNaming returns the ledger's grants and roles that give some roles or permissions, with their expiries. A role
+// with a pattern counts for every permission.
 func (d *Database) RecordsNaming(ctx context.Context, definitions []planner.Record) (map[planner.Record]planner.Expiry, error) {
 	byKind := map[planner.Kind][]string{}
 	for _, definition := range definitions {
@@ -94,7 +96,8 @@ func (d *Database) RecordsNaming(ctx context.Context, definitions []planner.Reco
 			WHEN 'role_grant' THEN split_part(record, chr(9), 4) = ANY ($1)
 			WHEN 'grant' THEN split_part(record, chr(9), 4) = ANY ($2)
 			WHEN 'role' THEN EXISTS (SELECT FROM unnest($1::text[] || $2::text[]) name WHERE strpos(content, to_json(name)::text) > 0)
-			END`, byKind[planner.Role], byKind[planner.Permission])
+				OR cardinality($2) > 0 AND strpos(content, $3) > 0
+			END`, byKind[planner.Role], byKind[planner.Permission], strings.Trim(asJSON(mapping.PatternMark), `"`))
 	return all, err
 }
 

@@ -208,6 +208,17 @@ func (s *Snapshot) NextSteps(ctx context.Context, after ledger.Frontier, limit i
 	return all, err
 }
 
+// DueTimers returns the earliest, except those of some sources.
+func (s *Snapshot) DueTimers(ctx context.Context, except []string, limit int) (all []ledger.Timer, err error) {
+	var timer ledger.Timer
+	err = s.query(ctx, each(func() { all = append(all, timer) }, &timer.Source, &timer.Key), `
+		SELECT source, key FROM mapping_ledger
+		WHERE until < 0 AND content COLLATE "C" <= $1 AND source <> ALL ($2::text[])
+		ORDER BY content COLLATE "C"
+		LIMIT $3`, ledger.TimerAt(s.Now), append([]string{}, except...), limit)
+	return all, err
+}
+
 // Undelivered says what remit still lacks of a deployment or a load.
 type Undelivered struct {
 	Revocations, Additions int64
@@ -229,11 +240,11 @@ func (d *Database) CountUndelivered(ctx context.Context, round int64) (u Undeliv
 	return u, err
 }
 
-// RequestAudit has the next term compare remit with the ledger.
+// RequestAudit has the next term compare remit with the ledger, after a change of the policy.
 func (d *Database) RequestAudit(ctx context.Context, digest string) error {
 	w := new(statement)
 	w.add(`UPDATE mapping_state
-		SET term = 'audit requested at ' || clock_timestamp(), progress = jsonb_set(progress, '{needs_audit}', 'true')
+		SET term = 'audit requested at ' || clock_timestamp(), progress = progress || '{"needs_audit": true, "new_policy": true}'
 		WHERE`+isReviewed, digest)
 	if err := d.write(ctx, w); err != nil {
 		return err

@@ -1,0 +1,233 @@
+package mapping
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/fsm"
+)
+
+// This file builds the roles of a row, with their names as the row spells them. resolve.go compares those with the policy.
+
+// maxElementBytes is above the longest valid name or condition.
+const maxElementBytes = 8 << 10
+
+// addToRole collects the parts of a role until finish. Merging each at once would take quadratic time.
+func (r *Row) addToRole(record planner.Record, part *planner.Definition) {
+	if r.roles == nil {
+		r.roles = map[planner.Record]*planner.Definition{}
+	}
+	role := r.roles[record]
+	if role == nil {
+		r.roles[record] = part
+		return
+	}
+	role.Permissions = appendBounded(role.Permissions, part.Permissions)
+	role.Includes = appendBounded(role.Includes, part.Includes)
+	role.Conditions = appendBounded(role.Conditions, part.Conditions)
+	role.Description = max(role.Description, part.Description)
+}
+
+// appendBounded drops duplicates now and then. Of too many texts, it keeps enough for finish to notice.
+func appendBounded(all, more []string) []string {
+	all = append(all, more...)
+	if len(all) <= 4*fsm.MaxCallRights {
+		return all
+	}
+	all = planner.SetOf(all)
+	return all[:min(len(all), fsm.MaxCallRights+1)]
+}
+
+// finish follows the row's last result.
+func (r *Row) finish() {
+	for record, role := range r.roles {
+		role.Permissions = planner.SetOf(role.Permissions)
+		role.Includes = planner.SetOf(role.Includes)
+		role.Conditions = planner.SetOf(role.Conditions)
+		if max(len(role.Permissions), len(role.Includes), len(role.Conditions)) > fsm.MaxCallRights {
+			r.Err = cmp.Or(r.Err, fmt.Errorf("role: a list of one role has more than %d elements", fsm.MaxCallRights))
+			r.Add(record, voidRole)
+			continue
+		}
+		r.Add(record, RoleValue(role))
+	}
+	r.roles = nil
+}
+
+// addRole is add for a role rule. A role exists even if none of its elements counts, because rows can still grant it.
+func (r *result) addRole(row *Row, rule *rule) error {
+	ofName := r.listsIn(rule.templates[roleSlot]...)
+	if r.lacksElement(ofName, false) {
+		return nil
+	}
+	var ofIf listSet
+	if position, hasIf := r.ifs[rule]; hasIf {
+		ofIf = r.outputs[position].lists &^ ofName
+	}
+	isTrue, isUnknown := r.test(rule)
+	applies := (isTrue || isUnknown && rule.restricts()) && !r.lacksElement(ofIf, rule.restricts())
+	if !applies && ofIf == 0 {
+		return nil
+	}
+	record, err := r.identify(rule)
+	if errors.Is(err, errNull) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	label, _ := r.first(rule, labelSlot) // NULL is no label
+	role := &planner.Definition{Description: fsm.CleanDescription(label)}
+	if applies {
+		err = r.define(rule, role)
+	}
+	if isUnknown { // only its conditions apply
+		role.Permissions = nil
+		role.Includes = nil
+	}
+	switch {
+	case errors.Is(err, errNeverMet):
+		row.Add(record, voidRole)
+	case err != nil:
+		return err
+	default:
+		row.addToRole(record, role)
+	}
+	return nil
+}
+
+func (r *result) define(rule *rule, role *planner.Definition) (err error) {
+	if role.Permissions, err = r.names(rule, permissionsSlot); err != nil {
+		return err
+	}
+	role.Permissions = rule.withPatterns(role.Permissions)
+	if role.Includes, err = r.names(rule, includesSlot); err != nil {
+		return err
+	}
+	for _, t := range rule.templates[conditionsSlot] {
+		if r.lacksElement(r.listsIn(t), true) {
+			continue
+		}
+		texts, err := r.conditions(rule, t)
+		if err != nil {
+			return err
+		}
+		role.Conditions = append(role.Conditions, texts...)
+	}
+	return nil
+}
+
+// names returns the permissions or the included roles. An invalid name is just one that does not exist.
+func (r *result) names(rule *rule, s slot) (all []string, _ error) {
+	for _, t := range rule.templates[s] {
+		if r.lacksElement(r.listsIn(t), false) {
+			continue
+		}
+		err := r.eachElement(t, func(value func(string) []byte) error {
+			if text, err := t.render(value); err == nil {
+				all = append(all, text)
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+func (r *result) conditions(rule *rule, t *template) (all []string, err error) {
+	isOmitted := func(err error) bool { return rule.Optional && (errors.Is(err, errNull) || errors.Is(err, errNeverMet)) }
+	if len(t.parts) > 0 && t.parts[0].isList() {
+		all, err = r.listCondition(t)
+		if isOmitted(err) {
+			return nil, nil
+		}
+		return all, err
+	}
+	err = r.eachElement(t, func(value func(string) []byte) error {
+		texts, err := t.comparisons(value)
+		if isOmitted(err) {
+			return nil
+		}
+		all = append(all, texts...)
+		return err
+	})
+	return all, err
+}
+
+func (r *result) listCondition(t *template) ([]string, error) {
+	name := t.parts[0].name
+	if r.value(name) == nil {
+		return nil, fmt.Errorf("%s %w", name, errNull)
+	}
+	elements, err := r.elements(name)
+	if err != nil {
+		return nil, err
+	}
+	var operands []string
+	for _, element := range elements {
+		if element == nil {
+			return nil, fmt.Errorf("%s has a NULL element", name)
+		}
+		operands = append(operands, *element)
+	}
+	return t.comparisonWith(planner.SetOf(operands))
+}
+
+// eachElement visits the values for a template in a role's list: once for each element if its first placeholder is an array.
+func (r *result) eachElement(t *template, visit func(value func(name string) []byte) error) (err error) {
+	array := ""
+	elements := []*string{nil}
+	if len(t.parts) > 0 && r.isArray(t.parts[0]) && r.value(t.parts[0].name) != nil {
+		array = t.parts[0].name
+		if elements, err = r.elements(array); err != nil {
+			return err
+		}
+	}
+	for _, element := range elements {
+		value := func(name string) []byte {
+			switch {
+			case name != array:
+				return r.value(name)
+			case element == nil:
+				return nil
+			}
+			return []byte(*element)
+		}
+		if text, _ := t.fill(value); len(text) > maxElementBytes {
+			return fmt.Errorf("%s yields an element of over %d bytes", t.text, maxElementBytes)
+		}
+		if err := visit(value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *result) elements(array string) (all []*string, _ error) {
+	if err := r.types.Scan(pgtype.TextArrayOID, pgtype.TextFormatCode, r.value(array), &all); err != nil {
+		return nil, fmt.Errorf("%s: %w", array, err)
+	}
+	if len(all) > fsm.MaxCallRights {
+		return nil, fmt.Errorf("%s has more than %d elements", array, fsm.MaxCallRights)
+	}
+	return all, nil
+}
+
+// withPatterns drops the permissions that the rule excepts, and marks its patterns.
+func (r *rule) withPatterns(permissions []string) []string {
+	permissions = slices.DeleteFunc(permissions, func(name string) bool { return slices.Contains(r.Except, name) })
+	for i, name := range permissions {
+		if r.Patterns && strings.Contains(name, "*") {
+			permissions[i] = pattern{text: name, except: r.Except}.String()
+		}
+	}
+	return permissions
+}
