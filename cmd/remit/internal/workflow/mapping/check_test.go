@@ -68,6 +68,8 @@ func TestCheckRules(t *testing.T) {
 		{`link: {from: "./f/{id}", to: "./f/{id}0"}`, ""},
 		{`role: {name: "{a}@{b}"}`, "error: invalid scoped role"},
 		{`role: {name: "{a}@{b:path}"}`, ""},
+		{`role: {name: "role:{id}", permissions: "doc.*", patterns: true}`, ""},
+		{`role: {name: "role:{id}", permissions: "doc.*"}`, "error: needs patterns: true"},
 
 		{`stop: {who: {first: ["user:{maybe}", "group:{id}"]}}`, "warning: fails for every row that uses group:{id}"},
 		{`stop: {who: {first: ["group:{maybe}", "user:{id}"]}}`, "warning: fails for every row that uses group:{maybe}"},

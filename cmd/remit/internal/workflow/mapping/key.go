@@ -180,44 +180,50 @@ func (s *Source) chooseKey() error {
 // A comparison is one equality of a lookup.
 type comparison struct {
 	column keyColumn
+	value  expression
 	// sql joins the table. probe is the text of the value, which is that of the column in each row that matches.
 	sql, probe string
 }
 
-func (s *Source) compare(w *Watch, q equality) (_ comparison, value expression, _ error) {
+func (s *Source) compare(w *Watch, q equality) (*comparison, error) {
 	c, err := w.Relation.find(q.column)
 	if err != nil {
-		return comparison{}, value, err
+		return nil, err
 	}
 	isCast := !q.isLowercased && (c.isOfExtension() || c.isPadded())
-	text := q.value
-	if isCast { // which lets a citext column stand alone
-		text += "::text"
-	}
-	value, err = s.compile(q.value)
-	if err != nil && isCast {
-		value, err = s.compile(text)
-	}
+	value, err := s.compileValue(q.value, isCast)
 	if err != nil {
-		return comparison{}, value, err
+		return nil, err
 	}
 	folding, isComparable := foldingOf(c, q)
-	if !isComparable || slices.ContainsFunc(value.reads, func(r reference) bool { return r.Storage.Locale != "" }) {
-		return comparison{}, value, fmt.Errorf("%s.%s (%s) cannot be looked up: compare integers, UUIDs, dates, enums, ltree, or text with a deterministic collation",
+	if !isComparable || slices.ContainsFunc(value.reads, func(r reference) bool { return r.IsLoose && r.Storage.Type != "citext" }) {
+		return nil, fmt.Errorf("%s.%s (%s) cannot be looked up: compare integers, UUIDs, dates, enums, ltree, or text with a deterministic collation",
 			w.Relation.Name, c.Name, c.Type)
 	}
 	bound, err := s.newKeyColumn(w.Lookup, q.column, c, folding)
-	left := bound.in(w.alias)
-	if value.isColumn() && value.reads[0].isPadded() && !isCast { // beside varchar, it would make trailing spaces count on neither side
-		value.sql = "(" + value.sql + "::text)"
+	if err != nil {
+		return nil, err
 	}
+	left := bound.in(w.alias)
 	switch {
 	case q.isLowercased:
-		return comparison{bound, "lower(" + left + "::text) = " + value.sql, noFolding.textSQL(value.sql)}, value, err
+		return &comparison{bound, value, "lower(" + left + "::text) = " + value.sql, noFolding.textSQL(value.sql)}, nil
 	case isCast:
-		return comparison{bound, left + c.operator("=") + c.cast(value.sql), folding.textSQL(c.cast(value.sql))}, value, err
+		return &comparison{bound, value, left + c.operator("=") + c.cast(value.sql), folding.textSQL(c.cast(value.sql))}, nil
 	}
-	return comparison{bound, left + " = " + value.sql, noFolding.textSQL(value.sql)}, value, err
+	return &comparison{bound, value, left + " = " + value.sql, noFolding.textSQL(value.sql)}, nil
+}
+
+// compileValue is compile for what a lookup searches for. isCast means that the join casts it to the type of its column.
+func (s *Source) compileValue(text string, isCast bool) (expression, error) {
+	value, err := s.compile(text)
+	switch {
+	case err != nil && isCast: // a citext column can stand alone there
+		return s.compile(text + "::text")
+	case err == nil && !isCast && value.isColumn() && value.reads[0].isPadded(): // beside varchar, trailing spaces would count on neither side
+		return s.compile(text + "::text")
+	}
+	return value, err
 }
 
 func foldingOf(c *column, q equality) (_ Folding, isComparable bool) {

@@ -44,24 +44,51 @@ func bindSample(t testing.TB) *Source {
 
 func TestInvalidRules(t *testing.T) {
 	for rule, want := range map[string]string{
-		`deny: {}`:                               `line 3: unknown rule "deny"`,
-		`close: {on: /a, unless: x}`:             `unknown field "unless"`,
-		`close: {on: /a, on: /b}`:                `"on"`,
-		`close: {on: /a, if: }`:                  "expected text",
-		`close: {on: /a, if: ! public}`:          "tags are not supported",
-		`close: {on: /a, if: !public }`:          "tags are not supported",
-		`close: {on: {id}}`:                      "templates need quotes",
-		`close: {on: "/a/{id:int}"}`:             "invalid template",
-		`close: {on: "{id}"}`:                    "must start with /",
-		`close: {on: ./a}`:                       "there is none",
-		`grant: {role: a, on: /a}`:               "needs the field to or everyone",
-		`stop: {who: a, everyone: true, on: /a}`: "but not both",
-		`stop: {who: a, permission: read}`:       "needs the field on",
-		`role: {name: "{id}"}`:                   "needs a scope",
-		`group: {name: "{id}"}`:                  "must start with group:",
+		`deny: {}`:                                              `line 3: unknown rule "deny"`,
+		`close: {on: /a, unless: x}`:                            `unknown field "unless"`,
+		`close: {on: /a, on: /b}`:                               `"on"`,
+		`close: {on: /a, if: }`:                                 "expected text",
+		`close: {on: /a, if: ! public}`:                         "tags are not supported",
+		`close: {on: /a, if: !public }`:                         "tags are not supported",
+		`close: {on: {id}}`:                                     "templates need quotes",
+		`close: {on: "/a/{id:int}"}`:                            "invalid template",
+		`close: {on: "{id}"}`:                                   "must start with /",
+		`close: {on: ./a}`:                                      "there is none",
+		`grant: {role: a, on: /a}`:                              "needs the field to or everyone",
+		`stop: {who: a, everyone: true, on: /a}`:                "but not both",
+		`stop: {who: a, permission: read}`:                      "needs the field on",
+		`role: {name: "{id}"}`:                                  "needs a scope",
+		`role: {name: "{kind}:{id}"}`:                           "or a prefix",
+		`role: {name: "role:{id:path}"}`:                        "or a prefix",
+		`role: {name: "r@/a", except: "a.*"}`:                   "except: ",
+		`role: {name: "r@/a", conditions: "a = {b:list}"}`:      "a condition of its own",
+		`close: {on: "/a/{b:list}"}`:                            "a condition of its own",
+		`grant: {to: a, permission: b, on: /a, patterns: true}`: `unknown field "patterns"`,
+		`group: {name: "{id}"}`:                                 "must start with group:",
 	} {
 		if _, err := Parse("tables:\n  t:\n    - " + rule); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", rule, err, want)
+		}
+	}
+}
+
+func TestInvalidLists(t *testing.T) {
+	for definitions, want := range map[string]string{
+		`each: {x: {names: {1: a}}}`:               "needs an array, JSON, or a mask",
+		`each: {x: {bits: id, names: {0: a}}}`:     "not its position",
+		`each: {x: {bits: id, names: {010: a}}}`:   "invalid bit",
+		`each: {x: {bits: id, names: {}}}`:         "names is empty",
+		`each: {x: name}, let: {x: id}`:            "that with and let do not have",
+		`each: {x: y, y: x}`:                       `has no column "x"`,
+		`each: {x: name::jsonb}, let: {y: x.role}`: "x::jsonb ->> 'role'",
+		`each: {x: y}, let: {y: name}`:             `has no column "y"`,
+	} {
+		m, err := Parse("tables: {t: {" + definitions + ", rules: [close: {on: /a}]}}")
+		if err == nil {
+			_, err = m.Bind(m.Tables[0], sampleCatalog)
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", definitions, err, want)
 		}
 	}
 }
@@ -144,6 +171,8 @@ func TestTenantAt(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	f.Add(sample)
 	f.Add("")
+	f.Add(`tables: {t: {each: {a: name::jsonb, b: {bits: id, names: {0x8000000000000000: x}}}, with: {o: lower(t.name) = a.key},
+  rules: [role: {name: "r:{o.id}", permissions: "{b}", patterns: true, conditions: "x in {title:list}"}, stop: {who: "{a}", until: "{title}"}]}}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		m, err := Parse(text)
 		if err != nil {
@@ -166,8 +195,10 @@ func FuzzParse(f *testing.F) {
 
 func FuzzExpression(f *testing.F) {
 	f.Add(`coalesce(o.name, short) in ('a', 'b\') and id::text <> "name"`)
+	f.Add(`lower(t.name) = lower(title) and t.id = ws`)
 	s := bindSample(f)
 	f.Fuzz(func(t *testing.T, text string) {
+		_, _, _ = parseLookup(text)
 		if e, err := s.compile(text); err == nil {
 			if _, err := tokenize(e.sql); err != nil || strings.Contains(e.sql, "$") {
 				t.Fatalf("%s is not one expression: %v", e.sql, err)
