@@ -31,7 +31,7 @@ func (d *Deployer) tryChanges(ctx context.Context, p *Plan, purpose Purpose) err
 		}
 		p.effect, err = d.try(ctx, p.policy.Changes(), len(p.mapped()) > 0)
 	}
-	if p.effect != nil && len(p.revivedRoles) > 0 {
+	if p.effect != nil && (len(p.revivedRoles) > 0 || p.mayChangeMappedRoles()) {
 		api.MarkUntried(p.effect, false)
 	}
 	if err == nil && p.narrowing != nil {

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/definitions"
@@ -94,10 +97,15 @@ func (d *Deployer) planMapping(ctx context.Context) (*mappingPlan, error) {
 	if err := d.planRepair(ctx, p); err != nil {
 		return nil, err
 	}
-	if p.method != unchanged {
-		p.warnings = slices.Concat(p.warnings, p.target.Warnings, warnings)
+	if p.method == unchanged {
+		return p, nil
 	}
-	return p, nil
+	p.warnings = slices.Concat(p.warnings, p.target.Warnings, warnings)
+	err = relay.RequireFreeRoleNames(ctx, d.Database, d.project(), m)
+	if status.Code(err) == codes.FailedPrecondition {
+		return nil, inFile(d.Files.Mapping, errors.New(status.Convert(err).Message()))
+	}
+	return p, err
 }
 
 func renameErrors(state *store.State) error {

@@ -163,6 +163,9 @@ func (d *Deployer) addConsequences(ctx context.Context, p *Plan, purpose Purpose
 	if err := d.findRevived(ctx, p); err != nil {
 		return err
 	}
+	if err := d.requireUnreservedIncludes(ctx, p); err != nil {
+		return err
+	}
 	if err := d.takePrecautions(ctx, p.mapping, p.policy); err != nil {
 		return err
 	}

@@ -92,14 +92,6 @@ func (d *Deployer) findRevived(ctx context.Context, p *Plan) error {
 
 func (p *Plan) hasRevived() bool { return len(p.revived)+len(p.revivedRoles) > 0 }
 
-// changesMappedRoles reports whether the policy can change what the rows of a role come to, as by a new permission that fits a pattern.
-func (p *Plan) changesMappedRoles(state *store.State) bool {
-	isDefining := func(d *planner.Difference) bool {
-		return d.Kind == planner.Permission || d.Kind == planner.Reserved || d.Kind == planner.Role
-	}
-	return slices.ContainsFunc(p.policy.Differences(), isDefining) && state.Progress.FollowsPolicy(p.mapping.target.Mapping())
-}
-
 // awaitAudit returns the round by which a relay has found all that remit lacks. One that was down may not know that a deleted role has
 // taken grants along.
 func (r *run) awaitAudit(ctx context.Context, digest string) (round int64, _ error) {

@@ -37,6 +37,8 @@ func (c *column) isArray() bool { return strings.HasSuffix(c.Type, "[]") }
 type storage struct {
 	// Type and Schema are its names in pg_type below all domains. Declared is its SQL name with any length, such as numeric(9,2).
 	Type, Schema, Declared string
+	// Collation is its quoted name, if the type has one.
+	Collation string
 	// Locale is that of a nondeterministic collation, and otherwise empty.
 	Locale string
 	// IsLowercase means that a constraint allows only lowercase values.
@@ -53,6 +55,10 @@ const storageSQL = `(
 		'Type', base.typname,
 		'Schema', (SELECT nspname FROM pg_namespace WHERE oid = base.typnamespace),
 		'Declared', format_type(base.oid, chain.modifier),
+		'Collation', (
+			SELECT quote_ident(nspname) || '.' || quote_ident(collname)
+			FROM pg_collation l JOIN pg_namespace n ON n.oid = l.collnamespace
+			WHERE l.oid = attcollation),
 		'Locale', (
 			SELECT coalesce(to_json(l) ->> 'colllocale', to_json(l) ->> 'colliculocale', l.collcollate::text)
 			FROM pg_collation l

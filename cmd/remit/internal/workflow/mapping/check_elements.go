@@ -39,8 +39,10 @@ func (c ruleCheck) doubtfulArrays() (all []string) {
 		if len(t.parts) == 0 || t.parts[0].isList() || !anyOfOperator.MatchString(t.parts[0].before) {
 			continue
 		}
-		if name := t.parts[0].name; c.source.outputs[c.source.placeholders[name]].isArray {
-			all = append(all, fmt.Sprintf("has a condition for each element of %s, and none for an empty array: to allow any of them, write {%[1]s%s}", name, listSuffix))
+		name := t.parts[0].name
+		if e := c.source.outputs[c.source.placeholders[name]]; e.isArray || e.lists != 0 {
+			all = append(all, fmt.Sprintf("has a condition for each element in {%s}, and none for an empty list: "+
+				"to allow any of them, name the whole array, as in {regions%s}", name, listSuffix))
 		}
 	}
 	return all

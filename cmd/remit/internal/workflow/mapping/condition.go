@@ -62,7 +62,7 @@ func (t *template) comparisons(value func(name string) []byte) ([]string, error)
 		parsed, err = parseUnambiguously(literal)
 	}
 	if err != nil {
-		return nil, errors.New(values.Replace(err.Error()))
+		return nil, t.explain(literal, values.Replace(err.Error()))
 	}
 	var all []string
 	for _, one := range parsed {
@@ -78,6 +78,14 @@ func (t *template) comparisons(value func(name string) []byte) ([]string, error)
 		all = append(all, c.String())
 	}
 	return all, nil
+}
+
+// explain words the error for a condition, whose text alone can be valid.
+func (t *template) explain(literal, message string) error {
+	if _, err := parseUnambiguously(literal); err == nil {
+		return fmt.Errorf("%s yields %.200q, but a value cannot be an operator or a comparison: write a rule for each operator, with an if", t.text, literal)
+	}
+	return errors.New(message)
 }
 
 func firstName(t *template) string {
@@ -109,7 +117,8 @@ func requireStorable(c fsm.Condition) error {
 	stored, err := fsm.ParseCondition(c.String())
 	isSame := stored.Name == c.Name && stored.Operator == c.Operator && stored.Other == c.Other && slices.Equal(stored.Operands, c.Operands)
 	if err == nil && !isSame {
-		return fmt.Errorf("the condition %.200q cannot be stored: a value cannot start or end with a space, and a list item cannot contain a comma", c.String())
+		return fmt.Errorf("the condition %.200q cannot be stored: a value cannot start or end with a space, and a list item cannot contain a comma; "+
+			"for several items, use an array with %s", c.String(), listSuffix)
 	}
 	return err
 }

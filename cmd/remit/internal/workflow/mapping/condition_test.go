@@ -46,9 +46,9 @@ func TestValuesInConditions(t *testing.T) {
 		{"region = {v}", "= eu", "!invalid condition"},
 		{"region != {v}", "$other", "!$other"},
 		{"amount <= {v}", "$other", "!$other"},
-		{"amount <= {v}", "5 and a = 1", "!5 and a = 1"},
+		{"amount <= {v}", "5 and a = 1", "!cannot be an operator or a comparison"},
 		{"{v} = 1", "a = 1 and b", "!cannot be stored"},
-		{"amount {v} 5", "<=", "!invalid condition"},
+		{"amount {v} 5", "<=", "!cannot be an operator"},
 		{"mfa = true and ip within {v}", "office", "!an IP range"},
 		{"mfa = true and amount <{v}", "much", "!a number"},
 	} {

@@ -18,8 +18,8 @@ func (m *Mapping) MayGrant(definition planner.Record) bool {
 // MayList reports whether a row could put a permission into a role.
 func (m *Mapping) MayList(permission string) bool {
 	return slices.ContainsFunc(m.roleRules(), func(r *rule) bool {
-		fits := func(pattern *regexp.Regexp) bool { return r.Patterns || pattern.MatchString(permission) }
-		return !slices.Contains(r.Except, permission) && slices.ContainsFunc(r.patterns[permissionsSlot], fits)
+		fits := func(names *regexp.Regexp) bool { return r.Patterns || names.MatchString(permission) }
+		return !(pattern{except: r.Except}).excepts(permission) && slices.ContainsFunc(r.patterns[permissionsSlot], fits)
 	})
 }
 
@@ -49,7 +49,7 @@ func (m *Mapping) lineNaming(kind planner.Kind, name string) int {
 	isName := func(t *template) bool { return t.text == name }
 	for _, table := range m.Tables {
 		for _, r := range m.rules[table] {
-			if slices.ContainsFunc(slices.Concat(r.templates[slots[0]], r.templates[slots[1]]), isName) {
+			if slices.ContainsFunc(slices.Concat(r.templates[slots[0]], r.templates[slots[1]]), isName) || slices.Contains(r.Except, name) {
 				return r.line
 			}
 		}

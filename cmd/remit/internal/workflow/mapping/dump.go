@@ -17,11 +17,11 @@ type Dump struct {
 // DumpSQL returns a query for the source's Dump as JSON.
 func (s *Source) DumpSQL() string {
 	var outputs, types, texts []string
-	for i, e := range s.outputs {
-		if e.sql == nowSQL { // a test's transaction can be long
-			e.sql = strings.Replace(nowSQL, "now()", "statement_timestamp()", 1)
+	for i, sql := range s.selected {
+		if sql == nowSQL { // a test's transaction can be long
+			sql = strings.Replace(nowSQL, "now()", "statement_timestamp()", 1)
 		}
-		outputs = append(outputs, fmt.Sprintf("%s AS c%d", e.sql, i))
+		outputs = append(outputs, fmt.Sprintf("%s AS c%d", sql, i))
 		// As in a result's description, coalesce has the base type of a domain, and concat writes a boolean as t or f.
 		types = append(types, fmt.Sprintf("pg_typeof(coalesce(c%d, NULL))::oid::bigint", i))
 		texts = append(texts, fmt.Sprintf(`CASE WHEN num_nonnulls(c%d) > 0 THEN concat(c%[1]d) COLLATE "C" END`, i))

@@ -31,11 +31,12 @@ var (
 	arrayFunctions = words("array_remove regexp_split_to_array string_to_array")
 	castTypes      = words("bigint bool boolean date int int2 int4 int8 integer interval jsonb numeric smallint text timestamp timestamptz uuid varchar")
 
-	token      = regexp.MustCompile(`^(?:[\pL_][\pL\pN_]*|"(?:[^"]|"")+"|'(?:[^']|'')*'|\d+(?:\.\d+)?|::|[-+*/<>=~!@#%^&|?]+|[(),.\[\]])`)
-	identifier = regexp.MustCompile(`^[\pL_"]`)
-	clockText  = regexp.MustCompile(`(?i)\b(now|today|tomorrow|yesterday)\b`)
-	clockWord  = regexp.MustCompile(`^(now|age|current_(date|time|timestamp)|localtime(stamp)?|(clock|statement|transaction)_timestamp)$`)
-	timeType   = regexp.MustCompile(`^(date|time|to_timestamp)`)
+	token       = regexp.MustCompile(`^(?:[\pL_][\pL\pN_]*|"(?:[^"]|"")+"|'(?:[^']|'')*'|\d+(?:\.\d+)?|::|[-+*/<>=~!@#%^&|?]+|[(),.\[\]])`)
+	identifier  = regexp.MustCompile(`^[\pL_"]`)
+	clockText   = regexp.MustCompile(`(?i)\b(now|today|tomorrow|yesterday)\b`)
+	clockWord   = regexp.MustCompile(`^(now|age|current_(date|time|timestamp)|localtime(stamp)?|(clock|statement|transaction)_timestamp)$`)
+	setFunction = regexp.MustCompile(`^(unnest|jsonb?_(array_elements|each|object_keys).*|.*_to_table)$`)
+	timeType    = regexp.MustCompile(`^(date|time|to_timestamp)`)
 
 	errClock = errors.New("it reads the clock, which changes without a trigger: use until for an expiry")
 )
@@ -183,6 +184,10 @@ func (s *Source) compile(text string) (e expression, err error) {
 		case next == "(" && ltreeFunctions[word]:
 			t, err = s.ltreeFunction(word)
 		case clockWord.MatchString(word) && (next == "(" || strings.ContainsRune(word, '_')):
+			err = errClock
+		case next == "(" && setFunction.MatchString(word):
+			err = fmt.Errorf("the function %s is not supported: name the array or JSON itself under each", t)
+		case next == "(" && slices.ContainsFunc(tokens, func(later string) bool { return strings.EqualFold(later, "now") }):
 			err = errClock
 		case next == "(":
 			err = fmt.Errorf("the function %s is not supported: store its result in a column", t)

@@ -64,26 +64,28 @@ type Folding string
 
 const (
 	noFolding Folding = ""
-	// foldCitext uses the database's collation, as citext does. foldLower uses the column's, as lower does.
+	// foldCitext uses the database's collation, as citext does. foldLower is followed by the column's, which lower uses. A session's
+	// trigger would keep an earlier one unless it is spelled out.
 	foldCitext  Folding = "citext"
-	foldLower   Folding = "lower"
+	foldLower   Folding = "lower "
 	foldPadding Folding = "padding"
 )
 
 // textSQL uses concat, which unlike a cast cannot run a function that the application has defined.
 func (f Folding) textSQL(value string) string {
 	text := "concat(" + value + ")"
-	switch f {
-	case foldCitext:
+	switch {
+	case f == foldCitext:
 		return "lower(" + text + ` COLLATE "default")`
-	case foldLower:
-		return "lower(" + text + ")"
-	case foldPadding:
+	case f.isLower():
+		return "lower(" + text + " COLLATE " + strings.TrimPrefix(string(f), string(foldLower)) + ")"
+	case f == foldPadding:
 		return "rtrim(" + text + ")"
-	case noFolding:
 	}
 	return text
 }
+
+func (f Folding) isLower() bool { return strings.HasPrefix(string(f), string(foldLower)) }
 
 // A keyColumn identifies a row, or is compared by a lookup.
 type keyColumn struct {
@@ -97,6 +99,9 @@ func (c keyColumn) in(row string) string { return row + "." + pgx.Identifier{c.N
 // table's own key.
 func (s *Source) newKeyColumn(lookup, name string, c *column, folding Folding) (keyColumn, error) {
 	id := lookup + "." + name
+	if folding.isLower() { // a lookup can compare the column itself too
+		id = "lower(" + id + ")"
+	}
 	if s.isNew && folding != noFolding {
 		if s.Foldings == nil {
 			s.Foldings = map[string]Folding{}
@@ -104,7 +109,7 @@ func (s *Source) newKeyColumn(lookup, name string, c *column, folding Folding) (
 		s.Foldings[id] = folding
 	}
 	if s.Foldings[id] != folding {
-		return keyColumn{}, fmt.Errorf("%s has changed to the type %s, whose values compare differently", name, c.Type)
+		return keyColumn{}, fmt.Errorf("the type or collation of %s has changed, so its values compare differently", name)
 	}
 	return keyColumn{c, folding}, nil
 }
@@ -231,7 +236,7 @@ func foldingOf(c *column, q equality) (_ Folding, isComparable bool) {
 	case c.Storage.Locale != "":
 		return noFolding, false
 	case q.isLowercased:
-		return foldLower, families[c.Type] == "text" || c.Storage.Type == "citext"
+		return foldLower + Folding(c.Storage.Collation), families[c.Type] == "text" || c.Storage.Type == "citext"
 	case c.Storage.Type == "citext":
 		return foldCitext, true
 	case c.isPadded():
@@ -246,7 +251,7 @@ func (r *result) checkLookupTypes() error {
 		for i, at := range w.values {
 			c := w.key[i]
 			want := c.family()
-			if c.folding == foldLower {
+			if c.folding.isLower() {
 				want = "text"
 			}
 			if want != "" && !c.IsEnum && familiesByOID[r.fields[at].DataTypeOID] != want {
@@ -260,7 +265,7 @@ func (r *result) checkLookupTypes() error {
 // isIndexed reports whether an index can find its rows.
 func (w *Watch) isIndexed() bool {
 	return slices.ContainsFunc(w.key, func(c keyColumn) bool {
-		if c.folding == foldLower {
+		if c.folding.isLower() {
 			return slices.Contains(w.Relation.IndexedLowercase, c.Name)
 		}
 		return slices.Contains(w.Relation.Indexed, c.Name)
@@ -269,7 +274,7 @@ func (w *Watch) isIndexed() bool {
 
 // indexTerm is what an index for the column would have.
 func (c keyColumn) indexTerm() string {
-	if c.folding == foldLower {
+	if c.folding.isLower() {
 		return "lower(" + c.Name + ")"
 	}
 	return c.Name

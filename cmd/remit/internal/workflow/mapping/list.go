@@ -1,22 +1,24 @@
 package mapping
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// A list is joined to its row like a lookup, so the query has a result for each element. Rules that use different lists get different
-// results, called passes. Otherwise 300 viewers and 300 editors in two columns would multiply to 90,000.
+// A list is joined to its row like a lookup, so the query has a result for each element. pass.go keeps that cheap.
 
 const (
 	// MaxListElements bounds one list of one row.
 	MaxListElements = 10_000
 	maxLists        = 32
+	maskBits        = 64
+	// These replace the kind of a list whose elements are not read.
+	tooLong, tooCostly = "long", "costly"
 )
 
 // errList marks the error of a list whose elements are unknown.
@@ -34,8 +36,8 @@ type list struct {
 	alias string
 	// of is the array, JSON or mask. key and value are those of an element.
 	of, key, value expression
-	// These are positions in the query: a NULL of the type of of, its kind as jsonb_typeof names it, and an element's number and text.
-	typeAt, kindAt, numberAt, textAt int
+	// These are positions in the query: a NULL of the type of of, its kind as jsonb_typeof names it, and an element's kind and text.
+	typeAt, kindAt, elementKindAt, textAt int
 }
 
 // elementTypes has the arrays whose elements keep their type. All others have text.
@@ -90,45 +92,79 @@ func (s *Source) addList(d List, of expression) (*list, error) {
 	if of.isColumn() && elementTypes[of.reads[0].Type] != "" {
 		l.value.sql = "(" + l.value.sql + "::" + elementTypes[of.reads[0].Type] + ")"
 	}
-	kind := "jsonb_typeof(" + l.alias + "_all.list)"
-	if l.IsMask {
-		kind = "CASE WHEN " + l.alias + "_all.list IS NOT NULL THEN 'array' END"
-	}
 	l.typeAt = s.output(field("CASE WHEN false THEN "+of.sql+" END"), false)
-	l.kindAt = s.output(field(kind), false)
-	l.numberAt = s.output(field(l.alias+".n"), false)
+	l.kindAt = s.output(field(l.alias+"_size.kind"), false)
+	l.elementKindAt = s.output(field(l.alias+".kind"), false)
+	previous := "once"
+	if len(s.lists) > 0 {
+		previous = s.lists[len(s.lists)-1].alias + "_size"
+	}
 	s.lists = append(s.lists, l)
-	s.joins += l.joinSQL()
+	s.join(of.lists, l.wholeSQL())
+	s.join(l.bit, l.elementsSQL(previous+".work"))
 	return l, nil
 }
 
-// joinSQL evaluates the list once, and only in the passes that use it.
-func (l *list) joinSQL() string {
-	whole := "to_jsonb(" + l.of.sql + ")"
-	if l.IsMask {
-		whole = l.of.sql + "::bigint"
+// join puts what depends on no list first, so that it runs once for each row.
+func (s *Source) join(dependsOn listSet, sql string) {
+	if dependsOn == 0 {
+		s.joins += sql
+	} else {
+		s.elementJoins += sql
 	}
-	return fmt.Sprintf(`
-		LEFT JOIN LATERAL (SELECT %[2]s AS list WHERE pass.lists & %[3]d <> 0 OFFSET 0) %[1]s_all ON true
-		LEFT JOIN LATERAL (%[4]s) %[1]s (key, value, n) ON true`, l.alias, whole, l.bit, l.elementsSQL(l.alias+"_all.list"))
 }
 
-func (l *list) elementsSQL(whole string) string {
+// wholeSQL evaluates the list, and only in the passes that use it.
+func (l *list) wholeSQL() string {
+	whole := "to_jsonb(" + l.of.sql + ")"
+	kind := "jsonb_typeof(list)"
+	length := "CASE jsonb_typeof(list) WHEN 'array' THEN jsonb_array_length(list) WHEN 'object' THEN (SELECT count(*) FROM jsonb_object_keys(list)) END"
+	switch {
+	case l.IsMask:
+		whole = l.of.sql + "::bigint"
+		kind = "CASE WHEN list IS NOT NULL THEN 'array' END"
+		length = fmt.Sprint(cmp.Or(len(l.Bits), maskBits))
+	case l.of.isArray: // unnest flattens further dimensions, as ANY does
+		whole = "CASE WHEN " + l.of.sql + " IS NOT NULL THEN to_jsonb(ARRAY(SELECT unnest(" + l.of.sql + "))) END"
+	}
+	return fmt.Sprintf(`
+		LEFT JOIN LATERAL (
+			SELECT list, %s AS kind, %s AS length
+			FROM (SELECT %s AS list WHERE pass.lists & %d <> 0 OFFSET 0) v
+			OFFSET 0) %s_all ON true`, kind, length, whole, l.bit, l.alias)
+}
+
+// elementsSQL joins the elements, unless they are too many. work is what the lists before it have left.
+func (l *list) elementsSQL(work string) string {
+	return fmt.Sprintf(`
+		CROSS JOIN LATERAL (
+			SELECT least(%[2]s * greatest(%[1]s_all.length, 1), %[5]d + 1) AS work, CASE
+				WHEN %[1]s_all.length > %[4]d THEN '`+tooLong+`'
+				WHEN %[1]s_all.length > 1 AND %[2]s * %[1]s_all.length > %[5]d THEN '`+tooCostly+`'
+				ELSE %[1]s_all.kind END AS kind
+			OFFSET 0) %[1]s_size
+		LEFT JOIN LATERAL (%[3]s) %[1]s (key, value, kind) ON true`,
+		l.alias, work, l.unnestSQL(l.alias+"_all.list", l.alias+"_size.kind"), MaxListElements, maxListWork)
+}
+
+func (l *list) unnestSQL(whole, kind string) string {
 	if !l.IsMask {
 		return fmt.Sprintf(`
-			SELECT n::text, value, n FROM jsonb_array_elements_text(CASE jsonb_typeof(%[1]s) WHEN 'array' THEN %[1]s END) WITH ORDINALITY a (value, n)
+			SELECT n::text, element #>> '{}', jsonb_typeof(element)
+			FROM jsonb_array_elements(CASE %[2]s WHEN 'array' THEN %[1]s END) WITH ORDINALITY a (element, n)
 			UNION ALL
-			SELECT * FROM jsonb_each_text(CASE jsonb_typeof(%[1]s) WHEN 'object' THEN %[1]s END) WITH ORDINALITY
-			LIMIT %[2]d`, whole, MaxListElements+1)
+			SELECT name, element #>> '{}', jsonb_typeof(element)
+			FROM jsonb_each(CASE %[2]s WHEN 'object' THEN %[1]s END) o (name, element)`, whole, kind)
 	}
+	isSet := " WHERE " + kind + " = 'array' AND " + whole + " & mask = mask"
 	if len(l.Bits) == 0 {
-		return "SELECT n, 1::bigint << n, 1 FROM generate_series(0, 63) n WHERE " + whole + " & (1::bigint << n) <> 0"
+		return fmt.Sprintf("SELECT n, mask, 'number'::text FROM (SELECT n, 1::bigint << n FROM generate_series(0, %d) n) b (n, mask)", maskBits-1) + isSet
 	}
 	var rows []string
 	for _, b := range l.Bits {
-		rows = append(rows, fmt.Sprintf("('%d'::bigint, %s)", int64(b.Mask), Literal(b.Name))) //nolint:gosec // bigint has the highest bit as its sign
+		rows = append(rows, fmt.Sprintf("('%d'::bigint, %s)", int64(b.Mask), Literal(b.Name))) // bigint has the highest bit as its sign
 	}
-	return "SELECT mask, name, 1 FROM (VALUES " + strings.Join(rows, ", ") + ") b (mask, name) WHERE " + whole + " & mask = mask"
+	return "SELECT mask, name, 'string'::text FROM (VALUES " + strings.Join(rows, ", ") + ") b (mask, name)" + isSet
 }
 
 // bindImpliedLists makes a placeholder stand for the elements of its array. The first one in a role's list needs no join for that.
@@ -149,22 +185,6 @@ func (s *Source) bindImpliedLists() error {
 	return nil
 }
 
-// addPasses follows the binding of the rules.
-func (s *Source) addPasses() {
-	if len(s.lists) == 0 {
-		return
-	}
-	var rows []string
-	for _, r := range s.rules {
-		row := fmt.Sprintf("(%d::bigint)", s.listsOf[r])
-		if !slices.Contains(rows, row) {
-			rows = append(rows, row)
-		}
-	}
-	s.joins = " CROSS JOIN (VALUES " + strings.Join(rows, ", ") + ") pass (lists)" + s.joins
-	s.passAt = s.output(expression{sql: "pass.lists"}, false)
-}
-
 // listsIn returns those that some templates use.
 func (s *Source) listsIn(templates ...*template) (set listSet) {
 	for _, t := range templates {
@@ -175,28 +195,28 @@ func (s *Source) listsIn(templates ...*template) (set listSet) {
 	return set
 }
 
-// isInPass reports whether the result is one for a rule.
-func (r *result) isInPass(rule *rule) bool {
-	return len(r.lists) == 0 || string(r.values[r.passAt]) == strconv.FormatUint(uint64(r.listsOf[rule]), 10)
-}
-
-// checkLists fails if the elements of one of some lists are unknown.
-func (r *result) checkLists(set listSet) error {
+// checkLists fails if the elements of a list that a rule uses are unknown, or cannot be names.
+func (r *result) checkLists(rule *rule) error {
 	for _, l := range r.lists {
-		if !set.overlaps(l.bit) {
+		if !r.listsOf[rule].overlaps(l.bit) {
 			continue
 		}
-		if kind := string(r.values[l.kindAt]); kind == "string" || kind == "number" || kind == "boolean" {
+		switch kind := string(r.values[l.kindAt]); kind {
+		case "string", "number", "boolean":
 			return fmt.Errorf("%w %s is a JSON %s: expected an array or an object", errList, l.Name, kind)
-		}
-		if string(r.values[l.numberAt]) == tooManyElements {
+		case tooLong:
 			return fmt.Errorf("%w %s has more than %d elements: move them into a table", errList, l.Name, MaxListElements)
+		case tooCostly:
+			return fmt.Errorf("%w %s is too long for the columns that are read for each element, which come to more than %d MiB: "+
+				"read a large column only under each, or in an if without the list", errList, l.Name, maxListWork>>20)
+		}
+		kind := string(r.values[l.elementKindAt])
+		if isNested := kind == "array" || kind == "object"; isNested && r.uses(rule, l.textAt) {
+			return fmt.Errorf("%w %s has a JSON %s as an element: name its parts under each or let, with %[2]s::jsonb", errList, l.Name, kind)
 		}
 	}
 	return nil
 }
-
-var tooManyElements = fmt.Sprint(MaxListElements + 1)
 
 // lacksElement reports whether one of some lists is empty. An element without text counts as none, except in a restriction, where it
 // makes the row bad. A list that is NULL is not empty: its element is NULL.
@@ -206,7 +226,7 @@ func (r *result) lacksElement(set listSet, restricts bool) bool {
 		if !set.overlaps(l.bit) || kind != "array" && kind != "object" {
 			return false
 		}
-		return r.values[l.numberAt] == nil || !restricts && len(r.values[l.textAt]) == 0
+		return r.values[l.elementKindAt] == nil || !restricts && len(r.values[l.textAt]) == 0
 	})
 }
 
@@ -214,7 +234,11 @@ func (r *result) checkListTypes() error {
 	for _, l := range r.lists {
 		oid := r.fields[l.typeAt].DataTypeOID
 		name := r.typeAt(l.typeAt)
-		if !l.IsMask && name[0] != '_' && oid != pgtype.JSONOID && oid != pgtype.JSONBOID {
+		switch {
+		case l.IsMask || name[0] == '_' || oid == pgtype.JSONOID || oid == pgtype.JSONBOID:
+		case familiesByOID[oid] == "integer":
+			return at(l.line, fmt.Errorf("each %s has the type %s: for a bit mask, write {bits: %s}", l.Name, name, l.SQL))
+		default:
 			return at(l.line, fmt.Errorf("each %s has the type %s: expected an array or JSON, as from string_to_array(%[3]s, ',') or %[3]s::jsonb", l.Name, name, l.SQL))
 		}
 	}

@@ -198,10 +198,10 @@ func (r *rule) validate() error {
 	case r.Everyone && r.kind != planner.Grant && r.kind != planner.StoppedOn:
 		return fmt.Errorf("%s cannot have the field everyone", r.Kind)
 	case r.kind == planner.Role && slices.ContainsFunc(r.templates[roleSlot], lacksScopeAndPrefix):
-		return errors.New(`a role needs a scope, as in "{name}@.", or a prefix that keeps it apart from the policy's roles, as in "role:{id}"`)
+		return errors.New(`a role needs a scope, as in "{name}@.", or a prefix with a colon, as in "role:{id}", which keeps it apart from the policy's roles`)
 	}
 	for _, name := range r.Except {
-		if err := messageOf(fsm.ValidatePermissionName(name)); err != nil {
+		if err := messageOf(fsm.ValidatePermissionName(strings.ReplaceAll(name, "*", "any"))); err != nil {
 			return fmt.Errorf("except: %w", err)
 		}
 	}
@@ -335,7 +335,13 @@ func (m *Mapping) Names() (roles, permissions planner.Set) {
 		}
 		return planner.SetOf(all)
 	}
-	return literals(roleSlot, includesSlot), literals(permissionSlot, permissionsSlot)
+	permissions = literals(permissionSlot, permissionsSlot)
+	for _, rules := range m.rules {
+		for _, r := range rules { // a misspelt exception would give what it was meant to withhold
+			permissions = planner.SetOf(permissions, slices.DeleteFunc(slices.Clone(r.Except), func(name string) bool { return strings.Contains(name, "*") }))
+		}
+	}
+	return literals(roleSlot, includesSlot), permissions
 }
 
 // leavesOpen reports whether a template is a pattern.

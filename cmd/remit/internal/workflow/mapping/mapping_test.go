@@ -60,7 +60,7 @@ func TestInvalidRules(t *testing.T) {
 		`role: {name: "{id}"}`:                                  "needs a scope",
 		`role: {name: "{kind}:{id}"}`:                           "or a prefix",
 		`role: {name: "role:{id:path}"}`:                        "or a prefix",
-		`role: {name: "r@/a", except: "a.*"}`:                   "except: ",
+		`role: {name: "r@/a", except: "a b"}`:                   "except: ",
 		`role: {name: "r@/a", conditions: "a = {b:list}"}`:      "a condition of its own",
 		`close: {on: "/a/{b:list}"}`:                            "a condition of its own",
 		`grant: {to: a, permission: b, on: /a, patterns: true}`: `unknown field "patterns"`,

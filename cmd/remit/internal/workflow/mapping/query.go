@@ -37,7 +37,9 @@ func query(ctx context.Context, tx pgx.Tx, read func(pgx.Rows) error, sql string
 			return err
 		}
 	}
-	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "42501" {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "42883" {
+		err = fmt.Errorf("%w: add a cast; the elements of JSON are text, so compare them as in x = 'true'", err)
+	} else if ok && e.Code == "42501" {
 		err = fmt.Errorf("%w: grant the database user SELECT, and BYPASSRLS if the table has row-level security", err)
 	}
 	return err
@@ -125,7 +127,12 @@ func (s *Source) addUnreadable(ctx context.Context, tx pgx.Tx, key string, cause
 	err = query(ctx, tx, func(rows pgx.Rows) error {
 		for rows.Next() {
 			values := rows.RawValues()
-			all[key] = &Row{Tenant: s.mapping.TenantAt(string(values[0])), Err: cause}
+			tenant := s.mapping.TenantAt(string(values[0]))
+			if all[key] == nil {
+				all[key] = &Row{Tenant: tenant, Err: cause}
+			} else if all[key].Tenant != tenant { // several rows can have one key
+				all[key].Tenant = ""
+			}
 			if s.Restricts() {
 				all[key].hold(string(values[1]))
 			}
@@ -156,10 +163,6 @@ func (s *Source) read(ctx context.Context, tx pgx.Tx, keys []string) (map[string
 }
 
 func (s *Source) readResults(ctx context.Context, tx pgx.Tx, from string, args []any, visit func(*result)) error {
-	outputs := make([]string, len(s.outputs))
-	for i, e := range s.outputs {
-		outputs[i] = e.sql
-	}
 	var invalid error
 	err := query(ctx, tx, func(rows pgx.Rows) error {
 		if rows.Err() != nil || len(rows.FieldDescriptions()) == 0 { // the statement has failed
@@ -176,7 +179,7 @@ func (s *Source) readResults(ctx context.Context, tx pgx.Tx, from string, args [
 		}
 		rows.Close()
 		return rows.Err()
-	}, fmt.Sprint("SELECT ", strings.Join(outputs, ", "), from, " LIMIT ", maxResults+1), args...)
+	}, fmt.Sprint("SELECT ", strings.Join(s.selected, ", "), from, " LIMIT ", maxResults+1), args...)
 	return cmp.Or(err, invalid)
 }
 
@@ -185,13 +188,18 @@ func (r *result) typeAt(i int) string {
 	if t, isBuiltIn := r.types.TypeForOID(r.fields[i].DataTypeOID); isBuiltIn {
 		return t.Name
 	}
-	if e := r.outputs[i]; slices.ContainsFunc(e.reads, func(c reference) bool { return c.isArray() }) {
+	isOfOwnType := func(c reference) bool { return c.isArray() && families[strings.TrimSuffix(c.Type, "[]")] == "" }
+	if slices.ContainsFunc(r.outputs[i].reads, isOfOwnType) {
 		return "_text"
 	}
 	return "text"
 }
 
 func (r *result) isArray(p part) bool { return r.typeAt(r.placeholders[p.name])[0] == '_' }
+
+func (r *result) isJSON(name string) bool {
+	return strings.HasPrefix(r.typeAt(r.placeholders[name]), "json")
+}
 
 func (r *result) checkTypes() error {
 	if err := cmp.Or(r.checkLookupTypes(), r.checkListTypes()); err != nil {
@@ -206,8 +214,9 @@ func (r *result) checkTypes() error {
 				switch name := r.typeAt(r.placeholders[p.name]); {
 				case r.isArray(p) && (!t.slot.isList() || i > 0):
 					return at(rule.line, fmt.Errorf("%s is an array: name its elements under each, and use that name", p.name))
-				case p.isList() && !r.isArray(p):
-					return at(rule.line, fmt.Errorf("%s has the type %s: expected an array, as from string_to_array under let", p.name, name))
+				case p.isList() && !r.isArray(p) && !r.isJSON(p.name):
+					return at(rule.line, fmt.Errorf("%s has the type %s: expected an array or JSON, as from string_to_array under let", p.name, name))
+				case p.isList():
 				case t.slot == untilSlot && !slices.Contains([]string{"date", "timestamp", "timestamptz", "text", "varchar"}, name):
 					return at(rule.line, fmt.Errorf("until %s has the type %s: convert it to a time under let, as with to_timestamp", p.name, name))
 				case slices.Contains([]string{"bool", "bytea", "json", "jsonb", "record", "float4", "float8"}, name): // its text would pass for a name

@@ -16,7 +16,7 @@ import (
 // PatternMark precedes a pattern among a role's permissions, and each of its exceptions. No text of PostgreSQL can contain it.
 const PatternMark = "\x00"
 
-// A pattern stands for the permissions whose names match it. Its * is any text.
+// A pattern stands for the permissions whose names match it, and none of its exceptions. A * is any text.
 type pattern struct {
 	text   string
 	except []string
@@ -32,8 +32,38 @@ func parsePattern(name string) (_ pattern, isOne bool) {
 	return pattern{text: fields[0], except: fields[1:]}, isOne
 }
 
-// matches takes the first occurrence of each piece, which is never worse than a later one.
+func (p pattern) hasWildcard() bool { return strings.Contains(p.text, "*") }
+
+func (p pattern) excepts(name string) bool {
+	return slices.ContainsFunc(p.except, func(text string) bool { return pattern{text: text}.matches(name) })
+}
+
+// Translate returns what one of a role's permissions stands for after renames and splits. current returns the names for one, and
+// successors all that has ever come of it.
+func Translate(name string, current, successors func(string) []string) (all []string) {
+	p, isPattern := parsePattern(name)
+	if !isPattern {
+		return current(name)
+	}
+	var except []string
+	for _, text := range p.except {
+		except = planner.SetOf(except, []string{text}, successors(text))
+	}
+	texts := []string{p.text}
+	if !p.hasWildcard() {
+		texts = current(p.text)
+	}
+	for _, text := range texts {
+		all = append(all, pattern{text, except}.String())
+	}
+	return all
+}
+
+// matches ignores the exceptions. It takes the first occurrence of each piece, which is never worse than a later one.
 func (p pattern) matches(name string) bool {
+	if !p.hasWildcard() {
+		return name == p.text
+	}
 	pieces := strings.Split(p.text, "*")
 	rest, isMatch := strings.CutPrefix(name, pieces[0])
 	for _, piece := range pieces[1 : len(pieces)-1] {
@@ -64,17 +94,20 @@ type Names struct {
 }
 
 // NamesIn takes the values of roles.
-func NamesIn(roles []Value) (names Names) {
+func (m *Mapping) NamesIn(roles []Value) (names Names) {
 	for _, v := range roles {
 		role := v.Role()
 		names.Roles = append(names.Roles, role.Includes...)
 		for _, name := range role.Permissions {
-			if _, isPattern := parsePattern(name); isPattern {
+			if p, isPattern := parsePattern(name); isPattern && p.hasWildcard() {
 				names.HasPatterns = true
 			} else {
-				names.Permissions = append(names.Permissions, name)
+				names.Permissions = append(names.Permissions, p.text)
 			}
 		}
+	}
+	for _, role := range names.Roles {
+		names.Roles = append(names.Roles, m.fixedIncludes(role)...)
 	}
 	names.Permissions = planner.SetOf(names.Permissions)
 	names.Roles = planner.SetOf(names.Roles)
@@ -125,16 +158,21 @@ func (r *Resolver) Resolve(kind planner.Kind, v Value) (_ Value, omitted []Omiss
 }
 
 func (r *Resolver) permissionsFor(name string) ([]string, Omission) {
-	if p, isPattern := parsePattern(name); isPattern {
+	p, isPattern := parsePattern(name)
+	name = p.text
+	if isPattern && p.hasWildcard() {
 		all := r.matching(p)
 		if len(all) == 0 {
 			return nil, Omission{fmt.Sprintf("the pattern %.256q", p.text), "matches no permission that a role can have"}
 		}
-		return all.Minus(planner.SetOf(p.except)), Omission{}
+		return slices.DeleteFunc(slices.Clone(all), p.excepts), Omission{}
+	}
+	if p.excepts(name) {
+		return nil, Omission{}
 	}
 	omission := Omission{What: fmt.Sprintf("the permission %.256q", name)}
 	switch {
-	case strings.Contains(name, "*"):
+	case p.hasWildcard():
 		omission.Why = "is a pattern, but its rule lacks patterns: true"
 	case !r.definitions.Has(planner.Record{Kind: planner.Permission, Name: name}):
 		omission.Why = "does not exist"
@@ -169,20 +207,36 @@ func (r *Resolver) matching(p pattern) planner.Set {
 
 // whyNotIncluded leaves a reserved permission to a role that only the mapping itself can name, as it does for a grant.
 func (r *Resolver) whyNotIncluded(role string) string {
-	switch {
-	case r.isYielded(role):
-		return ""
-	case r.definitions.Role(role) == nil:
+	if !r.isYielded(role) && r.definitions.Role(role) == nil {
 		return "does not exist"
-	case !r.mapping.mayIncludeFromColumn(role):
-		return ""
 	}
-	for _, name := range planner.Roles(r.definitions.Role).IncludedFirst([]string{role}) {
-		if included := r.definitions.Role(name); included != nil && slices.ContainsFunc(included.Permissions, r.isReserved) {
-			return "has a reserved permission"
-		}
+	inside := []string{role}
+	if r.isYielded(role) {
+		inside = r.mapping.fixedIncludes(role)
+	}
+	if r.mapping.MayIncludeFromColumn(role) && HasReserved(r.definitions.Role, inside, r.isReserved) {
+		return "has a reserved permission"
 	}
 	return ""
+}
+
+// HasReserved reports whether one of some roles has a reserved permission, also through those that it includes.
+func HasReserved(roles planner.Roles, names []string, isReserved func(permission string) bool) bool {
+	return slices.ContainsFunc(roles.IncludedFirst(names), func(name string) bool {
+		return roles(name) != nil && slices.ContainsFunc(roles(name).Permissions, isReserved)
+	})
+}
+
+// fixedIncludes returns the roles that the rules may put into a mapped role without a scope, whatever its row says. Those of a scoped one
+// are its tenant's anyway.
+func (m *Mapping) fixedIncludes(role string) (all []string) {
+	for _, r := range m.roleRules() {
+		fits := func(pattern *regexp.Regexp) bool { return pattern.MatchString(role) }
+		if api.ScopeInName(role) == "" && slices.ContainsFunc(r.patterns[roleSlot], fits) {
+			all = append(all, r.constants(includesSlot)...)
+		}
+	}
+	return all
 }
 
 // roleRules returns those of both versions.
@@ -200,7 +254,8 @@ func (m *Mapping) roleRules() (all []*rule) {
 	return all
 }
 
-func (m *Mapping) mayIncludeFromColumn(role string) bool {
+// MayIncludeFromColumn reports whether a row can decide that its role includes another.
+func (m *Mapping) MayIncludeFromColumn(role string) bool {
 	return slices.ContainsFunc(m.roleRules(), func(r *rule) bool {
 		for i, t := range r.templates[includesSlot] {
 			if len(t.parts) > 0 && r.patterns[includesSlot][i].MatchString(role) {

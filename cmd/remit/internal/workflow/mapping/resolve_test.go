@@ -44,10 +44,13 @@ func TestResolve(t *testing.T) {
 		{"patterns: true", "*", "", "doc.edit doc.read page.read", ""},
 		{"patterns: true", "doc.exp*", "", "", `"doc.exp*" matches no permission`},
 		{"patterns: true, except: doc.edit", "doc.* doc.edit", "", "doc.read", ""},
+		{`patterns: true, except: "doc.*"`, "* doc.read", "", "page.read", ""},
 		{fromColumn, "", "viewer gone", "viewer", `"gone" does not exist`},
 		{fromColumn, "", "own@/ws/1", "own@/ws/1", ""},
 		{fromColumn, "", "pro", "", `"pro" has a reserved permission`},
 		{fromColumn, "", "owner", "", `"owner" has a reserved permission`},
+		{`includes: "{base}"}, role: {name: "role:{id}", includes: owner`, "", "role:1", "", "has a reserved permission"},
+		{`includes: "{base}"}, role: {name: "role:{id}", includes: viewer`, "", "role:1", "role:1", ""},
 		{"includes: pro", "", "pro", "pro", ""},
 		{`includes: [pro, "{base}"]`, "", "pro", "", "has a reserved permission"},
 	} {
@@ -55,7 +58,7 @@ func TestResolve(t *testing.T) {
 		spelled := RoleValue(&planner.Definition{
 			Permissions: planner.SetOf(m.roleRules()[0].withPatterns(strings.Fields(c.permissions))), Includes: planner.SetOf(strings.Fields(c.includes)),
 		})
-		resolver := m.NewResolver(samplePolicy(), func(role string) bool { return role == "own@/ws/1" })
+		resolver := m.NewResolver(samplePolicy(), func(role string) bool { return role == "own@/ws/1" || role == "role:1" })
 		resolved, omitted := resolver.Resolve(planner.Role, spelled)
 		got := strings.Join(append(resolved.Role().Permissions, resolved.Role().Includes...), " ")
 		message := ""

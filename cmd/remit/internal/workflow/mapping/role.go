@@ -2,10 +2,9 @@ package mapping
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/jackc/pgx/v5/pgtype"
 
@@ -66,6 +65,13 @@ func (r *result) addRole(row *Row, rule *rule) error {
 	if r.lacksElement(ofName, false) {
 		return nil
 	}
+	if err := r.checkLists(rule); err != nil {
+		record, invalid := r.identify(rule)
+		if invalid != nil || ofName != 0 {
+			return err
+		}
+		return rule.void(row, record, err)
+	}
 	var ofIf listSet
 	if position, hasIf := r.ifs[rule]; hasIf {
 		ofIf = r.outputs[position].lists &^ ofName
@@ -95,11 +101,19 @@ func (r *result) addRole(row *Row, rule *rule) error {
 	case errors.Is(err, errNeverMet):
 		row.Add(record, voidRole)
 	case err != nil:
-		return err
+		return rule.void(row, record, err)
 	default:
 		row.addToRole(record, role)
 	}
 	return nil
+}
+
+// void makes a role give nothing, whatever other rows add. Nobody then needs to be held for its missing conditions.
+func (r *rule) void(row *Row, role planner.Record, cause error) error {
+	if r.restricts() {
+		row.Add(role, voidRole)
+	}
+	return containedError{cause}
 }
 
 func (r *result) define(rule *rule, role *planner.Definition) (err error) {
@@ -212,6 +226,9 @@ func (r *result) eachElement(t *template, visit func(value func(name string) []b
 }
 
 func (r *result) elements(array string) (all []*string, _ error) {
+	if r.isJSON(array) {
+		return jsonElements(array, r.value(array))
+	}
 	if err := r.types.Scan(pgtype.TextArrayOID, pgtype.TextFormatCode, r.value(array), &all); err != nil {
 		return nil, fmt.Errorf("%s: %w", array, err)
 	}
@@ -221,12 +238,33 @@ func (r *result) elements(array string) (all []*string, _ error) {
 	return all, nil
 }
 
-// withPatterns drops the permissions that the rule excepts, and marks its patterns.
+// jsonElements takes an array of strings and numbers.
+func jsonElements(name string, text []byte) (all []*string, _ error) {
+	var elements []json.RawMessage
+	if json.Unmarshal(text, &elements) != nil || len(elements) > fsm.MaxCallRights {
+		return nil, fmt.Errorf("%s is %.50q: expected a JSON array of up to %d elements", name, text, fsm.MaxCallRights)
+	}
+	if elements == nil {
+		return nil, fmt.Errorf("%s %w", name, errNull)
+	}
+	for _, raw := range elements {
+		var element *string
+		if fsm.IsNumber(string(raw)) {
+			element = new(string(raw))
+		} else if json.Unmarshal(raw, &element) != nil {
+			return nil, fmt.Errorf("%s has the element %.50s: expected a string or a number", name, raw)
+		}
+		all = append(all, element)
+	}
+	return all, nil
+}
+
+// withPatterns marks the rule's patterns, and adds its exceptions to each name. Those apply only after renames and splits.
 func (r *rule) withPatterns(permissions []string) []string {
-	permissions = slices.DeleteFunc(permissions, func(name string) bool { return slices.Contains(r.Except, name) })
 	for i, name := range permissions {
-		if r.Patterns && strings.Contains(name, "*") {
-			permissions[i] = pattern{text: name, except: r.Except}.String()
+		p := pattern{text: name, except: r.Except}
+		if p.hasWildcard() && r.Patterns || !p.hasWildcard() && len(r.Except) > 0 {
+			permissions[i] = p.String()
 		}
 	}
 	return permissions

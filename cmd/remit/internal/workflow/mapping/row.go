@@ -77,9 +77,10 @@ func (r *Row) FailClosed(before map[planner.Record]Value) {
 			r.Add(record, v)
 		}
 	}
-	maps.DeleteFunc(r.Records, func(record planner.Record, _ Value) bool {
-		return record.Kind == planner.Grant || record.Kind == planner.Membership || record.Kind == planner.Link ||
-			(record.Kind == planner.Role || record.Kind == planner.Group) && before[record].Until == 0
+	maps.DeleteFunc(r.Records, func(record planner.Record, v Value) bool {
+		isNewDefinition := (record.Kind == planner.Role || record.Kind == planner.Group) && !before[record].Exists()
+		givesAccess := record.Kind == planner.Grant || record.Kind == planner.Membership || record.Kind == planner.Link
+		return givesAccess || isNewDefinition && v != voidRole // which stands in for its conditions
 	})
 	for record := range r.Records {
 		if record.Kind == planner.Role {
@@ -135,7 +136,7 @@ func (r *result) merge(row *Row, isFirst bool) {
 		}
 		row.Err = cmp.Or(row.Err, fmt.Errorf("%s: %w", rule.Kind, err))
 		switch {
-		case !rule.restricts() || errors.Is(err, errExpiry):
+		case !rule.restricts() || errors.As(err, new(containedError)):
 		case errors.Is(err, errList) && r.Watches[0].user == nil:
 			row.hold("")
 		case tenantErr == nil || errors.Is(err, errList): // if the tenant is NULL or empty, no request can name the restriction's path
@@ -190,11 +191,11 @@ func (r *result) test(rule *rule) (isTrue, isUnknown bool) {
 
 // add gives a row the record that a rule yields, if any.
 func (r *result) add(row *Row, rule *rule) error {
-	if err := r.checkLists(r.listsOf[rule]); err != nil {
-		return err
-	}
 	if rule.kind == planner.Role {
 		return r.addRole(row, rule)
+	}
+	if err := r.checkLists(rule); err != nil {
+		return err
 	}
 	isTrue, isUnknown := r.test(rule)
 	applies := isTrue || isUnknown && rule.restricts()
@@ -230,8 +231,8 @@ func (r *result) add(row *Row, rule *rule) error {
 // nowSQL is never later than the snapshot, in which somebody may have extended a restriction.
 const nowSQL = "floor(extract(epoch FROM now()) * 1000)::bigint"
 
-// errExpiry marks the error of a restriction that is in place all the same.
-var errExpiry = errors.New("it does not expire")
+// A containedError makes a row bad, but leaves no restriction missing.
+type containedError struct{ error }
 
 func (r *result) addUntilExpired(row *Row, rule *rule, record planner.Record) error {
 	until := planner.Never
@@ -247,7 +248,7 @@ func (r *result) addUntilExpired(row *Row, rule *rule, record planner.Record) er
 	switch {
 	case errors.Is(err, errNull):
 	case err != nil:
-		return fmt.Errorf("%w: %w", errExpiry, err)
+		return containedError{fmt.Errorf("it does not expire: %w", err)}
 	case until != planner.Never:
 		row.ChangesAt = min(cmp.Or(row.ChangesAt, until), until)
 	}

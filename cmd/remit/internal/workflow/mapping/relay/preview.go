@@ -160,9 +160,12 @@ func (p *Preview) compare(isOurs planner.Boundary, now planner.Expiry) []*planne
 // definitions returns the permissions and roles that will exist by then, except for the mapping's own roles.
 func (p *Preview) definitions(isOurs planner.Boundary) planner.State {
 	all := planner.NewState()
+	isReleased := func(r planner.Record) bool {
+		return r.Kind == planner.Reserved && !p.policy.Has(r) && p.policy.Has(planner.Record{Kind: planner.Permission, Name: r.Name})
+	}
 	for _, state := range []planner.State{p.stored.State, p.policy} {
 		for r, v := range state.Records {
-			if r.Kind == planner.Permission || r.Kind == planner.Reserved || r.Kind == planner.Role && !isOurs(r) {
+			if r.Kind == planner.Permission || r.Kind == planner.Reserved && !isReleased(r) || r.Kind == planner.Role && !isOurs(r) {
 				all.Records[r] = v
 			}
 		}

@@ -2,7 +2,6 @@ package relay
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/google/uuid"
 	"google.golang.org/grpc/codes"
@@ -21,7 +20,7 @@ func roleNamed(name string) ledger.Record {
 
 // newResolver reads what the values of some roles need. It calls remit, so no snapshot may be open.
 func newResolver(ctx context.Context, db *store.Database, project *remote.Project, m *mapping.Mapping, roles []mapping.Value) (*mapping.Resolver, error) {
-	names := mapping.NamesIn(roles)
+	names := m.NamesIn(roles)
 	definitions, err := project.Definitions(ctx, names)
 	if err != nil {
 		return nil, err
@@ -36,13 +35,13 @@ func newResolver(ctx context.Context, db *store.Database, project *remote.Projec
 	return m.NewResolver(definitions, func(role string) bool { return yields[roleNamed(role).ID()].Exists() }), err
 }
 
-// requireFreeRoleNames keeps a load from changing or deleting a role that the policy may define. From then on, the mapping's record in
+// RequireFreeRoleNames keeps a new mapping from changing or deleting a role that the policy may define. From then on, the mapping's record in
 // remit keeps policy files from defining one.
-func requireFreeRoleNames(ctx context.Context, c *Config, m *mapping.Mapping) error {
+func RequireFreeRoleNames(ctx context.Context, db *store.Database, project *remote.Project, m *mapping.Mapping) error {
 	if !m.HasUnscopedRoles() || m.Adopt {
 		return nil
 	}
-	names, err := c.Project.UnscopedRoles(ctx)
+	names, err := project.UnscopedRoles(ctx)
 	if err != nil {
 		return err
 	}
@@ -57,23 +56,30 @@ func requireFreeRoleNames(ctx context.Context, c *Config, m *mapping.Mapping) er
 	if len(owned) == 0 {
 		return nil
 	}
-	yields, err := c.Database.ReadYields(ctx, owned)
+	isInstalled, err := db.IsInstalled(ctx)
 	if err != nil {
 		return err
 	}
-	isDirty, err := c.Database.WhichAreDirty(ctx, ids)
+	if !isInstalled {
+		return errTakenRoleName(project.Name, owned[0].Name)
+	}
+	yields, err := db.ReadYields(ctx, owned)
+	if err != nil {
+		return err
+	}
+	isDirty, err := db.WhichAreDirty(ctx, ids)
 	if err != nil {
 		return err
 	}
 	for i, id := range ids {
 		if !yields[id].Exists() && !isDirty[id] {
-			return status.Error(codes.FailedPrecondition, takenRoleName(c.Project.Name, owned[i].Name))
+			return errTakenRoleName(project.Name, owned[i].Name)
 		}
 	}
 	return nil
 }
 
-func takenRoleName(project, role string) string {
-	return fmt.Sprintf("project %q already has the role %q, which rows would change or delete: "+
+func errTakenRoleName(project, role string) error {
+	return status.Errorf(codes.FailedPrecondition, "project %q already has the role %q, which rows would change or delete: "+
 		"give the mapping's roles another prefix, or set adopt: true if no policy file defines it", project, role)
 }

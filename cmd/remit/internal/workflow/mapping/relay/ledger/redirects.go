@@ -340,19 +340,27 @@ func (r *Redirects) withCurrentNames(record Record, v mapping.Value) mapping.Val
 	if record.Kind != planner.Role || len(r.meanings) == 0 || !v.Exists() || v.IsVoidRole() {
 		return v
 	}
-	translate := func(names planner.Set, isRole bool) (all planner.Set) {
-		for _, name := range names {
-			current := r.meaningOf(Name{name, isRole})
-			if len(current) == 0 {
-				current = []string{name}
-			}
-			copies := slices.DeleteFunc(slices.Clone(current[1:]), func(copied string) bool { return slices.Contains(r.mapping.ExplicitPermissions, copied) })
-			all = planner.SetOf(all, current[:1], copies)
-		}
-		return all
-	}
+	permission := func(name string) []string { return r.currentNames(Name{Text: name}) }
+	successors := func(name string) []string { return slices.Collect(maps.Keys(r.successorsOf(Name{Text: name}))) }
 	role := v.Role()
-	role.Permissions = translate(role.Permissions, false)
-	role.Includes = translate(role.Includes, true)
+	var permissions, includes []string
+	for _, name := range role.Permissions {
+		permissions = append(permissions, mapping.Translate(name, permission, successors)...)
+	}
+	for _, name := range role.Includes {
+		includes = append(includes, r.currentNames(Name{Text: name, IsRole: true})...)
+	}
+	role.Permissions = planner.SetOf(permissions)
+	role.Includes = planner.SetOf(includes)
 	return mapping.RoleValue(role)
+}
+
+// currentNames omits the copies that the rows now name themselves.
+func (r *Redirects) currentNames(name Name) []string {
+	current := r.meaningOf(name)
+	if len(current) == 0 {
+		return []string{name.Text}
+	}
+	copies := slices.DeleteFunc(slices.Clone(current[1:]), func(copied string) bool { return slices.Contains(r.mapping.ExplicitPermissions, copied) })
+	return slices.Concat(current[:1], copies)
 }

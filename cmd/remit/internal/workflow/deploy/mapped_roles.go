@@ -1,0 +1,67 @@
+package deploy
+
+import (
+	"context"
+	"slices"
+
+	"github.com/remit-io/remit/cmd/remit/internal/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
+	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
+)
+
+// What the rows of a role come to depends on the policy, as when a new permission fits a pattern. The relay finds that by an audit.
+
+func (p *Plan) changesDefinitions() bool {
+	return slices.ContainsFunc(p.policy.Differences(), func(d *planner.Difference) bool {
+		return d.Kind == planner.Permission || d.Kind == planner.Reserved || d.Kind == planner.Role
+	})
+}
+
+// changesMappedRoles reports whether the policy can change one, given the relay's current state.
+func (p *Plan) changesMappedRoles(state *store.State) bool {
+	return p.changesDefinitions() && state.Progress.FollowsPolicy(p.mapping.target.Mapping())
+}
+
+// mayChangeMappedRoles is changesMappedRoles at the time of the plan.
+func (p *Plan) mayChangeMappedRoles() bool {
+	return p.mapping != nil && p.mapping.state != nil && p.changesMappedRoles(p.mapping.state)
+}
+
+// requireUnreservedIncludes fails if a role that rows include would get a reserved permission. Their holders would have that permission
+// until the audit, and then lose the whole role.
+func (d *Deployer) requireUnreservedIncludes(ctx context.Context, p *Plan) error {
+	if !p.mayChangeMappedRoles() {
+		return nil
+	}
+	m := p.mapping.target.Mapping()
+	policy := d.Files.Policy.State
+	isReserved := func(name string) bool { return policy.Has(planner.Record{Kind: planner.Reserved, Name: name}) }
+	var excluded []string
+	for r := range policy.Records {
+		if r.Kind == planner.Role && m.MayIncludeFromColumn(r.Name) && mapping.HasReserved(p.policy.FinalRole, []string{r.Name}, isReserved) {
+			excluded = append(excluded, r.Name)
+		}
+	}
+	if len(excluded) == 0 {
+		return nil
+	}
+	project, err := d.project().ReadAll(ctx)
+	if err != nil {
+		return err
+	}
+	for r, v := range project.Records {
+		if r.Kind != planner.Role || !m.Owns(r) {
+			continue
+		}
+		for _, included := range v.Definition.Includes {
+			if slices.Contains(excluded, included) {
+				return &cli.Failure{
+					Message: "nothing was changed: the mapped role " + cli.Name(r.Name) + " includes " + cli.Name(included) + ", which would have a reserved permission",
+					Hint:    "give that permission through another role, or first change the rows or the mapping so that none includes this one",
+				}
+			}
+		}
+	}
+	return nil
+}
