@@ -45,6 +45,7 @@ nav:
       - guides/generated-code.md
       - guides/transactions.md
       - guides/mapping.md
+      - guides/mapping-cookbook.md
       - guides/database-sync.md
       - guides/watch.md
       - guides/tenant-audit-log.md
