@@ -13,7 +13,7 @@ export GO FUZZTIME
 export GOFLAGS := -gcflags=all=-dwarf=false -ldflags=-w $(shell $(GO) env GOFLAGS)
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example test-adoption packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions test-migration-tools bench-sync bench-dev bench-routes test-deploy test-frameworks test-routine test-mapping-broken test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio test-runbooks chart release test-release test-packages nightly clean
+.PHONY: help build test test-long race lint lint-clients bench bench-instructions fuzz proto run docs tour console test-console test-clients example test-example test-adoption packages package-remit test-backstage test-monitoring test-backup test-openapi test-databases bench-databases test-sync-versions test-migration-tools test-better-auth bench-sync bench-dev bench-routes test-deploy test-frameworks test-routine test-mapping-broken test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat compat-tools test-oldest test-runtimes test-firefox test-minio test-runbooks chart release test-release test-packages nightly clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -208,6 +208,18 @@ bin/migration-tools/installed: $(addprefix $(MIGRATION_TOOLS)/,requirements.txt 
 	$(@D)/python/bin/pip install -q --no-compile -r $<
 	cp $(MIGRATION_TOOLS)/package*.json $(@D)
 	cd $(@D) && npm ci --no-audit --no-fund
+	touch $@
+
+BETTER_AUTH := scripts/tests/databases/testdata/better_auth
+
+test-better-auth: build bin/better-auth/installed ## compare a mapping of Better Auth's tables with its own permission checks (needs postgresql, libsqlite3-dev and Node.js; SEED=7)
+	cp $(BETTER_AUTH)/app.js bin/better-auth
+	REMIT_TEST_BETTER_AUTH=$(CURDIR)/bin/better-auth REMIT_TEST_SEED=$(SEED) $(DATABASES) -vet=off -timeout 3h -run TestBetterAuth .
+
+bin/better-auth/installed: $(addprefix $(BETTER_AUTH)/,package.json package-lock.json)
+	mkdir -p $(@D)
+	cp $^ $(@D)
+	cd $(@D) && npm ci --ignore-scripts --no-audit --no-fund
 	touch $@
 
 bench-sync: build bin/remit-cef604d2 $(RELAY:%=bin/remit-%) ## measure the latency, throughput and cost of remit sync (needs the same; RUN=TestMappingCost/idle; RECORDS=1000000 for a mapping, ROWS=50000 for an outbox; 0 skips one; RELAY=cef604d2 maps with that release)
