@@ -45,7 +45,8 @@ func query(ctx context.Context, tx pgx.Tx, read func(pgx.Rows) error, sql string
 	return err
 }
 
-// Keys returns the keys of the next rows after one, or of the first rows.
+// Keys returns the keys of the next rows after one, or of the first rows. A key that several rows have is repeated. Pass it to Evaluate
+// only once, or that reads all those rows for each repetition.
 func (s *Source) Keys(ctx context.Context, tx pgx.Tx, after string, limit int) (keys []string, err error) {
 	err = query(ctx, tx, func(rows pgx.Rows) (err error) {
 		keys, err = pgx.CollectRows(rows, pgx.RowTo[string])

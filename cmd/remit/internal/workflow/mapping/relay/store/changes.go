@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/google/uuid"
@@ -52,6 +53,7 @@ func evaluatePair(ctx context.Context, tx pgx.Tx, change mapping.SourceChange, p
 		if err != nil || len(keys) == 0 {
 			return err
 		}
+		keys = slices.Compact(keys)
 		rows := map[*mapping.Source]map[string]*mapping.Row{}
 		for _, version := range pair.Sources() {
 			var evaluated int

@@ -71,6 +71,7 @@ func evaluateSource(ctx context.Context, tx pgx.Tx, s *mapping.Source, visit Row
 		if err != nil || len(keys) == 0 {
 			return err
 		}
+		keys = slices.Compact(keys)
 		rows, n, err := s.Evaluate(ctx, tx, keys)
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.Name, err)
