@@ -149,12 +149,15 @@ func (l *list) elementsSQL(work string) string {
 
 func (l *list) unnestSQL(whole, kind string) string {
 	if !l.IsMask {
-		return fmt.Sprintf(`
+		elements := fmt.Sprintf(`
 			SELECT n::text, element #>> '{}', jsonb_typeof(element)
 			FROM jsonb_array_elements(CASE %[2]s WHEN 'array' THEN %[1]s END) WITH ORDINALITY a (element, n)
 			UNION ALL
 			SELECT name, element #>> '{}', jsonb_typeof(element)
 			FROM jsonb_each(CASE %[2]s WHEN 'object' THEN %[1]s END) o (name, element)`, whole, kind)
+		// The condition is always true, but makes the planner expect one element. It would otherwise multiply by 200 for each list, and
+		// spend seconds on JIT compilation in a fixture, which cannot turn that off.
+		return "SELECT * FROM (" + elements + " OFFSET 0) e (key, value, kind) WHERE length(kind) = octet_length(kind)"
 	}
 	isSet := " WHERE " + kind + " = 'array' AND " + whole + " & mask = mask"
 	if len(l.Bits) == 0 {
