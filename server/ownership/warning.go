@@ -61,10 +61,11 @@ func ownerOf(p *fsm.Project, r fsm.MappedRecord, work *fsm.MatchingWork) *fsm.Ma
 	if r.IsRestriction() {
 		return p.Claimant(r)
 	}
-	if r.Kind == fsm.MappedKind(fsm.TypeRole) && p.ScopeOf(r.Name) == "" {
-		return nil
-	}
+	isUnscopedRole := r.Kind == fsm.MappedKind(fsm.TypeRole) && p.ScopeOf(r.Name) == ""
 	for m := range p.Mappings() {
+		if isUnscopedRole && !m.Matches(Line(UnscopedRole, "", "", r.Name), work) {
+			continue
+		}
 		if m.Owns(r, work) {
 			return m
 		}
