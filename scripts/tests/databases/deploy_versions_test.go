@@ -15,21 +15,22 @@ import (
 const deploySchema = `
 	CREATE TABLE members (id serial PRIMARY KEY, ws int NOT NULL, user_id int NOT NULL, role text NOT NULL, accepted bool NOT NULL DEFAULT true,
 		suspended bool NOT NULL DEFAULT false, UNIQUE (ws, user_id));
-	CREATE TABLE docs (id int PRIMARY KEY, ws int NOT NULL, parent int, private bool NOT NULL DEFAULT false);
+	CREATE TABLE docs (id int PRIMARY KEY, ws int NOT NULL, parent int, private bool NOT NULL DEFAULT false, viewers int[], blocked jsonb);
 	CREATE TABLE shares (id serial PRIMARY KEY, doc int NOT NULL, user_id int NOT NULL, inviter int NOT NULL);
-	CREATE TABLE old_shares (id serial PRIMARY KEY, doc int NOT NULL, user_id int NOT NULL);
+	CREATE TABLE old_shares (doc int, user_id int);
 	CREATE TABLE teams (id int PRIMARY KEY, ws int NOT NULL, doc int NOT NULL, rights text[] NOT NULL);
 	CREATE TABLE team_members (id serial PRIMARY KEY, ws int NOT NULL, team int NOT NULL, user_id int NOT NULL, lead bool NOT NULL);
-	CREATE TABLE bans (ws int, user_id int, PRIMARY KEY (ws, user_id));
+	CREATE TABLE bans (ws int, user_id int, expires date, PRIMARY KEY (ws, user_id));
 	INSERT INTO members (ws, user_id, role) SELECT 1 + (i > 1300)::int, i, 'viewer' FROM generate_series(1000, 1400) i;
 	INSERT INTO members (ws, user_id, role, accepted) SELECT ws, u, CASE WHEN u = ws THEN 'editor' ELSE 'viewer' END, u <> 3
 		FROM generate_series(1, 3) ws, generate_series(1, 3) u;
-	INSERT INTO docs SELECT 10 * ws + d, ws, nullif(10 * ws + d - 1, 10 * ws), d = 2 FROM generate_series(1, 3) ws, generate_series(1, 3) d;
+	INSERT INTO docs SELECT 10 * ws + d, ws, nullif(10 * ws + d - 1, 10 * ws), d = 2, ARRAY[d, 4], json_build_array(4 - d)
+		FROM generate_series(1, 3) ws, generate_series(1, 3) d;
 	INSERT INTO shares (doc, user_id, inviter) SELECT id, 4, 1 + id % 3 FROM docs WHERE id % 2 = 0;
-	INSERT INTO old_shares (doc, user_id) SELECT id, 4 FROM docs WHERE id % 4 = 0;
+	INSERT INTO old_shares (doc, user_id) SELECT id, unnest('{4,4,NULL}'::int[]) FROM docs WHERE id % 4 = 0;
 	INSERT INTO teams SELECT ws, ws, 10 * ws + 2, '{read,write}' FROM generate_series(1, 3) ws;
 	INSERT INTO team_members (ws, team, user_id, lead) SELECT ws, ws, u, u = 4 FROM generate_series(1, 3) ws, generate_series(3, 4) u;
-	INSERT INTO bans VALUES (3, 1)`
+	INSERT INTO bans VALUES (3, 1, NULL), (2, 3, '2001-06-01'), (1, 2, '2101-06-01')`
 
 // deployWrites have a tenant :t, a user :u, and a document :d of that tenant.
 var deployWrites = []string{
@@ -50,6 +51,8 @@ var deployWrites = []string{
 	`UPDATE teams SET doc = :d, rights = CASE WHEN :u > 2 THEN '{read}' ELSE '{comment,write}' END::text[] WHERE id = :t`,
 	`INSERT INTO bans VALUES (:t, :u) ON CONFLICT DO NOTHING`,
 	`DELETE FROM bans WHERE ws = :t`,
+	`UPDATE bans SET expires = CASE WHEN :u > 2 THEN '2001-06-01' ELSE '2101-06-01' END::date WHERE ws = :t`,
+	`UPDATE docs SET viewers = ARRAY[:t, :u], blocked = to_jsonb(viewers[2:]) WHERE id = :d`,
 }
 
 // A mappingPart is one way to map some tables. Its queries select the kind, who, on and name of facts.
@@ -105,6 +108,15 @@ var mappingParts = [][]mappingPart{
 			`SELECT 'link', '', ` + onDoc + `id, '/ws/' || ws || coalesce('/doc/' || parent, '/root') FROM docs`,
 			`SELECT 'close', '', ` + onDoc + `id, '' FROM docs WHERE private`,
 		}},
+		{`
+  docs:
+    each: {who: blocked}
+    rules:
+      - grant: {to: "user:{viewers}", role: viewer, on: "./doc/{id}"}
+      - stop: {who: "user:{who}", on: "./doc/{id}", optional: true}`, []string{
+			`SELECT 'grant', 'user:' || unnest(viewers), ` + onDoc + `id, 'viewer' FROM docs`,
+			`SELECT 'stop', 'user:' || jsonb_array_elements_text(blocked), ` + onDoc + `id, '' FROM docs`,
+		}},
 	},
 	{
 		{},
@@ -113,7 +125,7 @@ var mappingParts = [][]mappingPart{
 		{"\n  shares:" + sharesTable + `      - grant: {to: "user:{inviter}", role: editor, on: "./doc/{doc}", if: not d.private}`,
 			[]string{`SELECT 'grant', 'user:' || inviter, ` + onDoc + `doc, 'editor' FROM shares JOIN docs d ON d.id = doc WHERE NOT private`}},
 		{"\n  old_shares:" + sharesTable + `      - grant: {to: "user:{user_id}", role: viewer, on: "./doc/{doc}"}`,
-			[]string{`SELECT 'grant', 'user:' || user_id, ` + onDoc + `doc, 'viewer' FROM old_shares JOIN docs d ON d.id = doc`}},
+			[]string{`SELECT 'grant', 'user:' || user_id, ` + onDoc + `doc, 'viewer' FROM old_shares JOIN docs d ON d.id = doc WHERE user_id > 0`}},
 	},
 	{
 		{},
@@ -129,12 +141,24 @@ var mappingParts = [][]mappingPart{
 			`SELECT 'role', unnest(rights), '', `+teamRole+` FROM teams`,
 			`SELECT 'grant', `+teamName+`, '/ws/' || ws || '/root', `+teamRole+` FROM teams`,
 			`SELECT 'member', 'user:' || user_id, '', 'group:' || team || '@/ws/' || ws FROM team_members WHERE lead`)},
+		{teamRules + `    - role: {name: "team:{id}", permissions: ["{rights}", "c*t"], patterns: true, except: [write]}
+    - grant: {to: "group:{id}@.", role: "team:{id}", on: ./root}
+  team_members:
+    - member: {who: "user:{user_id}", of: "group:{team}@."}`, append(slices.Clone(teamQueries),
+			`SELECT 'role', unnest(array_remove(rights, 'write') || '{comment}'), '', 'team:' || id FROM teams`,
+			`SELECT 'grant', `+teamName+`, '/ws/' || ws || '/root', 'team:' || id FROM teams`,
+			`SELECT 'member', 'user:' || user_id, '', 'group:' || team || '@/ws/' || ws FROM team_members`)},
 	},
 	{
 		{},
 		{`
   bans:
     - stop: {who: "user:{user_id}", on: .}`, []string{`SELECT 'stop', 'user:' || user_id, '/ws/' || ws, '' FROM bans`}},
+		{`
+  bans:
+    - stop: {who: "user:{user_id}", on: ., until: "{expires}"}`, []string{
+			`SELECT 'stop', 'user:' || user_id, '/ws/' || ws, '' FROM bans WHERE expires IS NULL OR expires > now()`,
+		}},
 	},
 }
 

@@ -31,12 +31,34 @@ func (f facts) allows(q mappedQuestion, below ...string) bool {
 		case one.on != q.on:
 		case one.kind == "link" && !has("close", "", q.on, "") && f.allows(mappedQuestion{q.who, q.permission, one.name}, append(below, q.on)...):
 			return true
-		case one.kind == "grant" && (one.who == "" || one.who == q.who || has("member", q.who, "", one.who)) &&
-			(slices.Contains(standardRoles[one.name], q.permission) || has("role", q.permission, "", one.name)):
+		case one.kind == "grant" && (one.who == "" || one.who == q.who || has("member", q.who, "", one.who)) && f.gives(one.name, q.permission):
 			return true
 		}
 	}
 	return false
+}
+
+// mappedRegion is the only value of a request that conditions compare.
+const mappedRegion = "North America"
+
+func (one fact) isCondition() bool { return one.kind == "role" && strings.Contains(one.who, " ") }
+
+// gives reports whether a role has a permission, or includes a role that gives it. The applications' includes form no cycle.
+func (f facts) gives(role, permission string) bool {
+	if standard, isStandard := standardRoles[role]; isStandard {
+		return slices.Contains(standard, permission)
+	}
+	gives := false
+	for one := range f {
+		switch {
+		case one.kind != "role" || one.name != role:
+		case one.isCondition() && one.who != "region = "+mappedRegion:
+			return false
+		case one.who == permission || f.gives(one.who, permission):
+			gives = true
+		}
+	}
+	return gives
 }
 
 // allowed returns the questions that pass. The mappings grant nothing above another resource, so only links pass access on.
@@ -101,7 +123,7 @@ func widest(states []committedState) facts {
 	for _, state := range states {
 		maps.DeleteFunc(all, func(one fact, _ int) bool {
 			_, exists := state.facts[one]
-			return !exists && (one.kind == "stop" || one.kind == "close")
+			return !exists && (one.kind == "stop" || one.kind == "close" || one.isCondition())
 		})
 	}
 	return all
@@ -130,11 +152,15 @@ func (f facts) replay(c *historyv1.Change) {
 	case historyv1.RecordType_PRINCIPAL, historyv1.RecordType_RESOURCE_STOP:
 		set("stop", c.PrincipalId, append(c.Permissions, nil)[0].GetName(), exists)
 	case historyv1.RecordType_ROLE, historyv1.RecordType_GROUP:
-		for _, p := range c.Permissions {
+		for _, p := range slices.Concat(c.Permissions, c.Roles) {
 			f[fact{"role", p.Name, "", name}] = 0
 		}
-		for _, p := range c.RemovedPermissions {
+		for _, p := range slices.Concat(c.RemovedPermissions, c.RemovedRoles) {
 			delete(f, fact{"role", p.Name, "", name})
+		}
+		maps.DeleteFunc(f, func(one fact, _ int) bool { return one.name == name && one.isCondition() })
+		for _, condition := range c.GetRecord().GetConditions() {
+			f[fact{"role", condition, "", name}] = 0
 		}
 		maps.DeleteFunc(f, func(one fact, _ int) bool { return !exists && (one.name == name || one.who == name) })
 	}

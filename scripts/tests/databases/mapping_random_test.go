@@ -29,7 +29,7 @@ func TestMappingRandom(t *testing.T) {
 	seed, phases := setting(t, "REMIT_TEST_SEED", rand.IntN(1e9)), setting(t, "REMIT_TEST_PHASES", max(20, 150*setting(t, "REMIT_NIGHTLY", 0)))
 	var all sync.WaitGroup // they mostly wait
 	defer all.Wait()
-	for _, name := range []string{"workspace", "cms", "tracker"} {
+	for _, name := range []string{"workspace", "cms", "tracker", "forum"} {
 		all.Go(func() {
 			t.Run(name, func(t *testing.T) {
 				newMappingRun(t, pg, name, seed).run(phases)
@@ -74,6 +74,9 @@ type mappingRun struct {
 
 func (r *mappingRun) setUp() {
 	r.exec(r.app.schema)
+	if r.app.policy != "" {
+		r.prints("", "apply --yes -f "+r.file(r.app.policy))
+	}
 	r.rebase()
 	r.write(20, nil)
 	r.install(r.app.mapping)

@@ -185,7 +185,8 @@ func (m *mappedRequests) decide(q mappedRequest) ([]bool, error) {
 
 func (m *mappedRequests) check(q mappedRequest) (decisions []bool, _ error) {
 	ctx := m.run.t.Context()
-	unique := sdk.Values(map[string]string{"nonce": fmt.Sprint(rand.Int())}) // or the authorizer would repeat its earlier decisions
+	nonce := fmt.Sprint(rand.Int()) // or the authorizer would repeat its earlier decisions
+	unique := sdk.Values(map[string]string{"nonce": nonce, "region": mappedRegion})
 	if err := q.authorizer.Prefetch(ctx, standardRoles["editor"], q.resources, unique); err != nil {
 		return nil, err
 	}

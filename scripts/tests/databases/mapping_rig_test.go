@@ -3,6 +3,7 @@ package databases
 import (
 	"cmp"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -15,6 +16,7 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
@@ -62,6 +64,8 @@ func (s *mappingRig) install(mapping string) string {
 type application struct {
 	mapping, schema, expected string
 	writes, bulk, migrations  []string
+	// policy is empty unless it needs more than the rig's permissions and roles.
+	policy string
 }
 
 func readApplication(t *testing.T, name string) application {
@@ -73,9 +77,13 @@ func readApplicationIn(t *testing.T, dir, name string) application {
 	must(t, err)
 	text, err := os.ReadFile(filepath.Join(dir, name+".sql"))
 	must(t, err)
+	policy, err := os.ReadFile(filepath.Join(dir, name+".policy.yaml"))
+	if !errors.Is(err, os.ErrNotExist) {
+		must(t, err)
+	}
 	sections := strings.Split(strings.TrimSpace(string(text)), "\n\n")
 	lines := func(i int) []string { return strings.Split(sections[i], "\n")[1:] }
-	return application{string(mapping), sections[0], sections[1], lines(2), lines(3), lines(4)}
+	return application{string(mapping), sections[0], sections[1], lines(2), lines(3), lines(4), string(policy)}
 }
 
 // workspace creates the tables of that application, and installs its mapping.
@@ -87,7 +95,7 @@ func (s *mappingRig) workspace() application {
 	return a
 }
 
-// A fact is a record. A role has one for each permission, in who. Everyone is the empty principal.
+// A fact is a record. A role has one for each permission, included role and condition, in who. Everyone is the empty principal.
 type fact struct{ kind, who, on, name string }
 
 // facts have the year of their expiry, or 0.
@@ -137,8 +145,11 @@ func (s *mappingRig) stored() (all facts, token string) {
 
 func (f facts) addDefinitions(d *changesv1.Definitions) {
 	for _, r := range d.GetScopedRoles() {
-		for _, part := range slices.Concat(r.Role.Permissions, r.Role.GetIncludedRoles().GetRoles(), r.Conditions) {
-			f[fact{"role", part, "", r.Role.Name}] = 0
+		f.addRole(r.Role, r.Conditions)
+	}
+	for _, r := range d.GetRoles() {
+		if strings.Contains(r.Name, ":") { // only those can be a mapping's
+			f.addRole(r, nil)
 		}
 	}
 	for _, g := range d.GetGroups() {
@@ -158,6 +169,12 @@ func (f facts) addDefinitions(d *changesv1.Definitions) {
 	}
 	for _, n := range d.GetPrincipalNames() {
 		f[fact{"name", n.PrincipalId, "", n.DisplayName}] = 0
+	}
+}
+
+func (f facts) addRole(role *permissionsv1.CreateRoleRequest, conditions []string) {
+	for _, part := range slices.Concat(role.Permissions, role.GetIncludedRoles().GetRoles(), conditions) {
+		f[fact{"role", part, "", role.Name}] = 0
 	}
 }
 

@@ -1,0 +1,4 @@
+permissions:
+  read: Read
+  write: Write
+  refund: {reserved: true}
