@@ -44,6 +44,7 @@ nav:
       - guides/list-filtering.md
       - guides/generated-code.md
       - guides/transactions.md
+      - guides/develop-and-deploy.md
       - guides/mapping.md
       - guides/mapping-cookbook.md
       - guides/database-sync.md
@@ -99,6 +100,7 @@ nav:
       - reference/bulk-api.md
       - reference/list-filter.md
       - reference/mapping.md
+      - reference/deployments.md
       - reference/authorizer.md
       - reference/outbox.md
       - reference/undo.md
