@@ -14,6 +14,7 @@ func TestMappingContainment(t *testing.T) {
 	for name, test := range map[string]func(*mappingRig){
 		"large columns": (*mappingRig).testLargeColumns, "shared key": (*mappingRig).testUnreadableSharedKey,
 		"nested lists": (*mappingRig).testNestedLists, "invalid condition": (*mappingRig).testInvalidCondition,
+		"large elements": (*mappingRig).testLargeElements, "void without labels": (*mappingRig).testVoidWithoutLabels,
 		"renamed exception": (*mappingRig).testRenamedException, "reserved include": (*mappingRig).testReservedInclude,
 	} {
 		all.Go(func() {
@@ -39,6 +40,38 @@ func (s *mappingRig) testLargeColumns() {
 	s.install(start + `grant: {to: "user:{v}", role: viewer, on: /doc, if: "settings::jsonb ->> 'owner' is distinct from v"}]}}`)
 	s.gets()
 	s.awaitStatus(false, "more than 32 MiB")
+}
+
+// The role is computed once for each outer element, and a nested value that the if excludes is no name.
+func (s *mappingRig) testLargeElements() {
+	s.exec(`CREATE TABLE docs (id int PRIMARY KEY, acl jsonb NOT NULL, settings jsonb NOT NULL);
+		INSERT INTO docs
+		SELECT 1, jsonb_build_array(jsonb_build_object('role', 'viewer', 'users', array_fill('anna'::text, '{10000}'), 'rest', repeat('x', 1000000))),
+			'{"owner": "ben", "theme": {"dark": true}}'`)
+	s.install(`
+tables:
+  docs:
+    each: {entry: acl, user: "entry::jsonb -> 'users'", setting: settings}
+    let: {role: "entry::jsonb ->> 'role'"}
+    rules:
+      - grant: {to: "user:{user}", role: "{role}", on: /doc}
+      - grant: {to: "user:{setting}", role: editor, on: /doc, if: setting.key = 'owner'}`)
+	s.relay()
+	s.gets("grant user:anna /doc viewer", "grant user:ben /doc editor")
+}
+
+func (s *mappingRig) testVoidWithoutLabels() {
+	s.exec(`CREATE TABLE roles (id int PRIMARY KEY); CREATE TABLE limits (id int PRIMARY KEY, regions text[] NOT NULL, note text);
+		INSERT INTO roles VALUES (1); INSERT INTO limits VALUES (1, '{eu}', 'Europe')`)
+	s.install(`
+tables:
+  roles: [role: {name: "r{id}@/ws", permissions: read}]
+  limits: [role: {name: "r{id}@/ws", conditions: "region in {regions:list}", description: "{note}"}]`)
+	s.relay()
+	s.has("role read r1@/ws", "role region in eu r1@/ws")
+	s.exec(`ALTER TABLE limits DROP note`)
+	s.exec(`UPDATE limits SET regions = '{}'`)
+	s.keeps()
 }
 
 func (s *mappingRig) testUnreadableSharedKey() {
@@ -83,7 +116,7 @@ tables:
 
 func (s *mappingRig) testRenamedException() {
 	s.exec(`CREATE TABLE roles (id int PRIMARY KEY, permissions text[] NOT NULL); INSERT INTO roles VALUES (1, '{*}'), (2, '{edit,publish}')`)
-	s.install(`tables: {roles: [role: {name: "r{id}@/ws", permissions: "{permissions}", patterns: true, except: write}]}`)
+	s.install(`tables: {roles: [role: {name: "r{id}@/ws", permissions: "{permissions}", patterns: true, except: "wr*"}]}`)
 	s.relay()
 	s.has("role read r1@/ws")
 	s.prints("", "permission update write --rename edit")

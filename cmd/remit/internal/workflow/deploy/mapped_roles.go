@@ -6,7 +6,6 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/internal/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
-	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping"
 	"github.com/remit-io/remit/cmd/remit/internal/workflow/mapping/relay/store"
 )
 
@@ -23,6 +22,11 @@ func (p *Plan) changesMappedRoles(state *store.State) bool {
 	return p.changesDefinitions() && state.Progress.FollowsPolicy(p.mapping.target.Mapping())
 }
 
+// mayReleaseIncludes is true if the old version has kept roles with reserved permissions out of mapped ones, even during the transition.
+func (p *Plan) mayReleaseIncludes() bool {
+	return p.mapping.method == byTransition && p.mapping.transition.Mapping().Previous().IncludesFromColumns()
+}
+
 // mayChangeMappedRoles is changesMappedRoles at the time of the plan.
 func (p *Plan) mayChangeMappedRoles() bool {
 	return p.mapping != nil && p.mapping.state != nil && p.changesMappedRoles(p.mapping.state)
@@ -31,21 +35,11 @@ func (p *Plan) mayChangeMappedRoles() bool {
 // requireUnreservedIncludes fails if a role that rows include would get a reserved permission. Their holders would have that permission
 // until the audit, and then lose the whole role.
 func (d *Deployer) requireUnreservedIncludes(ctx context.Context, p *Plan) error {
-	if !p.mayChangeMappedRoles() {
+	if !p.mayChangeMappedRoles() || !p.mapping.target.Mapping().IncludesFromColumns() {
 		return nil
 	}
 	m := p.mapping.target.Mapping()
-	policy := d.Files.Policy.State
-	isReserved := func(name string) bool { return policy.Has(planner.Record{Kind: planner.Reserved, Name: name}) }
-	var excluded []string
-	for r := range policy.Records {
-		if r.Kind == planner.Role && m.MayIncludeFromColumn(r.Name) && mapping.HasReserved(p.policy.FinalRole, []string{r.Name}, isReserved) {
-			excluded = append(excluded, r.Name)
-		}
-	}
-	if len(excluded) == 0 {
-		return nil
-	}
+	isReserved := func(name string) bool { return d.Files.Policy.Has(planner.Record{Kind: planner.Reserved, Name: name}) }
 	project, err := d.project().ReadAll(ctx)
 	if err != nil {
 		return err
@@ -55,7 +49,7 @@ func (d *Deployer) requireUnreservedIncludes(ctx context.Context, p *Plan) error
 			continue
 		}
 		for _, included := range v.Definition.Includes {
-			if slices.Contains(excluded, included) {
+			if m.ExcludesAsReserved(included, m.OwnsRole(included), p.policy.FinalRole, isReserved) {
 				return &cli.Failure{
 					Message: "nothing was changed: the mapped role " + cli.Name(r.Name) + " includes " + cli.Name(included) + ", which would have a reserved permission",
 					Hint:    "give that permission through another role, or first change the rows or the mapping so that none includes this one",

@@ -125,7 +125,7 @@ func (r *run) awaitAdditions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	needsAudit := r.plan.hasRevived() || r.plan.changesMappedRoles(state)
+	needsAudit := r.plan.hasRevived() || r.plan.changesMappedRoles(state) || r.plan.mayReleaseIncludes()
 	if status.Bad == 0 && !r.plan.mapping.changesRecords() && !needsAudit {
 		return nil
 	}

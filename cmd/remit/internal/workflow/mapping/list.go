@@ -36,8 +36,8 @@ type list struct {
 	alias string
 	// of is the array, JSON or mask. key and value are those of an element.
 	of, key, value expression
-	// These are positions in the query: a NULL of the type of of, its kind as jsonb_typeof names it, and an element's kind and text.
-	typeAt, kindAt, elementKindAt, textAt int
+	// These are positions in the query: a NULL of the type of of, its kind as jsonb_typeof names it, and an element's kind.
+	typeAt, kindAt, elementKindAt int
 }
 
 // elementTypes has the arrays whose elements keep their type. All others have text.
@@ -88,30 +88,15 @@ func (s *Source) addList(d List, of expression) (*list, error) {
 	}
 	l.key = field(l.alias + ".key")
 	l.value = field(l.alias + ".value")
-	l.textAt = s.output(l.value, false)
 	if of.isColumn() && elementTypes[of.reads[0].Type] != "" {
 		l.value.sql = "(" + l.value.sql + "::" + elementTypes[of.reads[0].Type] + ")"
 	}
 	l.typeAt = s.output(field("CASE WHEN false THEN "+of.sql+" END"), false)
 	l.kindAt = s.output(field(l.alias+"_size.kind"), false)
-	l.elementKindAt = s.output(field(l.alias+".kind"), false)
-	previous := "once"
-	if len(s.lists) > 0 {
-		previous = s.lists[len(s.lists)-1].alias + "_size"
-	}
+	l.elementKindAt = s.output(field("CASE WHEN "+l.alias+".value::text = '' THEN 'null' ELSE "+l.alias+".kind END"), false)
 	s.lists = append(s.lists, l)
 	s.join(of.lists, l.wholeSQL())
-	s.join(l.bit, l.elementsSQL(previous+".work"))
 	return l, nil
-}
-
-// join puts what depends on no list first, so that it runs once for each row.
-func (s *Source) join(dependsOn listSet, sql string) {
-	if dependsOn == 0 {
-		s.joins += sql
-	} else {
-		s.elementJoins += sql
-	}
 }
 
 // wholeSQL evaluates the list, and only in the passes that use it.
@@ -134,17 +119,18 @@ func (l *list) wholeSQL() string {
 			OFFSET 0) %s_all ON true`, kind, length, whole, l.bit, l.alias)
 }
 
-// elementsSQL joins the elements, unless they are too many. work is what the lists before it have left.
-func (l *list) elementsSQL(work string) string {
+// elementsSQL joins the elements, unless they are too many. It takes how often the lists before it repeat it, and the bytes for each element.
+func (l *list) elementsSQL(repetitions, bytes string) string {
 	return fmt.Sprintf(`
 		CROSS JOIN LATERAL (
-			SELECT least(%[2]s * greatest(%[1]s_all.length, 1), %[5]d + 1) AS work, CASE
+			SELECT least(n, %[5]d) AS repetitions, CASE
 				WHEN %[1]s_all.length > %[4]d THEN '`+tooLong+`'
-				WHEN %[1]s_all.length > 1 AND %[2]s * %[1]s_all.length > %[5]d THEN '`+tooCostly+`'
+				WHEN %[1]s_all.length > 1 AND bytes > %[6]d AND n::numeric * bytes > %[5]d THEN '`+tooCostly+`'
 				ELSE %[1]s_all.kind END AS kind
+			FROM (SELECT %[2]s * greatest(%[1]s_all.length, 1)::bigint, %[7]s OFFSET 0) work (n, bytes)
 			OFFSET 0) %[1]s_size
 		LEFT JOIN LATERAL (%[3]s) %[1]s (key, value, kind) ON true`,
-		l.alias, work, l.unnestSQL(l.alias+"_all.list", l.alias+"_size.kind"), MaxListElements, maxListWork)
+		l.alias, repetitions, l.unnestSQL(l.alias+"_all.list", l.alias+"_size.kind"), MaxListElements, maxListWork, freeElementWork, bytes)
 }
 
 func (l *list) unnestSQL(whole, kind string) string {
@@ -198,7 +184,7 @@ func (s *Source) listsIn(templates ...*template) (set listSet) {
 	return set
 }
 
-// checkLists fails if the elements of a list that a rule uses are unknown, or cannot be names.
+// checkLists fails if the elements of a list that a rule uses are unknown.
 func (r *result) checkLists(rule *rule) error {
 	for _, l := range r.lists {
 		if !r.listsOf[rule].overlaps(l.bit) {
@@ -210,11 +196,22 @@ func (r *result) checkLists(rule *rule) error {
 		case tooLong:
 			return fmt.Errorf("%w %s has more than %d elements: move them into a table", errList, l.Name, MaxListElements)
 		case tooCostly:
-			return fmt.Errorf("%w %s is too long for the columns that are read for each element, which come to more than %d MiB: "+
-				"read a large column only under each, or in an if without the list", errList, l.Name, maxListWork>>20)
+			return fmt.Errorf("%w %s is too long for the values that are read for each element, which come to more than %d MiB: "+
+				"keep large values out of the expressions that use it", errList, l.Name, maxListWork>>20)
 		}
+	}
+	return nil
+}
+
+// checkElements fails if a rule that applies would take a nested array or object for a name.
+func (r *result) checkElements(rule *rule) error {
+	for _, l := range r.lists {
 		kind := string(r.values[l.elementKindAt])
-		if isNested := kind == "array" || kind == "object"; isNested && r.uses(rule, l.textAt) {
+		if kind != "array" && kind != "object" {
+			continue
+		}
+		isValue := func(e expression) bool { return e.sql == l.value.sql }
+		if position := slices.IndexFunc(r.outputs, isValue); position >= 0 && r.uses(rule, position) {
 			return fmt.Errorf("%w %s has a JSON %s as an element: name its parts under each or let, with %[2]s::jsonb", errList, l.Name, kind)
 		}
 	}
@@ -229,7 +226,7 @@ func (r *result) lacksElement(set listSet, restricts bool) bool {
 		if !set.overlaps(l.bit) || kind != "array" && kind != "object" {
 			return false
 		}
-		return r.values[l.elementKindAt] == nil || !restricts && len(r.values[l.textAt]) == 0
+		return r.values[l.elementKindAt] == nil || !restricts && string(r.values[l.elementKindAt]) == "null"
 	})
 }
 

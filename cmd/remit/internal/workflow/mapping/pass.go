@@ -2,6 +2,7 @@ package mapping
 
 import (
 	"fmt"
+	"math/bits"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,12 +11,22 @@ import (
 // Rules that use different lists get different results of a row, called passes. Otherwise 300 viewers and 300 editors in two columns would
 // multiply to 90,000. A pass computes only what its own rules need.
 //
-// PostgreSQL computes all of that again for each element. So a list counts as too long if its length times the size of the columns that are
-// read for each element exceeds maxListWork. Otherwise one row could occupy the relay for minutes.
+// The lists are nested loops, in the order of their bits. Each join and output is computed at its level: after the last list that it
+// depends on. What is left to read or send for each element limits the length of a list. Otherwise one row could occupy the relay for minutes.
 
-const maxListWork = 32 << 20
+const (
+	maxListWork = 32 << 20
+	// Up to freeElementWork bytes for each element, maxResults is limit enough.
+	freeElementWork = 2 << 10
+)
 
-// planPasses follows the binding of the rules. It completes the joins, and sets what the query selects.
+// level is 0 for what depends on no list.
+func (set listSet) level() int { return bits.Len32(uint32(set)) }
+
+// join adds one to the level of the lists that it depends on.
+func (s *Source) join(dependsOn listSet, sql string) { s.joinsAt[dependsOn.level()] += sql }
+
+// planPasses follows the binding of the rules. It sets the joins, and what the query selects.
 func (s *Source) planPasses() {
 	if len(s.lists) > 0 {
 		s.passAt = s.output(expression{sql: "pass.lists"}, false)
@@ -23,6 +34,7 @@ func (s *Source) planPasses() {
 	for _, e := range s.outputs {
 		s.selected = append(s.selected, e.sql)
 	}
+	s.joins = s.joinsAt[0]
 	if len(s.lists) == 0 {
 		return
 	}
@@ -32,34 +44,99 @@ func (s *Source) planPasses() {
 	}
 	slices.Sort(passes)
 	passes = slices.Compact(passes)
+	s.joins = " CROSS JOIN (VALUES " + passList(passes, "(%d::bigint)") + ") pass (lists)" + s.joins
 
-	isShared := s.sharedOutputs()
-	var once []string
-	repeated := map[listSet]string{} // the SQL that each pass computes for each element
+	needing := s.passesByOutput(passes)
 	for position, e := range s.outputs {
-		needing := passes
-		if !isShared[position] {
-			needing = slices.DeleteFunc(slices.Clone(passes), func(pass listSet) bool { return !s.needs(pass, position) })
-			s.selected[position] = "CASE WHEN pass.lists IN (" + passList(needing, "%d") + ") THEN " + e.sql + " END"
+		if len(needing[position]) < len(passes) {
+			s.selected[position] = "CASE WHEN pass.lists IN (" + passList(needing[position], "%d") + ") THEN " + e.sql + " END"
 		}
-		switch {
-		case slices.ContainsFunc(s.lists, func(l *list) bool { return l.typeAt == position }): // which is never computed
-		case e.lists == 0 && s.isOnlyTested(position):
-			once = append(once, fmt.Sprintf("%s AS c%d", s.selected[position], position))
-			s.selected[position] = fmt.Sprint("once.c", position)
-		default:
-			for _, pass := range needing {
-				repeated[pass] += e.sql
+	}
+	sent := "0"
+	repetitions := "1"
+	for level, l := range s.lists {
+		sent = s.precompute(level, sent)
+		read := "CASE pass.lists"
+		for _, pass := range passes {
+			read += fmt.Sprintf(" WHEN %d THEN %s", pass, s.inputBytesSQL(level, s.sqlBelow(level, pass, needing)))
+		}
+		s.joins += l.elementsSQL(repetitions, sent+" + "+read+" END") + s.joinsAt[level+1]
+		repetitions = l.alias + "_size.repetitions"
+	}
+}
+
+// precompute joins the outputs of a level, so that the next list only repeats their results. It adds their size to that of earlier ones.
+func (s *Source) precompute(level int, earlierBytes string) (bytes string) {
+	alias := fmt.Sprint("level", level)
+	var columns []string
+	bytes = earlierBytes
+	for position, e := range s.outputs {
+		if e.lists.level() != level || !s.isComputed(position) {
+			continue
+		}
+		columns = append(columns, fmt.Sprintf("%s AS c%d", s.selected[position], position))
+		s.selected[position] = fmt.Sprintf("%s.c%d", alias, position)
+		bytes += " + " + bytesSQL(s.selected[position])
+	}
+	columns = append(columns, "pass.lists") // which makes even a constant depend on the row
+	s.joins += " CROSS JOIN LATERAL (SELECT " + strings.Join(columns, ", ") + " OFFSET 0) " + alias
+	s.joins += " CROSS JOIN LATERAL (SELECT " + bytes + " AS bytes OFFSET 0) " + alias + "_sent"
+	return alias + "_sent.bytes"
+}
+
+// isComputed is false for an output that is known without reading the row.
+func (s *Source) isComputed(position int) bool {
+	isType := slices.ContainsFunc(s.lists, func(l *list) bool { return l.typeAt == position })
+	return !isType && position != s.passAt && s.outputs[position].sql != nowSQL
+}
+
+// sqlBelow returns all that a pass computes for each element of the lists after a level.
+func (s *Source) sqlBelow(level int, pass listSet, needing [][]listSet) (sql string) {
+	for position, e := range s.outputs {
+		if e.lists.level() > level && s.isComputed(position) && slices.Contains(needing[position], pass) {
+			sql += e.sql
+		}
+	}
+	for _, l := range s.lists {
+		if pass.overlaps(l.bit) && l.of.lists.level() > level {
+			sql += l.of.sql
+		}
+	}
+	return sql
+}
+
+// inputBytesSQL returns the size of the columns and elements up to a level that some SQL reads.
+func (s *Source) inputBytesSQL(level int, sql string) string {
+	var inputs []string
+	for _, w := range s.Watches {
+		for _, name := range w.Columns {
+			if w.lists.level() <= level {
+				inputs = append(inputs, reference{w.Relation.Columns[name], w}.sql())
 			}
 		}
 	}
-	sizes := ""
-	for _, pass := range passes {
-		sizes += fmt.Sprintf(" WHEN %d THEN %s", pass, s.sizeSQL(pass, repeated[pass]))
+	for _, l := range s.lists[:level] {
+		inputs = append(inputs, l.alias+".key", l.alias+".value")
 	}
-	once = append(once, "CASE pass.lists"+sizes+" END AS work")
-	s.joins = " CROSS JOIN (VALUES " + passList(passes, "(%d::bigint)") + ") pass (lists)" + s.joins +
-		" CROSS JOIN LATERAL (SELECT " + strings.Join(once, ", ") + " OFFSET 0) once" + s.elementJoins
+	bytes := "0"
+	for _, input := range inputs {
+		if strings.Contains(sql, input) {
+			bytes += " + " + bytesSQL(input)
+		}
+	}
+	return bytes
+}
+
+func bytesSQL(value string) string { return "octet_length(concat(" + value + "))::bigint" }
+
+// passesByOutput returns those that need each.
+func (s *Source) passesByOutput(passes []listSet) [][]listSet {
+	isShared := s.sharedOutputs()
+	all := make([][]listSet, len(s.outputs))
+	for position := range s.outputs {
+		all[position] = slices.DeleteFunc(slices.Clone(passes), func(pass listSet) bool { return !isShared[position] && !s.needs(pass, position) })
+	}
+	return all
 }
 
 func passList(passes []listSet, format string) string {
@@ -81,9 +158,6 @@ func (s *Source) sharedOutputs() map[int]bool {
 			isShared[position] = true
 		}
 	}
-	for _, l := range s.lists {
-		isShared[l.textAt] = true
-	}
 	if s.tenant != nil {
 		for _, p := range s.tenant.parts {
 			isShared[s.placeholders[p.name]] = true
@@ -103,35 +177,6 @@ func (s *Source) uses(r *rule, position int) bool {
 	return slices.ContainsFunc(slices.Concat(r.templates[:]...), func(t *template) bool {
 		return slices.ContainsFunc(t.parts, func(p part) bool { return s.placeholders[p.name] == position })
 	})
-}
-
-// isOnlyTested reports whether an output is the if of a rule. Its result is small, so it pays to compute it once.
-func (s *Source) isOnlyTested(position int) bool {
-	for _, ifAt := range s.ifs {
-		if ifAt == position {
-			return true
-		}
-	}
-	return false
-}
-
-// sizeSQL returns the bytes of the columns that some SQL reads, and that a list of a pass reads for each element of another.
-func (s *Source) sizeSQL(pass listSet, repeated string) string {
-	for _, l := range s.lists {
-		if pass.overlaps(l.bit) && l.of.lists != 0 {
-			repeated += l.of.sql
-		}
-	}
-	size := "1::bigint"
-	for _, w := range s.Watches {
-		for _, name := range w.Columns {
-			column := reference{w.Relation.Columns[name], w}.sql()
-			if w.lists == 0 && strings.Contains(repeated, column) {
-				size += " + octet_length(concat(" + column + "))"
-			}
-		}
-	}
-	return size
 }
 
 // isInPass reports whether the result is one for a rule.

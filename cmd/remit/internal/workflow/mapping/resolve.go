@@ -39,16 +39,13 @@ func (p pattern) excepts(name string) bool {
 }
 
 // Translate returns what one of a role's permissions stands for after renames and splits. current returns the names for one, and
-// successors all that has ever come of it.
-func Translate(name string, current, successors func(string) []string) (all []string) {
+// successors all that has come of those that match.
+func Translate(name string, current func(string) []string, successors func(matches func(string) bool) []string) (all []string) {
 	p, isPattern := parsePattern(name)
 	if !isPattern {
 		return current(name)
 	}
-	var except []string
-	for _, text := range p.except {
-		except = planner.SetOf(except, []string{text}, successors(text))
-	}
+	except := planner.SetOf(p.except, successors(p.excepts))
 	texts := []string{p.text}
 	if !p.hasWildcard() {
 		texts = current(p.text)
@@ -57,6 +54,35 @@ func Translate(name string, current, successors func(string) []string) (all []st
 		all = append(all, pattern{text, except}.String())
 	}
 	return all
+}
+
+// CommonPermissions returns what gives no more than either of two lists. A name that both have keeps the exceptions of both.
+func CommonPermissions(a, b planner.Set) planner.Set {
+	type name struct {
+		text      string
+		isPattern bool
+	}
+	parse := func(entry string) (name, []string) {
+		p, isMarked := parsePattern(entry)
+		return name{p.text, isMarked && p.hasWildcard()}, p.except
+	}
+	exceptions := map[name][][]string{}
+	for _, entry := range b {
+		n, except := parse(entry)
+		exceptions[n] = append(exceptions[n], except)
+	}
+	var all []string
+	for _, entry := range a {
+		if b.Has(entry) {
+			all = append(all, entry)
+			continue
+		}
+		n, except := parse(entry)
+		for _, others := range exceptions[n] {
+			all = append(all, pattern{n.text, planner.SetOf(except, others)}.String())
+		}
+	}
+	return planner.SetOf(all)
 }
 
 // matches ignores the exceptions. It takes the first occurrence of each piece, which is never worse than a later one.
@@ -210,19 +236,22 @@ func (r *Resolver) whyNotIncluded(role string) string {
 	if !r.isYielded(role) && r.definitions.Role(role) == nil {
 		return "does not exist"
 	}
-	inside := []string{role}
-	if r.isYielded(role) {
-		inside = r.mapping.fixedIncludes(role)
+	switch {
+	case !r.mapping.ExcludesAsReserved(role, r.isYielded(role), r.definitions.Role, r.isReserved):
+		return ""
+	case r.isYielded(role):
+		return "has a name that a rule with a reserved permission can yield"
 	}
-	if r.mapping.MayIncludeFromColumn(role) && HasReserved(r.definitions.Role, inside, r.isReserved) {
-		return "has a reserved permission"
-	}
-	return ""
+	return "has a reserved permission"
 }
 
-// HasReserved reports whether one of some roles has a reserved permission, also through those that it includes.
-func HasReserved(roles planner.Roles, names []string, isReserved func(permission string) bool) bool {
-	return slices.ContainsFunc(roles.IncludedFirst(names), func(name string) bool {
+// ExcludesAsReserved reports whether rows cannot include a role, because it may have a reserved permission, also through others.
+func (m *Mapping) ExcludesAsReserved(role string, isMapped bool, roles planner.Roles, isReserved func(permission string) bool) bool {
+	inside := []string{role}
+	if isMapped { // its rules decide, because its rows can change at any time
+		inside = m.fixedIncludes(role)
+	}
+	return m.mayIncludeFromColumn(role) && slices.ContainsFunc(roles.IncludedFirst(inside), func(name string) bool {
 		return roles(name) != nil && slices.ContainsFunc(roles(name).Permissions, isReserved)
 	})
 }
@@ -254,8 +283,7 @@ func (m *Mapping) roleRules() (all []*rule) {
 	return all
 }
 
-// MayIncludeFromColumn reports whether a row can decide that its role includes another.
-func (m *Mapping) MayIncludeFromColumn(role string) bool {
+func (m *Mapping) mayIncludeFromColumn(role string) bool {
 	return slices.ContainsFunc(m.roleRules(), func(r *rule) bool {
 		for i, t := range r.templates[includesSlot] {
 			if len(t.parts) > 0 && r.patterns[includesSlot][i].MatchString(role) {
@@ -268,10 +296,12 @@ func (m *Mapping) MayIncludeFromColumn(role string) bool {
 
 // FollowsPolicy reports whether a change of the policy can change a role that omits nothing.
 func (m *Mapping) FollowsPolicy() bool {
-	hasColumn := func(t *template) bool { return len(t.parts) > 0 }
-	return slices.ContainsFunc(m.roleRules(), func(r *rule) bool {
-		return r.Patterns || r.yieldsUnscoped() || slices.ContainsFunc(r.templates[includesSlot], hasColumn)
-	})
+	return m.IncludesFromColumns() || slices.ContainsFunc(m.roleRules(), func(r *rule) bool { return r.Patterns || r.yieldsUnscoped() })
+}
+
+// IncludesFromColumns reports whether a row can decide which roles its role includes.
+func (m *Mapping) IncludesFromColumns() bool {
+	return slices.ContainsFunc(m.roleRules(), func(r *rule) bool { return len(r.constants(includesSlot)) < len(r.templates[includesSlot]) })
 }
 
 // A role without a scope shares its names with the policy. A prefix keeps the two apart, so that no row can name a role of the policy.

@@ -49,7 +49,7 @@ func TestResolve(t *testing.T) {
 		{fromColumn, "", "own@/ws/1", "own@/ws/1", ""},
 		{fromColumn, "", "pro", "", `"pro" has a reserved permission`},
 		{fromColumn, "", "owner", "", `"owner" has a reserved permission`},
-		{`includes: "{base}"}, role: {name: "role:{id}", includes: owner`, "", "role:1", "", "has a reserved permission"},
+		{`includes: "{base}"}, role: {name: "role:{id}", includes: owner`, "", "role:1", "", "a rule with a reserved permission"},
 		{`includes: "{base}"}, role: {name: "role:{id}", includes: viewer`, "", "role:1", "role:1", ""},
 		{"includes: pro", "", "pro", "pro", ""},
 		{`includes: [pro, "{base}"]`, "", "pro", "", "has a reserved permission"},
@@ -68,6 +68,29 @@ func TestResolve(t *testing.T) {
 		if got != c.want || !strings.Contains(message, c.omitted) || c.omitted == "" && message != "" {
 			t.Errorf("%+v: got %q and %q", c, got, message)
 		}
+	}
+}
+
+func TestCommonPermissions(t *testing.T) {
+	before := planner.SetOf((&rule{Rule: &Rule{Patterns: true}}).withPatterns([]string{"doc.read", "doc.edit", "page.*"}))
+	after := planner.SetOf((&rule{Rule: &Rule{Patterns: true, Except: []string{"doc.edit"}}}).withPatterns([]string{"doc.read", "doc.edit", "page.*"}))
+	resolver := parseRules(t, `role: {name: "r@."}`).NewResolver(samplePolicy(), nil)
+	for _, common := range []planner.Set{CommonPermissions(before, after), CommonPermissions(after, before)} {
+		resolved, _ := resolver.Resolve(planner.Role, RoleValue(&planner.Definition{Permissions: common}))
+		if got := strings.Join(resolved.Role().Permissions, " "); got != "doc.read page.read" {
+			t.Errorf("%q comes to %q", common, got)
+		}
+	}
+}
+
+// Other rows can add permissions to the same role, which must not apply without the conditions.
+func TestNewBadRowKeepsItsConditions(t *testing.T) {
+	record := planner.Record{Kind: planner.Role, Name: "r@/ws/1"}
+	row := &Row{Err: errNull}
+	row.Add(record, RoleValue(&planner.Definition{Conditions: planner.Set{"region = eu"}}))
+	row.FailClosed(nil)
+	if !row.Records[record].IsVoidRole() {
+		t.Errorf("got %v", row.Records)
 	}
 }
 

@@ -91,7 +91,7 @@ func (r *result) addRole(row *Row, rule *rule) error {
 	label, _ := r.first(rule, labelSlot) // NULL is no label
 	role := &planner.Definition{Description: fsm.CleanDescription(label)}
 	if applies {
-		err = r.define(rule, role)
+		err = cmp.Or(r.checkElements(rule), r.define(rule, role))
 	}
 	if isUnknown { // only its conditions apply
 		role.Permissions = nil

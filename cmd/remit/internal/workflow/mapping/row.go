@@ -80,7 +80,8 @@ func (r *Row) FailClosed(before map[planner.Record]Value) {
 	maps.DeleteFunc(r.Records, func(record planner.Record, v Value) bool {
 		isNewDefinition := (record.Kind == planner.Role || record.Kind == planner.Group) && !before[record].Exists()
 		givesAccess := record.Kind == planner.Grant || record.Kind == planner.Membership || record.Kind == planner.Link
-		return givesAccess || isNewDefinition && v != voidRole // which stands in for its conditions
+		restricts := record.Kind == planner.Role && (v == voidRole || len(v.Role().Conditions) > 0) // what other rows add to the role
+		return givesAccess || isNewDefinition && !restricts
 	})
 	for record := range r.Records {
 		if record.Kind == planner.Role {
@@ -201,6 +202,9 @@ func (r *result) add(row *Row, rule *rule) error {
 	applies := isTrue || isUnknown && rule.restricts()
 	if !applies || r.lacksElement(r.listsOf[rule], rule.restricts()) {
 		return nil
+	}
+	if err := r.checkElements(rule); err != nil {
+		return err
 	}
 	record, err := r.identify(rule)
 	if errors.Is(err, errNull) && (rule.Optional || !rule.kind.IsRestriction()) {

@@ -341,11 +341,10 @@ func (r *Redirects) withCurrentNames(record Record, v mapping.Value) mapping.Val
 		return v
 	}
 	permission := func(name string) []string { return r.currentNames(Name{Text: name}) }
-	successors := func(name string) []string { return slices.Collect(maps.Keys(r.successorsOf(Name{Text: name}))) }
 	role := v.Role()
 	var permissions, includes []string
 	for _, name := range role.Permissions {
-		permissions = append(permissions, mapping.Translate(name, permission, successors)...)
+		permissions = append(permissions, mapping.Translate(name, permission, r.successorsOfPermissions)...)
 	}
 	for _, name := range role.Includes {
 		includes = append(includes, r.currentNames(Name{Text: name, IsRole: true})...)
@@ -353,6 +352,16 @@ func (r *Redirects) withCurrentNames(record Record, v mapping.Value) mapping.Val
 	role.Permissions = planner.SetOf(permissions)
 	role.Includes = planner.SetOf(includes)
 	return mapping.RoleValue(role)
+}
+
+// successorsOfPermissions is successorsOf for all whose names match.
+func (r *Redirects) successorsOfPermissions(matches func(name string) bool) (all []string) {
+	for name := range r.meanings {
+		if !name.IsRole && matches(name.Text) {
+			all = slices.AppendSeq(all, maps.Keys(r.successorsOf(name)))
+		}
+	}
+	return all
 }
 
 // currentNames omits the copies that the rows now name themselves.

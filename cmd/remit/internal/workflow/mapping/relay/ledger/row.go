@@ -91,7 +91,7 @@ func (r *Row) keepLabels(result *mapping.Row) {
 		if isProbe || e.isRecord() && e.Record.Kind.IsName() {
 			r.After[id] = e
 		}
-		if value := result.Records[e.Record.Record]; value.Exists() && e.Record.Kind == planner.Role {
+		if value := result.Records[e.Record.Record]; value.Exists() && !value.IsVoidRole() && e.Record.Kind == planner.Role {
 			role := value.Role()
 			role.Description = e.Value.Role().Description
 			result.Records[e.Record.Record] = mapping.RoleValue(role)

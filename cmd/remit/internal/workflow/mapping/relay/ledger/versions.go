@@ -204,7 +204,7 @@ func meetOfRoles(old, next mapping.Value) mapping.Value {
 	}
 	a, b := old.Role(), next.Role()
 	return mapping.RoleValue(&planner.Definition{
-		Permissions: a.Permissions.Minus(a.Permissions.Minus(b.Permissions)),
+		Permissions: mapping.CommonPermissions(a.Permissions, b.Permissions),
 		Includes:    a.Includes.Minus(a.Includes.Minus(b.Includes)),
 		Conditions:  planner.SetOf(a.Conditions, b.Conditions),
 		Description: a.Description,

@@ -99,10 +99,11 @@ func (p *Progress) StepBudget(round *Round, sources Sources) int {
 	return budget
 }
 
-// AdvanceFrontier follows the evaluation of some steps. The audit at the end finds what only the new version owns.
+// AdvanceFrontier follows the evaluation of some steps. The audit at the end finds what only the new version owns, and
+// resolves the roles without the old one.
 func (p *Progress) AdvanceFrontier(frontier ledger.Frontier) {
 	p.Deployment.Frontier = frontier
 	if frontier == ledger.Finished {
-		p.RequestAudit()
+		p.NotePolicyChange()
 	}
 }
