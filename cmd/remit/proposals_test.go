@@ -337,6 +337,9 @@ func runs(root *cobra.Command, mentioned string, last bool) error {
 		return errors.New("a name follows: use Command")
 	}
 	for _, word := range rest {
+		if word == "--" { // the rest is not for remit
+			break
+		}
 		if name, ok := strings.CutPrefix(word, "--"); ok && name != "help" && cmd.Flag(name) == nil {
 			return fmt.Errorf("%s has no flag %s", cmd.CommandPath(), word)
 		}

@@ -257,6 +257,9 @@ func TestEveryCommandIsDocumented(t *testing.T) {
 			if path == "remit recover snapshot" { // it has some settings of the node that it prepares
 				offered = slices.Contains([]string{"tls-cert", "root-key", "no-rate-limits", "memory-limit", "max-level", "output", "backup-url"}, flag.Name)
 			}
+			if path == "remit dev" { // a shell that has deployed has the variables of production
+				offered = false
+			}
 			if flag.Name == "private-key" { // REMIT_PRIVATE_KEY would be taken for the key itself, or for that of TLS
 				offered, variable = true, "(env REMIT_BACKUP_PRIVATE_KEY_FILE)"
 			}
@@ -313,7 +316,7 @@ func TestVersion(t *testing.T) {
 // changing are the names of the commands that change permissions, grants, keys and organisations.
 var changing = []string{
 	"create", "update", "rename", "delete", "invalidate", "quotas", "grant", "revoke", "limits", "add", "remove", "move", "close", "open", "undo", "import", "apply", "stop", "start",
-	"configure", "scim", "link", "unlink", "name", "reconcile", "enforce", "report", "revocations", "hold", "release",
+	"configure", "scim", "link", "unlink", "name", "reconcile", "enforce", "report", "revocations", "hold", "release", "deploy",
 }
 
 func TestEveryChangeTakesAReason(t *testing.T) {

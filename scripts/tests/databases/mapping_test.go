@@ -204,7 +204,7 @@ func (s *mappingRig) testConditions() {
 	s.awaitMetrics(r, "mapping_drift_total 0")
 	s.prints("no differences", "sync diff")
 	s.exec(`UPDATE roles SET most = NULL`)
-	s.keeps("role amount <= 5 buyer@/ws/1")
+	s.keeps()
 	s.exec(`UPDATE roles SET most = '7'`)
 	s.has("role viewer buyer@/ws/1", "role read buyer@/ws/1", "role write buyer@/ws/1", "role amount <= 7 buyer@/ws/1")
 }
@@ -502,7 +502,7 @@ func (s *mappingRig) testValidation() {
 		`t: {with: {o: t.id = n}, ` + rules + `}`:                         "add a cast",
 		`t: [close: {on: "/a/{ok}"}]`:                                     "has the type bool",
 		`t: {let: {x: "coalesce(tags)"}, rules: [close: {on: "/a/{x}"}]}`: "is an array",
-		`t: {each: {x: id}, ` + rules + `}`:                               "expected an array or JSON",
+		`t: {each: {x: n}, ` + rules + `}`:                                "expected an array or JSON",
 		`t: [member: {who: a, of: "group:a", until: at}]`:                 "a column in braces",
 		`t: [member: {who: a, of: "group:a", until: "{id}"}]`:             "convert it to a time",
 		`t: [close: {on: /a, if: id}]`:                                    "expected a boolean",

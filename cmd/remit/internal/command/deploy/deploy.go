@@ -157,7 +157,7 @@ func (o *deployOptions) show(cmd *cobra.Command, d *deploy.Deployer, outdated []
 	report := o.describe(cmd, p, outdated)
 	summary := unchangedSummary(p, report)
 	if p.HasChanges() {
-		summary = "remit deploy would change project " + cli.Name(report.Project) + o.neededFlags(p)
+		summary = "deploying would change project " + cli.Name(report.Project) + o.neededFlags(p)
 	}
 	if err := o.conclude(cmd, report, summary); err != nil {
 		return err

@@ -149,7 +149,7 @@ func (w *watcher) admit(f finding) error {
 			}}
 		}
 	case firstUseQuestion:
-		if !w.consent.asks("remit dev installs triggers in " + name + ". Never use it in production.") {
+		if !w.consent.asks("This command installs triggers in " + name + ". Never use it in production.") {
 			return rejection{&cli.Failure{
 				Message: "not using the database: you have not agreed to " + name,
 				Hint:    "if it is for development, start remit dev in a terminal, or once with --yes",

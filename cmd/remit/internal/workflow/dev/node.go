@@ -41,7 +41,7 @@ func startNode(ctx context.Context, state stateDir, port int, key, project strin
 	}
 	if disk.InUse(config.DataDir) != nil {
 		return nil, &cli.Failure{
-			Message: "remit dev is already running with the data directory " + cli.Name(string(state)),
+			Message: "remit dev is already running, with the data directory " + cli.Name(string(state)),
 			Hint:    "to use it from here, run: source " + cli.ShellWord(state.path("env")),
 		}
 	}
