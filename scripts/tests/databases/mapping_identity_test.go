@@ -150,6 +150,9 @@ func (s *mappingRig) testIdentityRemedies() {
 		{"scaled_path", inPath, "text", "7.5", "numeric", "7.50", "is numeric"},
 		{"uuid_path", inPath, "uuid", id, "text", strings.ToUpper(id), "a UUID"},
 	}
+	if s.value(`SELECT count(*) FROM pg_collation WHERE collprovider = 'i'`) == "0" {
+		s.t.Skip("this build of PostgreSQL has no ICU")
+	}
 	s.exec(`CREATE EXTENSION citext; CREATE DOMAIN email AS citext; CREATE DOMAIN work_email AS email; CREATE DOMAIN code AS char(8);
 		CREATE COLLATION ci (provider = icu, locale = 'und-u-ks-level2', deterministic = false)`)
 	tables := map[string]string{}
