@@ -145,7 +145,7 @@ func (s *mappingRig) testPreflight() {
 		{`SELECT`, "run CREATE SCHEMA remit_sync AUTHORIZATION migrator", ""},
 		{`ALTER SCHEMA remit_sync OWNER TO postgres`, "run GRANT USAGE, CREATE ON SCHEMA", ""},
 		{`REVOKE TRIGGER ON members FROM migrator`, "run GRANT TRIGGER ON public.members", ""},
-		{`REVOKE UPDATE, DELETE, TRUNCATE ON members FROM migrator`, "run GRANT UPDATE ON public.members", ""},
+		{`REVOKE ALL ON members FROM migrator; GRANT SELECT, TRIGGER ON members TO migrator`, "run GRANT UPDATE ON public.members", ""},
 		{`REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC`, "run GRANT USAGE ON LANGUAGE", ""},
 		{`ALTER TABLE members OWNER TO postgres; GRANT ALL ON members TO migrator`, "must own the table public.members ", `ALTER TABLE members OWNER TO migrator`},
 		{`ALTER TABLE members_1 OWNER TO postgres`, "must own the table public.members_1", `ALTER TABLE members_1 OWNER TO migrator`},

@@ -120,7 +120,8 @@ func (d *Database) missingPrivileges(ctx context.Context, in *Installation, role
 			SELECT format('to let it lock the table, run GRANT UPDATE ON %s TO %I', name, $3)
 			FROM mapped
 			WHERE (tgenabled = 'A' OR pg_has_role($3, owner, 'USAGE'))
-				AND NOT relispartition AND NOT has_table_privilege($3, name, 'UPDATE, DELETE, TRUNCATE')
+				AND NOT relispartition AND NOT has_table_privilege($3, name,
+					'UPDATE, DELETE, TRUNCATE' || CASE WHEN current_setting('server_version_num')::int >= 170000 THEN ', MAINTAIN' ELSE '' END)
 			UNION ALL
 			SELECT format('run CREATE SCHEMA %I AUTHORIZATION %I, or grant it CREATE on the database', $2, $3)
 			WHERE NOT EXISTS (TABLE own_schema) AND NOT has_database_privilege($3, current_database(), 'CREATE')
