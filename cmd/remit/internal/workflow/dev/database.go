@@ -104,6 +104,13 @@ func (w *watcher) read(ctx context.Context) (a store.Activity, f finding, _ erro
 	return a, f, err
 }
 
+// endTakeover follows a deployment. Until the next look, the consent would otherwise also cover the original of a physical copy.
+func (w *watcher) endTakeover() {
+	if admitted := w.admitted.Load(); admitted != nil {
+		w.admitted.Store(&admission{database: admitted.database})
+	}
+}
+
 // noteOwnChanges keeps a deployment's DDL from passing for a migration in progress.
 func (w *watcher) noteOwnChanges() { w.catalog = "" }
 

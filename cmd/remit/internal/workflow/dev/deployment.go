@@ -63,6 +63,7 @@ func (s *session) deployWithDatabase(cmd *cobra.Command, files *deploy.Files) er
 	if err := s.deploy(cmd, files, db); err != nil {
 		return err
 	}
+	s.database.endTakeover()
 	return s.relay.Require(cmd.Context(), false)
 }
 
