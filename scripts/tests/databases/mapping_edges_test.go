@@ -88,6 +88,41 @@ func (s *mappingRig) testLateGroups() {
 	}
 }
 
+// testLateRoles has a bad row of another tenant hold a global role, so that remit rejects a role that includes it, and a grant of that.
+func (s *mappingRig) testLateRoles() {
+	s.exec(`CREATE TABLE bans (ws int NOT NULL, name text NOT NULL, meta text); CREATE TABLE bases (id int PRIMARY KEY);
+		CREATE TABLE roles (ws int PRIMARY KEY); CREATE TABLE members (ws int PRIMARY KEY, role text NOT NULL)`)
+	s.install(`
+tenant: /ws/{ws}
+tables:
+  bans: {key: ws, rules: [stop: {who: "user:{name}", on: ., if: "meta::jsonb ->> 'lifted' is null"}]}
+  bases: {tenant: null, rules: [role: {name: "base:{id}", permissions: read}]}
+  roles: [role: {name: "own@.", permissions: write, includes: "base:1"}]
+  members: [grant: {to: "user:1", role: "{role}@.", on: ./root}]`)
+	s.relay(noRepairs)
+	s.has()
+	s.exec(`INSERT INTO bans VALUES (9, 'anna', '{}'), (9, 'ben', 'not JSON')`)
+	s.awaitStatus(false, "holds back new access")
+	s.exec(`INSERT INTO bases VALUES (1); INSERT INTO roles VALUES (1), (2); INSERT INTO members VALUES (1, 'own'), (2, 'unknown')`)
+	s.awaitValue("4", `SELECT count(*) FROM remit_sync.mapping_dirty WHERE attempts > 1`)
+	// Their regular retries must not be what delivers them. The relay can be about to store another attempt.
+	s.exec(`CREATE FUNCTION postpone() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.retry_at = 'infinity'; RETURN NEW; END $$;
+		CREATE TRIGGER postpone BEFORE UPDATE ON remit_sync.mapping_dirty FOR EACH ROW EXECUTE FUNCTION postpone()`)
+	s.awaitValue("4", `SELECT count(*) FROM remit_sync.mapping_dirty WHERE lane = 3 AND retry_at = 'infinity'`)
+	// A poll would rarely hit the moment in which a role is settled, and what needs it is still stuck.
+	s.exec(`CREATE FUNCTION forbid_gap() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+			ASSERT NOT EXISTS (
+				SELECT FROM remit_sync.mapping_dirty JOIN remit_sync.mapping_ledger USING (id) WHERE attempts > 1 AND OLD.id = ANY (needs));
+			RETURN OLD;
+		END $$;
+		CREATE TRIGGER forbid_gap BEFORE DELETE ON remit_sync.mapping_dirty FOR EACH ROW EXECUTE FUNCTION forbid_gap()`)
+
+	s.exec(`DELETE FROM bans`)
+	s.has("role read base:1", "role write own@/ws/1", "role base:1 own@/ws/1", "role write own@/ws/2", "role base:1 own@/ws/2",
+		"grant user:1 /ws/1/root own@/ws/1")
+	s.awaitStatus(false, `"unknown@/ws/2" does not exist`)
+}
+
 // testMovedGrants has a role return while other rows take over its grants: in the same round, and before the old rows' turn has come.
 func (s *mappingRig) testMovedGrants() {
 	const (

@@ -232,9 +232,14 @@ func (r *mappingRun) rebase() {
 	}
 }
 
+const dirtyRecords = `
+	SELECT coalesce(string_agg(format('%s: lane %s, %s attempts, %s', record, lane, attempts, error), E'\n'), 'none')
+	FROM remit_sync.mapping_dirty`
+
 func (r *mappingRun) verify() {
 	defer func() {
 		if r.t.Failed() {
+			r.t.Logf("dirty records:\n%s", r.value(dirtyRecords))
 			r.t.Fatalf("after these transactions:\n%s", strings.Join(r.log, "\n"))
 		}
 	}()

@@ -47,6 +47,7 @@ func TestMapping(t *testing.T) {
 		"removal with a bad row": (*mappingRig).testRemovalWithABadRow,
 		"restored groups":        (*mappingRig).testRestoredGroups,
 		"moved grants":           (*mappingRig).testMovedGrants,
+		"late roles":             (*mappingRig).testLateRoles,
 		"late groups":            (*mappingRig).testLateGroups,
 		"too many places":        (*mappingRig).testTooManyPlaces,
 		"too many sources":       (*mappingRig).testTooManySources,

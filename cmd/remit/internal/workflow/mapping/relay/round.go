@@ -233,7 +233,29 @@ func (t *term) acknowledge(ctx context.Context, round *schedule.Round, placement
 	t.log.countLoaded(settled)
 	t.config.OnDelivered(len(settled))
 	hasMore := round.HasMore() || round.Kind == schedule.Brief && t.pacer.IsBusy()
-	return t.writer.Acknowledge(ctx, t.sender.Cursor(), settled, remaining, hasMore)
+	definitions, others := ledger.SplitDefinitions(settled)
+	mayRetry := t.format.TracksUsers() && !t.progress.IsDeploying() // see retryRejected in package store
+	if len(definitions) == 0 || !mayRetry {
+		return t.writer.Acknowledge(ctx, t.sender.Cursor(), settled, remaining, hasMore)
+	}
+	// A role or group stays dirty until the records that were rejected without it are pending again, so that requests see no gap.
+	if err := t.writer.Acknowledge(ctx, t.sender.Cursor(), others, remaining, true); err != nil {
+		return err
+	}
+	if err := t.retryDependents(ctx, round, definitions); err != nil {
+		return err
+	}
+	return t.writer.Acknowledge(ctx, t.sender.Cursor(), definitions, nil, hasMore)
+}
+
+// retryDependents has the next round send the stuck additions that need some delivered roles or groups.
+func (t *term) retryDependents(ctx context.Context, round *schedule.Round, definitions []*ledger.Dirty) error {
+	stuck, err := t.config.Database.StuckDependents(ctx, definitions)
+	if err != nil || len(stuck) == 0 {
+		return err
+	}
+	round.NoteMore()
+	return t.writer.RetryStuck(ctx, stuck)
 }
 
 // checkCursor lets a relay with nothing to send notice a restore of remit.

@@ -62,3 +62,15 @@ func (d *Dirty) Rank() Rank {
 		return deletedDefinitionRank
 	}
 }
+
+// SplitDefinitions separates the roles and groups that must exist from all other records.
+func SplitDefinitions(all []*Dirty) (definitions, others []*Dirty) {
+	for _, d := range all {
+		if d.Record.IsDefinition() && d.Value.Exists() {
+			definitions = append(definitions, d)
+		} else {
+			others = append(others, d)
+		}
+	}
+	return definitions, others
+}

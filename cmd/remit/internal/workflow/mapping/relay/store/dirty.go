@@ -76,6 +76,20 @@ func (d *Database) WhichAreDirty(ctx context.Context, records []uuid.UUID) (map[
 	return all, err
 }
 
+// maxStuckSearched keeps many stuck additions from delaying a round. The others wait for their regular retries.
+const maxStuckSearched = 5000
+
+// StuckDependents returns the stuck additions that need some roles or groups. It does not search from those, which can have millions.
+func (d *Database) StuckDependents(ctx context.Context, definitions []*ledger.Dirty) (all []uuid.UUID, err error) {
+	var id uuid.UUID
+	err = d.query(ctx, each(func() { all = append(all, id) }, &id), `
+		SELECT id
+		FROM (SELECT id FROM mapping_dirty WHERE`+dirtyKey+`>= 's' ORDER BY`+dirtyKey+`LIMIT $1) stuck
+		WHERE EXISTS (SELECT FROM (SELECT needs FROM mapping_ledger WHERE id = stuck.id OFFSET 0) l WHERE needs && $2::uuid[])`,
+		maxStuckSearched, idsOf(definitions))
+	return all, err
+}
+
 // CountLoadDeletions returns how many records a load would delete or narrow.
 func (d *Database) CountLoadDeletions(ctx context.Context) (n int64, err error) {
 	err = d.query(ctx, into(&n), `SELECT count(*) FROM mapping_dirty WHERE lane = $1 AND deletes`, ledger.LoadLane)

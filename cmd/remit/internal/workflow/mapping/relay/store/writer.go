@@ -176,5 +176,16 @@ func (w *Writer) Acknowledge(ctx context.Context, cursor fencing.Cursor, deliver
 	return nil
 }
 
+// RetryStuck makes some stuck additions pending until their next rejection. They keep their rounds, so that they also count for the
+// requests that are already waiting.
+func (w *Writer) RetryStuck(ctx context.Context, records []uuid.UUID) error {
+	s := &statement{format: w.format}
+	s.add(`UPDATE mapping_state SET dirty_floor = 0 WHERE term = ? AND round = ? AND`+lazily, w.term, w.round)
+	s.add(`UPDATE mapping_dirty
+		SET lane = ?, attempts = 1, created_at = clock_timestamp()
+		WHERE id = ANY (?::uuid[]) AND`+guarded, ledger.BulkLane, uuids(records))
+	return w.db.write(ctx, s)
+}
+
 // OwesSummary reports whether the latest Acknowledge has left the summary to another one.
 func (w *Writer) OwesSummary() bool { return w.owesSummary }
