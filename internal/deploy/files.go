@@ -25,12 +25,19 @@ const ProjectFile = "remit.yaml"
 
 const maxProjectFileBytes = 64 << 10
 
+// DefaultDeployment is the name of a deployment whose project file gives none.
+const DefaultDeployment = "default"
+
+var deploymentName = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]{0,62}$`)
+
 // goType is how the YAML library names the target of a value.
 var goType = regexp.MustCompile(` (in type|into) (\[\])?deploy\.\w+`)
 
 // A Layout is the content of the project file, completed by convention. Its paths start with the application's directory.
 type Layout struct {
-	Policy string `yaml:"policy"`
+	// Deployment is the name under which the project records what these files declare.
+	Deployment string `yaml:"deployment"`
+	Policy     string `yaml:"policy"`
 	// Mapping is empty for an application without one.
 	Mapping       string      `yaml:"mapping"`
 	MappingSchema string      `yaml:"mapping_schema"`
@@ -73,6 +80,7 @@ func ReadLayout(cmd *cobra.Command, dir string) (*Layout, error) {
 			Hint:    "run this in the application's directory, or name the file in " + ProjectFile + ", as in policy: authz/rules.yaml",
 		}
 	}
+	l.Deployment = cmp.Or(l.Deployment, DefaultDeployment)
 	l.MappingSchema = cmp.Or(l.MappingSchema, store.DefaultSchema)
 	for i := range l.Generate {
 		l.Generate[i].File = within(dir, l.Generate[i].File)
@@ -86,8 +94,11 @@ func (l *Layout) parse(text string) error {
 		return err
 	}
 	if err := yaml.Load([]byte(text), l, yaml.WithKnownFields()); err != nil {
-		return fmt.Errorf("%s\nexpected the fields policy, mapping, mapping_schema and generate, as in generate: [{file: src/types.ts}]",
+		return fmt.Errorf("%s\nexpected the fields deployment, policy, mapping, mapping_schema and generate, as in generate: [{file: src/types.ts}]",
 			goType.ReplaceAllString(err.Error(), ""))
+	}
+	if l.Deployment != "" && !deploymentName.MatchString(l.Deployment) {
+		return fmt.Errorf("invalid deployment %q: expected 1 to 63 lowercase letters, digits, - and _, starting with a letter or digit", l.Deployment)
 	}
 	for _, g := range l.Generate {
 		if g.File == "" {

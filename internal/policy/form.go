@@ -50,7 +50,9 @@ type file struct {
 // resourceTypes is what a file says about the types of a project.
 type resourceTypes struct {
 	// isDeclared is whether the file says which types the project has. Otherwise it keeps its own.
-	isDeclared     bool
+	isDeclared bool
+	// own has exactly the types and request values that the file declares.
+	own            fsm.TypeDeclarations
 	schema         *fsm.Schema
 	enforced       *bool  // nil leaves the mode as it is
 	permissions    []name // those that the types list

@@ -173,6 +173,7 @@ func (r *typesReader) finish() {
 		r.add(r.values, "request_values is part of the types: move it to the file that declares them, or add types")
 		return
 	}
+	t.own = r.declared
 	var err error
 	if t.schema, err = fsm.NewSchema(r.declared); err != nil {
 		r.add(r.placeOf(err), "%v", err)
