@@ -53,7 +53,9 @@ func TestAlternativesWorkWithOtherFeatures(t *testing.T) {
 	n.Apply(&changesv1.Change{Change: &changesv1.Change_UpdatePermissionRules{
 		UpdatePermissionRules: &accessv1.UpdatePermissionRulesRequest{Permission: "read", RemoveRequirements: read, AddRequirements: read},
 	}})
-	says(0, "apply --prune --yes -f "+clitest.Saved(t, "old.yaml", "owns: [permissions]\npermissions: {read: }"))
+	const old = "owns: [permissions]\npermissions: {read: }\n"
+	says(2, "apply --prune --yes -f "+clitest.Saved(t, "old.yaml", old), "permission audit, because another permission requires it")
+	says(0, "apply --prune --yes -f "+clitest.Saved(t, "old.yaml", old+"managed_elsewhere: {permission: audit}"))
 	isUnchanged()
 
 	says(1, "diff -f "+clitest.Saved(t, "b.yaml", strings.Replace(withAlternatives, "- audit", "", 1)), "at least as strict", "ben loses")

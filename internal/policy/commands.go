@@ -133,7 +133,10 @@ func makePlan(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInterfa
 		return nil, err
 	}
 	ctx, now := cmd.Context(), l.project
-	slices.Concat(dangling, f.uncompared(now, prune), f.uncomparedRules(now, prune), l.cutOffRequired(f), f.warnings(ctx, c, node, now, prune)).warn(cmd, f.path)
+	if err := f.rejectOmissions(cmd, now, prune); err != nil {
+		return nil, err
+	}
+	slices.Concat(dangling, f.harmlessOmissions(now, prune), l.cutOffRequired(f), f.warnings(ctx, c, node, now, prune)).warn(cmd, f.path)
 	p := newPlan(f, now, prune, time.Now())
 	p.project = c.Project
 	p.keepsRules = prune && len(f.omittedRules(now)) > 0

@@ -306,6 +306,8 @@ func (d *Deployment) addOthers(pruning *plan, isRemoved map[planner.Record]bool)
 			d.Others = append(d.Others, subject(r)+", whose members get what the file grants to that name")
 		}
 	}
+	wasDeclared := func(r planner.Record) bool { return d.target.Earlier[Declaration{Record: r}] }
+	d.Others = append(d.Others, mapped(d.file.omissions(d.looker.project, true, wasDeclared), omission.String)...)
 	slices.Sort(d.Others)
 }
 

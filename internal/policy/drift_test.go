@@ -211,13 +211,12 @@ func TestWarnsAboutWhatIsNotCompared(t *testing.T) {
 	s := newSession(t).in(t, "warnings")
 	s.apply("owns: /\npermissions: {read: }\nroles: {reader: [read]}\ngroups: {admins: [anna], none: []}\nclosed: [/w/s, /app/s]")
 	for text, want := range map[string]string{
-		"groups:\n  admins:\n":                      ":2:3: warning: group:admins keeps its members, such as anna",
-		"groups: {admins: {}, none: }":              "",
-		"owns: /w":                                  ": warning: the file has no closed list, so --prune leaves 1 resource closed, such as /w/s",
-		"owns: [/v, /w]":                            ": warning: the file has no closed list, so --prune leaves 1 resource closed, such as /w/s",
-		"owns: {exactly: /w}":                       "",
-		"owns: [roles, /x]\neveryone: {/x: reader}": ":2:16: warning: the file uses role reader without defining it",
-		"owns: [/x]\neveryone: {/x: reader}":        "",
+		"groups: {admins: {}, none: }":               "",
+		"owns: /w":                                   ": warning: the file has no closed list, so --prune leaves 1 resource closed, such as /w/s",
+		"owns: [/v, /w]":                             ": warning: the file has no closed list, so --prune leaves 1 resource closed, such as /w/s",
+		"owns: {exactly: /w}":                        "",
+		"owns: permissions\nroles: {reader: [read]}": ":2:18: warning: the file uses permission read without defining it",
+		"owns: [/x]\neveryone: {/x: reader}":         "",
 	} {
 		for _, command := range []string{"diff", "apply"} {
 			_, stderr, err := s.run(command, text, "--prune")

@@ -20,6 +20,8 @@ type file struct {
 	ownsPermissions, ownsRoles, ownsGroups bool
 	ownsResources                          []string        // with all below them; sorted
 	ownsExactly                            map[string]bool // resources or patterns, without what is below them
+	ownsGrantsOf                           []name          // reserved permissions, whose direct grants are compared even if the file has none
+	elsewhere                              elsewhere
 
 	permissions []permission
 	roles       []role
@@ -111,6 +113,8 @@ type group struct {
 	hasMembers bool
 	// isBare is whether nothing follows the name. That is also what is left when the last member of a list is deleted.
 	isBare bool
+	// isEmptyMapping is whether {} follows the name, which leaves the members to others.
+	isEmptyMapping bool
 }
 
 type member struct {

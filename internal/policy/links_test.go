@@ -22,7 +22,7 @@ func TestApplyLinks(t *testing.T) {
 	s := newSession(t).in(t, "links")
 	s.converges(withLinks+"links: {/w/b: /w/a, /w/c/: [/w/b]}\ndisplay_names: {/w/b: \"B\\e\"}", "+ link /w/c to /w/b")
 	s.change("'link_resource': {'resource_uri': '/other', 'parent_uri': '/w/a'}")
-	if stdout, stderr, err := s.run("diff", withLinks, "--prune"); err != nil || !strings.Contains(stderr, "keeps those of its resources, such as /w/b") {
+	if stdout, stderr, err := s.run("diff", withLinks, "--prune"); err == nil || !strings.Contains(stderr, "link /w/b to /w/a and 1 more, because") {
 		t.Errorf("a file without links: %s%s%v", stdout, stderr, err)
 	}
 	if s.apply(withLinks + "links: {/w/d: /w/a}"); !s.allows("anna", "read", "/w/c") {

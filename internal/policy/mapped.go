@@ -29,6 +29,8 @@ type mappedRecords struct {
 	restrictions map[planner.Record]bool
 	// usedGroups are not mapped, but their deletion would take mapped members or grants along.
 	usedGroups map[string]bool
+	// members are the memberships of those groups, whether mapped or not.
+	members map[string][]planner.Record
 }
 
 // ownerOf returns the name of the mapping whose patterns match a record.
@@ -163,17 +165,19 @@ func (l looker) lookAtMappedRestrictions() error {
 // lookAtUsedGroups examines those that --prune would delete.
 func (l looker) lookAtUsedGroups(f *file) error {
 	l.mapped.usedGroups = map[string]bool{}
+	l.mapped.members = map[string][]planner.Record{}
 	isDefined := setOfNames(f.groups)
 	for _, group := range sorted(l.groups) {
 		if l.groups[group] == nil || isDefined[group] || !f.ownsGroup(l.project, group) {
 			continue
 		}
-		records, err := l.mappedRecordsOf(group)
+		records, err := l.recordsOf(group)
 		if err != nil {
 			return err
 		}
-		if len(records) > 0 {
+		if slices.ContainsFunc(records, l.mapped.has) {
 			l.mapped.usedGroups[group] = true
+			l.mapped.members[group] = slices.DeleteFunc(records, func(r planner.Record) bool { return r.Kind != planner.Membership })
 		}
 	}
 	maps.DeleteFunc(l.strays, func(group string, _ *stored.Project) bool { return !f.ownsGroup(l.project, group) })
@@ -185,6 +189,12 @@ func (l looker) mappedRecordsOf(group string) ([]planner.Record, error) {
 	if len(l.mapped.patterns) == 0 {
 		return nil, nil
 	}
+	records, err := l.recordsOf(group)
+	return slices.DeleteFunc(records, func(r planner.Record) bool { return !l.mapped.has(r) }), err
+}
+
+// recordsOf returns the members and grants of a group.
+func (l looker) recordsOf(group string) ([]planner.Record, error) {
 	content := stored.NewProject()
 	if err := l.lookAtGroup(group, content); err != nil {
 		return nil, err
@@ -192,8 +202,17 @@ func (l looker) mappedRecordsOf(group string) ([]planner.Record, error) {
 	if err := l.readAssignments(group, "", content, nil); err != nil {
 		return nil, err
 	}
-	isUnmapped := func(r planner.Record) bool { return !l.mapped.has(r) }
-	return slices.DeleteFunc(slices.Collect(maps.Keys(content.Records)), isUnmapped), nil
+	return slices.Collect(maps.Keys(content.Records)), nil
+}
+
+// omittedMembers are those of the groups that --prune keeps.
+func (m *mappedRecords) omittedMembers() (all []omission) {
+	for _, group := range sorted(m.members) {
+		why := "a mapping has members in that group or grants to it, so the group stays: define it with its members, or " +
+			adviseElsewhere(planner.Group, group)
+		all = append(all, omission{records: slices.Clone(m.members[group]), why: why})
+	}
+	return all
 }
 
 // warnings returns those about the groups that --prune keeps.

@@ -25,8 +25,11 @@ func TestPage(t *testing.T) {
 	page := string(text)
 	s := newSession(t)
 	files := yamlBlock.FindAllStringSubmatch(page, -1)
+	if wrong := judge(files[2][1]); len(wrong) > 0 {
+		t.Error(wrong)
+	}
 	path := s.write(files[0][1])
-	if err := os.WriteFile(s.dir+"/tenant.yaml", []byte(files[2][1]), 0o600); err != nil {
+	if err := os.WriteFile(s.dir+"/tenant.yaml", []byte(files[3][1]), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	arguments := func(command string) (args []string) {
@@ -60,9 +63,9 @@ func TestPage(t *testing.T) {
 	if asked, surprises, _ := f.ask(newModel(f, time.Now()), time.Now()); asked != 6 || surprises > 0 {
 		t.Errorf("%d questions, with surprises %v", asked, surprises)
 	}
-	s.prints("3 assertions passed\n", nil, "test", "-f", s.write(files[3][1]))
-	s.prints("2 assertions passed\n", nil, "test", "-f", s.write(files[4][1]))
-	for _, typesOrHolders := range files[5:7] {
+	s.prints("3 assertions passed\n", nil, "test", "-f", s.write(files[4][1]))
+	s.prints("2 assertions passed\n", nil, "test", "-f", s.write(files[5][1]))
+	for _, typesOrHolders := range files[6:8] {
 		s.prints("2 assertions passed\n", nil, "test", "-f", s.write(typesOrHolders[1]))
 	}
 	s.write(files[0][1])

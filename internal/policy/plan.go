@@ -43,7 +43,7 @@ func newPlan(f *file, now *project, prune bool, today time.Time) *plan {
 		p.deleteStray(group, now.strays[group].State)
 	}
 	desired, declared := f.records(today)
-	isPrunable, isLeft := f.prunable(now), f.leftReserved(now)
+	isPrunable, isLeft := f.prunable(now), f.leftGrants(now)
 	p.comparison = planner.Comparison{Stored: now.withDefinitions(), Desired: desired, Boundary: func(r planner.Record) bool {
 		if now.mapped.has(r) && !declares(desired, r) {
 			return false

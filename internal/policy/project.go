@@ -33,8 +33,6 @@ type project struct {
 	stored.Project
 	// mayHaveLinks is whether an export of grants said that it omits links or display names.
 	mayHaveLinks bool
-	// leftScoped is a role or group in a scope that the file owns, if the file has no scopes.
-	leftScoped string
 	// strays has the members and all grants of each stray group, also those that the file does not own. See file.strayGroups.
 	strays map[string]*stored.Project
 	// stopped has the permissions that --prune cannot delete, each with the resource of a stop that names it.
@@ -72,7 +70,8 @@ func (l looker) look(f *file, prune bool) error {
 		withClosed, withStops = spansWith(slices.Concat(f.closed, f.described()), owned), spansWith(f.stopped(), owned)
 	}
 	steps := []func() error{func() error { return l.lookAtDefinitions(f, prune) }}
-	members, below := func() error { return l.lookAtMembers(f) }, func() error { return l.lookBelow(f, withGrants) }
+	listing := slices.DeleteFunc(slices.Clone(f.groups), func(g group) bool { return !g.hasMembers })
+	members, below := func() error { return l.lookAtMembers(textsOf(listing)) }, func() error { return l.lookBelow(f, withGrants) }
 	switch isLarge := prune || len(f.principals()) > few; {
 	case slices.Contains(f.ownsResources, "/") && (isLarge || len(f.groups) > few):
 		steps = append(steps, func() error {
@@ -94,7 +93,7 @@ func (l looker) look(f *file, prune bool) error {
 		steps = append(steps, func() error { return l.lookAtStopped(f) })
 	}
 	if f.hasLinks || f.hasDisplayNames {
-		steps = append(steps, func() error { return l.lookAtLinks(f, withLinks, math.MaxInt) })
+		steps = append(steps, func() error { return l.lookAtLinks(f, withLinks) })
 	}
 	if f.hasPrincipalNames {
 		steps = append(steps, func() error { return l.lookAtPrincipalNames(f, prune) })
@@ -102,7 +101,7 @@ func (l looker) look(f *file, prune bool) error {
 	if prune {
 		steps = append(steps, func() error { return l.lookAtStrays(f) })
 	}
-	steps = append(steps, func() error { return l.lookAtUncompared(f, prune) })
+	steps = append(steps, func() error { return l.lookAtOmitted(f, prune) })
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return err
@@ -111,13 +110,13 @@ func (l looker) look(f *file, prune bool) error {
 	return nil
 }
 
-// lookAtMembers reads the members of the groups that list theirs.
-func (l looker) lookAtMembers(f *file) error {
+// lookAtMembers reads the members of those of some groups that exist.
+func (l looker) lookAtMembers(names []string) error {
 	var groups []string
 	var scopes []span
-	for _, g := range f.groups {
-		if now := l.groups[g.text]; g.hasMembers && now != nil {
-			groups, scopes = append(groups, g.text), append(scopes, span{top: cmp.Or(now.GetScope(), "/")})
+	for _, group := range names {
+		if now := l.groups[group]; now != nil {
+			groups, scopes = append(groups, group), append(scopes, span{top: cmp.Or(now.GetScope(), "/")})
 		}
 	}
 	if len(groups) > few {

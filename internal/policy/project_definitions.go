@@ -59,6 +59,14 @@ func lookUp[T catalogue.Record, D named](all *catalogue.Names[T], ownsUnscoped b
 			return err
 		}
 	}
+	if err := readScopes(all, scopes); err != nil {
+		return err
+	}
+	return all.FindAll(append(planner.SetOf(textsOf(defined)), textsOf(used)...))
+}
+
+// readScopes reads all records of one kind in some scopes.
+func readScopes[T catalogue.Record](all *catalogue.Names[T], scopes []span) error {
 	if err := all.Expect(len(scopes)); err != nil {
 		return err
 	}
@@ -71,7 +79,7 @@ func lookUp[T catalogue.Record, D named](all *catalogue.Names[T], ownsUnscoped b
 			return err
 		}
 	}
-	return all.FindAll(append(planner.SetOf(textsOf(defined)), textsOf(used)...))
+	return nil
 }
 
 // scopeSpans returns the spans in which the file owns scopes.
@@ -114,27 +122,4 @@ func sampleIfNew[T catalogue.Record, D named](all *catalogue.Names[T], defined [
 		}
 	}
 	return nil
-}
-
-// sampleOwned reads some of the records in the scopes that a file owns, and returns one of them.
-func sampleOwned[T interface {
-	catalogue.Record
-	GetScope() string
-}](all *catalogue.Names[T], f *file) (first string, err error) {
-	scopes := f.scopeSpans()
-	if err := all.Expect(min(len(scopes), few)); err != nil {
-		return "", err
-	}
-	for _, s := range scopes[:min(len(scopes), few)] {
-		if _, err := all.Sample(s.top, 1); err != nil {
-			return "", err
-		}
-	}
-	_, roles, groups := f.defined()
-	for text, record := range all.Known {
-		if scope := record.GetScope(); scope != "" && f.owns(scope) && !roles[text] && !groups[text] && (first == "" || text < first) {
-			first = text
-		}
-	}
-	return first, nil
 }

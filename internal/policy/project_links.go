@@ -7,14 +7,14 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
-// lookAtLinks reads the links and display names that a file owns, from up to so many pages of each span.
-func (l looker) lookAtLinks(f *file, spans []span, most int) error {
+// lookAtLinks reads the links and display names that a file owns in some spans.
+func (l looker) lookAtLinks(f *file, spans []span) error {
 	return eachSpan(spans, func(s span, pages int) (bool, error) {
 		request := &changesv1.ExportRequest{ResourceUri: s.top, LinksOnly: true}
 		keep := func(e *stored.Entry) bool {
 			return (e.Kind == planner.Link || e.Kind == planner.DisplayName) && f.ownsEntry(e)
 		}
-		return l.export(request, min(pages, most), keep, func(answer *changesv1.ExportResponse) (isDone bool, err error) {
+		return l.export(request, pages, keep, func(answer *changesv1.ExportResponse) (isDone bool, err error) {
 			all := answer.GetDefinitions()
 			if named := last(all.GetDisplayNames()); named != nil { // which follow all links
 				isDone = s.isPast(named.ResourceUri) || !f.hasDisplayNames

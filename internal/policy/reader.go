@@ -45,6 +45,7 @@ func read(path string, text []byte) (*file, mistakes) {
 				cli.Name(resource.text), scalar(resource.text))
 		}
 	}
+	r.mistakes = append(r.mistakes, f.contradictions()...)
 	if f.definesScoped() && !r.isFull() {
 		r.mistakes = slices.Concat(r.mistakes, f.misplaced(), f.outsideScopes(), f.reservedInScopes(&project{}))
 		r.doubtShortGroups()
@@ -69,6 +70,7 @@ func (r *reader) root(root *yaml.Node) {
 	r.fields(root,
 		field{"project", func(n *yaml.Node) { f.project, _ = r.text(n, "a project name") }},
 		field{"owns", r.owns},
+		field{"managed_elsewhere", r.managedElsewhere},
 		field{"permissions", r.permissions},
 		field{"roles", func(n *yaml.Node) { r.roles(n, "") }},
 		field{"groups", func(n *yaml.Node) { r.groups(n, "") }},
@@ -96,7 +98,7 @@ func (r *reader) owns(n *yaml.Node) {
 	r.doubtAlone(n)
 	for _, item := range r.list(n) {
 		if item.Kind == yaml.MappingNode {
-			r.ownsExactly(item)
+			r.ownsPart(item)
 		} else {
 			names = append(names, item)
 		}
@@ -129,8 +131,8 @@ func (r *reader) owns(n *yaml.Node) {
 	slices.Sort(r.file.ownsResources)
 }
 
-// ownsExactly reads a resource that the file owns without what is below it.
-func (r *reader) ownsExactly(n *yaml.Node) {
+// ownsPart reads a resource that the file owns without what is below it, or a reserved permission whose grants it owns.
+func (r *reader) ownsPart(n *yaml.Node) {
 	if len(n.Content) == 0 {
 		r.add(at(n), "missing key exactly: write {exactly: /workspace}")
 	}
@@ -140,6 +142,8 @@ func (r *reader) ownsExactly(n *yaml.Node) {
 				r.file.ownsExactly[owned.text] = true
 			}
 		}
+	}}, field{"grants_of", func(n *yaml.Node) {
+		r.file.ownsGrantsOf = append(r.file.ownsGrantsOf, r.texts(n, "a reserved permission")...)
 	}})
 }
 
@@ -244,7 +248,7 @@ func (r *reader) groups(n *yaml.Node, scope string) {
 		g := group{name: full, scope: scope, isBare: isNothing(value)}
 		members := func(n *yaml.Node) {
 			if isNothing(n) {
-				r.add(at(n), "expected a list of members: write [] to remove all of them, or omit members if they are managed elsewhere")
+				r.add(at(n), "expected a list of members: write [] to remove all of them, or omit members and list the group under managed_elsewhere")
 				return
 			}
 			g.hasMembers = true
@@ -260,6 +264,7 @@ func (r *reader) groups(n *yaml.Node, scope string) {
 		}
 		switch {
 		case value.Kind == yaml.MappingNode:
+			g.isEmptyMapping = len(value.Content) == 0
 			r.fields(value,
 				field{"description", func(n *yaml.Node) { r.description(n, &g.description) }},
 				field{"members", members},

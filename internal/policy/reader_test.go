@@ -166,9 +166,9 @@ var wrongFiles = []wrongFile{
 	{"permissions: {}\n---\nroles: {}", "f: the file contains multiple YAML documents: merge them into one, without --- separators", false},
 	{"roles: [a\nb: c", "f:2:2: invalid YAML: did not find expected ',' or ']'", false},
 	{"roles:\n\ta: []", "f:2:1: invalid YAML: found character that cannot start any token; indent with spaces, and quote strings that contain special characters", false},
-	{"- a", "f:1:1: expected a mapping from project, owns, permissions, roles, groups, scopes, closed, stops, links, display_names, principal_names, grants, everyone, types, request_values, enforce_types, tests, but found a list", true},
+	{"- a", "f:1:1: expected a mapping from project, owns, managed_elsewhere, permissions, roles, groups, scopes, closed, stops, links, display_names, principal_names, grants, everyone, types, request_values, enforce_types, tests, but found a list", true},
 	{"permisions: {}", "f:1:1: unknown key permisions: did you mean permissions?", true},
-	{"policies: {}", "f:1:1: unknown key policies: expected one of project, owns, permissions, roles, groups, scopes, closed, stops, links, display_names, principal_names, grants, everyone, types, request_values, enforce_types, tests", true},
+	{"policies: {}", "f:1:1: unknown key policies: expected one of project, owns, managed_elsewhere, permissions, roles, groups, scopes, closed, stops, links, display_names, principal_names, grants, everyone, types, request_values, enforce_types, tests", true},
 	{"permissions: {a: {sensitve: true}}", "f:1:19: unknown key sensitve: did you mean sensitive?", true},
 	{"permissions: {a: {sensitive: yes}}", "f:1:30: expected true or false, but found yes", true},
 	{"permissions: {a: 1, b: 2, a: 3}", "f:1:27: a is already defined on line 1: merge the two", false},
@@ -178,7 +178,7 @@ var wrongFiles = []wrongFile{
 	{"permissions: {a: }\nroles: {r: a}", "f:2:12: expected a list of permissions, such as [a]", true},
 	{"permissions: {a: }\nroles: {r: [a, a]}", "f:2:16: a is listed twice: remove one", true},
 	{"groups: {g: [anna], group:g: []}", "f:1:21: group:g is already defined on line 1: merge the two", false},
-	{"groups: {g: {members: }}", "f:1:23: expected a list of members: write [] to remove all of them, or omit members if they are managed elsewhere", true},
+	{"groups: {g: {members: }}", "f:1:23: expected a list of members: write [] to remove all of them, or omit members and list the group under managed_elsewhere", true},
 	{"groups: {g: [{until: 2099-01-01}]}", "f:1:14: member is missing", true},
 	{"groups: {g: [{member: a, until: 14d}]}", "f:1:33: 14d is relative, and would restart each time the file is applied: use a date such as 2027-01-05", true},
 	{"groups: {g: [{member: a, until: 2027-02-30}]}", "f:1:33: 2027-02-30 does not exist: use a date such as 2027-01-05, or a time such as 2027-01-05T17:00Z", false},
@@ -277,11 +277,12 @@ func TestMistakes(t *testing.T) {
 // Editors complete what the reader reads, and mark what it refuses.
 func TestSchemaIsInStep(t *testing.T) {
 	const alternativesSample = "permissions: {a: {requires: [{if: mfa = true}, {any: [{if: [x = 1, y = 2]}, b]}]}, b: }"
+	const elsewhereSample = "{owns: {grants_of: a}, managed_elsewhere: [links, {permission: b, role: [c], group: d}]}"
 	schema, err := jsonschema.NewCompiler().Compile(schemaFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, text := range []string{sample, typedSample, alternativesSample} {
+	for _, text := range []string{sample, typedSample, alternativesSample, elsewhereSample} {
 		if err := schema.Validate(asJSON(t, text)); err != nil {
 			t.Errorf("a sample: %v", err)
 		}
@@ -302,7 +303,7 @@ func TestSchemaIsInStep(t *testing.T) {
 	}
 	known := schemaKeys(&whole)
 	for _, key := range known {
-		if !strings.Contains(sample+typedSample+alternativesSample, key+":") {
+		if !strings.Contains(sample+typedSample+alternativesSample+elsewhereSample, key+":") {
 			t.Errorf("the sample has no %s", key)
 		}
 	}
@@ -310,7 +311,7 @@ func TestSchemaIsInStep(t *testing.T) {
 	for _, form := range []string{
 		"%s", "owns: %s", "permissions: {a: %s}", "roles: {a: %s}", "groups: {a: %s}", "groups: {a: [%s]}", "scopes: {/a: %s}",
 		"permissions: {a: {requires: %s}}", "stops: %s", "grants: {/a: {b: %s}}", "tests: [%s]", "tests: [{then: [], %s}]",
-		"types: {a: %s}", "types: {a: {parents: %s}}", "tests: {on: %s}",
+		"types: {a: %s}", "types: {a: {parents: %s}}", "tests: {on: %s}", "managed_elsewhere: %s",
 	} {
 		text := fmt.Sprintf(form, "{xxxxxxxxxxxxxxxx: 1}")
 		if strings.HasSuffix(form, "%s}]") {

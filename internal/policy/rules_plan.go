@@ -1,10 +1,8 @@
 package policy
 
 import (
-	"maps"
 	"slices"
 
-	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/internal/planner/stored"
@@ -75,7 +73,7 @@ func (f *file) withRequired(now *project, permissions []string) []string {
 // keptPermissions returns those that --prune does not delete: the ones that the file names or a stop still does, the reserved ones, whose
 // grants would go with them, and all that these require.
 func (f *file) keptPermissions(now *project) planner.Set {
-	kept := slices.Concat(textsOf(f.permissions), textsOf(f.references().permissions), sorted(now.stopped))
+	kept := slices.Concat(textsOf(f.permissions), textsOf(f.references().permissions), f.elsewhere.permissions(), sorted(now.stopped))
 	for name, stored := range now.permissions {
 		if stored.GetReserved() {
 			kept = append(kept, name)
@@ -84,18 +82,26 @@ func (f *file) keptPermissions(now *project) planner.Set {
 	return planner.SetOf(f.withRequired(now, kept))
 }
 
-// leftReserved returns a function that reports whether a record is a direct grant of a reserved permission that the file never grants.
-// Those are somebody else's, such as the plans that a billing service manages.
-func (f *file) leftReserved(now *project) func(planner.Record) bool {
-	isReserved, granted := f.reservedness(now), map[string]bool{}
+// managedGrants returns the permissions that the file grants directly, or whose grants it owns.
+func (f *file) managedGrants() map[string]bool {
+	managed := setOfNames(f.ownsGrantsOf)
 	for _, g := range f.grants {
 		for _, r := range g.rights {
 			if !r.isRole {
-				granted[r.text] = true
+				managed[r.text] = true
 			}
 		}
 	}
-	return func(r planner.Record) bool { return r.IsDirectGrant() && !granted[r.Name] && isReserved(r.Name) }
+	return managed
+}
+
+// leftGrants returns a function that reports whether a record is a direct grant that may be somebody else's, such as a plan that a billing
+// service manages. That holds if the file says so, or says nothing about the grants of a reserved permission.
+func (f *file) leftGrants(now *project) func(planner.Record) bool {
+	isReserved, managed := f.reservedness(now), f.managedGrants()
+	return func(r planner.Record) bool {
+		return r.IsDirectGrant() && !managed[r.Name] && (isReserved(r.Name) || f.elsewhere.has(planner.Permission, r.Name))
+	}
 }
 
 // lookAtStops reads the stops that a file owns in some spans.
@@ -152,6 +158,9 @@ func (l looker) usesRequirements(f *file) bool {
 // omittedRules returns the stored rules of the file's permissions that it says nothing about.
 func (f *file) omittedRules(now *project) (all []planner.Record) {
 	for _, p := range f.permissions {
+		if f.elsewhere.has(planner.Permission, p.text) {
+			continue
+		}
 		stored := now.permissions[p.text]
 		if !p.hasRequires {
 			all = append(all, mapped(requirementsOf(stored.GetRequirements()), p.record)...)
@@ -161,50 +170,4 @@ func (f *file) omittedRules(now *project) (all []planner.Record) {
 		}
 	}
 	return all
-}
-
-// uncomparedRules warns about the reserved grants and the permissions that stay, although the file does not have them.
-func (f *file) uncomparedRules(now *project, prune bool) (warnings mistakes) {
-	isLeft, left, lists := f.leftReserved(now), map[string]planner.Record{}, map[planner.Record]bool{}
-	for _, g := range f.grants {
-		lists[g.record(right{})] = true
-	}
-	for r := range now.Records {
-		if first, ok := left[r.Name]; isLeft(r) && (prune || lists[r.List()]) && (!ok || r.Compare(first) < 0) {
-			left[r.Name] = r
-		}
-	}
-	for _, permission := range sorted(left) {
-		warnings.add(place{}, "the file never grants the reserved permission %s, so its grants are kept, such as that to %s on %s: remit revoke removes them",
-			cli.Name(permission), cli.Holder(left[permission].Principal), cli.Name(left[permission].Resource))
-	}
-	if !prune {
-		return warnings
-	}
-	for _, rule := range f.omittedRules(now) {
-		advice := "give it a requires list, which can be empty"
-		if rule.Kind == planner.Reserved {
-			advice = "give it reserved: true or false"
-		}
-		warnings.add(place{}, "%s, which the file omits and --prune keeps: %s", subject(rule), advice)
-	}
-	if !f.ownsPermissions {
-		return warnings
-	}
-	named := setOfNames(f.permissions)
-	maps.Copy(named, setOfNames(f.references().permissions))
-	for _, permission := range f.keptPermissions(now) {
-		switch on, isStopped := now.stopped[permission]; {
-		case isStopped:
-			warnings.add(place{}, "--prune keeps permission %s, because a stop on %s names it: lift that with remit start", cli.Name(permission), cli.Name(on))
-		case named[permission]:
-		case now.permissions[permission].GetReserved():
-			warnings.add(place{}, "--prune keeps permission %s and its grants, because it is reserved: define it, or use remit permission delete",
-				cli.Name(permission))
-		default:
-			warnings.add(place{}, "--prune keeps permission %s, because another one requires it: define it, or give that one a requires list without it",
-				cli.Name(permission))
-		}
-	}
-	return warnings
 }

@@ -47,21 +47,22 @@ func TestRulesInFiles(t *testing.T) {
 	s.change(`'grant': {'everyone': true, 'resource_uri': '/ws/1', 'permissions': ['plan']}`,
 		`'create_permission': {'name': 'export'}`, `'stop_on_resource': {'everyone': true, 'resource_uri': '/ws/1', 'permissions': ['export']}`,
 		`'stop_on_resource': {'principal_id': 'ben', 'resource_uri': '/ws/1'}`)
-	s.says("diff", tracker, nil, matches, "never grants the reserved permission plan")
-	s.says("diff", tracker, prune, matches, "never grants the reserved permission plan", "keeps permission export, because a stop on /ws/1 names it")
+	s.says("diff", tracker, prune, "permission plan on /ws/1, because the file never grants", "permission export, because a stop on /ws/1 names it")
+	billed := tracker + "managed_elsewhere: {permission: [plan, export]}\n"
+	s.says("diff", billed, nil, matches)
+	s.says("diff", billed, prune, matches)
 
 	// A file from before the rules changes nothing, but does not match.
 	old := `{owns: [permissions, roles, /ws], permissions: {edit: , read: , insights: , visible: }, roles: {member: [read, edit, insights], open: [visible]},
-  everyone: {/ws: open}, grants: {/ws/1: {anna: member}}}`
-	s.says("apply", old, prune, "keeps requirements or reservations that the file omits", "edit requires read, which the file omits",
-		"keeps permission plan and its grants, because it is reserved")
+  everyone: {/ws: open}, grants: {/ws/1: {anna: member}}, managed_elsewhere: {permission: [plan, export]}}`
+	s.says("apply", old, prune, "keeps requirements or reservations that the file omits", "edit requires read, which the file omits")
 	if !s.allows("anna", "insights", "/ws/1/a") {
 		t.Error("the plan is gone")
 	}
 
-	s.says("diff", strings.Replace(tracker, "edit: {requires: read}", "edit: {requires: []}", 1), nil, "- permission edit requires read (lifts a restriction)")
-	s.says("apply", strings.Replace(tracker, "edit: {requires: read}", "edit: {requires: []}", 1), []string{"--max-deletions", "0"}, "1 requirement")
-	s.says("diff", tracker+"closed: /ws/1", nil, "closing /ws/1 cuts off visible, which is granted on /ws and which read requires")
+	s.says("diff", strings.Replace(billed, "edit: {requires: read}", "edit: {requires: []}", 1), nil, "- permission edit requires read (lifts a restriction)")
+	s.says("apply", strings.Replace(billed, "edit: {requires: read}", "edit: {requires: []}", 1), []string{"--max-deletions", "0"}, "1 requirement")
+	s.says("diff", billed+"closed: /ws/1", nil, "closing /ws/1 cuts off visible, which is granted on /ws and which read requires")
 	s.says("diff", "{owns: /ws/1, closed: /ws/1/a, grants: {/ws/1/a: {anna: member}}}", nil, "closing /ws/1/a cuts off visible")
 	s.says("apply", "{scopes: {/ws/1: {roles: {custom: [plan]}}}}", nil, "1:36: plan is reserved")
 
@@ -87,9 +88,10 @@ func TestPruneKeepsReservedPermissions(t *testing.T) {
 	s := newSession(t).in(t, "billing")
 	s.apply(`{owns: /ws, permissions: {read: {requires: member}, member: , old: , plan: {reserved: true, requires: paid}, paid: },
   everyone: {/ws/1: [{permission: plan}, {permission: paid}]}}`)
-	s.says("apply", "{owns: [permissions, /other], permissions: {read: }}", []string{"--prune"}, "- permission old",
-		"keeps permission plan and its grants, because it is reserved",
-		"keeps permission paid, because another one requires it", "keeps permission member, because another one requires it")
+	s.says("apply", "{owns: [permissions, /other], permissions: {read: }}", []string{"--prune"}, "permission plan, because it is reserved",
+		"permission paid, because another permission requires it", "permission member, because another permission requires it")
+	s.says("apply", "{owns: [permissions, /other], permissions: {read: }, managed_elsewhere: {permission: [plan, paid, member]}}", []string{"--prune"},
+		"- permission old", "1 change")
 	if !s.allows("anna", "plan", "/ws/1") {
 		t.Error("the plan is gone")
 	}

@@ -73,9 +73,11 @@ func TestFilesPruneOnlyTheirOwnScopes(t *testing.T) {
 		s.converges(one, line)
 	}
 
-	// A file from before scopes keeps its meaning.
-	stdout, stderr, _ := s.run("diff", "owns: [roles, groups, /ws/1]\nroles: {reader: [read], writer: [write]}\ngroups: {support: {}}", "--prune")
-	if strings.Contains(stdout, "- role") || strings.Contains(stdout, "- group:eng@/ws/1\n") || !strings.Contains(stderr, "so --prune keeps the scoped roles") {
+	// A file from before scopes deletes none.
+	const unscoped = "owns: [roles, groups, /ws/1]\nroles: {reader: [read], writer: [write]}\ngroups: {support: {}}\n"
+	s.says("diff", unscoped, []string{"--prune"}, "because the file has no scopes section")
+	stdout, stderr, _ := s.run("diff", unscoped+"managed_elsewhere: scopes", "--prune")
+	if strings.Contains(stdout, "- role") || strings.Contains(stdout, "- group:eng@/ws/1\n") || stdout == "" {
 		t.Errorf("%s%s", stdout, stderr)
 	}
 	if stdout, _, _ := s.run("diff", "owns: {exactly: /ws/1}\nscopes: {}", "--prune"); !strings.Contains(stdout, "- role reviewer@/ws/1\n") || strings.Contains(stdout, "- role lead") {

@@ -120,6 +120,26 @@ type Policy struct {
 	Rules       Expiry // those of WriteRules that it mentions
 }
 
+// Omissions returns what a file must list under managed_elsewhere, because it would otherwise keep access unnoticed.
+func (s State) Omissions(file Policy, prune bool) (all []string) {
+	has := func(is func(Item) bool) bool { return slices.ContainsFunc(s.Items(), is) }
+	if prune && !file.HasLinks && has(func(i Item) bool { return i.Kind == Link && Below(i.Path, file.Owns) }) {
+		all = append(all, "links")
+	}
+	if prune && file.OmitsScopes && has(func(i Item) bool { return i.Scope() != "" && Below(i.Scope(), file.Owns) }) {
+		all = append(all, "scopes")
+	}
+	isKept := s.KeptAsReserved(file.Items)
+	isCompared := func(i Item) bool {
+		isListed := slices.ContainsFunc(file.Items.Items(Grant), func(g Item) bool { return g.Who == i.Who && g.Path == i.Path })
+		return isListed || prune && Below(i.Path, file.Owns)
+	}
+	if has(func(i Item) bool { return isKept(i) && isCompared(i) }) {
+		all = append(all, "{permission: "+WriteRules.What+"}")
+	}
+	return all
+}
+
 // Apply is remit apply.
 func (s State) Apply(file Policy, prune bool, now Expiry) State {
 	named := func(i Item) bool {

@@ -157,10 +157,18 @@ func (r *modelRun) findDrift() {
 
 // diffAndApply wants diff to be empty exactly if applying the file changes nothing, and so after it is applied.
 func (r *modelRun) diffAndApply(path string, file model.Policy, prune bool) (differs bool) {
-	name, args := "apply", "-f "+path
+	name, flags := "apply", ""
 	if prune {
-		name, args = "apply --prune", args+" --prune"
+		name, flags = "apply --prune", " --prune"
 	}
+	if omissions := r.project.State.Omissions(file, prune); len(omissions) > 0 {
+		r.run(cli.ExitError, "diff -f %s%s", path, flags)
+		r.run(cli.ExitError, "apply -f %s%s --yes", path, flags)
+		text, err := os.ReadFile(path)
+		r.must(err)
+		path = r.write("yaml", fmt.Sprintf("%s\nmanaged_elsewhere: [%s]\n", text, strings.Join(omissions, ", ")))
+	}
+	args := "-f " + path + flags
 	next := r.project.State.Apply(file, prune, r.project.Now)
 	if differs = !maps.Equal(next, r.project.State); differs {
 		r.run(cli.ExitDenied, "diff %s", args)
