@@ -39,7 +39,7 @@ func (d *Deployer) requireUnreservedIncludes(ctx context.Context, p *Plan) error
 		return nil
 	}
 	m := p.mapping.target.Mapping()
-	isReserved := func(name string) bool { return d.Files.Policy.Has(planner.Record{Kind: planner.Reserved, Name: name}) }
+	isReserved := d.Files.Policy.Reserves
 	project, err := d.project().ReadAll(ctx)
 	if err != nil {
 		return err

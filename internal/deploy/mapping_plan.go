@@ -93,7 +93,7 @@ func (d *Deployer) planMapping(ctx context.Context) (*mappingPlan, error) {
 		}
 		return nil, inFile(d.Files.Mapping, err)
 	}
-	warnings, err := m.CheckRules(p.target.Catalog, []*policy.Policy{d.Files.Policy})
+	warnings, err := m.CheckRules(p.target.Catalog, d.Files.Policy.WithDependencies())
 	if err != nil {
 		return nil, inFile(d.Files.Mapping, err)
 	}

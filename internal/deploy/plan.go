@@ -141,6 +141,9 @@ func (d *Deployer) Plan(ctx context.Context, purpose Purpose) (_ *Plan, err erro
 	if p.policy, err = d.planPolicy(p); err != nil {
 		return nil, err
 	}
+	if err := d.Files.Policy.TestWithProject(p.policy); err != nil {
+		return nil, err
+	}
 	p.handOverToMapping()
 	p.others = slices.Concat(p.policy.Others, p.unconfirmedLines())
 	if err := d.declareMapping(ctx, p, purpose); err != nil {

@@ -24,7 +24,7 @@ const maxShownChanges = 10
 func (s *session) deployCurrent(cmd *cobra.Command) error {
 	files := s.current
 	if !files.HasMapping() {
-		if err := relay.Forget(cmd.Context(), s.project, ""); err != nil { // as on a branch without one
+		if err := s.dropMapping(cmd); err != nil {
 			return err
 		}
 		s.inForce = nil
@@ -57,6 +57,21 @@ func (s *session) deployCurrent(cmd *cobra.Command) error {
 		_ = s.deployWithDatabase(cmd, s.inForce)
 	}
 	return fmt.Errorf("%w\nremit: the last good state stays in force until the files or the tables change", err)
+}
+
+// dropMapping deletes the mapped records. The project has some only if the files say that there is no mapping.
+func (s *session) dropMapping(cmd *cobra.Command) error {
+	names, err := s.project.Mappings(cmd.Context())
+	if err != nil {
+		return err
+	}
+	if err := relay.Forget(cmd.Context(), s.project, ""); err != nil {
+		return err
+	}
+	if len(names) > 0 {
+		cmd.PrintErrln("remit: removed the mapping, with all its grants and restrictions")
+	}
+	return nil
 }
 
 func (s *session) deployWithDatabase(cmd *cobra.Command, files *deploy.Files) error {

@@ -41,12 +41,13 @@ func Run(cmd *cobra.Command, o Options) error {
 		return err
 	}
 	s := &session{options: o, cmd: cmd, watched: fileWatcher{dir: o.Dir, seed: maphash.MakeSeed()}}
+	s.state = stateDir(cmp.Or(o.DataDir, filepath.Join(o.Dir, stateName))) // which invalid files do not create
 	files, err := s.readFiles(cmd)
 	if err != nil {
 		return err
 	}
 	s.current = files
-	s.state, err = openState(cmp.Or(o.DataDir, filepath.Join(o.Dir, stateName)))
+	s.state, err = openState(string(s.state))
 	if err != nil {
 		return err
 	}

@@ -4,19 +4,21 @@ import (
 	"fmt"
 	"hash/maphash"
 	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
 
 	"github.com/remit-io/remit/internal/deploy"
 )
 
-// missingPolls is how many polls a file must stay missing or empty. Editors and Git leave it so for a moment, and without the mapping, all
-// its records would be deleted.
+// missingPolls is how many polls a file must stay missing or empty. Editors and Git leave it so for a moment, which is not worth an error.
 const missingPolls = 10
 
 // A fileWatcher polls the application's few files. Unlike notifications, that works the same for every editor, in containers, and for
 // files that come and go with a branch.
 type fileWatcher struct {
 	dir    string
-	layout *deploy.Layout
+	inputs []string
 	seed   maphash.Seed
 	// taken is the version that was last read, and seen that of the latest poll.
 	taken, seen version
@@ -34,7 +36,7 @@ type version struct {
 func (w *fileWatcher) version() (v version) {
 	var digest maphash.Hash
 	digest.SetSeed(w.seed)
-	for _, path := range deploy.Inputs(w.dir, w.layout) {
+	for _, path := range w.inputs {
 		info, err := os.Stat(path)
 		if err != nil || !info.Mode().IsRegular() {
 			continue
@@ -70,11 +72,16 @@ func (w *fileWatcher) hasChanged() bool {
 // isSettled reports whether the latest poll has found what was last read.
 func (w *fileWatcher) isSettled() bool { return w.seen == w.taken }
 
-// take precedes reading the files, so that no later change is missed.
-func (w *fileWatcher) take(layout *deploy.Layout) {
-	if layout != nil {
-		w.layout = layout
+// readLayout notes the version of the files before it reads any, so that no later change is missed. Which files those are depends on what
+// it reads, so it may have to start over.
+func (w *fileWatcher) readLayout(cmd *cobra.Command) (*deploy.Layout, error) {
+	for {
+		w.taken = w.version()
+		w.seen = w.taken
+		layout, inputs, err := deploy.WatchLayout(cmd, w.dir)
+		if slices.Equal(inputs, w.inputs) {
+			return layout, err
+		}
+		w.inputs = inputs
 	}
-	w.taken = w.version()
-	w.seen = w.taken
 }

@@ -4,6 +4,8 @@ import (
 	"hash/maphash"
 	"os"
 	"testing"
+
+	"github.com/spf13/cobra"
 )
 
 func TestFileWatcher(t *testing.T) {
@@ -35,7 +37,9 @@ func TestFileWatcher(t *testing.T) {
 			save(t, "policy.yaml", "old")
 			save(t, "mapping.yaml", "old")
 			w := fileWatcher{dir: ".", seed: maphash.MakeSeed()}
-			w.take(nil)
+			if _, err := w.readLayout(new(cobra.Command)); err != nil {
+				t.Fatal(err)
+			}
 			pollsUntilChange := func(limit int) int {
 				for polls := 1; polls <= limit; polls++ {
 					w.poll()

@@ -75,12 +75,13 @@ func describe(err error) string {
 
 // readFiles also generates the code, which the application may need before it can migrate its database.
 func (s *session) readFiles(cmd *cobra.Command) (*deploy.Files, error) {
-	s.watched.take(nil)
-	layout, err := deploy.ReadLayout(cmd, s.options.Dir)
+	layout, err := s.watched.readLayout(cmd)
 	if err != nil {
 		return nil, err
 	}
-	s.watched.take(layout)
+	if err := s.requireNothingLost(layout); err != nil {
+		return nil, err
+	}
 	files, err := deploy.ReadFiles(cmd, layout)
 	if err != nil {
 		return nil, err
@@ -89,7 +90,7 @@ func (s *session) readFiles(cmd *cobra.Command) (*deploy.Files, error) {
 		return nil, fmt.Errorf("the files are for project %s now: restart remit dev, so that the application gets that name", cli.Name(projectOf(files)))
 	}
 	for _, file := range files.Generate {
-		wasCurrent, err := s.options.Generate(cmd, layout.Policy, file, false)
+		wasCurrent, err := s.options.Generate(cmd, layout.Policies(), file, false)
 		if err != nil {
 			return nil, err
 		}
@@ -102,6 +103,12 @@ func (s *session) readFiles(cmd *cobra.Command) (*deploy.Files, error) {
 
 // start returns once the files are in force, or the database is known to be unusable. It fails if that must not be used at all.
 func (s *session) start(ctx context.Context) error {
+	if err := s.requireNoLoadedMappingLost(ctx, &s.current.Layout); err != nil {
+		return err
+	}
+	if err := s.state.rememberFiles(&s.current.Layout); err != nil {
+		return err
+	}
 	if s.current.Policy.Types != nil && len(s.current.Generate) == 0 {
 		s.say("to generate code for the types, put this into " + deploy.ProjectFile + ": generate: [{file: PATH/resource_types.ts}]")
 	}
@@ -140,6 +147,9 @@ func (s *session) follow(ctx context.Context) {
 
 func (s *session) reload() {
 	files, err := s.readFiles(s.cmd)
+	if err == nil {
+		err = s.state.rememberFiles(&files.Layout)
+	}
 	if err != nil {
 		s.cmd.PrintErr(describe(err) + "remit: the last good state stays in force\n")
 		return

@@ -32,7 +32,9 @@ func readFile(cmd *cobra.Command, path string) (*file, error) {
 }
 
 // parseFile reads a file whose form is right.
-func parseFile(cmd *cobra.Command, path string) (*file, error) {
+func parseFile(cmd *cobra.Command, path string) (*file, error) { return parseWith(cmd, path, read) }
+
+func parseWith(cmd *cobra.Command, path string, read func(string, []byte) (*file, mistakes)) (*file, error) {
 	if path == "" {
 		return nil, cli.Usagef("-f is required: specify a policy file")
 	}

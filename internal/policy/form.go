@@ -54,7 +54,9 @@ type resourceTypes struct {
 	// isDeclared is whether the file says which types the project has. Otherwise it keeps its own.
 	isDeclared bool
 	// own has exactly the types and request values that the file declares.
-	own            fsm.TypeDeclarations
+	own   fsm.TypeDeclarations
+	parts []typePart
+	// schema also has those of the files that were read with this one. It is nil if they refer to a type that only a project has.
 	schema         *fsm.Schema
 	enforced       *bool  // nil leaves the mode as it is
 	permissions    []name // those that the types list

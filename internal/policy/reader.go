@@ -25,18 +25,31 @@ type reader struct {
 	file *file
 	// asked counts the questions that maps stand for.
 	asked int
+	// isPart is whether the file can refer to the types of other files. The rows of its tests are then bound later.
+	isPart bool
 }
 
 // read reads the text of a file. If there are mistakes, the file has what is right.
 func read(path string, text []byte) (*file, mistakes) {
 	r := &reader{file: newFile(path)}
+	return r.read(text)
+}
+
+// readPart is read for a file of a fileSet.
+func readPart(path string, text []byte) (*file, mistakes) {
+	r := &reader{file: newFile(path), isPart: true}
+	return r.read(text)
+}
+
+func (r *reader) read(text []byte) (*file, mistakes) {
 	f := r.file
 	root := r.parse(text)
 	if root == nil {
 		return f, r.mistakes
 	}
 	r.root(root)
-	if f.meanEveryone(); len(r.mistakes) == 0 {
+	f.meanEveryone()
+	if len(r.mistakes) == 0 && !r.isPart {
 		r.mistakes = f.bindRows()
 	}
 	for _, resource := range slices.Concat(f.closed, f.stopped(), f.described(), f.granted()) {

@@ -5,50 +5,11 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v4"
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
-	"github.com/remit-io/remit/internal/planner"
 )
-
-// ReadTypes returns the resource types of policy files, and the sorted names of their roles without a scope. It needs no node, and
-// prints the errors in the files. The schema is nil if there are no types.
-func ReadTypes(cmd *cobra.Command, paths ...string) (schema *fsm.Schema, roles []string, err error) {
-	typed, declared := newFile(""), map[string]bool{}
-	for _, path := range paths {
-		f, err := parseFile(cmd, path)
-		if err != nil {
-			return nil, nil, err
-		}
-		if f.types.isDeclared && typed.types.isDeclared {
-			return nil, nil, &cli.Failure{
-				Message: fmt.Sprintf("both %s and %s declare types", cli.Name(typed.path), cli.Name(f.path)),
-				Hint:    "declare all types of a project in one file",
-			}
-		}
-		if f.types.isDeclared {
-			typed = f
-		}
-		for _, p := range f.permissions {
-			declared[p.text] = true
-		}
-		for _, r := range f.roles {
-			if r.scope == "" {
-				roles = append(roles, r.text)
-			}
-		}
-	}
-	where := "the file"
-	if len(paths) > 1 {
-		where = "the policy"
-	}
-	if err := missingPermissions(where, typed.types.permissions, declared).failure(cmd, typed.path); err != nil {
-		return nil, nil, err
-	}
-	return typed.types.schema, planner.SetOf(roles), nil
-}
 
 // A typesReader collects the declarations of types, and where each part of them is.
 type typesReader struct {
@@ -152,7 +113,7 @@ func (r *typesReader) requestValues(n *yaml.Node) {
 	r.entries(n, "value names to their types", func(key name, value *yaml.Node) {
 		kind, _ := r.text(value, "text, int, uuid, bool, decimal or ip")
 		r.declared.RequestValues[key.text] = fsm.ColumnKind(kind.text)
-		r.parts = append(r.parts, typePart{"", fmt.Sprintf("request value %q", key.text), key.at})
+		r.parts = append(r.parts, typePart{"", requestValuePart(key.text), key.at})
 	})
 	r.isWrong = r.isWrong || len(r.mistakes) > before
 }
@@ -174,23 +135,37 @@ func (r *typesReader) finish() {
 		return
 	}
 	t.own = r.declared
+	t.parts = r.parts
 	var err error
-	if t.schema, err = fsm.NewSchema(r.declared); err != nil {
-		r.add(r.placeOf(err), "%v", err)
-	} else if t.isDeclared && t.schema == nil && t.enforces() {
+	t.schema, err = fsm.NewSchema(r.declared)
+	switch {
+	case err != nil && r.isPart && mayLackOthers(r.declared): // which the set of files decides
+	case err != nil:
+		r.add(t.placeOf(err), "%v", err)
+	case t.isDeclared && t.schema == nil && t.enforces():
 		r.add(t.enforcedAt, "there are no types to enforce: declare some, or remove enforce_types")
 	}
 }
 
+func requestValuePart(name string) string { return fmt.Sprintf("request value %q", name) }
+
 // placeOf returns the narrowest place that an error of the schema is about.
-func (r *typesReader) placeOf(err error) place {
-	found := r.file.types.at
+func (t resourceTypes) placeOf(err error) place {
 	if e, ok := errors.AsType[*fsm.Error](err); ok {
 		about := e.Metadata()
-		for _, p := range r.parts {
-			if p.typ == about["type"] && strings.HasPrefix(about["hint"], p.prefix) {
-				found = p.at
-			}
+		return t.placeOfPart(about["type"], about["hint"])
+	}
+	return t.at
+}
+
+func (t resourceTypes) placeOfType(name string) place { return t.placeOfPart(name, "") }
+
+// placeOfPart returns the narrowest place in a type, or outside of all, that a text starts with.
+func (t resourceTypes) placeOfPart(typ, text string) place {
+	found := t.at
+	for _, p := range t.parts {
+		if p.typ == typ && strings.HasPrefix(text, p.prefix) {
+			found = p.at
 		}
 	}
 	return found

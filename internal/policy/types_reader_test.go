@@ -147,7 +147,9 @@ func TestReadTypes(t *testing.T) {
 		{[]string{types + "\n" + permissions}, ""},
 		{[]string{types, permissions}, ""},
 		{[]string{types, "permissions: {raed: }"}, "0:1:36: the policy has no permission read: did you mean raed?"},
-		{[]string{types, permissions, "types: {}"}, "declare types"},
+		{[]string{types, permissions, "types: {b: {path: /b, links: a}}"}, ""},
+		{[]string{types, permissions, "types: {b: {path: /b, links: c}}"}, `2:1:30: invalid resource type "b": links: there is no type "c"`},
+		{[]string{types, permissions, "types: {a: /b}"}, "0:1:9: type a is also defined in "},
 	} {
 		var paths []string
 		dir := t.TempDir()

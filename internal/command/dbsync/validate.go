@@ -37,12 +37,12 @@ no resource type, or owns records that a policy file owns.`,
 		Args: cli.ExactArgs(),
 		RunE: e.withDatabase(func(cmd *cobra.Command, db *pgxpool.Pool, _ []string) error {
 			var policies []*policy.Policy
-			for _, path := range paths {
-				file, err := policy.ReadPolicy(cmd, path)
+			if len(paths) > 0 {
+				files, err := policy.ReadPolicies(cmd, paths)
 				if err != nil {
 					return err
 				}
-				policies = append(policies, file)
+				policies = files
 			}
 			waits, err := e.validate(cmd, db, policies)
 			if err != nil {

@@ -181,7 +181,7 @@ func chooseProject(cmd *cobra.Command, files *deploy.Files) error {
 
 func (o *deployOptions) outdatedCode(cmd *cobra.Command, files *deploy.Files) (paths []string, _ error) {
 	for _, file := range files.Generate {
-		isCurrent, err := o.generate(cmd, files.Layout.Policy, file, true)
+		isCurrent, err := o.generate(cmd, files.Policies(), file, true)
 		if err != nil {
 			return nil, err
 		}

@@ -37,6 +37,8 @@ Without -f, the command finds the policy as remit dev does: in remit.yaml in the
 else as policy.yaml. It then writes every file that remit.yaml lists under generate, or only FILE, with
 the options listed there. With -f, FILE is required and remit.yaml is not read.
 
+The code also has the types and roles of the policies under depends_on in remit.yaml, or of each -f.
+
 It needs no node or API key, and never replaces a file that it did not generate.
 
 The exit code is 0 on success, 1 if --check finds that a file is not current, and 2 on an error.`,
@@ -62,7 +64,7 @@ The exit code is 0 on success, 1 if --check finds that a file is not current, an
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringArrayVarP(&o.policies, "file", "f", nil, "policy `file`, or - for standard input (repeat it if another file declares the permissions)")
+	flags.StringArrayVarP(&o.policies, "file", "f", nil, "policy `file`, or - for standard input (repeat it for the files to which it refers)")
 	cli.MarkFiles(flags, "file")
 	flags.BoolVar(&o.check, "check", false, "write nothing, and fail unless the files are current")
 	flags.BoolVar(&o.camelCase, "camel-case", false, "TypeScript: name the column team_id as teamId, in rows and in list filters")
@@ -85,8 +87,8 @@ func (o *options) run(cmd *cobra.Command, path string) error {
 }
 
 // File is the command for a file that a project file lists. It reports whether that was current, and otherwise writes it unless it only checks.
-func File(cmd *cobra.Command, policy string, file deploy.Generated, onlyChecks bool) (wasCurrent bool, err error) {
-	_, wasCurrent, err = optionsOf(policy, file, onlyChecks).update(cmd, file.File)
+func File(cmd *cobra.Command, policies []string, file deploy.Generated, onlyChecks bool) (wasCurrent bool, err error) {
+	_, wasCurrent, err = optionsOf(policies, file, onlyChecks).update(cmd, file.File)
 	return wasCurrent, err
 }
 

@@ -22,7 +22,7 @@ func (o *options) runProject(cmd *cobra.Command, args []string) error {
 	}
 	var differs error
 	for _, file := range files {
-		err := optionsOf(layout.Policy, file, o.check).run(cmd, file.File)
+		err := optionsOf(layout.Policies(), file, o.check).run(cmd, file.File)
 		if errors.Is(err, cli.ErrDiffers) { // --check names all outdated files
 			differs = err
 		} else if err != nil {
@@ -66,6 +66,6 @@ func isSamePath(a, b string) bool {
 	return errA == nil && errB == nil && a == b
 }
 
-func optionsOf(policy string, file deploy.Generated, check bool) *options {
-	return &options{policies: []string{policy}, check: check, camelCase: file.CamelCase, packageName: file.Package}
+func optionsOf(policies []string, file deploy.Generated, check bool) *options {
+	return &options{policies: policies, check: check, camelCase: file.CamelCase, packageName: file.Package}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
+	"github.com/remit-io/remit/internal/deploy"
 	"github.com/remit-io/remit/internal/policy"
 )
 
@@ -85,23 +86,54 @@ In a terminal, the command asks for confirmation if anyone would lose access.`,
 
 // NewTestCommand returns the command that runs the tests of a policy file.
 func NewTestCommand() *cobra.Command {
-	var path string
+	var (
+		paths []string
+		dir   string
+	)
 	cmd := &cobra.Command{
 		Use:        "test",
 		SuggestFor: []string{"validate", "verify"},
 		Short:      "Run the tests in a policy file, offline",
 		Long: `Runs the checks in the tests section of a policy file, and reports each unexpected result with an
 explanation. It needs no node or API key: it evaluates checks the same way a node does, using only
-the contents of the file. It also validates the file against its resource types.
+the contents of the files. It also validates the file against the resource types.
 
-The exit code is 0 if all tests pass, 1 if a test fails, and 2 if the file is invalid.`,
-		Example: `  remit test -f policy.yaml
-  remit test --file policy.yaml`,
+Without -f, the command finds the policy as remit deploy does: in remit.yaml, or else as policy.yaml.
+The tests then also see the policies that remit.yaml lists under depends_on. With -f, remit.yaml is
+not read. If you repeat -f, the files can refer to each other, and the tests of all of them run.
+
+The exit code is 0 if all tests pass, 1 if a test fails, and 2 if a file is invalid.`,
+		Example: `  remit test
+  remit test -f policy.yaml
+  remit test -f billing.yaml -f platform.yaml`,
 		Args: cli.ExactArgs(),
-		RunE: func(cmd *cobra.Command, _ []string) error { return policy.Test(cmd, path) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if len(paths) == 0 {
+				return testApplication(cmd, dir)
+			}
+			if cmd.Flags().Changed("dir") {
+				return cli.Usagef("-f and --dir cannot be combined: omit one")
+			}
+			return policy.Test(cmd, paths...)
+		},
 	}
-	addFileFlag(cmd, &path)
+	cmd.Flags().StringArrayVarP(&paths, "file", "f", nil, "policy `file`, such as policy.yaml, or - for standard input; can be repeated")
+	cli.MarkFiles(cmd.Flags(), "file")
+	cmd.Flags().StringVar(&dir, "dir", ".", "`directory` that contains policy.yaml, or remit.yaml")
+	cli.MarkDirectory(cmd, "dir")
 	return cmd
+}
+
+func testApplication(cmd *cobra.Command, dir string) error {
+	layout, err := deploy.ReadLayout(cmd, dir)
+	if err != nil {
+		return err
+	}
+	file, err := layout.ReadPolicy(cmd)
+	if err != nil {
+		return err
+	}
+	return file.Test(cmd)
 }
 
 func addFileFlag(cmd *cobra.Command, path *string) {
