@@ -28,7 +28,7 @@ const (
 	// byReplacement is for a file whose sources all stay the same.
 	byReplacement
 	byTransition
-	// byLoad is remit sync init, during whose load all requests wait.
+	// byLoad reads all mapped rows, while all requests wait.
 	byLoad
 )
 
@@ -185,7 +185,11 @@ func (d *Deployer) readState(ctx context.Context, m *mapping.Mapping) (*store.St
 	return state, relay.VerifyPairing(ctx, d.Database, d.project(), state)
 }
 
-func (d *Deployer) chooseMethod(ctx context.Context, p *mappingPlan) (err error) {
+func (d *Deployer) chooseMethod(ctx context.Context, p *mappingPlan) error {
+	whyStuck, err := d.whyStuck(ctx, p.state)
+	if err != nil {
+		return err
+	}
 	switch {
 	case p.state == nil:
 		p.method = byLoad
@@ -196,6 +200,10 @@ func (d *Deployer) chooseMethod(ctx context.Context, p *mappingPlan) (err error)
 	case p.state.IsLoading():
 		p.method = byLoad
 		p.whyLoad = "the load of the installed mapping is unfinished"
+		return nil
+	case whyStuck != "":
+		p.method = byLoad
+		p.whyLoad = "an interrupted deployment cannot finish: " + cli.Printable(whyStuck)
 		return nil
 	case p.state.Has(p.target) && len(p.state.Fingerprint.Renames) == 0:
 		return nil

@@ -172,12 +172,9 @@ func (d *Deployer) finishInterrupted(ctx context.Context) error {
 		return err
 	}
 	if state.Frontier().IsSwitching() {
-		d.Say("finishing an interrupted deployment")
-		if _, err := d.awaitState(ctx, state.Fingerprint.File, isSwitched); err != nil {
-			return &cli.Failure{
-				Message: fmt.Sprintf("cannot finish an interrupted deployment: %v", err), Cause: err,
-				Hint: "fix that, or replace the mapping with remit sync init --mapping, for whose load all requests wait",
-			}
+		isFinished, err := d.finishSwitch(ctx, state.Fingerprint.File)
+		if !isFinished { // without an error, the plan has a load, which waits for all revocations
+			return err
 		}
 	}
 	round, err := d.awaitRestoreAudit(ctx, state.Fingerprint.File)

@@ -3,6 +3,7 @@ package relay
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -51,6 +52,10 @@ func Confirm(ctx context.Context, db *store.Database, project *remote.Project, r
 		return confirmHandMade(ctx, db, project, state, review)
 	}
 	preview, err := previewInForce(ctx, db, project, state)
+	if err != nil && hasDiverged { // remit deploy rejects such a database, so it cannot correct the mapping
+		return fmt.Errorf("%w; if the installed mapping does not fit this restored or copied database, "+
+			"replace it with the SQL of remit sync schema --mapping FILE, and confirm again", err)
+	}
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ func (t *term) planMigration() error {
 		}
 		if rules := t.mapping.OutdatedRules(mapping.Succession{Kind: planner.Permission, From: x.From, To: x.To}); len(rules) > 0 {
 			return status.Errorf(codes.FailedPrecondition, "%s, which has come of it, and which mapped roles would now get: "+
-				"add it to except in the mapping, and run remit sync init --mapping", rules[0])
+				"add it to except in the mapping, and install that with the SQL of remit sync schema", rules[0])
 		}
 	}
 	t.progress.IsRestored = true

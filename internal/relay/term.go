@@ -235,7 +235,7 @@ func (t *term) bindSources(ctx context.Context, fingerprint schedule.Fingerprint
 		}
 		if err != nil {
 			bound = nil
-			t.log.sourceFailed(table.Name, fmt.Errorf("%w; correct the table or the mapping, and run remit deploy, or else remit sync init --mapping", err))
+			t.log.sourceFailed(table.Name, fmt.Errorf("%w; correct the table or the mapping, and run remit deploy", err))
 		}
 		withoutLabels := t.mapping.BindWithoutLabels(table, catalog)
 		if withoutLabels != nil && fingerprint.RequireTriggers(withoutLabels) != nil {

@@ -65,6 +65,13 @@ func (e *endpoints) installMapping(cmd *cobra.Command, db *pgxpool.Pool, _ []str
 	if err == nil {
 		err = e.tables(db).Install(cmd.Context(), in)
 	}
+	if errors.Is(err, store.ErrLoaded) {
+		return &cli.Failure{
+			Message: "nothing was changed: the database has loaded another version of this mapping",
+			Hint:    "run remit deploy, which changes a mapping while requests are served; to upgrade remit's tables, pass the installed file",
+			Cause:   err,
+		}
+	}
 	if err != nil {
 		return err
 	}

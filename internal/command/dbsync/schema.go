@@ -10,8 +10,11 @@ func (e *endpoints) newSchemaCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "schema",
 		Short: "Print the SQL that installs a mapping",
-		Long: `Prints the SQL that remit sync init runs, so that you can add it to your own migrations. It needs a
-database that has the mapped tables, and does not change it.`,
+		Long: `Prints the SQL that installs or replaces a mapping, for your migration tool. It needs a database that has
+the mapped tables, and does not change it.
+
+After a migration with a changed mapping, all requests of authorizers fail until the relay has read every
+mapped row. remit deploy avoids that.`,
 		Example: `  remit sync schema --mapping mapping.yaml > remit_mapping.sql
   remit sync schema --mapping mapping.yaml --mapping-schema billing_sync`,
 		Args:    cli.ExactArgs(),
@@ -25,13 +28,13 @@ database that has the mapped tables, and does not change it.`,
 func (e *endpoints) newInitCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init",
-		Short: "Install a mapping, or upgrade its tables",
-		Long: `Installs or replaces a mapping: a trigger on each mapped table, and remit's own tables in a separate
-schema. It also upgrades the tables that an earlier release has installed. Run it as the owner of the
-mapped tables. It briefly blocks writes to them.
+		Short: "Install a first mapping, or repair or upgrade the installed one",
+		Long: `Installs a mapping in a database that has none: a trigger on each mapped table, and remit's own tables in
+a separate schema. With the installed file, it restores the triggers, and upgrades the tables of an
+earlier release. Run it as the owner of the mapped tables. It briefly blocks writes to them.
 
-For a new or changed mapping, prefer remit deploy, which installs it together with the policy, in a safe
-order.`,
+It does not change a mapping that a relay has loaded: use remit deploy for that. It does replace one
+whose load is unfinished.`,
 		Example: `  remit sync init --mapping mapping.yaml
   remit sync init --mapping mapping.yaml --database postgres://owner@localhost/app`,
 		Args:    cli.ExactArgs(),

@@ -34,6 +34,8 @@ const (
 	insufficientPrivilege = "42501"
 	undefinedTable        = "42P01"
 	lockTimeout           = "55P03"
+	// mappingIsLoaded is remit's own.
+	mappingIsLoaded = "RM001"
 )
 
 // A Database has the tables of one mapping. Behind a connection pooler, it keeps no state in a connection.

@@ -46,6 +46,8 @@ type Installation struct {
 	gentleSQL string
 	// replacingSQL is gentleSQL for Replace, which starts no load.
 	replacingSQL string
+	// keepLoadedSQL fails if SQL would replace a loaded mapping.
+	keepLoadedSQL string
 }
 
 // Mapping returns the one that it installs.
@@ -113,6 +115,10 @@ func (d *Database) newInstallation(m *mapping.Mapping, sources []*mapping.Source
 		"Tenant":          mapping.Literal(m.TenantPattern),
 		"MaxTenantBytes":  mapping.MaxTenantBytes,
 		"EmptyTables":     ErrEmptyTables,
+		"LoadedCode":      mappingIsLoaded,
+	}
+	if in.keepLoadedSQL, err = render("keep_loaded.sql.tmpl", values); err != nil {
+		return nil, err
 	}
 	for _, t := range in.triggers {
 		values["Trigger"] = t
@@ -193,12 +199,16 @@ func watchesSQL(sources []*mapping.Source) string {
 	return mapping.Literal(asJSON(all))
 }
 
-// Install creates the tables and the triggers. A running relay then loads the mapping.
+// ErrLoaded means that an installation has changed nothing, because it differs from a mapping that a relay has loaded.
+var ErrLoaded = errors.New("another version of the mapping is loaded")
+
+// Install creates the tables and the triggers. A running relay then loads the mapping. It replaces another version only if that
+// IsLoading, so that requests wait already, and otherwise fails with ErrLoaded.
 func (d *Database) Install(ctx context.Context, in *Installation) error {
-	return d.install(ctx, in.SQL)
+	return d.install(ctx, in.keepLoadedSQL+in.SQL)
 }
 
-// InstallGently is Install for a caller that tries again after ErrLocked.
+// InstallGently is Install for a deployment, which may replace a loaded mapping, and tries again after ErrLocked.
 func (d *Database) InstallGently(ctx context.Context, in *Installation) error {
 	return d.install(ctx, in.gentleSQL)
 }
@@ -212,6 +222,8 @@ func (d *Database) install(ctx context.Context, sql string) error {
 	switch code(err) {
 	case lockTimeout, deadlock:
 		return fmt.Errorf("database: %w: %w", err, ErrLocked)
+	case mappingIsLoaded:
+		return ErrLoaded
 	case serializationFailure:
 		return fencing.ErrStale
 	case insufficientPrivilege:

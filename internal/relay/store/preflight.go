@@ -24,10 +24,10 @@ func (d *Database) Preflight(ctx context.Context, in *Installation) (warnings []
 		return nil, err
 	}
 	if !who.isCurrentUser {
-		warnings = append(warnings, fmt.Sprintf("this user lacks the privileges for remit sync init: run it as %s, the owner of the installed mapping", who.role))
+		warnings = append(warnings, fmt.Sprintf("this user lacks the privileges to install the mapping: do that as %s, the owner of the installed mapping", who.role))
 	}
 	for _, privilege := range missing {
-		message := fmt.Sprintf("the user %s lacks privileges for remit sync init: %s", who.role, privilege)
+		message := fmt.Sprintf("the user %s lacks privileges to install the mapping: %s", who.role, privilege)
 		if who.isMeant {
 			problems = append(problems, message)
 		} else {

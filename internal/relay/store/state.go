@@ -67,7 +67,7 @@ func (d *Database) ReadState(ctx context.Context) (*State, error) {
 	case format < oldestFormat:
 		return nil, fmt.Errorf("schema %s: %w", d.schema, ErrOldFormat)
 	case format > currentFormat:
-		return nil, fmt.Errorf("the mapping's tables have the format %d, not %d: upgrade remit, and run remit sync init --mapping", format, currentFormat)
+		return nil, fmt.Errorf("the mapping's tables have the format %d, not %d: upgrade remit", format, currentFormat)
 	}
 	return s, nil
 }

@@ -106,17 +106,66 @@ func (d *Database) brokenTables(ctx context.Context, tx pgx.Tx, v mapping.Versio
 	for _, table := range v.Tables {
 		source, err := v.Bind(table, v.Catalog)
 		if err == nil {
-			err = fingerprint.RequireTriggers(source)
+			err = trySource(ctx, tx, source, fingerprint)
 		}
-		if err == nil {
-			_, _, err = source.Evaluate(ctx, tx, nil)
-		}
-		if code(err) == lockTimeout || code(err) == insufficientPrivilege || tx.Conn().IsClosed() {
+		if isInconclusive(tx, err) {
 			return nil, fmt.Errorf("%s: %w", table.Name, d.explain(err))
 		}
 		isBroken[table.Name] = err != nil
 	}
 	return isBroken, nil
+}
+
+// TransitionMisfit says why the changed sources of the installed transition no longer fit the tables, or nothing if they do.
+func (d *Database) TransitionMisfit(ctx context.Context, state *State) (misfit string, _ error) {
+	m, err := state.MappingWithTransition()
+	if err != nil || m.Previous() == nil {
+		return "", err
+	}
+	err = d.readOnly(ctx, validationSettings, func(tx pgx.Tx) error {
+		previous, err := m.Previous().ReadCatalog(ctx, tx)
+		if err != nil {
+			return d.explain(err)
+		}
+		catalog, err := m.ReadCatalog(ctx, tx)
+		if err != nil {
+			return d.explain(err)
+		}
+		for _, change := range m.Changes() {
+			if change.IsUnbound() {
+				continue
+			}
+			pair, err := m.BindChange(change, previous, catalog)
+			for _, source := range pair.Sources() {
+				if err == nil {
+					err = trySource(ctx, tx, source, state.Fingerprint)
+				}
+			}
+			if isInconclusive(tx, err) {
+				return fmt.Errorf("%s: %w", change.Source, d.explain(err))
+			}
+			if err != nil {
+				misfit = fmt.Sprintf("its rules of %s no longer fit the tables: %v", change.Source, err)
+				break
+			}
+		}
+		return nil
+	})
+	return misfit, err
+}
+
+// trySource fails if a relay could not follow a source.
+func trySource(ctx context.Context, tx pgx.Tx, source *mapping.Source, fingerprint schedule.Fingerprint) error {
+	if err := fingerprint.RequireTriggers(source); err != nil {
+		return err
+	}
+	_, _, err := source.Evaluate(ctx, tx, nil)
+	return err
+}
+
+// isInconclusive reports whether an error of trySource says nothing about the rules.
+func isInconclusive(tx pgx.Tx, err error) bool {
+	return code(err) == lockTimeout || code(err) == insufficientPrivilege || tx.Conn().IsClosed()
 }
 
 // bindBoth returns the unchanged sources of a transition, and both versions of the others.

@@ -83,7 +83,7 @@ func (s *deployRig) testRestoredDatabase() {
 func (s *deployRig) testMigratedMapping() {
 	s.deploy(standardPolicy, baseMapping)
 	relay := s.relay()
-	s.install(baseMapping + sharesRule)
+	s.replace(baseMapping + sharesRule)
 	s.has(allGrants...)
 	line := "deploy --dir " + s.directory(standardPolicy, baseMapping+sharesRule)
 	s.prints("matches the files", line+" --check")
@@ -173,7 +173,7 @@ func (s *deployRig) testHandMadeInLoad() {
 	s.awaitStatus(true, "0 pending")
 
 	s.prints("", "grant user:9 --role viewer --on /ws/1/doc/9")
-	s.install(baseMapping + sharesRule)
+	s.replace(baseMapping + sharesRule)
 	s.awaitStatus(false, "remit sync confirm")
 	line = "deploy --dir " + s.directory(standardPolicy+"  guest: [read]\n", baseMapping+sharesRule+bansRule)
 	s.contains(s.prints("deployed", line), "1 hand-made record", "which remit sync confirm deletes")

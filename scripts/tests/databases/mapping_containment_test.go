@@ -37,7 +37,7 @@ func (s *mappingRig) testLargeColumns() {
 	s.install(start + `grant: {to: "user:{v}", role: viewer, on: /doc, if: "settings::jsonb ->> 'shared' = 'true'"}]}}`)
 	s.relay()
 	s.gets("grant user:anna /doc viewer")
-	s.install(start + `grant: {to: "user:{v}", role: viewer, on: /doc, if: "settings::jsonb ->> 'owner' is distinct from v"}]}}`)
+	s.replace(start + `grant: {to: "user:{v}", role: viewer, on: /doc, if: "settings::jsonb ->> 'owner' is distinct from v"}]}}`)
 	s.gets()
 	s.awaitStatus(false, "more than 32 MiB")
 }

@@ -217,7 +217,7 @@ func (s *mappingRig) testPreflight() {
 	file := " --mapping " + s.file(membersMapping)
 	migrator := s.at("//postgres:", "//migrator:")
 	reader := s.at("//postgres:", "//reader:")
-	reader.prints("warning: the user reader lacks privileges for remit sync init: it must own the table public.members ", "sync validate"+file)
+	reader.prints("warning: the user reader lacks privileges to install the mapping: it must own the table public.members ", "sync validate"+file)
 
 	s.exec(`ALTER TABLE members OWNER TO migrator; ALTER TABLE members_1 OWNER TO migrator`)
 	advice := regexp.MustCompile(`run ((GRANT|CREATE|ALTER) .*? migrator)`)
@@ -244,7 +244,7 @@ func (s *mappingRig) testPreflight() {
 		migrator.prints("is valid", "sync validate"+file)
 	}
 	migrator.prints("is ready", "sync init"+file)
-	reader.prints("run it as migrator", "sync validate"+file)
+	reader.prints("do that as migrator", "sync validate"+file)
 	s.exec(`ALTER FUNCTION remit_sync.mapping_answer OWNER TO postgres`)
 	migrator.fails("database: ", "sync init"+file)
 	out := reader.run(false, "mapping_answer", "sync validate"+file)

@@ -11,6 +11,8 @@ func TestMappingInstallation(t *testing.T) {
 	for name, test := range map[string]func(*mappingRig){
 		"withheld access":  (*mappingRig).testInstallationWithWithheldAccess,
 		"authorizers_wait": (*mappingRig).testChangeOfAuthorizersWait,
+		"loaded":           (*mappingRig).testChangeOfLoadedMapping,
+		"unfitting copy":   (*mappingRig).testCopyWithUnfittingMapping,
 		"format 2":         (*mappingRig).testUpgradeFromFormat2,
 		"remove format 2":  (*mappingRig).testRemovalOfFormat2,
 	} {
@@ -37,13 +39,55 @@ func (s *mappingRig) testInstallationWithWithheldAccess() {
 	s.exec(`INSERT INTO remit_sync.mapping_withheld (id, until, record, content) SELECT id, 0, record, '' FROM remit_sync.mapping_ledger`)
 	const advice = "repeat the lost changes, or run remit sync confirm"
 	otherRules := strings.Replace(membersMapping, "viewer", "editor", 1)
-	s.fails(advice, "sync init --mapping "+s.file(otherRules))
+	s.fails("run remit deploy", "sync init --mapping "+s.file(otherRules))
 	s.rejects(s.prints("", "sync schema --mapping "+s.file(otherRules)), advice)
 	s.install(membersMapping)
 	s.install(membersMapping + "authorizers_wait: false")
 
 	s.exec(`UPDATE remit_sync.mapping_withheld SET confirmed = true`)
-	s.install(otherRules)
+	s.replace(otherRules)
+}
+
+func (s *mappingRig) testChangeOfLoadedMapping() {
+	s.exec(membersTable + `INSERT INTO members VALUES (1, 1)`)
+	s.install(editorsMapping)
+	s.install(membersMapping) // no relay has loaded the first one
+	s.relay(noRepairs)
+	s.has(annaViews)
+	s.recordLoads()
+
+	installed := s.value(installationQuery)
+	s.fails("run remit deploy", "sync init --mapping "+s.file(editorsMapping))
+	must(s.t, firstDifference(s.value(installationQuery), installed))
+	s.isFresh("/ws/1", "fresh")
+	s.install(membersMapping)
+	s.keeps(annaViews)
+	s.expectNoLoad()
+
+	s.prints("deployed", "deploy --dir "+s.directory(standardPolicy, editorsMapping))
+	s.has(annaEdits)
+	s.fails("run remit deploy", "sync init --mapping "+s.file(membersMapping))
+	s.install(editorsMapping)
+	s.keeps(annaEdits)
+}
+
+// testCopyWithUnfittingMapping migrates a restored database before its confirmation, without which nothing can be deployed.
+func (s *mappingRig) testCopyWithUnfittingMapping() {
+	relay := s.loadMembers()
+	restore := s.dump()
+	s.exec(`INSERT INTO members VALUES (2, 2)`)
+	s.has(annaViews, benViews)
+	must(s.t, relay.Stop())
+	restore()
+	s.exec(`ALTER TABLE members ADD tenant int; UPDATE members SET tenant = ws; ALTER TABLE members DROP ws`)
+	fitting := strings.Replace(membersMapping, "{ws}", "{tenant}", 1)
+
+	s.fails("run remit sync confirm", "deploy --yes --dir "+s.directory(standardPolicy, fitting))
+	s.fails("the SQL of remit sync schema", "sync confirm --yes")
+	s.replace(fitting)
+	s.prints("confirmed", "sync confirm --yes")
+	s.relay(noRepairs)
+	s.has(annaViews)
 }
 
 func (s *mappingRig) testChangeOfAuthorizersWait() {

@@ -224,13 +224,13 @@ func TestRedirectsGolden(t *testing.T) {
 	t.Run("renamed exception", func(t *testing.T) {
 		s := restore(t)
 		file := readGolden(t, redirectedApplication+"mapping.yaml")
-		s.install(strings.Replace(file, `, "invoice*"`, "", 1))
+		s.replace(strings.Replace(file, `, "invoice*"`, "", 1))
 		s.expectReview(append(slices.Clone(otherFindings), "roles role: billing lacks invoices")...)
 		relay := s.relay(noRepairs)
 		s.awaitLog(relay, "add it to except")
 		relay.Kill()
 		must(t, s.compare(redirectedRecords))
-		s.install(file + "project: " + s.node.Project) // which is another file, so that a load has to migrate
+		s.replace(file + "project: " + s.node.Project) // which is another file, so that a load has to migrate
 		s.migrate()
 	})
 }
@@ -267,7 +267,7 @@ func TestReleasedRedirects(t *testing.T) {
 			UPDATE members SET ws = 8 WHERE name = 'finn';
 			UPDATE members SET name = 'doris' WHERE name = 'dora';
 			UPDATE roles SET permissions = '{write, publish}' WHERE id = 2`)
-		s.install(strings.Replace(readGolden(t, redirectedApplication+"mapping.yaml"), "  writers:\n", `  writers:
+		s.replace(strings.Replace(readGolden(t, redirectedApplication+"mapping.yaml"), "  writers:\n", `  writers:
     - grant: {to: "corp/{name}", permission: publish, on: ./wiki}
     - stop: {who: "corp/{name}", permission: publish, on: ./wiki, if: muted}
 `, 1))

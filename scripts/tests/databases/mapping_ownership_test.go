@@ -158,7 +158,7 @@ func (s *deployRig) installMistake(maxDeletions string) {
 	s.has(annaViews, benViews)
 	s.prints("", fmt.Sprintf(grantOnDoc, 3))
 	s.prints("", fmt.Sprintf(grantOnDoc, 4))
-	s.install(membersMapping + ownsAllGrants)
+	s.replace(membersMapping + ownsAllGrants)
 }
 
 func (s *deployRig) testLargeMistake() {
@@ -188,7 +188,7 @@ func (s *deployRig) testSmallMistake() {
 	s.awaitStatus(false, "remit sync confirm")
 	s.fails("mapping", fmt.Sprintf(grantOnDoc, 5))
 
-	s.install(membersMapping)
+	s.replace(membersMapping)
 	s.awaitAccepted(fmt.Sprintf(grantOnDoc, 5))
 	s.keeps(withGrantsOnDoc(3, 4, 5)...)
 	s.awaitStatus(true, "0 pending")
@@ -207,7 +207,7 @@ func (s *deployRig) testMistakenAdoption() {
 		s.prints("", fmt.Sprintf(grantOnDoc, user))
 	}
 	s.prints("", fmt.Sprintf(grantOnDoc, 7)+" --until 24h") // which its row extends
-	s.install(withShares)
+	s.replace(withShares)
 	s.has(withGrantsOnDoc(3, 4, 5, 6, 7)...)
 	s.awaitStatus(false, "2 hand-made records")
 	s.fails("shares", "revoke user:3 --role viewer --on /ws/1/doc")
@@ -219,25 +219,25 @@ func (s *deployRig) testMistakenAdoption() {
 	s.has(withGrantsOnDoc(3, 4, 5, 6, 7)...)
 	s.awaitStatus(false, "1 hand-made record")
 
-	s.install(membersMapping)
+	s.replace(membersMapping)
 	s.awaitAccepted(fmt.Sprintf(grantOnDoc, 8))
 	s.keeps(withGrantsOnDoc(3, 6, 8)...)
 	s.awaitStatus(true, "0 pending")
 
 	// Once nothing awaits a confirmation, the grants end with their rule too.
-	s.install(withShares)
+	s.replace(withShares)
 	s.awaitStatus(false, "2 hand-made records")
 	s.prints("confirmed", "sync confirm --yes")
 	s.gets(withGrantsOnDoc(3, 4, 5, 7)...)
-	s.install(membersMapping)
+	s.replace(membersMapping)
 	s.gets(annaViews, benViews)
 
 	// Only the previous mapping takes a load back.
 	s.awaitAccepted(fmt.Sprintf(grantOnDoc, 3))
 	s.prints("", fmt.Sprintf(grantOnDoc, 6))
-	s.install(withShares)
+	s.replace(withShares)
 	s.awaitStatus(false, "1 hand-made record")
-	s.install(strings.Replace(withShares, "./doc}", `./doc, if: "id <> 3"}`, 1))
+	s.replace(strings.Replace(withShares, "./doc}", `./doc, if: "id <> 3"}`, 1))
 	s.gets(withGrantsOnDoc(4, 5, 6, 7)...)
 }
 
@@ -248,7 +248,7 @@ func (s *deployRig) testDeployedTakeBack() {
 	s.relay(noRepairs)
 	s.prints("", fmt.Sprintf(grantOnDoc, 3))
 	s.prints("", fmt.Sprintf(grantOnDoc, 4))
-	s.install(`{tenant: "/ws/{ws}", tables: {
+	s.replace(`{tenant: "/ws/{ws}", tables: {
 		members: {key: [id, ws], rules: [grant: {to: "user:{id}", role: viewer, on: ./root}]},
 		shares: [grant: {to: "user:{id}", role: viewer, on: ./doc}]}}`)
 	s.awaitStatus(false, "1 hand-made record")
@@ -271,7 +271,7 @@ func (s *deployRig) testNarrowing() {
 	r := s.relay(noRepairs, "--max-deletions 1")
 	s.has(annaViews, benViews)
 
-	s.install(editorsMapping)
+	s.replace(editorsMapping)
 	s.awaitStatus(false, exceedsLimit)
 	s.fails("mapping", "revoke user:1 --role viewer --on /ws/1/root")
 	s.prints("", grantEditor+" --dry-run")
@@ -323,7 +323,7 @@ func (s *deployRig) testRemitRestoredAcrossMigration() {
 	s.relay(noRepairs)
 	s.has(annaEdits, benEdits)
 	restore := s.backUp()
-	s.install(membersMapping)
+	s.replace(membersMapping)
 	s.exec(`DELETE FROM members WHERE id = 2`)
 	s.has(annaViews)
 	s.awaitAccepted("grant user:3 --role editor --on /ws/1/root --dry-run")
@@ -411,7 +411,7 @@ func TestMappingWithheldThroughLoad(t *testing.T) {
 	s.has(annaViews)
 
 	// The migration runs on the new primary before any relay has seen that.
-	s.at(endpoint, standby.dir).prints("is ready", "sync init --mapping "+s.file(editorsMapping))
+	s.at(endpoint, standby.dir).separately().changeByMigration(s.file(editorsMapping))
 	s.replacePrimary(endpoint, standby)
 	s.awaitStatus(false, "withheld")
 	s.keeps(annaViews)

@@ -62,6 +62,25 @@ func (s *mappingRig) install(mapping string) string {
 	return s.prints("is ready", "sync init --mapping "+s.file(mapping))
 }
 
+// changeByMigration replaces a mapping as a migration tool does, which starts a load.
+func (s *syncRig) changeByMigration(mappingFile string) {
+	s.t.Helper()
+	s.exec(s.migration(mappingFile))
+}
+
+func (s *syncRig) migration(mappingFile string) string {
+	s.t.Helper()
+	sql, err := harness.Run(s.command(s.t.Context(), "sync schema --mapping "+mappingFile))
+	must(s.t, err)
+	return sql
+}
+
+// replace is install for a database that may have loaded another mapping.
+func (s *mappingRig) replace(mapping string) {
+	s.t.Helper()
+	s.changeByMigration(s.file(mapping))
+}
+
 // An application is a file in testdata/mappings. Its sections are the schema, a query for the expected records, and lists of statements.
 type application struct {
 	mapping, schema, expected string

@@ -266,12 +266,12 @@ func (s *mappingRig) testOwnership() {
 	wrong := strings.Replace(a.mapping, "if: suspended", "if: not suspended", 1)
 	s.prints("will not lift", "sync diff --mapping "+s.file(wrong))
 	for _, mapping := range []string{wrong, a.mapping, wrong + "adopt: true"} {
-		s.install(mapping)
+		s.replace(mapping)
 		s.has(want...)
 	}
 	s.fails("another name", "sync init --mapping "+s.file(a.mapping+"name: other"))
 
-	s.install(a.mapping + `owns: [grant: {on: ./root}]`)
+	s.replace(a.mapping + `owns: [grant: {on: ./root}]`)
 	s.confirmHandMade()
 	s.gets(want[0], want[1], annaViews, benViews)
 	s.exec(`INSERT INTO shares (ws, folder_id, user_id) VALUES (1, 1, 1)`)
@@ -283,13 +283,13 @@ func (s *mappingRig) testDeletions() {
 	right := readApplication(s.t, "workspace").mapping
 	wrong := strings.Replace(right, "on: ./root", "on: ./top", 1)
 	s.fails("remove 2 grants; add 2 grants", "sync diff --mapping "+s.file(wrong))
-	s.install(wrong)
+	s.replace(wrong)
 	s.awaitStatus(false, "would delete or narrow 2 records")
 	s.awaitMetrics(r, "mapping_blocked 1")
 	s.keeps(annaViews, benViews)
 	s.install(right)
 	s.has(annaViews, benViews)
-	s.install(wrong)
+	s.replace(wrong)
 	s.awaitStatus(false, "would delete or narrow 2 records")
 	s.exec(`DELETE FROM members WHERE ws = 2`)
 	s.keeps(annaViews)
@@ -297,7 +297,7 @@ func (s *mappingRig) testDeletions() {
 	s.prints("confirmed", "sync confirm --yes")
 	s.has("grant user:1 /ws/1/top viewer")
 	s.prints("nothing awaits", "sync confirm")
-	s.install(`tables: {teams: [group: {name: "group:{id}"}]}`)
+	s.replace(`tables: {teams: [group: {name: "group:{id}"}]}`)
 	s.has()
 	s.awaitValue("teams", `SELECT string_agg(DISTINCT tgrelid::regclass::text, ' ') FROM pg_trigger WHERE starts_with(tgname, 'remit_sync')`)
 }
@@ -405,12 +405,12 @@ func (s *mappingRig) testRenamedRole() {
 	s.exec(`DELETE FROM members WHERE ws = 2`)
 	s.awaitStatus(false, "holds back new access")
 	s.isFresh("/ws/2", "revoking")
-	s.install(strings.Replace(mapping, "viewer", "reader", 1))
+	s.replace(strings.Replace(mapping, "viewer", "reader", 1))
 	s.confirmHandMade() // no stored pattern has ever matched the renamed grant
 	s.gets("grant user:1 /ws/1/root reader")
 
 	s.prints("", "role create plan-1 --permission read")
-	s.install(strings.Replace(mapping, "viewer", `"plan-{ws}"`, 1))
+	s.replace(strings.Replace(mapping, "viewer", `"plan-{ws}"`, 1))
 	s.exec(`INSERT INTO members SELECT 2, generate_series(2, 150)`) // whose role has never existed
 	s.has("grant user:1 /ws/1/root plan-1")
 	rename("plan-1", "basic")

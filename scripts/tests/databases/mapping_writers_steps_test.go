@@ -81,9 +81,8 @@ func (r *writersRun) rollBack() {
 	r.deployUnderTraffic(previous)
 }
 
-// installAndLoad returns when the load has completed, or awaits its confirmation.
-func (r *writersRun) installAndLoad(mapping string) (hasCompleted bool) {
-	r.do("sync init --mapping " + r.file(mapping))
+// awaitLoad returns when the load has completed, or awaits its confirmation.
+func (r *writersRun) awaitLoad() (hasCompleted bool) {
 	r.checkAll()
 	r.eventually(func() error {
 		hasCompleted = r.value(`SELECT pending FROM remit_sync.freshness()`) == "false"
@@ -101,7 +100,8 @@ func (r *writersRun) installAndLoad(mapping string) (hasCompleted bool) {
 func (r *writersRun) migrateTo(v writersVersion) {
 	r.switchTo(v.withPolicyOf(r.current))
 	r.log = append(r.log, "migrating to"+strings.TrimSuffix(v.mapping, labelRules))
-	if !r.installAndLoad(v.mapping) {
+	r.replace(v.mapping)
+	if !r.awaitLoad() {
 		r.checkAll()
 		r.do("sync confirm --yes")
 		r.hand.doubt(r.current.owns)
@@ -154,12 +154,17 @@ func misplaced(mapping string) string { return strings.Replace(mapping, "on: ./r
 func (r *writersRun) makeLargeMistake() {
 	role := r.membersRole()
 	r.byHand(granting(fact{"grant", "user:5", "/ws/3/wiki", role}))
-	if r.installAndLoad(misplaced(r.current.mapping)) {
+	mistake := misplaced(r.current.mapping)
+	r.isRejected("run remit deploy", "sync init --mapping "+r.file(mistake))
+	r.log = append(r.log, "migrating to a mapping that moves the grants of all members")
+	r.replace(mistake)
+	if r.awaitLoad() {
 		r.t.Fatal("a load has moved the grants of all members without a confirmation")
 	}
 	r.byHand(granting(fact{"grant", "user:6", "/ws/3/wiki", role}))
 	r.writeRows(r.random, 3)
-	if !r.installAndLoad(r.current.mapping) {
+	r.do("sync init --mapping " + r.file(r.current.mapping))
+	if !r.awaitLoad() {
 		r.t.Fatal("the previous mapping awaits a confirmation")
 	}
 	r.settleWithStatus()
@@ -182,7 +187,7 @@ func (r *writersRun) failOver() {
 	r.awaitStatus(false, "withheld")
 	mistake := misplaced(r.current.mapping)
 	r.isRejected("withheld", "deploy --yes --accept-data-loss --dir "+r.directory(r.current.policy, mistake))
-	r.isRejected("withheld", "sync init --mapping "+r.file(mistake))
+	r.rejects(r.migration(r.file(mistake)), "withheld")
 	r.awaitValue("false", `SELECT revoking FROM remit_sync.freshness()`)
 	r.checkAs("user:1000", "/ws/1", nil)
 	r.checkAll()

@@ -222,7 +222,7 @@ final class Freshness {
   }
 
   private String query(Database database, String path, Coverage needed) {
-    String advice = "it must be the primary PostgreSQL server, after remit sync init; a test needs @RemitTest with a mapping";
+    String advice = "it must be the primary PostgreSQL server, after remit deploy; a test needs @RemitTest with a mapping";
     try {
       String result = database.query(connection -> queryOn(connection, path, needed));
       if (result.equals(STANDBY) || result.isEmpty() || result.contains("\"scope\":null")) {
