@@ -11,7 +11,7 @@ import (
 var (
 	yamlBlock    = regexp.MustCompile("(?s)```yaml\n(.*?)```")
 	consoleBlock = regexp.MustCompile("(?s)```console\n(.*?)```")
-	shellCommand = regexp.MustCompile(`(?m)^(?:\s*- run: )?remit ((?:diff|apply|test) .*)$`)
+	shellCommand = regexp.MustCompile(`(?m)^remit ((?:diff|apply|test) .*)$`)
 	argument     = regexp.MustCompile(`"[^"]*"|\S+`)
 )
 
@@ -50,6 +50,12 @@ func TestPage(t *testing.T) {
 			if command == "" {
 				continue
 			}
+			if command == "deploy" { // whose own package compares the output; the later commands need its roles
+				if _, stderr, err := s.remit("apply", "-f", path); err != nil {
+					t.Fatalf("%s%v", stderr, err)
+				}
+				continue
+			}
 			stdout, stderr, _ := s.remit(arguments(command)...)
 			if strings.TrimSpace(stdout) != strings.TrimSpace(want) {
 				t.Errorf("remit %s:\n%s%s\nthe page has:\n%s", command, stdout, stderr, want)
@@ -75,7 +81,7 @@ func TestPage(t *testing.T) {
 			t.Errorf("remit %s: %s%v", command[1], stderr, err)
 		}
 	}
-	if len(commands) != 6 {
+	if len(commands) != 4 {
 		t.Errorf("the page has %d commands", len(commands))
 	}
 }

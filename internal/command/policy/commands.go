@@ -21,15 +21,15 @@ func NewDiffCommand(c *api.Connection) *cobra.Command {
 		SuggestFor: []string{"plan", "compare"},
 		Short:      "Preview the changes that a policy file would make",
 		Long: `Compares a project with a policy file, without changing anything. It shows what remit apply would
-change, and who would gain or lose access.
+change, and who would gain or lose access. To preview a deployment, use remit deploy --dry-run.
 
 --out also saves the changes as a plan. remit apply then applies exactly that plan, or rejects it if
 anything in it, or its effect on access, has changed since it was saved.
 
 The exit code is 0 if there are no changes, 1 if there are changes, and 2 on error.`,
-		Example: `  remit diff -f policy.yaml
-  remit diff -f policy.yaml --prune --project staging
-  remit diff -f policy.yaml --out plan.json`,
+		Example: `  remit diff -f tenant.yaml
+  remit diff -f grants.yaml --prune --project staging
+  remit diff -f grants.yaml --out plan.json`,
 		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return policy.Diff(cmd, c, path, out, prune) },
 	}
@@ -51,6 +51,9 @@ func NewApplyCommand(c *api.Connection) *cobra.Command {
 		Long: `Updates a project to match a policy file. The changes are atomic: if one fails, none is applied. If
 the project already matches, nothing changes.
 
+Use it for bulk files, one-off changes, and the file of a tenant's key. To ship an application's policy,
+use remit deploy.
+
 Everything that the file declares is set to exactly what the file says. Anything else is kept,
 unless the file owns it and you use --prune. Scoped roles and groups are pruned only if the file has
 a scopes section and owns their scope. Links, display names and stops likewise need their sections.
@@ -64,11 +67,11 @@ PLAN is a plan saved by remit diff --out. The command then applies exactly that 
 nothing if anything in the plan, or the plan's effect on access, has changed since it was saved.
 
 With --max-deletions, nothing is applied if the number of deletions would exceed the limit. Use it
-for unattended runs, such as in CI.
+for unattended runs.
 
 In a terminal, the command asks for confirmation if anyone would lose access.`,
-		Example: `  remit apply -f policy.yaml
-  remit apply -f policy.yaml --prune --max-deletions 50 --project staging
+		Example: `  remit apply -f tenant.yaml
+  remit apply -f grants.yaml --prune --max-deletions 50 --project staging
   remit apply plan.json --reason "reviewed by anna"`,
 		Args: cli.LastOptional("PLAN"),
 		RunE: func(cmd *cobra.Command, args []string) error { return policy.Apply(cmd, c, &o, args) },

@@ -16,7 +16,7 @@ func NewCommand(c *api.Connection) *cobra.Command {
 		SuggestFor: []string{"types", "schema"},
 		Short:      "Show and enforce resource types",
 		Long: `A resource type describes the path of a resource, and the parents and values that a check of it sends.
-Declare types in a policy file, and store them with remit apply. They never allow anything.
+Declare types in a policy file, and ship them with remit deploy. They never allow anything.
 
 At first, a project only reports the paths, links, conditions and values that do not fit its types.
 Once you have fixed those, enforce the types to reject them.`,
@@ -28,7 +28,7 @@ Once you have fixed those, enforce the types to reject them.`,
 	return cli.CommandGroup(cmd, newListCommand(c), newShowCommand(c), newErrorsCommand(c), newEnforceCommand(c), newReportCommand(c))
 }
 
-const declareTypes = "declare them in the types section of a policy file, and run remit apply"
+const declareTypes = "declare them in the types section of a policy file, and run remit deploy"
 
 // withTypes runs a command with the project's types.
 func withTypes(c *api.Connection, fresh *api.Freshness, run func(cmd *cobra.Command, types api.Types, args []string) error) func(*cobra.Command, []string) error {
