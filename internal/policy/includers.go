@@ -17,13 +17,14 @@ func (l looker) includerNotes(f *file, p *plan) (notes []string, err error) {
 	if len(changed) == 0 {
 		return nil, nil
 	}
+	scopes := planner.SetOf(mapped(changed, func(role string) string { return l.roles[role].GetScope() }))
+	if err := l.names.Roles.Expect(len(scopes)); err != nil {
+		return nil, err
+	}
 	isComplete := map[string]bool{} // by scope
-	for _, role := range changed {
-		scope := l.roles[role].GetScope()
-		if _, ok := isComplete[scope]; !ok {
-			if isComplete[scope], err = l.sampleIncluders(scope); err != nil {
-				return nil, err
-			}
+	for _, scope := range scopes {
+		if isComplete[scope], err = l.sampleIncluders(scope); err != nil {
+			return nil, err
 		}
 	}
 	defined := setOfNames(f.roles)

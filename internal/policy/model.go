@@ -26,7 +26,7 @@ type model struct {
 	tried int // commands of the trial
 
 	permissions, roles map[string]fsm.ID
-	keys               map[fsm.ID]bool
+	keys, sharedKeys   map[fsm.ID]bool // the latter are the file's, in the model of a test
 	usesScopes         bool
 }
 
@@ -105,7 +105,8 @@ func (m *model) with(t test, now time.Time) *model {
 		return m
 	}
 	more := *m
-	more.mistakes, more.keys = nil, maps.Clone(m.keys)
+	more.mistakes = nil
+	more.keys, more.sharedKeys = map[fsm.ID]bool{}, m.keys
 	more.give(t.given, now)
 	more.stop(t.stops)
 	more.settle()
@@ -141,7 +142,7 @@ func (m *model) stop(stops []stop) {
 // know makes sure that there is the API key that a principal may be. Only the node can say whether there is.
 func (m *model) know(principal name) {
 	_, text, _ := strings.Cut(principal.text, ":")
-	if id, ok := fsm.ParseID(text); ok && fsm.KeyPrincipal(id) == principal.text && !m.keys[id] {
+	if id, ok := fsm.ParseID(text); ok && fsm.KeyPrincipal(id) == principal.text && !m.keys[id] && !m.sharedKeys[id] {
 		m.keys[id] = true
 		m.try(principal.at, &fsm.CreateKey{Scope: m.scope, ID: id, Name: principal.text, Hash: sha256.Sum256([]byte(principal.text))})
 	}

@@ -28,6 +28,8 @@ type plan struct {
 	types       typesPlan
 	comparison  planner.Comparison
 	differences []*planner.Difference // in the order of the lines, without those of stray groups
+	// newRequirements are those that it adds, by permission.
+	newRequirements map[string][]planner.Record
 }
 
 // maxTogether is how many permissions, roles or members one change adds or removes.
@@ -65,6 +67,12 @@ func (p *plan) compare(declared map[planner.Record]int) {
 	p.differences = p.comparison.Differences()
 	p.onlyAdds = len(p.strays) == 0 && !slices.ContainsFunc(p.comparison.SplitRoles(p.differences), (*planner.Difference).Restricts)
 	sortAsListed(p.differences, declared)
+	p.newRequirements = map[string][]planner.Record{}
+	for _, d := range p.differences {
+		if d.Kind == planner.Requirement && d.Action == planner.Restrict {
+			p.newRequirements[d.Name] = append(p.newRequirements[d.Name], d.Record)
+		}
+	}
 	for _, d := range p.differences {
 		p.lines = append(p.lines, p.line(d))
 	}

@@ -77,8 +77,8 @@ func (p *plan) line(d *planner.Difference) string {
 	switch wanted, was := d.Definition, d.StoredDefinition; {
 	case !d.Until.IsZero():
 		return line + " until " + d.Until.String()
-	case d.Action == planner.Lift && d.Kind == planner.Requirement && slices.ContainsFunc(p.differences, func(o *planner.Difference) bool {
-		return o.Action == planner.Restrict && o.Kind == d.Kind && o.Name == d.Name && conditions.Follows(d.Requirement(), o.Requirement())
+	case d.Action == planner.Lift && d.Kind == planner.Requirement && slices.ContainsFunc(p.newRequirements[d.Name], func(added planner.Record) bool {
+		return conditions.Follows(d.Requirement(), added.Requirement())
 	}):
 		return line + " (a new one is at least as strict)"
 	case d.Action == planner.Lift || d.Action == planner.Start:

@@ -8,12 +8,13 @@ import (
 	"sync"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/server/seed"
 )
 
-// This file tests exactly who has a permission. It checks every principal that the file knows, so the result agrees with checks.
+// This file tests exactly who has a permission. It checks each principal that could have it, so the result agrees with checks.
 
 // holders are all who should have a permission.
 type holders struct {
@@ -49,29 +50,62 @@ var unknownPrincipal = seed.NewID().String()
 // A population is the principals of one test.
 type population struct {
 	project *fsm.Project
+	test    test
 	// expanded are the groups whose members the file lists. Any other stands for a member that has nothing else.
 	expanded map[string]bool
-	known    []string // without those groups
+	// inFile returns the principals that the file names outside its tests.
+	inFile func() []string
 }
 
-// population finds the principals once a question needs them.
-func (f *file) population(t test, p *fsm.Project) func() *population {
-	return sync.OnceValue(func() *population {
-		all := &population{project: p, expanded: map[string]bool{}}
-		known := map[string]bool{fsm.Everyone: true}
+// population returns that of the file itself, for forTest.
+func (f *file) population() population {
+	expanded := map[string]bool{}
+	for _, g := range f.groups {
+		expanded[g.text] = g.hasMembers
+	}
+	return population{expanded: expanded, inFile: sync.OnceValue(func() []string {
+		known := setOfNames(f.groups)
 		for _, g := range f.groups {
-			all.expanded[g.text], known[g.text] = g.hasMembers, true
 			maps.Copy(known, setOfNames(g.members))
 		}
-		for _, g := range slices.Concat(f.grants, t.given) {
-			known[g.principal.text] = true
+		return planner.SetOf(sorted(known), principalsOf(f.grants, f.stops))
+	})}
+}
+
+func (all population) forTest(t test, p *fsm.Project) *population {
+	all.test = t
+	all.project = p
+	return &all
+}
+
+func principalsOf(grants []grant, stops []stop) []string {
+	return slices.Concat(mapped(grants, func(g grant) string { return g.principal.text }), mapped(stops, func(s stop) string { return s.principal.text }))
+}
+
+// candidates returns at least the known principals for whom a check can differ from that of everyone. Unless everyone has a grant of the
+// permission there, those are the grantees. Checking all others too would cost the size of the file for each assertion.
+func (all *population) candidates(q question) []string {
+	grantees := all.grantees(q)
+	if !slices.Contains(grantees, fsm.Everyone) {
+		return all.expand(namesOf(grantees))
+	}
+	known := slices.Concat(all.inFile(), principalsOf(all.test.given, all.test.stops))
+	return slices.DeleteFunc(known, func(principal string) bool { return all.expanded[principal] })
+}
+
+// grantees returns at least those with a grant that can give the permission on the resource, by its path or through links.
+func (all *population) grantees(q question) (principals []string) {
+	uri, err := index.ParseURI(q.resource.text)
+	if err != nil { // which the check reports
+		return nil
+	}
+	permission, _ := all.project.Permission(q.permission.text)
+	for _, resource := range append(all.project.Ancestors(uri, q.subject().Parents), uri) {
+		for grantee := range all.project.GranteesNear(resource, false, false, permission, fsm.Grantee{}) {
+			principals = append(principals, grantee.Principal)
 		}
-		for _, s := range slices.Concat(f.stops, t.stops) {
-			known[s.principal.text] = true
-		}
-		all.known = slices.DeleteFunc(sorted(known), func(principal string) bool { return all.expanded[principal] })
-		return all
-	})
+	}
+	return principals
 }
 
 // expand replaces groups with their members.
@@ -91,7 +125,7 @@ func (all *population) compare(q question) (missing, extra []string, err error) 
 	named := slices.DeleteFunc(planner.SetOf(all.project.NamedUsers(q.values)), func(value string) bool {
 		return fsm.ValidatePrincipal(value, fsm.MaxLevel) != nil || fsm.IsGroup(value)
 	})
-	for _, principal := range planner.SetOf(slices.Concat(all.known, listed, except, named)) {
+	for _, principal := range planner.SetOf([]string{fsm.Everyone}, all.candidates(q), listed, except, named) {
 		q.principal.text = principal
 		q.isAllowed = (listed.Has(principal) || listed.Has(fsm.Everyone)) && !except.Has(principal)
 		switch isSurprise, err := q.surprises(all.project); {

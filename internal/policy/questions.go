@@ -75,6 +75,7 @@ func (f *file) names(principal string) bool {
 // ask asks the questions of a file, and counts them and those whose answers surprise.
 func (f *file) ask(m *model, now time.Time) (asked, failed int, wrong mistakes) {
 	permissions := lazyIndex(setOfNames(f.permissions))
+	inFile := f.population()
 	for _, t := range f.tests {
 		of := m.with(t, now)
 		if len(of.mistakes) > 0 {
@@ -82,7 +83,7 @@ func (f *file) ask(m *model, now time.Time) (asked, failed int, wrong mistakes) 
 			continue
 		}
 		project := of.project()
-		population := f.population(t, project)
+		population := inFile.forTest(t, project)
 		for q := range t.each {
 			if asked++; wrong.isFull() {
 				return asked, failed, wrong
@@ -103,13 +104,14 @@ func (f *file) ask(m *model, now time.Time) (asked, failed int, wrong mistakes) 
 // surprises asks again, once ask has found no mistakes, and yields what surprises. That can be too much to keep.
 func (f *file) surprises(m *model, now time.Time) iter.Seq[surprise] {
 	return func(yield func(surprise) bool) {
+		inFile := f.population()
 		for _, t := range f.tests {
 			project := m.with(t, now).project()
-			population := f.population(t, project)
+			population := inFile.forTest(t, project)
 			for q := range t.each {
 				s := surprise{question: q}
 				if q.holders != nil {
-					s.why, s.reasons = population().explain(q)
+					s.why, s.reasons = population.explain(q)
 				} else if isSurprise, _ := q.surprises(project); isSurprise {
 					s.why = cli.Holder(q.principal.text).String() + " " + why(project, q)
 				}
@@ -122,11 +124,11 @@ func (f *file) surprises(m *model, now time.Time) iter.Seq[surprise] {
 }
 
 // fails reports whether the answer is not the expected one.
-func (q question) fails(p *fsm.Project, all func() *population) (bool, error) {
+func (q question) fails(p *fsm.Project, all *population) (bool, error) {
 	if q.holders == nil {
 		return q.surprises(p)
 	}
-	missing, extra, err := all().compare(q)
+	missing, extra, err := all.compare(q)
 	return len(missing)+len(extra) > 0, err
 }
 

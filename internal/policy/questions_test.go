@@ -49,6 +49,8 @@ permissions: {read: , edit: {requires: read}}
 roles:
   reader: [read]
   writer: [edit]
+  limited: {permissions: [read], if: amount <= 5}
+  small: {includes: limited}
   author: {permissions: [read], if: author is principal}
   reviewer: {permissions: [read], if: author is not principal}
 groups: {eng: [anna, group:interns], interns: [ben, {member: gone, until: 2001-01-01}], empty: [], sso: {}}
@@ -57,6 +59,8 @@ stops: [{principal: ivan, on: /public}, {principal: ben, on: /doc/secret}]
 grants:
   /doc: {group:eng: reader, group:empty: reader, anna: writer, carl: writer}
   /ext: {group:sso: reader, group:directory: reader, group:own@/ext: reader}
+  /ws/*/wiki: {dan: author}
+links: {/linked/a: /doc, /deep: /linked/a/b}
 everyone: {/public: reader, /post: author, /review: reviewer}
 tests:
 - `
@@ -77,11 +81,16 @@ tests:
   carl was granted it, but edit requires read, and carl `,
 		"{exactly: [], may: read, on: /ext}": `nobody may read on /ext: extra: group:directory, group:own@/ext, group:sso
   group:directory has it through role reader on /ext through group:directory`,
-		"{exactly: anna, may: read, on: /public}":                      ": extra: everyone\n  everyone has it through role reader on /public for everyone\n",
-		"{exactly: everyone, may: read, on: /public}":                  ": missing: ivan\n  ivan is denied by the stop",
-		"{exactly: everyone, may: read, on: /doc}":                     ": missing: everyone\n",
-		"{exactly: [], may: read, on: /post, values: {author: zoe}}":   ": extra: zoe\n",
-		"{exactly: [], may: read, on: /review, values: {author: zoe}}": ": extra: everyone\n",
+		"{exactly: [], may: read, on: /deep/1}":                                                                   ": extra: anna, ben\n",
+		"{exactly: [], may: read, on: /x, parents: [/y, {/y: /deep}]}":                                            ": extra: anna, ben\n",
+		"{exactly: [], may: read, on: /x, parents: /ws/1/wiki/2, values: {author: dan}}":                          ": extra: dan\n",
+		"{given: {/w/*: {eve: small}}, then: {exactly: [], may: read, on: /w/1/a, values: {amount: 1}}}":          ": extra: eve\n",
+		"{stops: {principal: zoe, on: /public}, then: {exactly: everyone, except: ivan, may: read, on: /public}}": ": missing: zoe\n",
+		"{exactly: anna, may: read, on: /public}":                                                                 ": extra: everyone\n  everyone has it through role reader on /public for everyone\n",
+		"{exactly: everyone, may: read, on: /public}":                                                             ": missing: ivan\n  ivan is denied by the stop",
+		"{exactly: everyone, may: read, on: /doc}":                                                                ": missing: everyone\n",
+		"{exactly: [], may: read, on: /post, values: {author: zoe}}":                                              ": extra: zoe\n",
+		"{exactly: [], may: read, on: /review, values: {author: zoe}}":                                            ": extra: everyone\n",
 	} {
 		stdout, stderr, err := offline(policy + test)
 		if failure == "" && err != nil || failure != "" && (!errors.Is(err, cli.ErrDiffers) || !strings.Contains(stdout, failure)) || strings.Contains(stdout, unknownPrincipal) {

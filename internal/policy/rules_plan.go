@@ -1,8 +1,10 @@
 package policy
 
 import (
+	"maps"
 	"slices"
 
+	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/internal/planner/stored"
@@ -106,43 +108,63 @@ func (f *file) leftGrants(now *project) func(planner.Record) bool {
 
 // lookAtStops reads the stops that a file owns in some spans.
 func (l looker) lookAtStops(f *file, spans []span) error {
-	for _, s := range spans {
-		err := l.names.Stops(&accessv1.ListResourceStopsRequest{ResourceUri: s.top}, func(stop *accessv1.ResourceStop) bool {
+	return eachSpan(spans, func(s span, pages int) (isComplete bool, err error) {
+		const stopsPerPage = requestsPerPage * api.MaxPage
+		read := 0
+		err = l.names.Stops(&accessv1.ListResourceStopsRequest{ResourceUri: s.top}, func(stop *accessv1.ResourceStop) bool {
 			l.Take(stored.In(stop), f.ownsEntry)
-			return !s.isPast(stop.ResourceUri)
+			read++
+			return !s.isPast(stop.ResourceUri) && read/stopsPerPage < pages
 		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+		return err == nil && read/stopsPerPage < pages, err
+	})
 }
 
 // lookAtStopped finds which of the permissions that --prune would delete are named by a stop that stays. If the key may not list stops, the
 // node rejects such a deletion.
 func (l looker) lookAtStopped(f *file) error {
-	kept, hasStops := f.keptPermissions(l.project), false
-	unused := slices.DeleteFunc(sorted(l.project.permissions), kept.Has)
-	if len(unused) == 0 {
-		return nil
-	}
-	err := l.names.Stops(&accessv1.ListResourceStopsRequest{ResourceUri: "/"}, func(*accessv1.ResourceStop) bool {
-		hasStops = true
-		return false
-	})
-	for i := 0; i < len(unused) && hasStops && err == nil; i++ {
-		err = l.names.Stops(&accessv1.ListResourceStopsRequest{ResourceUri: "/", Permission: unused[i]}, func(stored *accessv1.ResourceStop) bool {
-			isLifted := f.hasStops && f.owns(stored.ResourceUri)
-			if !isLifted {
-				l.stopped[unused[i]] = stored.ResourceUri
-			}
-			return isLifted
-		})
-	}
+	unused := slices.DeleteFunc(sorted(l.project.permissions), f.keptPermissions(l.project).Has)
+	stopped, err := l.findStops(unused, func(stop planner.Record) bool { return !f.hasStops || !f.owns(stop.Resource) })
+	maps.Copy(l.stopped, stopped)
 	if api.IsDenied(err) {
 		return nil
 	}
 	return err
+}
+
+// findStops returns, for each of some sorted permissions, the resource of the first stop that names it and stays. It first reads all stops,
+// for as many requests as it would take to ask for each permission.
+func (l looker) findStops(permissions planner.Set, stays func(stop planner.Record) bool) (resources map[string]string, err error) {
+	resources = map[string]string{}
+	if len(permissions) == 0 {
+		return resources, nil
+	}
+	note := func(stop *accessv1.ResourceStop) {
+		for r := range planner.Stops(cli.HolderOf(stop), stop.ResourceUri, stop.Permissions) {
+			if permissions.Has(r.Name) && resources[r.Name] == "" && stays(r) {
+				resources[r.Name] = r.Resource
+			}
+		}
+	}
+	budget := len(permissions) * api.MaxPage
+	err = l.names.Stops(&accessv1.ListResourceStopsRequest{ResourceUri: "/"}, func(stop *accessv1.ResourceStop) bool {
+		note(stop)
+		budget--
+		return budget > 0
+	})
+	if err != nil || budget > 0 {
+		return resources, err
+	}
+	for _, permission := range permissions {
+		err := l.names.Stops(&accessv1.ListResourceStopsRequest{ResourceUri: "/", Permission: permission}, func(stop *accessv1.ResourceStop) bool {
+			note(stop)
+			return resources[permission] == ""
+		})
+		if err != nil {
+			return resources, err
+		}
+	}
+	return resources, nil
 }
 
 // usesRequirements reports whether any permission of the project may have requirements.
