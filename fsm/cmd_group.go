@@ -98,6 +98,9 @@ func (c *DeleteGroup) apply(b *batch) Result {
 	if err := b.mayEdit(p, groupRecord(c.Name), removing); err != nil {
 		return failed(err)
 	}
+	if err := b.mayDeleteDeclared(p, Declaration{Kind: DeclaredGroup, Name: c.Name}); err != nil {
+		return failed(err)
+	}
 	group, ok := p.Group(c.Name)
 	if !ok { // there may still be grants to it, for those whom callers say are in it
 		b.noOp(p.ID, Record{Type: TypeGroup, On: c.Name})

@@ -18,6 +18,8 @@ func (c *PutPermission) apply(b *batch) Result {
 	if exists {
 		*permission = *old
 		permission.Description = c.Description
+	} else if err := b.mayCreateDeclared(p, permissionDeclaration(c.Name)); err != nil {
+		return failed(err)
 	}
 	return b.putPermission(o, p, old, permission, c.Sensitive)
 }
@@ -26,6 +28,9 @@ func (c *PutPermission) apply(b *batch) Result {
 func (b *batch) putPermission(o *project.OrganisationDraft, p *project.Draft, old, permission *Permission, sensitive *bool) Result {
 	growth := Usage{Bytes: p.PermissionTable().Growth(permission)}
 	err := base.FirstOf(requireNotSplitting(p, permission.Name), b.markSensitive(p, permission, sensitive), b.checkQuotas(o, growth))
+	if err == nil {
+		err = b.mayStorePermission(p, old, permission, false, nil)
+	}
 	if err == nil && old == nil {
 		err = p.NumberPermission(permission)
 	}
@@ -56,6 +61,9 @@ func (c *UpdatePermission) apply(b *batch) Result {
 			return failed(err)
 		}
 		if err := base.FirstOf(b.mayRebindPermission(p, old.Name), b.mayRebindPermission(p, c.Name)); err != nil {
+			return failed(err)
+		}
+		if err := mayRebindDeclared(p, permissionDeclaration(old.Name), permissionDeclaration(c.Name)); err != nil {
 			return failed(err)
 		}
 		permission.Name = c.Name
@@ -99,7 +107,7 @@ func (b *batch) deletePermission(scope Scope, id ID, dropsStops bool) Result {
 		b.noOp(p.ID, Record{Type: TypePermission, ID: id})
 		return Result{}
 	}
-	if err := b.requireUnused(o, p, permission, dropsStops); err != nil {
+	if err := base.FirstOf(b.mayDeleteDeclared(p, permissionDeclaration(permission.Name)), b.requireUnused(o, p, permission, dropsStops)); err != nil {
 		return failed(err)
 	}
 	content := p.PermissionContent(permission)
@@ -148,6 +156,8 @@ func (c *PutRole) put(b *batch, optIn bool) Result {
 			return failed(err)
 		}
 		role = project.EmptyVersion(old, c.Description)
+	} else if err := b.mayCreateDeclared(p, roleDeclaration(c.Name)); err != nil {
+		return failed(err)
 	}
 	if err := b.compose(o, p, role, old, c.Permissions, c.Includes); err != nil {
 		return failed(err)
@@ -196,6 +206,9 @@ func (c *UpdateRole) apply(b *batch) Result {
 		if err := base.FirstOf(b.mayRebindRole(p, old.Name), b.mayRebindRole(p, c.Name)); err != nil {
 			return failed(err)
 		}
+		if err := mayRebindDeclared(p, roleDeclaration(old.Name), roleDeclaration(c.Name)); err != nil {
+			return failed(err)
+		}
 		role.Name = c.Name
 	}
 	err = b.validateScopedName(p, role.Name, role.Name == old.Name, false)
@@ -225,7 +238,7 @@ func (c *DeleteRole) apply(b *batch) Result {
 		return failed(err)
 	}
 	if role, ok := p.RoleTable().ByID(c.ID); ok {
-		if err := b.mayEdit(p, roleRecord(role.Name), removing); err != nil {
+		if err := base.FirstOf(b.mayEdit(p, roleRecord(role.Name), removing), b.mayDeleteDeclared(p, roleDeclaration(role.Name))); err != nil {
 			return failed(err)
 		}
 		return Result{Err: b.deleteRole(c.Scope, p, role)}
@@ -263,7 +276,7 @@ func (b *batch) compose(o *project.OrganisationDraft, d *project.Draft, role, ol
 			return err
 		}
 	}
-	return b.checkQuotas(o, Usage{Bytes: d.RoleGrowth(role)})
+	return base.FirstOf(b.mayStoreRole(d, old, role), b.checkQuotas(o, Usage{Bytes: d.RoleGrowth(role)}))
 }
 
 // SetConditions replaces the conditions of a role. Without any, it gives its permissions always.
@@ -295,6 +308,9 @@ func (c *SetConditions) apply(b *batch) Result {
 		}
 	}
 	if err := base.FirstOf(p.RequireNesting(old), b.maySetConditions(o, p, old, role), b.checkQuotas(o, Usage{Bytes: p.RoleTable().Growth(role)})); err != nil {
+		return failed(err)
+	}
+	if err := b.mayStoreRole(p, old, role); err != nil {
 		return failed(err)
 	}
 	return b.putRole(c.Scope, p, old, role)

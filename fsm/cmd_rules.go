@@ -53,6 +53,9 @@ func (c *UpdateRules) apply(b *batch) Result {
 	if c.Reserved != nil {
 		permission.Reserved = *c.Reserved
 	}
+	if err := b.mayStorePermission(p, old, &permission, change.Lifts, p.RequirementsAfter(old, change)); err != nil {
+		return failed(err)
+	}
 	p.PutPermission(&permission)
 	p.SetRequirements(change)
 	now := p.PermissionContent(&permission)

@@ -74,6 +74,9 @@ func (c *SplitPermission) step(b *batch, o *project.OrganisationDraft, p *projec
 	if err := base.FirstOf(b.mayRebindPermission(p, like.Name), b.mayRebindPermission(p, c.Name)); err != nil { // likewise
 		return SplitProgress{}, nil, err
 	}
+	if err := mayRebindDeclared(p, permissionDeclaration(like.Name), permissionDeclaration(c.Name)); err != nil {
+		return SplitProgress{}, nil, err
+	}
 	redirect := mapped.Redirect{Kind: mapped.PermissionSplit, To: c.Name, Target: p.UnfinishedSplit().ID}
 	redirected, err := b.planPermissionRedirect(o, p, like, redirect)
 	if err := base.FirstOf(err, b.requireNoRedirects(redirected)); err != nil {

@@ -21,6 +21,9 @@ func (c *SetResourceTypes) apply(b *batch) Result {
 	before := p.TypesContent()
 	next := before
 	if c.Types != nil {
+		if err := b.mayReplaceTypes(p, *c.Types); err != nil {
+			return failed(err)
+		}
 		next.Types, next.Enforced = *c.Types, before.Enforced && *c.Types != ""
 	}
 	if c.Enforced != nil {

@@ -84,6 +84,10 @@ func (c *UndeletePermission) apply(b *batch) Result {
 	if err != nil { // as if a required permission is gone: without it, this one would allow more than it did
 		return failed(err)
 	}
+	err = b.mayStorePermission(p, nil, permission, true, p.RequirementsAfter(permission, change))
+	if err := base.FirstOf(err, b.mayReturnToRoles(p, deleted.Number, PermissionPart+c.Name)); err != nil {
+		return failed(err)
+	}
 	p.UndeletePermission(permission, deleted)
 	p.SetRequirements(change)
 	b.permissionChanged(c.Scope, p, nil, permission)
@@ -110,7 +114,10 @@ func (c *UndeleteRole) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
-	if err := p.UndeleteRole(role, deleted, b.state.Level, func(growth Usage) *Error { return b.checkQuotas(o, growth) }); err != nil {
+	admit := func(growth Usage) *Error {
+		return base.FirstOf(b.mayStoreRole(p, nil, role), b.mayReturnToRoles(p, deleted.Number, IncludePart+c.Name), b.checkQuotas(o, growth))
+	}
+	if err := p.UndeleteRole(role, deleted, b.state.Level, admit); err != nil {
 		return failed(err)
 	}
 	result := b.putRole(c.Scope, p, nil, role)

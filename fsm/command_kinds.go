@@ -76,6 +76,7 @@ const (
 	KindHoldCluster
 	KindReleaseCluster
 	KindRevokeAll
+	KindUpdateDeployment
 )
 
 // A commandTrait is a rule that apply follows for some kinds of commands.
@@ -162,6 +163,7 @@ var commandTypes = [...]struct {
 	KindHoldCluster:         {new(HoldCluster), 0},
 	KindReleaseCluster:      {new(ReleaseCluster), 0},
 	KindRevokeAll:           {new(RevokeAll), inTransaction | withExpiry},
+	KindUpdateDeployment:    {new(UpdateDeployment), inTransaction},
 }
 
 var kindsByType = func() map[reflect.Type]Kind {

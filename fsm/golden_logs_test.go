@@ -238,7 +238,11 @@ func everyField(s *State) (all []string) {
 		for p := range o.Projects("") {
 			own := *p
 			omit(&own, "keys permissions roles grants groups deletions expiries closed stopped providers roleIndexes sweep.Scoped links displayNames "+
-				"requirements resourceStops cursors types principalNames mappings")
+				"requirements resourceStops cursors types principalNames mappings deployments")
+			for _, d := range p.Deployments() {
+				add("deployment %+v", d.DeploymentRecord)
+				add("declarations %+v", slices.Collect(d.Declarations("")))
+			}
 			for m := range p.Mappings() {
 				add("mapping %+v", m.MappingRecord)
 				add("redirects %+v", slices.Collect(m.Redirects(0)))

@@ -164,6 +164,12 @@ var goldenCommands = map[string]Body{
 	"67_hold_cluster":    &HoldCluster{},
 	"68_release_cluster": &ReleaseCluster{},
 	"69_revoke_all":      &RevokeAll{goldenScope, "anna", "/docs", true},
+	"70_update_deployment": &UpdateDeployment{
+		Scope: goldenScope, Name: "billing", Dropped: []Declaration{{Kind: "role", Name: "clerk", Part: "permission pay"}},
+		Added:   []Declaration{{Kind: "grant", Name: "clerk", Principal: "anna", Resource: "/docs", IsRole: true}},
+		Version: &FilesVersion{PolicyDigest: "p1", MappingDigest: "m1", IsUnfinished: true},
+	},
+	"70_update_deployment_deleted": &UpdateDeployment{Scope: goldenScope, Name: "billing", Deleted: true},
 	"40_change_grants": &ChangeGrants{
 		Scope: goldenScope,
 		Rights: []SharedRights{
@@ -520,7 +526,7 @@ func TestGoldenSnapshots(t *testing.T) {
 		"_of_level_24": goldenStateOfLevel24(t), "_of_level_25": goldenStateOfLevel25(t), "_of_level_26": goldenStateOfLevel26(t),
 		"_of_level_27": goldenStateOfLevel27(t), "_of_level_28": goldenStateOfLevel28(t), "_of_level_29": goldenStateOfSplits(t),
 		"_of_level_30": machineWithClaims(t).store.State(), "_of_level_31": goldenStateOfAlternatives(t), "_of_level_32": goldenStateOfExactRoles(t),
-		"_of_level_33": goldenStateOfMappings(t), "_of_level_34": goldenStateOfWriters(t),
+		"_of_level_33": goldenStateOfMappings(t), "_of_level_34": goldenStateOfWriters(t), "_of_deployments": goldenStateOfDeployments(t),
 	} {
 		newest = max(newest, want.Level)
 		written := snapshotOf(t, want)

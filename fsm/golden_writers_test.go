@@ -58,10 +58,12 @@ func goldenStepsOfWriters() []goldenStep {
 }
 
 // goldenLogOfWriters is what the log of that level has behind the one of the level before.
-func goldenLogOfWriters() (log []*Command) {
-	for i, step := range goldenStepsOfWriters() {
+func goldenLogOfWriters() []*Command { return goldenLogOfSteps(goldenStepsOfWriters(), 0xc0) }
+
+func goldenLogOfSteps(steps []goldenStep, series byte) (log []*Command) {
+	for i, step := range steps {
 		c := goldenRequest(0, step.body)
-		c.Envelope.Request = ID{0x34, 0xc0, byte(i)}
+		c.Envelope.Request = ID{0x34, series, byte(i)}
 		c.Envelope.Time = 1_801_000_000_000
 		log = append(log, c)
 	}
@@ -69,11 +71,13 @@ func goldenLogOfWriters() (log []*Command) {
 }
 
 func goldenStateOfWriters(t testing.TB) *State {
-	before := goldenStateOfMappings(t)
+	return stateAfterSteps(t, goldenStateOfMappings(t), goldenStepsOfWriters(), 0xc0)
+}
+
+func stateAfterSteps(t testing.TB, before *State, steps []goldenStep, series byte) *State {
 	b := newBatch(before)
 	revision := before.Revision
-	steps := goldenStepsOfWriters()
-	for i, c := range goldenLogOfWriters() {
+	for i, c := range goldenLogOfSteps(steps, series) {
 		revision++
 		r := b.apply(c, revision)
 		if (r.Err == nil) != (steps[i].reason == "") || r.Err != nil && r.Err.Reason() != steps[i].reason {

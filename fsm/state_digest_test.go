@@ -50,6 +50,8 @@ var snapshotRecords = map[codec.RecordKind]any{
 	codec.RecordPrincipalName:         NamedPrincipal{},
 	codec.RecordMapping:               MappingRecord{},
 	codec.RecordRedirect:              Redirect{},
+	codec.RecordDeployment:            DeploymentRecord{},
+	codec.RecordDeclaration:           Declaration{},
 }
 
 // notInDigest has the fields of snapshots that the digest omits on purpose, and why.
@@ -108,7 +110,7 @@ func loadRecords(header *State, records []storedRecord) *State {
 func TestDigestCoversSnapshots(t *testing.T) {
 	t.Parallel()
 	m := &machine{t: t, store: newStore(t), scope: goldenScope}
-	m.store.publish(goldenStateOfWriters(t))
+	m.store.publish(goldenStateOfDeployments(t))
 	m.index = m.store.Revision()
 	m.must(&BeginRestore{backupID, 10})
 	m.must(&RestoreChunk{backupID, 0, []byte("abc")})

@@ -73,6 +73,7 @@ var calls = map[fsm.Kind]string{
 	fsm.KindSetMapping:          "SetMapping",
 	fsm.KindDeleteMapping:       "DeleteMapping",
 	fsm.KindChangeDeletedInRole: "Apply",
+	fsm.KindUpdateDeployment:    "UpdateDeployment",
 	fsm.KindSetCursor:           "SetCursor",
 	fsm.KindSetConditions:       "SetRoleConditions",
 	fsm.KindStop:                "StopPrincipal",

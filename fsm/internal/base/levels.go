@@ -76,6 +76,10 @@ const (
 	// LevelOfWriters lets only its relay change a record that a mapping owns, and so makes no more redirects. A mapping's record can list
 	// hand-made records.
 	LevelOfWriters = 34
+
+	// LevelOfDeployments adds UpdateDeployment. Nobody else can rename or widen what a deployment declares, and a deleted user is stopped in a
+	// project with one.
+	LevelOfDeployments = 34
 )
 
 // RequireLevel fails if the current level is below the required one.

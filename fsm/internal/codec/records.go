@@ -43,9 +43,11 @@ const (
 	RecordStopCopy
 	RecordResourceTypes // from level 26 on, like the next one; of the project before it
 	RecordPrincipalName
-	RecordMapping             // from level 33 on; of the project before it
-	RecordRedirect            // of the mapping before it
-	RecordTrailer  RecordKind = 0xff
+	RecordMapping                // from level 33 on; of the project before it
+	RecordRedirect               // of the mapping before it
+	RecordDeployment             // from level 34 on; of the project before it
+	RecordDeclaration            // of the deployment before it
+	RecordTrailer     RecordKind = 0xff
 )
 
 // BlockBytes is the size of the buffers in which snapshots are read and written.

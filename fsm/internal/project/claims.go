@@ -28,12 +28,12 @@ func IsClaim(name string) bool { return strings.HasPrefix(name, claimPrefix) }
 func (d *Draft) ReleaseClaim(principal, uri, permission string) {
 	if d.cursors.Len() > 0 {
 		name := ClaimName(principal, uri, permission)
-		d.putClaim(name, "")
-		d.putClaim(name+OtherPlacerSuffix, "")
+		d.putCursor(name, "")
+		d.putCursor(name+OtherPlacerSuffix, "")
 	}
 }
 
-func (d *Draft) putClaim(name, value string) {
+func (d *Draft) putCursor(name, value string) {
 	if d.Cursor(name) != value {
 		_ = d.SetCursor(CursorRecord{name, value}, base.LevelOfClaims, func(Usage) *Error { return nil }) // only that function can fail it
 	}
@@ -43,8 +43,8 @@ func (d *Draft) putClaim(name, value string) {
 func (d *Draft) KeepClaims(before *Project) {
 	keep := func(principal, uri, permission string) {
 		name := ClaimName(principal, uri, permission)
-		d.putClaim(name, before.Cursor(name))
-		d.putClaim(name+OtherPlacerSuffix, before.Cursor(name+OtherPlacerSuffix))
+		d.putCursor(name, before.Cursor(name))
+		d.putCursor(name+OtherPlacerSuffix, before.Cursor(name+OtherPlacerSuffix))
 	}
 	for principal := range before.Stopped("") {
 		keep(principal, "", "")

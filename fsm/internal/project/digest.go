@@ -152,6 +152,13 @@ func digestProject(d base.Digest, p *Project, level uint32) {
 			d.Add("redirect", []byte(x.Kind), []byte(x.From), []byte(x.To), x.Source[:], x.Target[:], fmt.Append(nil, x.Number, x.Extends, x.IsPartial))
 		}
 	}
+	for _, deployment := range p.Deployments() {
+		r := deployment.DeploymentRecord
+		d.Add("deployment", []byte(r.Name), []byte(r.PolicyDigest), []byte(r.MappingDigest), []byte(r.Author), fmt.Append(nil, r.IsUnfinished, r.DeployedAt))
+		for key := range deployment.keys.From("") {
+			d.Add("declaration", []byte(key))
+		}
+	}
 	for g := range p.Groups("") {
 		d.Add("group", []byte(g.Name), []byte(g.Description))
 		for member := range p.Members(g.Name, "") {

@@ -86,8 +86,8 @@ func (d *Draft) SetPlacers(r mapped.Record, placers Placers) {
 		placers = Placers{}
 	}
 	name := claimOf(r)
-	d.putClaim(name, placers.Mapping)
-	d.putClaim(name+OtherPlacerSuffix, string(placers.Other))
+	d.putCursor(name, placers.Mapping)
+	d.putCursor(name+OtherPlacerSuffix, string(placers.Other))
 }
 
 // HasRestriction reports whether a restriction exists.

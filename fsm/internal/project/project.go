@@ -45,7 +45,7 @@ type Project struct {
 	principalNames *index.Index                  // display names, as values on "/"; nil if there are none
 	types          *resourceTypes                // nil if there are none
 	cursors        base.OrderedMap[CursorRecord] // by name
-	resourceBytes  int64                         // what closed resources, display names, cursors and mappings count as in quotas
+	resourceBytes  int64                         // what closed resources, display names, cursors, mappings and deployments count as in quotas
 	nextNumber     number                        // the next free one
 	toEveryone     bool                          // whether everyone was granted something
 	stopped        stops
@@ -54,6 +54,7 @@ type Project struct {
 	requirements   *requirements  // nil if there are none
 	providers      *providers     // of its organisation; nil if it has none
 	mappings       *mappings      // nil if there are none
+	deployments    *deployments   // nil if there are none
 	sweep          sweep
 	budget         *eval.Budget  // limits one read; nil in a published state
 	members        *memberFilter // of one read; nil in a published state

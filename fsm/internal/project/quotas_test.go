@@ -80,6 +80,11 @@ func TestLimitsNeverChange(t *testing.T) {
 		"bytes that count for a mapping":          {mappingBytes, 132_072},
 		"bytes for each of its expression":        {expressionFactor, 150},
 		"bytes that count for a redirect":         {redirectBytes, 500},
+		"bytes that count for a deployment":       {deploymentBytes, 2000},
+		"bytes that count for a declaration":      {declarationBytes, 64},
+		"deployments of a project":                {MaxDeployments, 100},
+		"declarations of a deployment":            {MaxDeclarations, 1_000_000},
+		"bytes of a declaration":                  {MaxDeclarationBytes, 32 << 10},
 		"earlier names of a mapped record":        {maxSources, 256},
 	} {
 		if limit[0] != limit[1] {

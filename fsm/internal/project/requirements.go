@@ -222,6 +222,14 @@ type RequirementsChange struct {
 	Lifts bool
 }
 
+// RequirementsAfter returns the direct requirements that a permission has once a change is stored.
+func (p View) RequirementsAfter(permission *Permission, c RequirementsChange) (all []RequiredPermission) {
+	for _, r := range c.next.directOf(permission.number) {
+		all = append(all, p.requiredPermission(r))
+	}
+	return all
+}
+
 // ChangeRequirements validates removing and then adding requirements of a permission, which need not be stored yet.
 func (p View) ChangeRequirements(permission *Permission, remove, add []RequiredPermission) (c RequirementsChange, err *Error) {
 	if len(add) > base.MaxRequirements {

@@ -140,6 +140,7 @@ func writeProject(w *codec.RecordWriter, p *Project, level uint32) {
 		w.Record(codec.RecordCursor, &cursor)
 	}
 	writeMappings(w, p)
+	writeDeployments(w, p)
 	for principal := range p.Stopped("") {
 		w.Record(codec.RecordStopped, &StoppedRecord{principal})
 	}

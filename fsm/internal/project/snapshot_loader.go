@@ -95,6 +95,8 @@ var recordLoaders = [...]struct {
 	codec.RecordPrincipalName:         {codec.Decoding((*Loader).addPrincipalName), inCatalogue},
 	codec.RecordMapping:               {codec.Decoding((*Loader).addMapping), inCatalogue},
 	codec.RecordRedirect:              {codec.Decoding((*Loader).addRedirect), inCatalogue},
+	codec.RecordDeployment:            {codec.Decoding((*Loader).addDeployment), inCatalogue},
+	codec.RecordDeclaration:           {codec.Decoding((*Loader).addDeclaration), inCatalogue},
 }
 
 // Add loads a record. It fails with ErrUpgrade for an unknown kind.

@@ -159,6 +159,12 @@ func (s *Schema) String() string {
 	return s.text
 }
 
+// Declarations returns a copy of those that the schema was made of, in their canonical form.
+func (s *Schema) Declarations() (d Declarations) {
+	_ = json.Unmarshal([]byte(s.String()), &d) // only the empty text, which has no types, is not valid
+	return d
+}
+
 // Types returns the types, sorted by name. Do not change them.
 func (s *Schema) Types() []*Type {
 	if s == nil {

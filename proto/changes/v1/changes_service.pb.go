@@ -511,6 +511,7 @@ type Change struct {
 	//	*Change_SetResourceTypes
 	//	*Change_SetPrincipalName
 	//	*Change_CreateBackupKey
+	//	*Change_UpdateDeployment
 	Change isChange_Change `protobuf_oneof:"change"`
 	// The expiry of what the change grants or creates: a time, such as 2027-01-05T17:00, or a
 	// duration (TTL), such as 8h or 14d. A date without a time includes that whole day. A time
@@ -903,6 +904,15 @@ func (x *Change) GetCreateBackupKey() *v13.CreateBackupKeyRequest {
 	return nil
 }
 
+func (x *Change) GetUpdateDeployment() *UpdateDeploymentRequest {
+	if x != nil {
+		if x, ok := x.Change.(*Change_UpdateDeployment); ok {
+			return x.UpdateDeployment
+		}
+	}
+	return nil
+}
+
 func (x *Change) GetUntil() string {
 	if x != nil && x.Until != nil {
 		return *x.Until
@@ -1105,6 +1115,11 @@ type Change_CreateBackupKey struct {
 	CreateBackupKey *v13.CreateBackupKeyRequest `protobuf:"bytes,39,opt,name=create_backup_key,json=createBackupKey,proto3,oneof"`
 }
 
+type Change_UpdateDeployment struct {
+	// Update the record of a deployment, and make the following changes as that deployment.
+	UpdateDeployment *UpdateDeploymentRequest `protobuf:"bytes,40,opt,name=update_deployment,json=updateDeployment,proto3,oneof"`
+}
+
 func (*Change_CreatePermission) isChange_Change() {}
 
 func (*Change_UpdatePermission) isChange_Change() {}
@@ -1180,6 +1195,8 @@ func (*Change_SetResourceTypes) isChange_Change() {}
 func (*Change_SetPrincipalName) isChange_Change() {}
 
 func (*Change_CreateBackupKey) isChange_Change() {}
+
+func (*Change_UpdateDeployment) isChange_Change() {}
 
 // ApplyResponse contains the results of a transaction.
 type ApplyResponse struct {
@@ -1915,6 +1932,7 @@ type Result struct {
 	//	*Result_SetResourceTypes
 	//	*Result_SetPrincipalName
 	//	*Result_CreateBackupKey
+	//	*Result_UpdateDeployment
 	Result        isResult_Result `protobuf_oneof:"result"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2290,6 +2308,15 @@ func (x *Result) GetCreateBackupKey() *v13.CreateBackupKeyResponse {
 	return nil
 }
 
+func (x *Result) GetUpdateDeployment() *UpdateDeploymentResponse {
+	if x != nil {
+		if x, ok := x.Result.(*Result_UpdateDeployment); ok {
+			return x.UpdateDeployment
+		}
+	}
+	return nil
+}
+
 type isResult_Result interface {
 	isResult_Result()
 }
@@ -2479,6 +2506,11 @@ type Result_CreateBackupKey struct {
 	CreateBackupKey *v13.CreateBackupKeyResponse `protobuf:"bytes,39,opt,name=create_backup_key,json=createBackupKey,proto3,oneof"`
 }
 
+type Result_UpdateDeployment struct {
+	// The record was updated.
+	UpdateDeployment *UpdateDeploymentResponse `protobuf:"bytes,40,opt,name=update_deployment,json=updateDeployment,proto3,oneof"`
+}
+
 func (*Result_CreatePermission) isResult_Result() {}
 
 func (*Result_UpdatePermission) isResult_Result() {}
@@ -2552,6 +2584,8 @@ func (*Result_SetResourceTypes) isResult_Result() {}
 func (*Result_SetPrincipalName) isResult_Result() {}
 
 func (*Result_CreateBackupKey) isResult_Result() {}
+
+func (*Result_UpdateDeployment) isResult_Result() {}
 
 // RemovePrincipalRequest identifies the principal to remove.
 type RemovePrincipalRequest struct {
@@ -6201,6 +6235,706 @@ func (x *SetPrincipalNameResponse) GetMappingWarning() string {
 	return ""
 }
 
+// ListDeploymentsRequest names a project.
+type ListDeploymentsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The consistency level of the read.
+	Consistency v13.Consistency `protobuf:"varint,110,opt,name=consistency,proto3,enum=organisation.v1.Consistency" json:"consistency,omitempty"`
+	// With AT_LEAST_AS_FRESH, the revision token from an earlier response.
+	Token         string `protobuf:"bytes,111,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListDeploymentsRequest) Reset() {
+	*x = ListDeploymentsRequest{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListDeploymentsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListDeploymentsRequest) ProtoMessage() {}
+
+func (x *ListDeploymentsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListDeploymentsRequest.ProtoReflect.Descriptor instead.
+func (*ListDeploymentsRequest) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *ListDeploymentsRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *ListDeploymentsRequest) GetConsistency() v13.Consistency {
+	if x != nil {
+		return x.Consistency
+	}
+	return v13.Consistency(0)
+}
+
+func (x *ListDeploymentsRequest) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// ListDeploymentsResponse contains all deployments of a project.
+type ListDeploymentsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The deployments, by name.
+	Deployments []*Deployment `protobuf:"bytes,1,rep,name=deployments,proto3" json:"deployments,omitempty"`
+	// The revision token of this read.
+	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListDeploymentsResponse) Reset() {
+	*x = ListDeploymentsResponse{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListDeploymentsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListDeploymentsResponse) ProtoMessage() {}
+
+func (x *ListDeploymentsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListDeploymentsResponse.ProtoReflect.Descriptor instead.
+func (*ListDeploymentsResponse) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *ListDeploymentsResponse) GetDeployments() []*Deployment {
+	if x != nil {
+		return x.Deployments
+	}
+	return nil
+}
+
+func (x *ListDeploymentsResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// Deployment is what a project knows of one team's policy file and mapping.
+type Deployment struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name in the team's remit.yaml, or default.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The version of the files that was deployed last. Unset until this release has deployed them.
+	Version *DeploymentVersion `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
+	// Who has deployed that: the name of an API key, or a user who has signed in.
+	Author string `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
+	// When that happened.
+	DeployedAt *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=deployed_at,json=deployedAt,proto3" json:"deployed_at,omitempty"`
+	// The number of permissions that it declares.
+	Permissions int32 `protobuf:"varint,5,opt,name=permissions,proto3" json:"permissions,omitempty"`
+	// The number of roles that it declares.
+	Roles int32 `protobuf:"varint,6,opt,name=roles,proto3" json:"roles,omitempty"`
+	// The number of groups that it declares.
+	Groups int32 `protobuf:"varint,7,opt,name=groups,proto3" json:"groups,omitempty"`
+	// The number of resource types that it declares.
+	Types int32 `protobuf:"varint,8,opt,name=types,proto3" json:"types,omitempty"`
+	// The names of its mappings. A mapping's name can be empty.
+	Mappings []string `protobuf:"bytes,9,rep,name=mappings,proto3" json:"mappings,omitempty"`
+	// The number of all its declarations.
+	Declarations  int32 `protobuf:"varint,10,opt,name=declarations,proto3" json:"declarations,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Deployment) Reset() {
+	*x = Deployment{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Deployment) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Deployment) ProtoMessage() {}
+
+func (x *Deployment) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Deployment.ProtoReflect.Descriptor instead.
+func (*Deployment) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *Deployment) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Deployment) GetVersion() *DeploymentVersion {
+	if x != nil {
+		return x.Version
+	}
+	return nil
+}
+
+func (x *Deployment) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+func (x *Deployment) GetDeployedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.DeployedAt
+	}
+	return nil
+}
+
+func (x *Deployment) GetPermissions() int32 {
+	if x != nil {
+		return x.Permissions
+	}
+	return 0
+}
+
+func (x *Deployment) GetRoles() int32 {
+	if x != nil {
+		return x.Roles
+	}
+	return 0
+}
+
+func (x *Deployment) GetGroups() int32 {
+	if x != nil {
+		return x.Groups
+	}
+	return 0
+}
+
+func (x *Deployment) GetTypes() int32 {
+	if x != nil {
+		return x.Types
+	}
+	return 0
+}
+
+func (x *Deployment) GetMappings() []string {
+	if x != nil {
+		return x.Mappings
+	}
+	return nil
+}
+
+func (x *Deployment) GetDeclarations() int32 {
+	if x != nil {
+		return x.Declarations
+	}
+	return 0
+}
+
+// DeploymentVersion is a version of a deployment's files.
+type DeploymentVersion struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The SHA-256 digest of the policy file's text, in hexadecimal.
+	PolicyDigest string `protobuf:"bytes,1,opt,name=policy_digest,json=policyDigest,proto3" json:"policy_digest,omitempty"`
+	// The digest of the mapping, as in remit sync status. Empty without one.
+	MappingDigest string `protobuf:"bytes,2,opt,name=mapping_digest,json=mappingDigest,proto3" json:"mapping_digest,omitempty"`
+	// Whether it is still being deployed, or that was interrupted.
+	Unfinished    bool `protobuf:"varint,3,opt,name=unfinished,proto3" json:"unfinished,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeploymentVersion) Reset() {
+	*x = DeploymentVersion{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeploymentVersion) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeploymentVersion) ProtoMessage() {}
+
+func (x *DeploymentVersion) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeploymentVersion.ProtoReflect.Descriptor instead.
+func (*DeploymentVersion) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *DeploymentVersion) GetPolicyDigest() string {
+	if x != nil {
+		return x.PolicyDigest
+	}
+	return ""
+}
+
+func (x *DeploymentVersion) GetMappingDigest() string {
+	if x != nil {
+		return x.MappingDigest
+	}
+	return ""
+}
+
+func (x *DeploymentVersion) GetUnfinished() bool {
+	if x != nil {
+		return x.Unfinished
+	}
+	return false
+}
+
+// Declaration is one thing that a deployment's files say: a record, or a part of one. The fields
+// that its kind lacks are empty.
+type Declaration struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One of permission, role, group, type and mapping, of which each has only one deployment, or of
+	// grant, membership, link, requirement, reservation, resource (which is closed), resource_stop,
+	// display_name, principal_name, request_value and enforce_types.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The name of a definition, the role or permission of a grant, the group of a membership, or the
+	// parent of a link. For a requirement, a reservation or a stop, it is the permission.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// Empty for the record itself. Otherwise "permission NAME", "role NAME" or "if CONDITION" for a
+	// role, "requires TEXT" or "sensitive" for a permission, or "until TIME". "used" means that the
+	// deployment refers to a definition that it does not declare.
+	Part string `protobuf:"bytes,3,opt,name=part,proto3" json:"part,omitempty"`
+	// The principal or member. For a requirement, it is what is required.
+	PrincipalId string `protobuf:"bytes,4,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
+	// Whether the principal is everyone.
+	Everyone bool `protobuf:"varint,5,opt,name=everyone,proto3" json:"everyone,omitempty"`
+	// The resource.
+	ResourceUri string `protobuf:"bytes,6,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// Whether a grant names a role.
+	IsRole        bool `protobuf:"varint,7,opt,name=is_role,json=isRole,proto3" json:"is_role,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Declaration) Reset() {
+	*x = Declaration{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Declaration) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Declaration) ProtoMessage() {}
+
+func (x *Declaration) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Declaration.ProtoReflect.Descriptor instead.
+func (*Declaration) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *Declaration) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Declaration) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Declaration) GetPart() string {
+	if x != nil {
+		return x.Part
+	}
+	return ""
+}
+
+func (x *Declaration) GetPrincipalId() string {
+	if x != nil {
+		return x.PrincipalId
+	}
+	return ""
+}
+
+func (x *Declaration) GetEveryone() bool {
+	if x != nil {
+		return x.Everyone
+	}
+	return false
+}
+
+func (x *Declaration) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *Declaration) GetIsRole() bool {
+	if x != nil {
+		return x.IsRole
+	}
+	return false
+}
+
+// ListDeclarationsRequest names a deployment.
+type ListDeclarationsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The name of the deployment.
+	Deployment string `protobuf:"bytes,2,opt,name=deployment,proto3" json:"deployment,omitempty"`
+	// The page to return, of up to 10,000 declarations.
+	Pagination *v1.PaginationRequest `protobuf:"bytes,3,opt,name=pagination,proto3" json:"pagination,omitempty"`
+	// The consistency level of the read.
+	Consistency v13.Consistency `protobuf:"varint,110,opt,name=consistency,proto3,enum=organisation.v1.Consistency" json:"consistency,omitempty"`
+	// With AT_LEAST_AS_FRESH, the revision token from an earlier response.
+	Token         string `protobuf:"bytes,111,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListDeclarationsRequest) Reset() {
+	*x = ListDeclarationsRequest{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListDeclarationsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListDeclarationsRequest) ProtoMessage() {}
+
+func (x *ListDeclarationsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListDeclarationsRequest.ProtoReflect.Descriptor instead.
+func (*ListDeclarationsRequest) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *ListDeclarationsRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *ListDeclarationsRequest) GetDeployment() string {
+	if x != nil {
+		return x.Deployment
+	}
+	return ""
+}
+
+func (x *ListDeclarationsRequest) GetPagination() *v1.PaginationRequest {
+	if x != nil {
+		return x.Pagination
+	}
+	return nil
+}
+
+func (x *ListDeclarationsRequest) GetConsistency() v13.Consistency {
+	if x != nil {
+		return x.Consistency
+	}
+	return v13.Consistency(0)
+}
+
+func (x *ListDeclarationsRequest) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// ListDeclarationsResponse contains a page of declarations.
+type ListDeclarationsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The declarations, by kind and name.
+	Declarations []*Declaration `protobuf:"bytes,1,rep,name=declarations,proto3" json:"declarations,omitempty"`
+	// The cursor of the next page.
+	Pagination *v1.PaginationResponse `protobuf:"bytes,2,opt,name=pagination,proto3" json:"pagination,omitempty"`
+	// The revision token of this read.
+	Token         string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListDeclarationsResponse) Reset() {
+	*x = ListDeclarationsResponse{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListDeclarationsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListDeclarationsResponse) ProtoMessage() {}
+
+func (x *ListDeclarationsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListDeclarationsResponse.ProtoReflect.Descriptor instead.
+func (*ListDeclarationsResponse) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{60}
+}
+
+func (x *ListDeclarationsResponse) GetDeclarations() []*Declaration {
+	if x != nil {
+		return x.Declarations
+	}
+	return nil
+}
+
+func (x *ListDeclarationsResponse) GetPagination() *v1.PaginationResponse {
+	if x != nil {
+		return x.Pagination
+	}
+	return nil
+}
+
+func (x *ListDeclarationsResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// UpdateDeploymentRequest contains the changes of a deployment's record.
+type UpdateDeploymentRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The name of the deployment: up to 63 lowercase letters, digits, - and _. It is created if it
+	// does not exist.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The declarations to remove.
+	Dropped []*Declaration `protobuf:"bytes,3,rep,name=dropped,proto3" json:"dropped,omitempty"`
+	// The declarations to add afterwards. Both lists together can have up to 10,000.
+	Added []*Declaration `protobuf:"bytes,4,rep,name=added,proto3" json:"added,omitempty"`
+	// If set, the new version. The caller becomes its author.
+	Version *DeploymentVersion `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
+	// Whether to delete the record instead. What the deployment has written stays.
+	Delete        bool `protobuf:"varint,6,opt,name=delete,proto3" json:"delete,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateDeploymentRequest) Reset() {
+	*x = UpdateDeploymentRequest{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateDeploymentRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateDeploymentRequest) ProtoMessage() {}
+
+func (x *UpdateDeploymentRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateDeploymentRequest.ProtoReflect.Descriptor instead.
+func (*UpdateDeploymentRequest) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *UpdateDeploymentRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *UpdateDeploymentRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *UpdateDeploymentRequest) GetDropped() []*Declaration {
+	if x != nil {
+		return x.Dropped
+	}
+	return nil
+}
+
+func (x *UpdateDeploymentRequest) GetAdded() []*Declaration {
+	if x != nil {
+		return x.Added
+	}
+	return nil
+}
+
+func (x *UpdateDeploymentRequest) GetVersion() *DeploymentVersion {
+	if x != nil {
+		return x.Version
+	}
+	return nil
+}
+
+func (x *UpdateDeploymentRequest) GetDelete() bool {
+	if x != nil {
+		return x.Delete
+	}
+	return false
+}
+
+// UpdateDeploymentResponse confirms the update.
+type UpdateDeploymentResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The revision token of this write.
+	Token         string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateDeploymentResponse) Reset() {
+	*x = UpdateDeploymentResponse{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[62]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateDeploymentResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateDeploymentResponse) ProtoMessage() {}
+
+func (x *UpdateDeploymentResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[62]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateDeploymentResponse.ProtoReflect.Descriptor instead.
+func (*UpdateDeploymentResponse) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{62}
+}
+
+func (x *UpdateDeploymentResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
 var File_proto_changes_v1_changes_service_proto protoreflect.FileDescriptor
 
 const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
@@ -6247,7 +6981,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12!\n" +
 	"\fresource_uri\x18\x03 \x01(\tR\vresourceUri\x12 \n" +
 	"\vpermissions\x18\x04 \x03(\tR\vpermissions\x12\x14\n" +
-	"\x05roles\x18\x05 \x03(\tR\x05roles\"\xeb\x17\n" +
+	"\x05roles\x18\x05 \x03(\tR\x05roles\"\xbf\x18\n" +
 	"\x06Change\x12V\n" +
 	"\x11create_permission\x18\x01 \x01(\v2'.permissions.v1.CreatePermissionRequestH\x00R\x10createPermission\x12V\n" +
 	"\x11update_permission\x18\x02 \x01(\v2'.permissions.v1.UpdatePermissionRequestH\x00R\x10updatePermission\x12V\n" +
@@ -6293,7 +7027,8 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x11start_on_resource\x18$ \x01(\v2!.access.v1.StartOnResourceRequestH\x00R\x0fstartOnResource\x12R\n" +
 	"\x12set_resource_types\x18% \x01(\v2\".access.v1.SetResourceTypesRequestH\x00R\x10setResourceTypes\x12S\n" +
 	"\x12set_principal_name\x18& \x01(\v2#.changes.v1.SetPrincipalNameRequestH\x00R\x10setPrincipalName\x12U\n" +
-	"\x11create_backup_key\x18' \x01(\v2'.organisation.v1.CreateBackupKeyRequestH\x00R\x0fcreateBackupKey\x12\x19\n" +
+	"\x11create_backup_key\x18' \x01(\v2'.organisation.v1.CreateBackupKeyRequestH\x00R\x0fcreateBackupKey\x12R\n" +
+	"\x11update_deployment\x18( \x01(\v2#.changes.v1.UpdateDeploymentRequestH\x00R\x10updateDeployment\x12\x19\n" +
 	"\x05until\x18\x14 \x01(\tH\x01R\x05until\x88\x01\x01B\b\n" +
 	"\x06changeB\b\n" +
 	"\x06_until\"\xac\x02\n" +
@@ -6390,7 +7125,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x06_untilB\x11\n" +
 	"\x0f_previous_untilB\x0f\n" +
 	"\r_gained_untilB\x14\n" +
-	"\x12_unmet_requirement\"\xb8\x17\n" +
+	"\x12_unmet_requirement\"\x8d\x18\n" +
 	"\x06Result\x12W\n" +
 	"\x11create_permission\x18\x01 \x01(\v2(.permissions.v1.CreatePermissionResponseH\x00R\x10createPermission\x12W\n" +
 	"\x11update_permission\x18\x02 \x01(\v2(.permissions.v1.UpdatePermissionResponseH\x00R\x10updatePermission\x12W\n" +
@@ -6435,7 +7170,8 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x11start_on_resource\x18$ \x01(\v2\".access.v1.StartOnResourceResponseH\x00R\x0fstartOnResource\x12S\n" +
 	"\x12set_resource_types\x18% \x01(\v2#.access.v1.SetResourceTypesResponseH\x00R\x10setResourceTypes\x12T\n" +
 	"\x12set_principal_name\x18& \x01(\v2$.changes.v1.SetPrincipalNameResponseH\x00R\x10setPrincipalName\x12V\n" +
-	"\x11create_backup_key\x18' \x01(\v2(.organisation.v1.CreateBackupKeyResponseH\x00R\x0fcreateBackupKeyB\b\n" +
+	"\x11create_backup_key\x18' \x01(\v2(.organisation.v1.CreateBackupKeyResponseH\x00R\x0fcreateBackupKey\x12S\n" +
+	"\x11update_deployment\x18( \x01(\v2$.changes.v1.UpdateDeploymentResponseH\x00R\x10updateDeploymentB\b\n" +
 	"\x06result\"\xb6\x01\n" +
 	"\x16RemovePrincipalRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
@@ -6800,7 +7536,67 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
 	"\b_changedB\x12\n" +
-	"\x10_mapping_warning2\xd3\v\n" +
+	"\x10_mapping_warning\"\x91\x01\n" +
+	"\x16ListDeploymentsRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12>\n" +
+	"\vconsistency\x18n \x01(\x0e2\x1c.organisation.v1.ConsistencyR\vconsistency\x12\x14\n" +
+	"\x05token\x18o \x01(\tR\x05token\"i\n" +
+	"\x17ListDeploymentsResponse\x128\n" +
+	"\vdeployments\x18\x01 \x03(\v2\x16.changes.v1.DeploymentR\vdeployments\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\"\xd4\x02\n" +
+	"\n" +
+	"Deployment\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
+	"\aversion\x18\x02 \x01(\v2\x1d.changes.v1.DeploymentVersionR\aversion\x12\x16\n" +
+	"\x06author\x18\x03 \x01(\tR\x06author\x12;\n" +
+	"\vdeployed_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"deployedAt\x12 \n" +
+	"\vpermissions\x18\x05 \x01(\x05R\vpermissions\x12\x14\n" +
+	"\x05roles\x18\x06 \x01(\x05R\x05roles\x12\x16\n" +
+	"\x06groups\x18\a \x01(\x05R\x06groups\x12\x14\n" +
+	"\x05types\x18\b \x01(\x05R\x05types\x12\x1a\n" +
+	"\bmappings\x18\t \x03(\tR\bmappings\x12\"\n" +
+	"\fdeclarations\x18\n" +
+	" \x01(\x05R\fdeclarations\"\x7f\n" +
+	"\x11DeploymentVersion\x12#\n" +
+	"\rpolicy_digest\x18\x01 \x01(\tR\fpolicyDigest\x12%\n" +
+	"\x0emapping_digest\x18\x02 \x01(\tR\rmappingDigest\x12\x1e\n" +
+	"\n" +
+	"unfinished\x18\x03 \x01(\bR\n" +
+	"unfinished\"\xc4\x01\n" +
+	"\vDeclaration\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
+	"\x04part\x18\x03 \x01(\tR\x04part\x12!\n" +
+	"\fprincipal_id\x18\x04 \x01(\tR\vprincipalId\x12\x1a\n" +
+	"\beveryone\x18\x05 \x01(\bR\beveryone\x12!\n" +
+	"\fresource_uri\x18\x06 \x01(\tR\vresourceUri\x12\x17\n" +
+	"\ais_role\x18\a \x01(\bR\x06isRole\"\xf4\x01\n" +
+	"\x17ListDeclarationsRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x1e\n" +
+	"\n" +
+	"deployment\x18\x02 \x01(\tR\n" +
+	"deployment\x12@\n" +
+	"\n" +
+	"pagination\x18\x03 \x01(\v2 .pagination.v1.PaginationRequestR\n" +
+	"pagination\x12>\n" +
+	"\vconsistency\x18n \x01(\x0e2\x1c.organisation.v1.ConsistencyR\vconsistency\x12\x14\n" +
+	"\x05token\x18o \x01(\tR\x05token\"\xb0\x01\n" +
+	"\x18ListDeclarationsResponse\x12;\n" +
+	"\fdeclarations\x18\x01 \x03(\v2\x17.changes.v1.DeclarationR\fdeclarations\x12A\n" +
+	"\n" +
+	"pagination\x18\x02 \x01(\v2!.pagination.v1.PaginationResponseR\n" +
+	"pagination\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\tR\x05token\"\x83\x02\n" +
+	"\x17UpdateDeploymentRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x121\n" +
+	"\adropped\x18\x03 \x03(\v2\x17.changes.v1.DeclarationR\adropped\x12-\n" +
+	"\x05added\x18\x04 \x03(\v2\x17.changes.v1.DeclarationR\x05added\x127\n" +
+	"\aversion\x18\x05 \x01(\v2\x1d.changes.v1.DeploymentVersionR\aversion\x12\x16\n" +
+	"\x06delete\x18\x06 \x01(\bR\x06delete\"0\n" +
+	"\x18UpdateDeploymentResponse\x12\x14\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token2\xed\r\n" +
 	"\x0eChangesService\x12<\n" +
 	"\x05Apply\x12\x18.changes.v1.ApplyRequest\x1a\x19.changes.v1.ApplyResponse\x12Z\n" +
 	"\x0fRemovePrincipal\x12\".changes.v1.RemovePrincipalRequest\x1a#.changes.v1.RemovePrincipalResponse\x12~\n" +
@@ -6818,7 +7614,10 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x0eSetDisplayName\x12!.changes.v1.SetDisplayNameRequest\x1a\".changes.v1.SetDisplayNameResponse\x12]\n" +
 	"\x10SetPrincipalName\x12#.changes.v1.SetPrincipalNameRequest\x1a$.changes.v1.SetPrincipalNameResponse\x12H\n" +
 	"\tGetCursor\x12\x1c.changes.v1.GetCursorRequest\x1a\x1d.changes.v1.GetCursorResponse\x12H\n" +
-	"\tSetCursor\x12\x1c.changes.v1.SetCursorRequest\x1a\x1d.changes.v1.SetCursorResponse\x12T\n" +
+	"\tSetCursor\x12\x1c.changes.v1.SetCursorRequest\x1a\x1d.changes.v1.SetCursorResponse\x12Z\n" +
+	"\x0fListDeployments\x12\".changes.v1.ListDeploymentsRequest\x1a#.changes.v1.ListDeploymentsResponse\x12]\n" +
+	"\x10ListDeclarations\x12#.changes.v1.ListDeclarationsRequest\x1a$.changes.v1.ListDeclarationsResponse\x12]\n" +
+	"\x10UpdateDeployment\x12#.changes.v1.UpdateDeploymentRequest\x1a$.changes.v1.UpdateDeploymentResponse\x12T\n" +
 	"\rApplySequence\x12 .changes.v1.ApplySequenceRequest\x1a!.changes.v1.ApplySequenceResponseB6Z4github.com/remit-io/remit/proto/changes/v1;changesv1b\x06proto3"
 
 var (
@@ -6833,7 +7632,7 @@ func file_proto_changes_v1_changes_service_proto_rawDescGZIP() []byte {
 	return file_proto_changes_v1_changes_service_proto_rawDescData
 }
 
-var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
+var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
 var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*ApplyRequest)(nil),                                        // 0: changes.v1.ApplyRequest
 	(*RevokeAll)(nil),                                           // 1: changes.v1.RevokeAll
@@ -6889,85 +7688,94 @@ var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*ApplySequenceResponse)(nil),                               // 51: changes.v1.ApplySequenceResponse
 	(*SetPrincipalNameRequest)(nil),                             // 52: changes.v1.SetPrincipalNameRequest
 	(*SetPrincipalNameResponse)(nil),                            // 53: changes.v1.SetPrincipalNameResponse
-	(*v1.PaginationRequest)(nil),                                // 54: pagination.v1.PaginationRequest
-	(*v11.CreatePermissionRequest)(nil),                         // 55: permissions.v1.CreatePermissionRequest
-	(*v11.UpdatePermissionRequest)(nil),                         // 56: permissions.v1.UpdatePermissionRequest
-	(*v11.DeletePermissionRequest)(nil),                         // 57: permissions.v1.DeletePermissionRequest
-	(*v11.CreateRoleRequest)(nil),                               // 58: permissions.v1.CreateRoleRequest
-	(*v11.UpdateRoleRequest)(nil),                               // 59: permissions.v1.UpdateRoleRequest
-	(*v11.DeleteRoleRequest)(nil),                               // 60: permissions.v1.DeleteRoleRequest
-	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 61: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 62: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	(*v12.CreateGroupRequest)(nil),                              // 63: access.v1.CreateGroupRequest
-	(*v12.DeleteGroupRequest)(nil),                              // 64: access.v1.DeleteGroupRequest
-	(*v12.AddGroupMembersRequest)(nil),                          // 65: access.v1.AddGroupMembersRequest
-	(*v12.RemoveGroupMembersRequest)(nil),                       // 66: access.v1.RemoveGroupMembersRequest
-	(*v13.CreateAPIKeyRequest)(nil),                             // 67: organisation.v1.CreateAPIKeyRequest
-	(*v13.InvalidateAPIKeyRequest)(nil),                         // 68: organisation.v1.InvalidateAPIKeyRequest
-	(*v12.SetRoleConditionsRequest)(nil),                        // 69: access.v1.SetRoleConditionsRequest
-	(*v12.StopPrincipalRequest)(nil),                            // 70: access.v1.StopPrincipalRequest
-	(*v12.StartPrincipalRequest)(nil),                           // 71: access.v1.StartPrincipalRequest
-	(*v13.CreateActorKeyRequest)(nil),                           // 72: organisation.v1.CreateActorKeyRequest
-	(*v12.CreateScopedRoleRequest)(nil),                         // 73: access.v1.CreateScopedRoleRequest
-	(*v12.CreateScopedGroupRequest)(nil),                        // 74: access.v1.CreateScopedGroupRequest
-	(*v12.UpdatePermissionRulesRequest)(nil),                    // 75: access.v1.UpdatePermissionRulesRequest
-	(*v12.StopOnResourceRequest)(nil),                           // 76: access.v1.StopOnResourceRequest
-	(*v12.StartOnResourceRequest)(nil),                          // 77: access.v1.StartOnResourceRequest
-	(*v12.SetResourceTypesRequest)(nil),                         // 78: access.v1.SetResourceTypesRequest
-	(*v13.CreateBackupKeyRequest)(nil),                          // 79: organisation.v1.CreateBackupKeyRequest
-	(*v1.PaginationResponse)(nil),                               // 80: pagination.v1.PaginationResponse
-	(*timestamppb.Timestamp)(nil),                               // 81: google.protobuf.Timestamp
-	(*v11.CreatePermissionResponse)(nil),                        // 82: permissions.v1.CreatePermissionResponse
-	(*v11.UpdatePermissionResponse)(nil),                        // 83: permissions.v1.UpdatePermissionResponse
-	(*v11.DeletePermissionResponse)(nil),                        // 84: permissions.v1.DeletePermissionResponse
-	(*v11.CreateRoleResponse)(nil),                              // 85: permissions.v1.CreateRoleResponse
-	(*v11.UpdateRoleResponse)(nil),                              // 86: permissions.v1.UpdateRoleResponse
-	(*v11.DeleteRoleResponse)(nil),                              // 87: permissions.v1.DeleteRoleResponse
-	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 88: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 89: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	(*v12.CreateGroupResponse)(nil),                             // 90: access.v1.CreateGroupResponse
-	(*v12.DeleteGroupResponse)(nil),                             // 91: access.v1.DeleteGroupResponse
-	(*v12.AddGroupMembersResponse)(nil),                         // 92: access.v1.AddGroupMembersResponse
-	(*v12.RemoveGroupMembersResponse)(nil),                      // 93: access.v1.RemoveGroupMembersResponse
-	(*v13.CreateAPIKeyResponse)(nil),                            // 94: organisation.v1.CreateAPIKeyResponse
-	(*v13.InvalidateAPIKeyResponse)(nil),                        // 95: organisation.v1.InvalidateAPIKeyResponse
-	(*v12.SetRoleConditionsResponse)(nil),                       // 96: access.v1.SetRoleConditionsResponse
-	(*v12.StopPrincipalResponse)(nil),                           // 97: access.v1.StopPrincipalResponse
-	(*v12.StartPrincipalResponse)(nil),                          // 98: access.v1.StartPrincipalResponse
-	(*v13.CreateActorKeyResponse)(nil),                          // 99: organisation.v1.CreateActorKeyResponse
-	(*v12.CreateScopedRoleResponse)(nil),                        // 100: access.v1.CreateScopedRoleResponse
-	(*v12.CreateScopedGroupResponse)(nil),                       // 101: access.v1.CreateScopedGroupResponse
-	(*v12.UpdatePermissionRulesResponse)(nil),                   // 102: access.v1.UpdatePermissionRulesResponse
-	(*v12.StopOnResourceResponse)(nil),                          // 103: access.v1.StopOnResourceResponse
-	(*v12.StartOnResourceResponse)(nil),                         // 104: access.v1.StartOnResourceResponse
-	(*v12.SetResourceTypesResponse)(nil),                        // 105: access.v1.SetResourceTypesResponse
-	(*v13.CreateBackupKeyResponse)(nil),                         // 106: organisation.v1.CreateBackupKeyResponse
-	(*v14.Event)(nil),                                           // 107: history.v1.Event
-	(v13.Consistency)(0),                                        // 108: organisation.v1.Consistency
-	(*v12.ResourceStop)(nil),                                    // 109: access.v1.ResourceStop
-	(*v11.Link)(nil),                                            // 110: permissions.v1.Link
-	(*v12.NamedPrincipal)(nil),                                  // 111: access.v1.NamedPrincipal
+	(*ListDeploymentsRequest)(nil),                              // 54: changes.v1.ListDeploymentsRequest
+	(*ListDeploymentsResponse)(nil),                             // 55: changes.v1.ListDeploymentsResponse
+	(*Deployment)(nil),                                          // 56: changes.v1.Deployment
+	(*DeploymentVersion)(nil),                                   // 57: changes.v1.DeploymentVersion
+	(*Declaration)(nil),                                         // 58: changes.v1.Declaration
+	(*ListDeclarationsRequest)(nil),                             // 59: changes.v1.ListDeclarationsRequest
+	(*ListDeclarationsResponse)(nil),                            // 60: changes.v1.ListDeclarationsResponse
+	(*UpdateDeploymentRequest)(nil),                             // 61: changes.v1.UpdateDeploymentRequest
+	(*UpdateDeploymentResponse)(nil),                            // 62: changes.v1.UpdateDeploymentResponse
+	(*v1.PaginationRequest)(nil),                                // 63: pagination.v1.PaginationRequest
+	(*v11.CreatePermissionRequest)(nil),                         // 64: permissions.v1.CreatePermissionRequest
+	(*v11.UpdatePermissionRequest)(nil),                         // 65: permissions.v1.UpdatePermissionRequest
+	(*v11.DeletePermissionRequest)(nil),                         // 66: permissions.v1.DeletePermissionRequest
+	(*v11.CreateRoleRequest)(nil),                               // 67: permissions.v1.CreateRoleRequest
+	(*v11.UpdateRoleRequest)(nil),                               // 68: permissions.v1.UpdateRoleRequest
+	(*v11.DeleteRoleRequest)(nil),                               // 69: permissions.v1.DeleteRoleRequest
+	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 70: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 71: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	(*v12.CreateGroupRequest)(nil),                              // 72: access.v1.CreateGroupRequest
+	(*v12.DeleteGroupRequest)(nil),                              // 73: access.v1.DeleteGroupRequest
+	(*v12.AddGroupMembersRequest)(nil),                          // 74: access.v1.AddGroupMembersRequest
+	(*v12.RemoveGroupMembersRequest)(nil),                       // 75: access.v1.RemoveGroupMembersRequest
+	(*v13.CreateAPIKeyRequest)(nil),                             // 76: organisation.v1.CreateAPIKeyRequest
+	(*v13.InvalidateAPIKeyRequest)(nil),                         // 77: organisation.v1.InvalidateAPIKeyRequest
+	(*v12.SetRoleConditionsRequest)(nil),                        // 78: access.v1.SetRoleConditionsRequest
+	(*v12.StopPrincipalRequest)(nil),                            // 79: access.v1.StopPrincipalRequest
+	(*v12.StartPrincipalRequest)(nil),                           // 80: access.v1.StartPrincipalRequest
+	(*v13.CreateActorKeyRequest)(nil),                           // 81: organisation.v1.CreateActorKeyRequest
+	(*v12.CreateScopedRoleRequest)(nil),                         // 82: access.v1.CreateScopedRoleRequest
+	(*v12.CreateScopedGroupRequest)(nil),                        // 83: access.v1.CreateScopedGroupRequest
+	(*v12.UpdatePermissionRulesRequest)(nil),                    // 84: access.v1.UpdatePermissionRulesRequest
+	(*v12.StopOnResourceRequest)(nil),                           // 85: access.v1.StopOnResourceRequest
+	(*v12.StartOnResourceRequest)(nil),                          // 86: access.v1.StartOnResourceRequest
+	(*v12.SetResourceTypesRequest)(nil),                         // 87: access.v1.SetResourceTypesRequest
+	(*v13.CreateBackupKeyRequest)(nil),                          // 88: organisation.v1.CreateBackupKeyRequest
+	(*v1.PaginationResponse)(nil),                               // 89: pagination.v1.PaginationResponse
+	(*timestamppb.Timestamp)(nil),                               // 90: google.protobuf.Timestamp
+	(*v11.CreatePermissionResponse)(nil),                        // 91: permissions.v1.CreatePermissionResponse
+	(*v11.UpdatePermissionResponse)(nil),                        // 92: permissions.v1.UpdatePermissionResponse
+	(*v11.DeletePermissionResponse)(nil),                        // 93: permissions.v1.DeletePermissionResponse
+	(*v11.CreateRoleResponse)(nil),                              // 94: permissions.v1.CreateRoleResponse
+	(*v11.UpdateRoleResponse)(nil),                              // 95: permissions.v1.UpdateRoleResponse
+	(*v11.DeleteRoleResponse)(nil),                              // 96: permissions.v1.DeleteRoleResponse
+	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 97: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 98: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	(*v12.CreateGroupResponse)(nil),                             // 99: access.v1.CreateGroupResponse
+	(*v12.DeleteGroupResponse)(nil),                             // 100: access.v1.DeleteGroupResponse
+	(*v12.AddGroupMembersResponse)(nil),                         // 101: access.v1.AddGroupMembersResponse
+	(*v12.RemoveGroupMembersResponse)(nil),                      // 102: access.v1.RemoveGroupMembersResponse
+	(*v13.CreateAPIKeyResponse)(nil),                            // 103: organisation.v1.CreateAPIKeyResponse
+	(*v13.InvalidateAPIKeyResponse)(nil),                        // 104: organisation.v1.InvalidateAPIKeyResponse
+	(*v12.SetRoleConditionsResponse)(nil),                       // 105: access.v1.SetRoleConditionsResponse
+	(*v12.StopPrincipalResponse)(nil),                           // 106: access.v1.StopPrincipalResponse
+	(*v12.StartPrincipalResponse)(nil),                          // 107: access.v1.StartPrincipalResponse
+	(*v13.CreateActorKeyResponse)(nil),                          // 108: organisation.v1.CreateActorKeyResponse
+	(*v12.CreateScopedRoleResponse)(nil),                        // 109: access.v1.CreateScopedRoleResponse
+	(*v12.CreateScopedGroupResponse)(nil),                       // 110: access.v1.CreateScopedGroupResponse
+	(*v12.UpdatePermissionRulesResponse)(nil),                   // 111: access.v1.UpdatePermissionRulesResponse
+	(*v12.StopOnResourceResponse)(nil),                          // 112: access.v1.StopOnResourceResponse
+	(*v12.StartOnResourceResponse)(nil),                         // 113: access.v1.StartOnResourceResponse
+	(*v12.SetResourceTypesResponse)(nil),                        // 114: access.v1.SetResourceTypesResponse
+	(*v13.CreateBackupKeyResponse)(nil),                         // 115: organisation.v1.CreateBackupKeyResponse
+	(*v14.Event)(nil),                                           // 116: history.v1.Event
+	(v13.Consistency)(0),                                        // 117: organisation.v1.Consistency
+	(*v12.ResourceStop)(nil),                                    // 118: access.v1.ResourceStop
+	(*v11.Link)(nil),                                            // 119: permissions.v1.Link
+	(*v12.NamedPrincipal)(nil),                                  // 120: access.v1.NamedPrincipal
 }
 var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	4,   // 0: changes.v1.ApplyRequest.changes:type_name -> changes.v1.Change
-	54,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	63,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	1,   // 2: changes.v1.ApplyRequest.revoke_all:type_name -> changes.v1.RevokeAll
 	3,   // 3: changes.v1.Condition.grant_exists:type_name -> changes.v1.GrantCondition
 	3,   // 4: changes.v1.Condition.grant_missing:type_name -> changes.v1.GrantCondition
-	55,  // 5: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
-	56,  // 6: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
-	57,  // 7: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
-	58,  // 8: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
-	59,  // 9: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
-	60,  // 10: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
-	61,  // 11: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	62,  // 12: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	63,  // 13: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
-	64,  // 14: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
-	65,  // 15: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
-	66,  // 16: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
-	67,  // 17: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
-	68,  // 18: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
+	64,  // 5: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
+	65,  // 6: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
+	66,  // 7: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
+	67,  // 8: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
+	68,  // 9: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
+	69,  // 10: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
+	70,  // 11: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	71,  // 12: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	72,  // 13: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
+	73,  // 14: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
+	74,  // 15: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
+	75,  // 16: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
+	76,  // 17: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
+	77,  // 18: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
 	11,  // 19: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
 	15,  // 20: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
 	17,  // 21: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
@@ -6975,146 +7783,165 @@ var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	2,   // 23: changes.v1.Change.require:type_name -> changes.v1.Condition
 	19,  // 24: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
 	21,  // 25: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
-	69,  // 26: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
-	70,  // 27: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
-	71,  // 28: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
-	72,  // 29: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
-	73,  // 30: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
-	74,  // 31: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
+	78,  // 26: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
+	79,  // 27: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
+	80,  // 28: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
+	81,  // 29: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
+	82,  // 30: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
+	83,  // 31: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
 	13,  // 32: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
 	40,  // 33: changes.v1.Change.link_resource:type_name -> changes.v1.LinkResourceRequest
 	42,  // 34: changes.v1.Change.unlink_resource:type_name -> changes.v1.UnlinkResourceRequest
 	44,  // 35: changes.v1.Change.set_display_name:type_name -> changes.v1.SetDisplayNameRequest
 	48,  // 36: changes.v1.Change.set_cursor:type_name -> changes.v1.SetCursorRequest
-	75,  // 37: changes.v1.Change.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	76,  // 38: changes.v1.Change.stop_on_resource:type_name -> access.v1.StopOnResourceRequest
-	77,  // 39: changes.v1.Change.start_on_resource:type_name -> access.v1.StartOnResourceRequest
-	78,  // 40: changes.v1.Change.set_resource_types:type_name -> access.v1.SetResourceTypesRequest
+	84,  // 37: changes.v1.Change.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	85,  // 38: changes.v1.Change.stop_on_resource:type_name -> access.v1.StopOnResourceRequest
+	86,  // 39: changes.v1.Change.start_on_resource:type_name -> access.v1.StartOnResourceRequest
+	87,  // 40: changes.v1.Change.set_resource_types:type_name -> access.v1.SetResourceTypesRequest
 	52,  // 41: changes.v1.Change.set_principal_name:type_name -> changes.v1.SetPrincipalNameRequest
-	79,  // 42: changes.v1.Change.create_backup_key:type_name -> organisation.v1.CreateBackupKeyRequest
-	10,  // 43: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
-	6,   // 44: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
-	9,   // 45: changes.v1.Effect.differences:type_name -> changes.v1.Difference
-	80,  // 46: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
-	9,   // 47: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
-	9,   // 48: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
-	8,   // 49: changes.v1.Effect.too_large_to_undo:type_name -> changes.v1.TooLargeToUndo
-	9,   // 50: changes.v1.Effect.unmet_differences:type_name -> changes.v1.Difference
-	7,   // 51: changes.v1.Effect.role_differences:type_name -> changes.v1.RoleDifference
-	81,  // 52: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
-	81,  // 53: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
-	81,  // 54: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
-	82,  // 55: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
-	83,  // 56: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
-	84,  // 57: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
-	85,  // 58: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
-	86,  // 59: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
-	87,  // 60: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
-	88,  // 61: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	89,  // 62: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	90,  // 63: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
-	91,  // 64: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
-	92,  // 65: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
-	93,  // 66: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
-	94,  // 67: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
-	95,  // 68: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
-	12,  // 69: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
-	16,  // 70: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
-	18,  // 71: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
-	27,  // 72: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
-	20,  // 73: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
-	22,  // 74: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
-	96,  // 75: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
-	97,  // 76: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
-	98,  // 77: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
-	99,  // 78: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
-	100, // 79: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
-	101, // 80: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
-	14,  // 81: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
-	41,  // 82: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
-	43,  // 83: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
-	45,  // 84: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
-	49,  // 85: changes.v1.Result.set_cursor:type_name -> changes.v1.SetCursorResponse
-	102, // 86: changes.v1.Result.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesResponse
-	103, // 87: changes.v1.Result.stop_on_resource:type_name -> access.v1.StopOnResourceResponse
-	104, // 88: changes.v1.Result.start_on_resource:type_name -> access.v1.StartOnResourceResponse
-	105, // 89: changes.v1.Result.set_resource_types:type_name -> access.v1.SetResourceTypesResponse
-	53,  // 90: changes.v1.Result.set_principal_name:type_name -> changes.v1.SetPrincipalNameResponse
-	106, // 91: changes.v1.Result.create_backup_key:type_name -> organisation.v1.CreateBackupKeyResponse
-	81,  // 92: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
-	54,  // 93: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	107, // 94: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
-	25,  // 95: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
-	6,   // 96: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
-	107, // 97: changes.v1.UndoResponse.result:type_name -> history.v1.Event
-	54,  // 98: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	108, // 99: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
-	39,  // 100: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
-	80,  // 101: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	34,  // 102: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
-	30,  // 103: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
-	109, // 104: changes.v1.Restrictions.stops_above:type_name -> access.v1.ResourceStop
-	75,  // 105: changes.v1.Restrictions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	39,  // 106: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
-	55,  // 107: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
-	58,  // 108: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
-	63,  // 109: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
-	38,  // 110: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
-	36,  // 111: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
-	37,  // 112: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
-	110, // 113: changes.v1.Definitions.links:type_name -> permissions.v1.Link
-	35,  // 114: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
-	75,  // 115: changes.v1.Definitions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	78,  // 116: changes.v1.Definitions.resource_types:type_name -> access.v1.SetResourceTypesRequest
-	111, // 117: changes.v1.Definitions.principal_names:type_name -> access.v1.NamedPrincipal
-	58,  // 118: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
-	63,  // 119: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
-	58,  // 120: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
-	81,  // 121: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
-	108, // 122: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
-	0,   // 123: changes.v1.ApplySequenceRequest.transactions:type_name -> changes.v1.ApplyRequest
-	5,   // 124: changes.v1.ApplySequenceResponse.responses:type_name -> changes.v1.ApplyResponse
-	0,   // 125: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
-	11,  // 126: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
-	13,  // 127: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
-	15,  // 128: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
-	17,  // 129: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
-	19,  // 130: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
-	21,  // 131: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
-	23,  // 132: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
-	26,  // 133: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
-	28,  // 134: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
-	31,  // 135: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
-	40,  // 136: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
-	42,  // 137: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
-	44,  // 138: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
-	52,  // 139: changes.v1.ChangesService.SetPrincipalName:input_type -> changes.v1.SetPrincipalNameRequest
-	46,  // 140: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
-	48,  // 141: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
-	50,  // 142: changes.v1.ChangesService.ApplySequence:input_type -> changes.v1.ApplySequenceRequest
-	5,   // 143: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
-	12,  // 144: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
-	14,  // 145: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
-	16,  // 146: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
-	18,  // 147: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
-	20,  // 148: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
-	22,  // 149: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
-	24,  // 150: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
-	27,  // 151: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
-	29,  // 152: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
-	32,  // 153: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
-	41,  // 154: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
-	43,  // 155: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
-	45,  // 156: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
-	53,  // 157: changes.v1.ChangesService.SetPrincipalName:output_type -> changes.v1.SetPrincipalNameResponse
-	47,  // 158: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
-	49,  // 159: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
-	51,  // 160: changes.v1.ChangesService.ApplySequence:output_type -> changes.v1.ApplySequenceResponse
-	143, // [143:161] is the sub-list for method output_type
-	125, // [125:143] is the sub-list for method input_type
-	125, // [125:125] is the sub-list for extension type_name
-	125, // [125:125] is the sub-list for extension extendee
-	0,   // [0:125] is the sub-list for field type_name
+	88,  // 42: changes.v1.Change.create_backup_key:type_name -> organisation.v1.CreateBackupKeyRequest
+	61,  // 43: changes.v1.Change.update_deployment:type_name -> changes.v1.UpdateDeploymentRequest
+	10,  // 44: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
+	6,   // 45: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
+	9,   // 46: changes.v1.Effect.differences:type_name -> changes.v1.Difference
+	89,  // 47: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
+	9,   // 48: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
+	9,   // 49: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
+	8,   // 50: changes.v1.Effect.too_large_to_undo:type_name -> changes.v1.TooLargeToUndo
+	9,   // 51: changes.v1.Effect.unmet_differences:type_name -> changes.v1.Difference
+	7,   // 52: changes.v1.Effect.role_differences:type_name -> changes.v1.RoleDifference
+	90,  // 53: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
+	90,  // 54: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
+	90,  // 55: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
+	91,  // 56: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
+	92,  // 57: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
+	93,  // 58: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
+	94,  // 59: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
+	95,  // 60: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
+	96,  // 61: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
+	97,  // 62: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	98,  // 63: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	99,  // 64: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
+	100, // 65: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
+	101, // 66: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
+	102, // 67: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
+	103, // 68: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
+	104, // 69: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
+	12,  // 70: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
+	16,  // 71: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
+	18,  // 72: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
+	27,  // 73: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
+	20,  // 74: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
+	22,  // 75: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
+	105, // 76: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
+	106, // 77: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
+	107, // 78: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
+	108, // 79: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
+	109, // 80: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
+	110, // 81: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
+	14,  // 82: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
+	41,  // 83: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
+	43,  // 84: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
+	45,  // 85: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
+	49,  // 86: changes.v1.Result.set_cursor:type_name -> changes.v1.SetCursorResponse
+	111, // 87: changes.v1.Result.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesResponse
+	112, // 88: changes.v1.Result.stop_on_resource:type_name -> access.v1.StopOnResourceResponse
+	113, // 89: changes.v1.Result.start_on_resource:type_name -> access.v1.StartOnResourceResponse
+	114, // 90: changes.v1.Result.set_resource_types:type_name -> access.v1.SetResourceTypesResponse
+	53,  // 91: changes.v1.Result.set_principal_name:type_name -> changes.v1.SetPrincipalNameResponse
+	115, // 92: changes.v1.Result.create_backup_key:type_name -> organisation.v1.CreateBackupKeyResponse
+	62,  // 93: changes.v1.Result.update_deployment:type_name -> changes.v1.UpdateDeploymentResponse
+	90,  // 94: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
+	63,  // 95: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	116, // 96: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
+	25,  // 97: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
+	6,   // 98: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
+	116, // 99: changes.v1.UndoResponse.result:type_name -> history.v1.Event
+	63,  // 100: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	117, // 101: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
+	39,  // 102: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
+	89,  // 103: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	34,  // 104: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
+	30,  // 105: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
+	118, // 106: changes.v1.Restrictions.stops_above:type_name -> access.v1.ResourceStop
+	84,  // 107: changes.v1.Restrictions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	39,  // 108: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
+	64,  // 109: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
+	67,  // 110: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
+	72,  // 111: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
+	38,  // 112: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
+	36,  // 113: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
+	37,  // 114: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
+	119, // 115: changes.v1.Definitions.links:type_name -> permissions.v1.Link
+	35,  // 116: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
+	84,  // 117: changes.v1.Definitions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	87,  // 118: changes.v1.Definitions.resource_types:type_name -> access.v1.SetResourceTypesRequest
+	120, // 119: changes.v1.Definitions.principal_names:type_name -> access.v1.NamedPrincipal
+	67,  // 120: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
+	72,  // 121: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
+	67,  // 122: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
+	90,  // 123: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
+	117, // 124: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
+	0,   // 125: changes.v1.ApplySequenceRequest.transactions:type_name -> changes.v1.ApplyRequest
+	5,   // 126: changes.v1.ApplySequenceResponse.responses:type_name -> changes.v1.ApplyResponse
+	117, // 127: changes.v1.ListDeploymentsRequest.consistency:type_name -> organisation.v1.Consistency
+	56,  // 128: changes.v1.ListDeploymentsResponse.deployments:type_name -> changes.v1.Deployment
+	57,  // 129: changes.v1.Deployment.version:type_name -> changes.v1.DeploymentVersion
+	90,  // 130: changes.v1.Deployment.deployed_at:type_name -> google.protobuf.Timestamp
+	63,  // 131: changes.v1.ListDeclarationsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	117, // 132: changes.v1.ListDeclarationsRequest.consistency:type_name -> organisation.v1.Consistency
+	58,  // 133: changes.v1.ListDeclarationsResponse.declarations:type_name -> changes.v1.Declaration
+	89,  // 134: changes.v1.ListDeclarationsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	58,  // 135: changes.v1.UpdateDeploymentRequest.dropped:type_name -> changes.v1.Declaration
+	58,  // 136: changes.v1.UpdateDeploymentRequest.added:type_name -> changes.v1.Declaration
+	57,  // 137: changes.v1.UpdateDeploymentRequest.version:type_name -> changes.v1.DeploymentVersion
+	0,   // 138: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
+	11,  // 139: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
+	13,  // 140: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
+	15,  // 141: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
+	17,  // 142: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
+	19,  // 143: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
+	21,  // 144: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
+	23,  // 145: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
+	26,  // 146: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
+	28,  // 147: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
+	31,  // 148: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
+	40,  // 149: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
+	42,  // 150: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
+	44,  // 151: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
+	52,  // 152: changes.v1.ChangesService.SetPrincipalName:input_type -> changes.v1.SetPrincipalNameRequest
+	46,  // 153: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
+	48,  // 154: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
+	54,  // 155: changes.v1.ChangesService.ListDeployments:input_type -> changes.v1.ListDeploymentsRequest
+	59,  // 156: changes.v1.ChangesService.ListDeclarations:input_type -> changes.v1.ListDeclarationsRequest
+	61,  // 157: changes.v1.ChangesService.UpdateDeployment:input_type -> changes.v1.UpdateDeploymentRequest
+	50,  // 158: changes.v1.ChangesService.ApplySequence:input_type -> changes.v1.ApplySequenceRequest
+	5,   // 159: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
+	12,  // 160: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
+	14,  // 161: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
+	16,  // 162: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
+	18,  // 163: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
+	20,  // 164: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
+	22,  // 165: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
+	24,  // 166: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
+	27,  // 167: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
+	29,  // 168: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
+	32,  // 169: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
+	41,  // 170: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
+	43,  // 171: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
+	45,  // 172: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
+	53,  // 173: changes.v1.ChangesService.SetPrincipalName:output_type -> changes.v1.SetPrincipalNameResponse
+	47,  // 174: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
+	49,  // 175: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
+	55,  // 176: changes.v1.ChangesService.ListDeployments:output_type -> changes.v1.ListDeploymentsResponse
+	60,  // 177: changes.v1.ChangesService.ListDeclarations:output_type -> changes.v1.ListDeclarationsResponse
+	62,  // 178: changes.v1.ChangesService.UpdateDeployment:output_type -> changes.v1.UpdateDeploymentResponse
+	51,  // 179: changes.v1.ChangesService.ApplySequence:output_type -> changes.v1.ApplySequenceResponse
+	159, // [159:180] is the sub-list for method output_type
+	138, // [138:159] is the sub-list for method input_type
+	138, // [138:138] is the sub-list for extension type_name
+	138, // [138:138] is the sub-list for extension extendee
+	0,   // [0:138] is the sub-list for field type_name
 }
 
 func init() { file_proto_changes_v1_changes_service_proto_init() }
@@ -7169,6 +7996,7 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Change_SetResourceTypes)(nil),
 		(*Change_SetPrincipalName)(nil),
 		(*Change_CreateBackupKey)(nil),
+		(*Change_UpdateDeployment)(nil),
 	}
 	file_proto_changes_v1_changes_service_proto_msgTypes[5].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[6].OneofWrappers = []any{}
@@ -7212,6 +8040,7 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Result_SetResourceTypes)(nil),
 		(*Result_SetPrincipalName)(nil),
 		(*Result_CreateBackupKey)(nil),
+		(*Result_UpdateDeployment)(nil),
 	}
 	file_proto_changes_v1_changes_service_proto_msgTypes[12].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[14].OneofWrappers = []any{}
@@ -7239,7 +8068,7 @@ func file_proto_changes_v1_changes_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_changes_v1_changes_service_proto_rawDesc), len(file_proto_changes_v1_changes_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   54,
+			NumMessages:   63,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -38,6 +38,9 @@ const (
 	ChangesService_SetPrincipalName_FullMethodName            = "/changes.v1.ChangesService/SetPrincipalName"
 	ChangesService_GetCursor_FullMethodName                   = "/changes.v1.ChangesService/GetCursor"
 	ChangesService_SetCursor_FullMethodName                   = "/changes.v1.ChangesService/SetCursor"
+	ChangesService_ListDeployments_FullMethodName             = "/changes.v1.ChangesService/ListDeployments"
+	ChangesService_ListDeclarations_FullMethodName            = "/changes.v1.ChangesService/ListDeclarations"
+	ChangesService_UpdateDeployment_FullMethodName            = "/changes.v1.ChangesService/UpdateDeployment"
 	ChangesService_ApplySequence_FullMethodName               = "/changes.v1.ChangesService/ApplySequence"
 )
 
@@ -111,6 +114,15 @@ type ChangesServiceClient interface {
 	// transaction to apply a batch exactly once. It then also fails if a preceding removal or move is
 	// too large to finish. Cursors are not recorded in the history, and an undo does not rewind them.
 	SetCursor(ctx context.Context, in *SetCursorRequest, opts ...grpc.CallOption) (*SetCursorResponse, error)
+	// ListDeployments returns the deployments of a project: one for each team that runs remit deploy.
+	ListDeployments(ctx context.Context, in *ListDeploymentsRequest, opts ...grpc.CallOption) (*ListDeploymentsResponse, error)
+	// ListDeclarations returns what the files of a deployment have declared.
+	ListDeclarations(ctx context.Context, in *ListDeclarationsRequest, opts ...grpc.CallOption) (*ListDeclarationsResponse, error)
+	// UpdateDeployment creates, changes or deletes the record of a deployment. remit deploy makes this
+	// call. In a transaction, the changes after it count as that deployment's, so they can change what
+	// it declares, but nothing that another one declares. Like a cursor, the record is not in the
+	// history.
+	UpdateDeployment(ctx context.Context, in *UpdateDeploymentRequest, opts ...grpc.CallOption) (*UpdateDeploymentResponse, error)
 	// ApplySequence applies several transactions in order, much faster than one call each. Every
 	// transaction has its own revision, author and event in the history, and must advance the same
 	// cursor. The call is not atomic: it stops at the first transaction that fails, whose number is in
@@ -300,6 +312,36 @@ func (c *changesServiceClient) SetCursor(ctx context.Context, in *SetCursorReque
 	return out, nil
 }
 
+func (c *changesServiceClient) ListDeployments(ctx context.Context, in *ListDeploymentsRequest, opts ...grpc.CallOption) (*ListDeploymentsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListDeploymentsResponse)
+	err := c.cc.Invoke(ctx, ChangesService_ListDeployments_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *changesServiceClient) ListDeclarations(ctx context.Context, in *ListDeclarationsRequest, opts ...grpc.CallOption) (*ListDeclarationsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListDeclarationsResponse)
+	err := c.cc.Invoke(ctx, ChangesService_ListDeclarations_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *changesServiceClient) UpdateDeployment(ctx context.Context, in *UpdateDeploymentRequest, opts ...grpc.CallOption) (*UpdateDeploymentResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UpdateDeploymentResponse)
+	err := c.cc.Invoke(ctx, ChangesService_UpdateDeployment_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *changesServiceClient) ApplySequence(ctx context.Context, in *ApplySequenceRequest, opts ...grpc.CallOption) (*ApplySequenceResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ApplySequenceResponse)
@@ -380,6 +422,15 @@ type ChangesServiceServer interface {
 	// transaction to apply a batch exactly once. It then also fails if a preceding removal or move is
 	// too large to finish. Cursors are not recorded in the history, and an undo does not rewind them.
 	SetCursor(context.Context, *SetCursorRequest) (*SetCursorResponse, error)
+	// ListDeployments returns the deployments of a project: one for each team that runs remit deploy.
+	ListDeployments(context.Context, *ListDeploymentsRequest) (*ListDeploymentsResponse, error)
+	// ListDeclarations returns what the files of a deployment have declared.
+	ListDeclarations(context.Context, *ListDeclarationsRequest) (*ListDeclarationsResponse, error)
+	// UpdateDeployment creates, changes or deletes the record of a deployment. remit deploy makes this
+	// call. In a transaction, the changes after it count as that deployment's, so they can change what
+	// it declares, but nothing that another one declares. Like a cursor, the record is not in the
+	// history.
+	UpdateDeployment(context.Context, *UpdateDeploymentRequest) (*UpdateDeploymentResponse, error)
 	// ApplySequence applies several transactions in order, much faster than one call each. Every
 	// transaction has its own revision, author and event in the history, and must advance the same
 	// cursor. The call is not atomic: it stops at the first transaction that fails, whose number is in
@@ -445,6 +496,15 @@ func (UnimplementedChangesServiceServer) GetCursor(context.Context, *GetCursorRe
 }
 func (UnimplementedChangesServiceServer) SetCursor(context.Context, *SetCursorRequest) (*SetCursorResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetCursor not implemented")
+}
+func (UnimplementedChangesServiceServer) ListDeployments(context.Context, *ListDeploymentsRequest) (*ListDeploymentsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListDeployments not implemented")
+}
+func (UnimplementedChangesServiceServer) ListDeclarations(context.Context, *ListDeclarationsRequest) (*ListDeclarationsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListDeclarations not implemented")
+}
+func (UnimplementedChangesServiceServer) UpdateDeployment(context.Context, *UpdateDeploymentRequest) (*UpdateDeploymentResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method UpdateDeployment not implemented")
 }
 func (UnimplementedChangesServiceServer) ApplySequence(context.Context, *ApplySequenceRequest) (*ApplySequenceResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ApplySequence not implemented")
@@ -764,6 +824,60 @@ func _ChangesService_SetCursor_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ChangesService_ListDeployments_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListDeploymentsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ChangesServiceServer).ListDeployments(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ChangesService_ListDeployments_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ChangesServiceServer).ListDeployments(ctx, req.(*ListDeploymentsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ChangesService_ListDeclarations_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListDeclarationsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ChangesServiceServer).ListDeclarations(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ChangesService_ListDeclarations_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ChangesServiceServer).ListDeclarations(ctx, req.(*ListDeclarationsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ChangesService_UpdateDeployment_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UpdateDeploymentRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ChangesServiceServer).UpdateDeployment(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ChangesService_UpdateDeployment_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ChangesServiceServer).UpdateDeployment(ctx, req.(*UpdateDeploymentRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _ChangesService_ApplySequence_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ApplySequenceRequest)
 	if err := dec(in); err != nil {
@@ -852,6 +966,18 @@ var ChangesService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SetCursor",
 			Handler:    _ChangesService_SetCursor_Handler,
+		},
+		{
+			MethodName: "ListDeployments",
+			Handler:    _ChangesService_ListDeployments_Handler,
+		},
+		{
+			MethodName: "ListDeclarations",
+			Handler:    _ChangesService_ListDeclarations_Handler,
+		},
+		{
+			MethodName: "UpdateDeployment",
+			Handler:    _ChangesService_UpdateDeployment_Handler,
 		},
 		{
 			MethodName: "ApplySequence",

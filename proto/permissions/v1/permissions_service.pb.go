@@ -108,7 +108,10 @@ type Permission struct {
 	Requirements []*Requirement `protobuf:"bytes,107,rep,name=requirements,proto3" json:"requirements,omitempty"`
 	// Whether it is reserved: a scoped role cannot list it, and a tenant's key cannot grant or revoke
 	// it directly.
-	Reserved      *bool `protobuf:"varint,108,opt,name=reserved,proto3,oneof" json:"reserved,omitempty"`
+	Reserved *bool `protobuf:"varint,108,opt,name=reserved,proto3,oneof" json:"reserved,omitempty"`
+	// The deployment that declares the permission, if any. Omitted where the permission is part of a
+	// role or a grant.
+	Deployment    *string `protobuf:"bytes,109,opt,name=deployment,proto3,oneof" json:"deployment,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -204,6 +207,13 @@ func (x *Permission) GetReserved() bool {
 		return *x.Reserved
 	}
 	return false
+}
+
+func (x *Permission) GetDeployment() string {
+	if x != nil && x.Deployment != nil {
+		return *x.Deployment
+	}
+	return ""
 }
 
 // Requirement is what a principal needs in addition to a grant of a permission: another permission,
@@ -373,7 +383,9 @@ type Role struct {
 	// request satisfy all of them. Only SetRoleConditions changes them.
 	Conditions []string `protobuf:"bytes,122,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	// The role's scope, which is also the end of its name. Unset if it is unscoped.
-	Scope         *string `protobuf:"bytes,123,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
+	Scope *string `protobuf:"bytes,123,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
+	// The deployment that declares the role, if any. Nobody else can rename or widen it.
+	Deployment    *string `protobuf:"bytes,124,opt,name=deployment,proto3,oneof" json:"deployment,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -474,6 +486,13 @@ func (x *Role) GetConditions() []string {
 func (x *Role) GetScope() string {
 	if x != nil && x.Scope != nil {
 		return *x.Scope
+	}
+	return ""
+}
+
+func (x *Role) GetDeployment() string {
+	if x != nil && x.Deployment != nil {
+		return *x.Deployment
 	}
 	return ""
 }
@@ -1117,7 +1136,9 @@ type GetPermissionResponse struct {
 	Requirements []*Requirement `protobuf:"bytes,107,rep,name=requirements,proto3" json:"requirements,omitempty"`
 	// Whether it is reserved: a scoped role cannot list it, and a tenant's key cannot grant or revoke
 	// it directly.
-	Reserved      *bool `protobuf:"varint,108,opt,name=reserved,proto3,oneof" json:"reserved,omitempty"`
+	Reserved *bool `protobuf:"varint,108,opt,name=reserved,proto3,oneof" json:"reserved,omitempty"`
+	// The deployment that declares the permission, if any.
+	Deployment    *string `protobuf:"bytes,109,opt,name=deployment,proto3,oneof" json:"deployment,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1227,6 +1248,13 @@ func (x *GetPermissionResponse) GetReserved() bool {
 		return *x.Reserved
 	}
 	return false
+}
+
+func (x *GetPermissionResponse) GetDeployment() string {
+	if x != nil && x.Deployment != nil {
+		return *x.Deployment
+	}
+	return ""
 }
 
 // UpdatePermissionRequest describes the update to a permission.
@@ -2141,7 +2169,9 @@ type GetRoleResponse struct {
 	// Use SetRoleConditions to change them.
 	Conditions []string `protobuf:"bytes,122,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	// The role's scope, which is also the end of its name. Unset if it is unscoped.
-	Scope         *string `protobuf:"bytes,123,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
+	Scope *string `protobuf:"bytes,123,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
+	// The deployment that declares the role, if any. Nobody else can rename or widen it.
+	Deployment    *string `protobuf:"bytes,124,opt,name=deployment,proto3,oneof" json:"deployment,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2256,6 +2286,13 @@ func (x *GetRoleResponse) GetConditions() []string {
 func (x *GetRoleResponse) GetScope() string {
 	if x != nil && x.Scope != nil {
 		return *x.Scope
+	}
+	return ""
+}
+
+func (x *GetRoleResponse) GetDeployment() string {
+	if x != nil && x.Deployment != nil {
+		return *x.Deployment
 	}
 	return ""
 }
@@ -4126,7 +4163,7 @@ var File_proto_permissions_v1_permissions_service_proto protoreflect.FileDescrip
 
 const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\n" +
-	".proto/permissions/v1/permissions_service.proto\x12\x0epermissions.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a$proto/pagination/v1/pagination.proto\"\xff\x02\n" +
+	".proto/permissions/v1/permissions_service.proto\x12\x0epermissions.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a$proto/pagination/v1/pagination.proto\"\xb3\x03\n" +
 	"\n" +
 	"Permission\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
@@ -4137,11 +4174,15 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\tsensitive\x18i \x01(\bH\x00R\tsensitive\x88\x01\x01\x125\n" +
 	"\x05until\x18j \x01(\v2\x1a.google.protobuf.TimestampH\x01R\x05until\x88\x01\x01\x12?\n" +
 	"\frequirements\x18k \x03(\v2\x1b.permissions.v1.RequirementR\frequirements\x12\x1f\n" +
-	"\breserved\x18l \x01(\bH\x02R\breserved\x88\x01\x01B\f\n" +
+	"\breserved\x18l \x01(\bH\x02R\breserved\x88\x01\x01\x12#\n" +
+	"\n" +
+	"deployment\x18m \x01(\tH\x03R\n" +
+	"deployment\x88\x01\x01B\f\n" +
 	"\n" +
 	"_sensitiveB\b\n" +
 	"\x06_untilB\v\n" +
-	"\t_reserved\"\x8c\x01\n" +
+	"\t_reservedB\r\n" +
+	"\v_deployment\"\x8c\x01\n" +
 	"\vRequirement\x12\x1e\n" +
 	"\n" +
 	"permission\x18\x01 \x01(\tR\n" +
@@ -4158,7 +4199,7 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x02on\x18\x02 \x01(\tR\x02on\x12\x1e\n" +
 	"\n" +
 	"conditions\x18\x03 \x03(\tR\n" +
-	"conditions\"\xba\x03\n" +
+	"conditions\"\xee\x03\n" +
 	"\x04Role\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
 	"\x0forganisation_id\x18\x02 \x01(\tR\x0eorganisationId\x12\x12\n" +
@@ -4171,10 +4212,14 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\n" +
 	"conditions\x18z \x03(\tR\n" +
 	"conditions\x12\x19\n" +
-	"\x05scope\x18{ \x01(\tH\x02R\x05scope\x88\x01\x01B\x11\n" +
+	"\x05scope\x18{ \x01(\tH\x02R\x05scope\x88\x01\x01\x12#\n" +
+	"\n" +
+	"deployment\x18| \x01(\tH\x03R\n" +
+	"deployment\x88\x01\x01B\x11\n" +
 	"\x0f_included_rolesB\b\n" +
 	"\x06_untilB\b\n" +
-	"\x06_scope\"\x80\x01\n" +
+	"\x06_scopeB\r\n" +
+	"\v_deployment\"\x80\x01\n" +
 	"\rIncludedRoles\x12\x14\n" +
 	"\x05roles\x18\x01 \x03(\tR\x05roles\x12 \n" +
 	"\vpermissions\x18\x02 \x03(\tR\vpermissions\x127\n" +
@@ -4227,7 +4272,7 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +
 	"\fcount_grants\x18d \x01(\bR\vcountGrants\x12=\n" +
 	"\vconsistency\x18n \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
-	"\x05token\x18o \x01(\tR\x05token\"\xbd\x03\n" +
+	"\x05token\x18o \x01(\tR\x05token\"\xf1\x03\n" +
 	"\x15GetPermissionResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
 	"\x0forganisation_id\x18\x02 \x01(\tR\x0eorganisationId\x12\x12\n" +
@@ -4240,12 +4285,16 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"moreGrants\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18n \x01(\tR\x05token\x12?\n" +
 	"\frequirements\x18k \x03(\v2\x1b.permissions.v1.RequirementR\frequirements\x12\x1f\n" +
-	"\breserved\x18l \x01(\bH\x03R\breserved\x88\x01\x01B\f\n" +
+	"\breserved\x18l \x01(\bH\x03R\breserved\x88\x01\x01\x12#\n" +
+	"\n" +
+	"deployment\x18m \x01(\tH\x04R\n" +
+	"deployment\x88\x01\x01B\f\n" +
 	"\n" +
 	"_sensitiveB\t\n" +
 	"\a_grantsB\x0e\n" +
 	"\f_more_grantsB\v\n" +
-	"\t_reserved\"\xf8\x01\n" +
+	"\t_reservedB\r\n" +
+	"\v_deployment\"\xf8\x01\n" +
 	"\x17UpdatePermissionRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x19\n" +
@@ -4333,7 +4382,7 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12!\n" +
 	"\fcount_grants\x18d \x01(\bR\vcountGrants\x12=\n" +
 	"\vconsistency\x18n \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
-	"\x05token\x18o \x01(\tR\x05token\"\xf8\x03\n" +
+	"\x05token\x18o \x01(\tR\x05token\"\xac\x04\n" +
 	"\x0fGetRoleResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
 	"\x0forganisation_id\x18\x02 \x01(\tR\x0eorganisationId\x12\x12\n" +
@@ -4349,11 +4398,15 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\n" +
 	"conditions\x18z \x03(\tR\n" +
 	"conditions\x12\x19\n" +
-	"\x05scope\x18{ \x01(\tH\x03R\x05scope\x88\x01\x01B\t\n" +
+	"\x05scope\x18{ \x01(\tH\x03R\x05scope\x88\x01\x01\x12#\n" +
+	"\n" +
+	"deployment\x18| \x01(\tH\x04R\n" +
+	"deployment\x88\x01\x01B\t\n" +
 	"\a_grantsB\x0e\n" +
 	"\f_more_grantsB\x11\n" +
 	"\x0f_included_rolesB\b\n" +
-	"\x06_scope\"\xb6\x02\n" +
+	"\x06_scopeB\r\n" +
+	"\v_deployment\"\xb6\x02\n" +
 	"\x11UpdateRoleRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +

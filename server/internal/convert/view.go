@@ -138,6 +138,7 @@ func OnlyTrue(b bool) *bool {
 // PermissionMessage describes a permission with its requirements.
 func (v View) PermissionMessage(p *fsm.Permission) *permissionsv1.Permission {
 	m := v.PermissionMessages([]*fsm.Permission{p})[0]
+	m.Deployment = v.deploymentOf(fsm.DeclaredPermission, p.Name)
 	if stored, ok := v.Project.Permission(p.ID.String()); ok { // it may be newer than the view
 		m.Requirements = RequirementMessages(v.Project.Requirements(stored))
 	}
@@ -168,11 +169,19 @@ func (v View) RoleMessage(r *fsm.Role) *permissionsv1.Role {
 	return &permissionsv1.Role{
 		Id: r.ID.String(), OrganisationId: v.Organisation.String(), Name: r.Name, Description: r.Description,
 		Permissions: v.PermissionMessages(v.Project.RolePermissions(r)), IncludedRoles: v.IncludedRoles(r), ProjectName: v.Project.Name,
-		Conditions: ConditionTexts(r), Scope: v.ScopeOf(r.Name),
+		Conditions: ConditionTexts(r), Scope: v.ScopeOf(r.Name), Deployment: v.deploymentOf(fsm.DeclaredRole, r.Name),
 	}
 }
 
 func (v View) RoleMessages(all []*fsm.Role) []*permissionsv1.Role { return All(all, v.RoleMessage) }
+
+// deploymentOf returns the name of the one that declares a definition, or nil.
+func (v View) deploymentOf(kind, name string) *string {
+	if d := v.Project.DeploymentWith(fsm.Declaration{Kind: kind, Name: name}); d != nil {
+		return new(d.Name)
+	}
+	return nil
+}
 
 // ScopeOf returns the scope of a role or group, or nil if it is unscoped, so that the published responses stay as they are.
 func (v View) ScopeOf(name string) *string {

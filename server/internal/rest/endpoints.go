@@ -166,6 +166,9 @@ func changesRoutes(conn grpc.ClientConnInterface) []route {
 	s.handle("POST /principal-names", unary(client.SetPrincipalName))
 	s.handle("GET /cursor", unary(client.GetCursor))
 	s.handle("POST /cursor", unary(client.SetCursor))
+	s.handle("GET /deployments", unary(client.ListDeployments))
+	s.handle("POST /deployments/{name}", unary(client.UpdateDeployment))
+	s.handle("GET /deployments/{deployment}/declarations", unary(client.ListDeclarations))
 	return s.routes
 }
 

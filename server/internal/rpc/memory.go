@@ -151,6 +151,8 @@ func onlyRestricts(command fsm.Body) bool {
 	case *fsm.Push:
 		deactivates := c.Fields != nil && c.Fields.Deactivated
 		return deactivates && !c.IsNew && len(c.Join) == 0
+	case *fsm.UpdateDeployment:
+		return len(c.Added) == 0
 	case *fsm.Transaction:
 		return !slices.ContainsFunc(c.Parts, func(part *fsm.Command) bool { return !onlyRestricts(part.Body) })
 	case *fsm.Revoke, *fsm.RevokeAll, *fsm.RemoveMembers, *fsm.UnlinkResource, *fsm.RemovePrincipal, *fsm.RemovePrincipalFrom,

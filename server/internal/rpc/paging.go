@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 
@@ -16,6 +17,8 @@ type Source[T any] struct {
 	Place func(T) string // a cursor resumes after it
 	Keep  func(T) bool   // nil keeps all
 	Weigh func(T) int
+	// Limit, if set, replaces MaxPage in Page.
+	Limit int
 	// Survey, if set, is work that VersionPage keeps for the next pages.
 	Survey pagecache.Survey
 }
@@ -54,7 +57,7 @@ func Concat[T any](all ...iter.Seq[T]) iter.Seq[T] {
 // and in weight. It ends early, maybe with nothing, when it has looked at enough.
 func Page[T any](w *Work, list Listing, p *paginationv1.PaginationRequest, from Source[T]) ([]T, *paginationv1.PaginationResponse, error) {
 	state := w.Call.State
-	limit, behind, err := list.Page(state, p, MaxPage)
+	limit, behind, err := list.Page(state, p, cmp.Or(from.Limit, MaxPage))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -310,6 +310,13 @@ LIST_EXPIRED: >-
   invalidated it. Start again without a cursor, and request each page soon after the previous one.
 MALFORMED_REQUEST: >-
   The request could not be decoded. Check that the client sends valid HTTP, or the protobuf message that the method takes.
+DECLARED_RECORD: >-
+  The change would rename or widen what a deployment declares, change its resource type, or take from one deployment what another has or
+  uses. Change that deployment's policy file, and run `remit deploy`.
+DEPLOYMENT_NOT_FOUND: >-
+  The project has no deployment with that name. `remit deployment list` shows those that it has.
+INVALID_DEPLOYMENT: >-
+  The name, a digest or a declaration of a deployment is invalid. Correct what the message names.
 MAPPED_RECORD: >-
   Only a mapping's relay can change the record. Change the rows of the named tables instead, or use `remit stop` to deny access at once.
   If `committed` is `true`, the rest of the write was applied, and `remaining` counts the mapped records that it has left.

@@ -49,6 +49,10 @@ func (s *Service) Operations() rpc.Operations {
 		"Export":    {Needs: rpc.Project},
 		"GetCursor": {Needs: rpc.Project},
 
+		"ListDeployments":  {Needs: rpc.ProjectWork},
+		"ListDeclarations": {Needs: rpc.ProjectWork},
+		"UpdateDeployment": {Change: rpc.AsChange("update_deployment", s.UpdateDeployment), Replay: rpc.ReplayToken, Weigh: weighDeployment},
+
 		"Apply": {
 			Runs: rpc.AsWrite, Replay: rpc.ReplayWith(s.replayApply), Prepare: prepareApply,
 			Class: classOfApply, Weigh: s.weighApply, Bulk: true,

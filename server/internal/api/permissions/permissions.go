@@ -16,7 +16,9 @@ import (
 func withFields[R proto.Message](record proto.Message, response R) R {
 	to := response.ProtoReflect()
 	for field, value := range record.ProtoReflect().Range {
-		to.Set(to.Descriptor().Fields().ByName(field.Name()), value)
+		if same := to.Descriptor().Fields().ByName(field.Name()); same != nil { // only the responses to reads have the deployment
+			to.Set(same, value)
+		}
 	}
 	return response
 }

@@ -1,0 +1,96 @@
+package project
+
+import (
+	"slices"
+	"strings"
+)
+
+// A Declaration is one thing that a deployment's files say. It names a record, or a part of one. The state machine interprets only the
+// kinds and parts below, and keeps all others for the deployment's next plan.
+type Declaration struct {
+	Kind      string `msgpack:"kind"`
+	Name      string `msgpack:"name,omitempty"`
+	Part      string `msgpack:"part,omitempty"`
+	Principal string `msgpack:"principal,omitempty"`
+	Resource  string `msgpack:"resource,omitempty"`
+	IsRole    bool   `msgpack:"is_role,omitempty"`
+}
+
+// These kinds are stored. Of the first five, only one deployment can declare each name.
+const (
+	DeclaredPermission   = "permission"
+	DeclaredRole         = "role"
+	DeclaredGroup        = "group"
+	DeclaredType         = "type"
+	DeclaredMapping      = "mapping"
+	DeclaredRequestValue = "request_value"
+	DeclaredEnforcement  = "enforce_types"
+	DeclaredReservation  = "reservation"
+)
+
+// These parts are stored. Those that end in a space are followed by a name or a text.
+const (
+	PermissionPart  = "permission "
+	IncludePart     = "role "
+	ConditionPart   = "if "
+	RequirementPart = "requires "
+	SensitivePart   = "sensitive"
+	// UsedPart says that the deployment refers to a definition that it does not declare.
+	UsedPart = "used"
+)
+
+// IsExclusive reports whether only one deployment can have the declaration.
+func (d Declaration) IsExclusive() bool {
+	kinds := []string{DeclaredPermission, DeclaredRole, DeclaredGroup, DeclaredType, DeclaredMapping}
+	return slices.Contains(kinds, d.Kind) && d == Declaration{Kind: d.Kind, Name: d.Name}
+}
+
+// With returns the declaration of a part of the record.
+func (d Declaration) With(part string) Declaration {
+	d.Part = part
+	return d
+}
+
+const (
+	fieldSeparator    = "\x00"
+	declarationFields = 6
+	roleMark          = "r"
+)
+
+// Key sorts declarations, with the parts of a definition next to each other.
+func (d Declaration) Key() string {
+	mark := ""
+	if d.IsRole {
+		mark = roleMark
+	}
+	return strings.Join([]string{d.Kind, d.Name, d.Part, d.Principal, d.Resource, mark}, fieldSeparator)
+}
+
+func isValidKey(key string) bool {
+	hasFields := strings.Count(key, fieldSeparator) == declarationFields-1
+	return hasFields && len(key) <= MaxDeclarationBytes && !strings.HasPrefix(key, fieldSeparator)
+}
+
+// declarationAt is the inverse of Key.
+func declarationAt(key string) Declaration {
+	fields := strings.Split(key, fieldSeparator)
+	return Declaration{Kind: fields[0], Name: fields[1], Part: fields[2], Principal: fields[3], Resource: fields[4], IsRole: fields[5] == roleMark}
+}
+
+// PartOfRequirement returns the part by which a permission declares a requirement. It does not depend on IDs, or on any order.
+func PartOfRequirement(alternatives []Alternative) string {
+	var texts []string
+	for _, a := range alternatives {
+		switch {
+		case len(a.Conditions) > 0:
+			conditions := slices.Compact(slices.Sorted(slices.Values(a.Conditions)))
+			texts = append(texts, "("+strings.Join(conditions, " and ")+")")
+		case a.On != "":
+			texts = append(texts, a.Name+" on "+a.On)
+		default:
+			texts = append(texts, a.Name)
+		}
+	}
+	slices.Sort(texts)
+	return RequirementPart + strings.Join(slices.Compact(texts), " or ")
+}
