@@ -10,6 +10,7 @@ import (
 
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/planner"
+	"github.com/remit-io/remit/internal/policy"
 	"github.com/remit-io/remit/internal/relay/delivery"
 	"github.com/remit-io/remit/internal/relay/fencing"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -75,6 +76,7 @@ func (d *Deployer) try(ctx context.Context, run dryRun) (*changesv1.Effect, erro
 	if len(changes) == 0 {
 		return &changesv1.Effect{More: run.isPartial}, nil
 	}
+	changes = slices.Concat([]*changesv1.Change{policy.AsDeployment(d.Files.Deployment)}, changes)
 	n := min(len(changes), 3*maxTried)
 	for !api.InOneCall(changes[:n]) {
 		n /= 2

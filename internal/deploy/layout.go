@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v4"
 
+	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/policy"
 	"github.com/remit-io/remit/internal/relay/store"
@@ -20,13 +21,8 @@ const ProjectFile = "remit.yaml"
 
 const maxProjectFileBytes = 64 << 10
 
-// DefaultDeployment is the name of a deployment whose project file gives none.
-const DefaultDeployment = "default"
-
 // noMapping is the value of the field mapping that says that there is none.
 const noMapping = "none"
-
-var deploymentName = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]{0,62}$`)
 
 // goType is how the YAML library names the target of a value.
 var goType = regexp.MustCompile(` (in type|into) (\[\])?deploy\.\w+`)
@@ -112,7 +108,7 @@ func (f *finder) readTeam(dir string) (*Layout, error) {
 			Hint:    "run this in the application's directory, or name the file in " + ProjectFile + ", as in policy: authz/rules.yaml",
 		}
 	}
-	l.Deployment = cmp.Or(l.Deployment, DefaultDeployment)
+	l.Deployment = cmp.Or(l.Deployment, fsm.DefaultDeployment)
 	for i, path := range l.DependsOn {
 		l.DependsOn[i] = within(dir, path)
 	}
@@ -148,8 +144,8 @@ func (l *Layout) parse(text string) error {
 	l.RulesOutMapping = l.Mapping == noMapping
 	onlyRulesOutMapping := l.RulesOutMapping && len(fields) == 2
 	l.HasSettings = len(fields) > 0 && !onlyRulesOutMapping
-	if l.Deployment != "" && !deploymentName.MatchString(l.Deployment) {
-		return fmt.Errorf("invalid deployment %q: expected 1 to 63 lowercase letters, digits, - and _, starting with a letter or digit", l.Deployment)
+	if err := fsm.ValidateDeploymentName(cmp.Or(l.Deployment, fsm.DefaultDeployment)); err != nil {
+		return err
 	}
 	for _, g := range l.Generate {
 		if g.File == "" {

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
-	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/mapping"
 	"github.com/remit-io/remit/internal/planner"
@@ -28,6 +27,8 @@ type Deployer struct {
 	Database *store.Database
 	// Relay delivers the mapping's records while no other does.
 	Relay StandIn
+	// Retires deletes the deployment's record at the end. The files must be empty.
+	Retires bool
 	// Say gets a line for each step that can take a while.
 	Say func(line string)
 }
@@ -51,8 +52,12 @@ const (
 // A Plan is all that a deployment would do.
 type Plan struct {
 	project string
-	earlier declared
-	policy  *policy.Deployment
+	// earlier is what the deployment has declared so far, and peers are the project's other deployments.
+	earlier record
+	peers   policy.Deployments
+	// beside is what it declares or uses beside its policy.
+	beside []policy.Declaration
+	policy *policy.Deployment
 	// mapping is nil without a database.
 	mapping *mappingPlan
 	// narrowing is the part of the policy that precedes a change of the mapping's records, or nil.
@@ -90,6 +95,9 @@ func (p *Plan) mapped() []*planner.Difference {
 	return slices.Concat(p.mapping.preview.Differences, p.handedOver, slices.DeleteFunc(slices.Clone(p.revived), isPreviewed))
 }
 
+// HandAdded describes what roles lose, although no deployment has given it to them.
+func (p *Plan) HandAdded() []string { return p.policy.HandAdded }
+
 // Deletions counts the records that it deletes or narrows, and the restrictions that it lifts.
 func (p *Plan) Deletions() (n int) {
 	for _, d := range slices.Concat(p.policy.Differences(), p.mapped()) {
@@ -119,7 +127,10 @@ func (p *Plan) MayTakeAccess() bool {
 // Plan changes nothing.
 func (d *Deployer) Plan(ctx context.Context, purpose Purpose) (_ *Plan, err error) {
 	p := &Plan{project: d.project().Name}
-	if p.earlier, err = readDeclared(ctx, d.project()); err != nil {
+	if p.earlier, p.peers, err = d.readRecords(ctx); err != nil {
+		return nil, err
+	}
+	if err := d.declareMapping(ctx, p); err != nil {
 		return nil, err
 	}
 	if d.Database != nil {
@@ -145,13 +156,7 @@ func (d *Deployer) Plan(ctx context.Context, purpose Purpose) (_ *Plan, err erro
 		return nil, err
 	}
 	p.handOverToMapping()
-	p.others = slices.Concat(p.policy.Others, p.unconfirmedLines())
-	if err := d.declareMapping(ctx, p, purpose); err != nil {
-		return nil, err
-	}
-	if _, err := encodeDeclarations(p.earlier.Union(p.policy.Declares)); err != nil {
-		return nil, err
-	}
+	p.others = slices.Concat(p.policy.Others, p.unconfirmedLines(), p.others)
 	if purpose == Check || !p.HasChanges() {
 		return p, nil
 	}
@@ -202,7 +207,10 @@ func (d *Deployer) planPolicy(p *Plan) (*policy.Deployment, error) {
 		Cmd:            d.Cmd,
 		Connection:     d.Connection,
 		Node:           d.Node,
+		Name:           d.Files.Deployment,
 		Earlier:        p.earlier.Declarations,
+		Peers:          p.peers,
+		Beside:         p.beside,
 		MappingRemoves: func(r planner.Record) bool { return isRemoved[r] },
 		Reviewed:       p.policy,
 	}
@@ -210,35 +218,4 @@ func (d *Deployer) planPolicy(p *Plan) (*policy.Deployment, error) {
 		target.Mapping = new(p.mapping.name())
 	}
 	return d.Files.Policy.PlanDeployment(target)
-}
-
-// declareMapping handles files without one. The project's mapping stays, because removing it would fail the authorizers that still use it.
-// If it was deployed with the previous policy, a wider one would give its grants what neither version does.
-func (d *Deployer) declareMapping(ctx context.Context, p *Plan, purpose Purpose) error {
-	if d.Files.HasMapping() {
-		p.policy.Declares[policy.MappingDeclaration] = true
-		return nil
-	}
-	names, err := d.project().Mappings(ctx)
-	if err != nil && !api.IsDenied(err) {
-		return err
-	}
-	if len(names) == 0 && err == nil {
-		return nil
-	}
-	if len(names) > 0 {
-		p.others = append(p.others, fmt.Sprintf("%s, which only remit sync remove retires", cli.Count(len(names), "mapping")))
-	}
-	if !p.earlier.Declarations[policy.MappingDeclaration] {
-		return nil
-	}
-	p.policy.Declares[policy.MappingDeclaration] = true
-	widens := slices.ContainsFunc(p.policy.Differences(), gives) || len(addedDefinitions(p.policy)) > 0
-	if purpose == Check || !widens {
-		return nil
-	}
-	return &cli.Failure{
-		Message: "nothing was changed: the previous deployment had a mapping, whose records would get the wider access of this policy",
-		Hint:    "add the mapping to these files, or retire it first with remit sync remove",
-	}
 }

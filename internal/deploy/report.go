@@ -18,9 +18,10 @@ const maxListed = 20
 
 // A Report is a plan as it is shown.
 type Report struct {
-	Project string   `json:"project"`
-	Policy  []string `json:"policy"`
-	Mapping []string `json:"mapping"`
+	Project    string   `json:"project"`
+	Deployment string   `json:"deployment"`
+	Policy     []string `json:"policy"`
+	Mapping    []string `json:"mapping"`
 	// Records are those that the mapping's part changes.
 	Records mapping.Differences `json:"records"`
 	BadRows []string            `json:"bad_rows"`
@@ -29,6 +30,7 @@ type Report struct {
 	CodeFirst    []string        `json:"code_first"`
 	Disruptions  []string        `json:"disruptions"`
 	Unrestorable []string        `json:"unrestorable"`
+	HandAdded    []string        `json:"hand_added"`
 	Adopted      []string        `json:"adopted"`
 	Others       []string        `json:"other_differences"`
 	Warnings     []string        `json:"warnings"`
@@ -45,6 +47,8 @@ func (p *Plan) Report() *Report {
 	list := func(lists ...[]string) []string { return append([]string{}, slices.Concat(lists...)...) }
 	r := &Report{
 		Project:      p.project,
+		Deployment:   p.earlier.name,
+		HandAdded:    list(p.HandAdded()),
 		Policy:       list(p.policy.Lines()),
 		Mapping:      list(),
 		Records:      p.mapped(),
@@ -134,6 +138,7 @@ func (r *Report) Lines() (all []string) {
 	whole("ship the application's code first, which must:", r.CodeFirst)
 	whole("during the deployment:", r.Disruptions)
 	first("deleted for good, because no rollback restores it:", r.Unrestorable, len(r.Unrestorable))
+	first("added by hand, and removed because the policy lacks it:", r.HandAdded, len(r.HandAdded))
 	first("exists already, but belongs to the files from now on, so a rollback removes it:", r.Adopted, len(r.Adopted))
 	first("kept, although the files lack it (change it by hand, or add it to them):", r.Others, len(r.Others))
 	whole("generated code that does not match the policy (remit dev or remit generate writes it):", r.Outdated)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/proto/reason"
 )
 
@@ -41,7 +42,7 @@ func (d *Deployer) runOnce(ctx context.Context, review func(*Plan) error) (*Plan
 	if err := review(p); err != nil {
 		return p, err
 	}
-	isRecorded := p.earlier.Equal(p.policy.Declares) && !p.mapping.isUnmarked()
+	isRecorded := p.earlier.is(p.policy.Declares, d.version(p)) && !p.mapping.isUnmarked() && !d.Retires
 	if !p.HasChanges() && isRecorded && idle.holder == "" {
 		return p, nil
 	}
@@ -67,7 +68,7 @@ type run struct {
 	*Deployer
 	plan     *Plan
 	lock     *lock
-	declared declared
+	declared record
 	stage    stage
 }
 
@@ -83,7 +84,9 @@ const (
 func (r *run) execute(ctx context.Context) error {
 	p := r.plan
 	// The record comes first, so that the next deployment can remove whatever an interrupted one has added.
-	if err := r.declared.replace(ctx, r.lock, p.earlier.Union(p.policy.Declares)); err != nil {
+	unfinished := r.version(p)
+	unfinished.Unfinished = true
+	if err := r.declared.replace(ctx, r.lock, p.earlier.Union(p.policy.Declares), unfinished); err != nil {
 		return err
 	}
 	if p.mapping.hasChanges() {
@@ -100,7 +103,10 @@ func (r *run) execute(ctx context.Context) error {
 	if err := r.applyPolicy(ctx, false); err != nil {
 		return err
 	}
-	if err := r.declared.replace(ctx, r.lock, p.policy.Declares); err != nil {
+	if r.Retires {
+		return r.declared.delete(ctx, r.lock)
+	}
+	if err := r.declared.replace(ctx, r.lock, p.policy.Declares, r.version(p)); err != nil {
 		return err
 	}
 	if p.mapping == nil {
@@ -147,6 +153,9 @@ func (r *run) applyPolicyOnce(ctx context.Context, onlyNarrows bool) error {
 	}
 	if err := r.requireReviewedLosses(ctx, r.plan, policy); err != nil {
 		return err
+	}
+	if len(planner.SetOf(policy.HandAdded).Minus(planner.SetOf(r.plan.HandAdded()))) > 0 {
+		return errOutdated
 	}
 	if onlyNarrows {
 		if policy, err = r.plan.narrowingOf(policy); err != nil {

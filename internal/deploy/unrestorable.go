@@ -25,6 +25,9 @@ func (d *Deployer) findUnrestorable(ctx context.Context, p *Plan) error {
 	if err != nil {
 		return err
 	}
+	if err := p.requireUnusedByMappings(deletion, stored); err != nil {
+		return err
+	}
 	lost, err := p.lostWith(deletion, stored)
 	p.Unrestorable = append(p.Unrestorable, lost...)
 	p.usedRoles = usedRoles(stored, deletion.changed)

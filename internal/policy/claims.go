@@ -41,6 +41,12 @@ func (l looker) readClaims(stored, desired planner.State, earlier Declarations) 
 		if !isClaimable(r) {
 			continue
 		}
+		_, mayBeMapped := l.mapped.ownerOf(r)
+		staysAsItIs := desired.Has(r) && earlier != nil && !mayBeMapped
+		if !stored.Has(r) || staysAsItIs { // each claim takes a call
+			all[r] = claim{}
+			continue
+		}
 		c, err := l.readClaim(r)
 		if err != nil {
 			return nil, err

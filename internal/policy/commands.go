@@ -2,6 +2,7 @@ package policy
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"time"
@@ -55,6 +56,7 @@ func parseWith(cmd *cobra.Command, path string, read func(string, []byte) (*file
 		}
 		return nil, wrong.failure(cmd, path)
 	}
+	f.digest = fmt.Sprintf("%x", sha256.Sum256([]byte(text)))
 	return f, nil
 }
 
@@ -76,7 +78,7 @@ func dialled(c *api.Connection, call api.Call[grpc.ClientConnInterface]) func(*c
 }
 
 // readProject reads what a file is about, and fails if the file does not fit that. It returns the warnings about the grants that it has dropped.
-func readProject(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInterface, f *file, prune bool) (looker, mistakes, error) {
+func readProject(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInterface, f *file, prune bool, deployed Deployments) (looker, mistakes, error) {
 	if c.Project == api.AdminProject {
 		return looker{}, nil, &cli.Failure{Message: "a policy file cannot define the project " + api.AdminProject, Hint: "remit admin --help shows how to manage keys and their admin permissions"}
 	}
@@ -95,6 +97,7 @@ func readProject(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInte
 		return looker{}, nil, err
 	}
 	l := newLooker(ctx, node, c.Project)
+	l.deployed = deployed
 	if err := l.lookAndCheck(cmd, f, prune); err != nil {
 		return looker{}, nil, err
 	}
@@ -123,14 +126,18 @@ func readProject(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInte
 // planOptions say how a file is compared with its project.
 type planOptions struct {
 	prune bool
-	// acceptsRepeats accepts the mapped records that the project has already.
+	// acceptsRepeats accepts the mapped records that the project has already. It also leaves it to the caller to heed plan.rejection.
 	acceptsRepeats bool
 }
 
 // makePlan compares a file with its project.
 func makePlan(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInterface, f *file, o planOptions) (*plan, error) {
 	prune := o.prune
-	l, dangling, err := readProject(c, cmd, node, f, prune)
+	deployed, err := ReadDeployments(cmd.Context(), node, c.Project)
+	if err != nil && !isUnreadable(err) { // a node still protects the definitions
+		return nil, err
+	}
+	l, dangling, err := readProject(c, cmd, node, f, prune, deployed)
 	if err != nil {
 		return nil, err
 	}
@@ -145,6 +152,10 @@ func makePlan(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInterfa
 	repeats, err := p.requireUnmapped(&now.mapped, o.acceptsRepeats)
 	if err != nil {
 		return nil, err
+	}
+	p.rejection = p.requireUndeclared(deployed)
+	if p.rejection != nil && !o.acceptsRepeats {
+		return nil, p.rejection
 	}
 	slices.Concat(repeats, now.mapped.warnings()).warn(cmd, f.path)
 	if err := l.checkTypes(cmd, f, p); err != nil {

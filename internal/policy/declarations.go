@@ -1,36 +1,107 @@
 package policy
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/planner"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // A Declaration is one thing that a deployment has put into a project, and that a later one may therefore remove.
 type Declaration struct {
 	planner.Record
-	// Part is a permission, included role or condition of a role, after one of the prefixes below, or a limit. The types have only that.
+	// Part is a permission, included role or condition of a role, after one of the prefixes below, or a limit. For what the planner has no
+	// record of, it is one of kindsWithoutRecord, and only the name is set beside it.
 	Part string
 }
 
 // These are stored.
 const (
-	permissionPart = "permission "
-	includePart    = "role "
-	conditionPart  = "if "
+	permissionPart = fsm.PermissionPart
+	includePart    = fsm.IncludePart
+	conditionPart  = fsm.ConditionPart
 	expiryPart     = "until "
-	sensitivePart  = "sensitive"
+	sensitivePart  = fsm.SensitivePart
 )
 
-var (
-	typesDeclaration       = Declaration{Part: "types"}
-	enforcementDeclaration = Declaration{Part: "enforce_types"}
-	// MappingDeclaration says that a mapping was deployed with the policy.
-	MappingDeclaration = Declaration{Part: "mapping"}
-)
+var kindsWithoutRecord = []string{fsm.DeclaredType, fsm.DeclaredRequestValue, fsm.DeclaredEnforcement, fsm.DeclaredMapping}
+
+var enforcementDeclaration = Declaration{Part: fsm.DeclaredEnforcement}
+
+// TypeDeclaration returns that of a resource type.
+func TypeDeclaration(name string) Declaration {
+	return Declaration{planner.Record{Name: name}, fsm.DeclaredType}
+}
+
+func requestValueDeclaration(name string) Declaration {
+	return Declaration{planner.Record{Name: name}, fsm.DeclaredRequestValue}
+}
+
+// MappingDeclaration says that a mapping was deployed with the policy.
+func MappingDeclaration(name string) Declaration {
+	return Declaration{planner.Record{Name: name}, fsm.DeclaredMapping}
+}
+
+// UseOf says that a deployment refers to a permission, role or group that it does not declare.
+func UseOf(definition planner.Record) Declaration { return Declaration{definition, fsm.UsedPart} }
+
+// Stored returns it as a node has it.
+func (d Declaration) Stored() fsm.Declaration {
+	if slices.Contains(kindsWithoutRecord, d.Part) {
+		return fsm.Declaration{Kind: d.Part, Name: d.Name}
+	}
+	return fsm.Declaration{Kind: d.Kind.String(), Name: d.Name, Part: d.Part, Principal: d.Principal, Resource: d.Resource, IsRole: d.IsRole}
+}
+
+// declarationOf is the inverse of Stored. It does not know the kinds of later releases, which this one cannot remove.
+func declarationOf(stored fsm.Declaration) (_ Declaration, isKnown bool) {
+	if slices.Contains(kindsWithoutRecord, stored.Kind) {
+		return Declaration{planner.Record{Name: stored.Name}, stored.Kind}, true
+	}
+	for kind := range planner.Kinds {
+		if kind.String() == stored.Kind {
+			r := planner.Record{Kind: kind, IsRole: stored.IsRole, Principal: stored.Principal, Resource: stored.Resource, Name: stored.Name}
+			return Declaration{r, stored.Part}, true
+		}
+	}
+	return Declaration{}, false
+}
+
+// String names it in a sentence, without its part.
+func (d Declaration) String() string {
+	switch d.Part {
+	case fsm.DeclaredType:
+		return "type " + cli.Name(d.Name)
+	case fsm.DeclaredRequestValue:
+		return "request value " + cli.Name(d.Name)
+	case fsm.DeclaredEnforcement:
+		return "enforce_types: true"
+	case fsm.DeclaredMapping:
+		if d.Name == "" {
+			return "the mapping"
+		}
+		return "the mapping " + cli.Name(d.Name)
+	}
+	return subject(d.Record)
+}
+
+// BelongsTo reports whether it is that of a definition, a type or a mapping, or one of its parts and rules.
+func (d Declaration) BelongsTo(whole Declaration) bool {
+	if d == whole || whole.Part != "" || d.Name != whole.Name || d.Part == fsm.UsedPart {
+		return d == whole
+	}
+	switch d.Kind {
+	case planner.Requirement, planner.Reserved:
+		return whole.Kind == planner.Permission
+	case planner.Membership:
+		return whole.Kind == planner.Group
+	}
+	return d.Record == whole.Record
+}
 
 // Declarations are those of a deployment. They are nil before the first.
 type Declarations map[Declaration]bool
@@ -56,34 +127,24 @@ func (all Declarations) IsUnrelatedTo(other Declarations) bool {
 	return len(records) > 0 && slices.ContainsFunc(slices.Collect(maps.Keys(other)), isRecord) && !slices.ContainsFunc(records, isShared)
 }
 
-const declarationFormat = "%s %t %q %q %q %q\n"
-
-// Text returns the stored form, which has a sorted line for each.
-func (all Declarations) Text() string {
-	var lines []string
+// Without returns those that the others lack.
+func (all Declarations) Without(others Declarations) (rest []Declaration) {
 	for d := range all {
-		lines = append(lines, fmt.Sprintf(declarationFormat, d.Kind, d.IsRole, d.Principal, d.Resource, d.Name, d.Part))
+		if !others[d] {
+			rest = append(rest, d)
+		}
 	}
-	slices.Sort(lines)
-	return strings.Join(lines, "")
+	return rest
 }
 
-// ParseDeclarations is the inverse of Text. It omits the kinds of later releases, which this one cannot remove.
-func ParseDeclarations(text string) (Declarations, error) {
-	all := Declarations{}
-	for line := range strings.Lines(text) {
-		var d Declaration
-		var kind string
-		if _, err := fmt.Sscanf(line, declarationFormat, &kind, &d.IsRole, &d.Principal, &d.Resource, &d.Name, &d.Part); err != nil {
-			return nil, fmt.Errorf("invalid declaration %.100q: %w", line, err)
-		}
-		for d.Kind = range planner.Kinds {
-			if d.Kind.String() == kind {
-				all[d] = true
-			}
+// Mappings returns the names of the declared ones.
+func (all Declarations) Mappings() (names []string) {
+	for d := range all {
+		if d.Part == fsm.DeclaredMapping {
+			names = append(names, d.Name)
 		}
 	}
-	return all, nil
+	return names
 }
 
 // listsOf returns the lists of a role by their prefix.
@@ -129,6 +190,9 @@ func declarationsOf(s planner.State) Declarations {
 		if limit, hasLimit := limitOf(r, v); hasLimit {
 			all[limit] = true
 		}
+		if r.Kind == planner.Requirement {
+			all[requirementPartOf(r)] = true
+		}
 		if r.Kind != planner.Role {
 			continue
 		}
@@ -145,10 +209,17 @@ func declarationsOf(s planner.State) Declarations {
 	return all
 }
 
+// requirementPartOf returns a requirement in the form that a node can compare with a stored one.
+func requirementPartOf(r planner.Record) Declaration {
+	alternatives, _ := conditions.RequirementOf(r.Requirement()) // the reader or a node has accepted it
+	return Declaration{planner.Record{Kind: planner.Permission, Name: r.Name}, fsm.PartOfRequirement(alternatives)}
+}
+
 // isRestriction is true of what an operator may have added to take access away.
 func (d Declaration) isRestriction() bool {
 	isLimit := d.Part == sensitivePart || strings.HasPrefix(d.Part, expiryPart)
-	return isLimit || d == enforcementDeclaration || strings.HasPrefix(d.Part, conditionPart) || d.Part == "" && d.Kind.IsRestriction()
+	isRule := strings.HasPrefix(d.Part, conditionPart) || strings.HasPrefix(d.Part, fsm.RequirementPart)
+	return isLimit || isRule || d == enforcementDeclaration || d.Part == "" && d.Kind.IsRestriction()
 }
 
 // fileWith returns a file that names some records, so that a looker reads them.

@@ -20,8 +20,12 @@ type Target struct {
 	Cmd        *cobra.Command
 	Connection *api.Connection
 	Node       grpc.ClientConnInterface
-	// Earlier is what earlier deployments have declared.
+	// Name is that of the deployment. Earlier is what its earlier versions have declared, and Peers are the project's other deployments.
+	Name    string
 	Earlier Declarations
+	Peers   Deployments
+	// Beside is what the deployment declares or uses beside its policy.
+	Beside []Declaration
 	// Mapping is the name of the one that is deployed with the policy, if any. The policy can take over the records that it gives up.
 	Mapping *string
 	// MappingRemoves reports whether the mapping's part of the deployment removes a record, or lifts it.
@@ -40,6 +44,8 @@ type Deployment struct {
 	Adopted []string
 	// Unrestorable describes what it replaces although no earlier deployment has declared it.
 	Unrestorable []string
+	// HandAdded describes the permissions and includes that it removes from roles, although no earlier deployment has declared them.
+	HandAdded []string
 	// TakenOver are the file's records that the stored patterns of Target.Mapping still match. Nobody but the relay can change them yet.
 	TakenOver []planner.Record
 
@@ -53,13 +59,17 @@ type Deployment struct {
 // PlanDeployment changes nothing.
 func (p *Policy) PlanDeployment(t Target) (*Deployment, error) {
 	f := p.file
-	l, dangling, err := readProject(t.Connection, t.Cmd, t.Node, f, true)
+	l, dangling, err := readProject(t.Connection, t.Cmd, t.Node, f, true, t.Peers)
 	if err != nil {
 		return nil, err
 	}
 	d := &Deployment{target: t, file: f, looker: l}
 	desired, lists := f.records(time.Now())
 	d.Declares = declarationsOf(desired)
+	d.declareOthers(desired)
+	if err := d.requireOwnDefinitions(); err != nil {
+		return nil, err
+	}
 	if err := d.findTakenOver(desired); err != nil {
 		return nil, err
 	}
@@ -76,9 +86,12 @@ func (p *Policy) PlanDeployment(t Target) (*Deployment, error) {
 	if err != nil {
 		return nil, err
 	}
-	types := d.planTypes()
+	types, err := d.planTypes()
+	if err != nil {
+		return nil, err
+	}
 	d.leaveOperatorsRestrictions(stored)
-	d.keepOthersParts(stored, desired)
+	d.keepOthersConditions(stored, desired)
 	d.keepOthersLimits(stored, desired)
 	d.addAdopted(stored)
 
@@ -87,7 +100,11 @@ func (p *Policy) PlanDeployment(t Target) (*Deployment, error) {
 	}}
 	omitInherited(&comparison, textsOf(f.roles))
 	d.plan = d.newPlan(comparison, types, lists)
+	if err := d.requireSameAsPeers(); err != nil {
+		return nil, err
+	}
 	d.addOthers(pruning, isRemoved)
+	d.addHandAdded()
 	d.addLostLimits()
 	if t.Reviewed == nil {
 		slices.Concat(dangling, f.warnings(t.Cmd.Context(), t.Connection, t.Node, l.project, false)).warn(t.Cmd, f.path)
@@ -152,7 +169,11 @@ func (d *Deployment) removals(stored planner.State) (map[planner.Record]bool, er
 		switch {
 		case !stored.Has(r) && !r.Kind.IsName():
 		case !r.Kind.IsRestriction() && d.looker.mapped.has(r): // a mapping has taken it over
+		case d.target.Peers.has(Declaration{Record: r}): // it goes with the last deployment that declares it
 		case r.Kind == planner.Permission || r.Kind == planner.Role || r.Kind == planner.Group:
+			if err := d.requireUnused(r); err != nil {
+				return nil, err
+			}
 			definitions = append(definitions, r)
 		case isClaimable(r) && !d.claims[r].isOurs():
 			d.Others = append(d.Others, subject(r)+", which somebody else has placed too")
@@ -188,6 +209,7 @@ func (d *Deployment) keepNeeded(definitions []planner.Record, stored planner.Sta
 		hasKept = true
 		isRemoved[r] = false
 		d.Declares[Declaration{Record: r}] = true
+		delete(d.Declares, UseOf(r))
 		d.Others = append(d.Others, subject(r)+", because "+why)
 		d.keepRules(r, stored, isRemoved)
 	}
@@ -247,41 +269,6 @@ func (d *Deployment) whyGroupIsKept(group string) (why string, _ error) {
 		why = "a mapping has members in it or grants to it"
 	}
 	return why, err
-}
-
-func (d *Deployment) planTypes() typesPlan {
-	declared, earlier, stored := d.file.types, d.target.Earlier, d.looker.types
-	if declared.isDeclared {
-		d.Declares[typesDeclaration] = true
-	}
-	if declared.enforces() {
-		d.Declares[enforcementDeclaration] = true
-	}
-	switch {
-	case declared.enforces() || !stored.enforced:
-	case earlier[enforcementDeclaration]:
-		declared.enforced = new(false)
-	case declared.enforced != nil:
-		declared.enforced = nil
-		d.Others = append(d.Others, "enforce types: true")
-	}
-	isDropped := earlier[typesDeclaration] && !declared.isDeclared
-	declared.isDeclared = declared.isDeclared || isDropped
-	staysEnforced := stored.enforced && (declared.enforced == nil || *declared.enforced)
-	if staysEnforced && declared.plan(stored).desired.schema == nil {
-		declared.isDeclared = false
-		d.Declares[typesDeclaration] = true
-		d.Others = append(d.Others, "the resource types, because an operator enforces them")
-	}
-	types := declared.plan(stored)
-	if earlier != nil && !earlier[typesDeclaration] && stored.schema != nil && declared.isDeclared {
-		if types.replaces() {
-			d.Unrestorable = append(d.Unrestorable, "the resource types, which no deployment has declared")
-		} else {
-			d.Adopted = append(d.Adopted, "the resource types")
-		}
-	}
-	return types
 }
 
 // addOthers adds what remit apply --prune would remove too, and the rules that even that would keep.
@@ -397,12 +384,18 @@ func emptied(role *planner.Definition) planner.Value {
 	return planner.Value{Until: planner.Never, Definition: &empty}
 }
 
+// AsDeployment returns the change after which a transaction counts as a deployment's.
+func AsDeployment(name string) *changesv1.Change {
+	return &changesv1.Change{Change: &changesv1.Change_UpdateDeployment{UpdateDeployment: &changesv1.UpdateDeploymentRequest{Name: name}}}
+}
+
 // Apply makes the changes. Each transaction includes the guard, and fails if that does.
 func (d *Deployment) Apply(guard *changesv1.Change) error {
-	d.plan.reserve = 1 + min(len(d.claims), maxChanges/2)
+	first := []*changesv1.Change{guard, AsDeployment(d.target.Name)}
+	d.plan.reserve = len(first) + min(len(d.claims), maxChanges/2)
 	m := &maker{cmd: d.target.Cmd, client: d.looker.changes, plan: d.plan}
 	m.surround = func(part []*changesv1.Change) []*changesv1.Change {
-		return slices.Concat([]*changesv1.Change{guard}, d.claims.around(part))
+		return slices.Concat(first, d.claims.around(part))
 	}
 	if len(d.plan.changes) > 0 {
 		if err := m.apply(); err != nil {

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -32,7 +33,7 @@ func Diff(cmd *cobra.Command, c *api.Connection, path, out string, prune bool) e
 			return err
 		}
 		if out != "" {
-			if err := p.requireOneCall(); err != nil {
+			if err := cmp.Or(p.rejection, p.requireOneCall()); err != nil {
 				return err
 			}
 		}
@@ -56,6 +57,10 @@ func (p *plan) show(cmd *cobra.Command, c *api.Connection, node grpc.ClientConnI
 	}
 	if err := p.print(cmd); err != nil || len(p.changes) == 0 {
 		return err
+	}
+	if p.rejection != nil {
+		cmd.PrintErrln("note: a deployment declares some of this, so remit apply rejects the file: use remit deploy, whose --dry-run shows the effect")
+		return cli.ErrDiffers
 	}
 	effect, err := p.try(cmd.Context(), c, node)
 	switch {

@@ -15,7 +15,8 @@ import (
 // it, and somebody asks for that to be deleted.
 type file struct {
 	path    string
-	project name // empty if the file is for any project
+	digest  string // of its text
+	project name   // empty if the file is for any project
 
 	ownsPermissions, ownsRoles, ownsGroups bool
 	ownsResources                          []string        // with all below them; sorted

@@ -94,6 +94,12 @@ func (m *mappedRecords) reject(declared []planner.Record) error {
 	}
 }
 
+// MappingOf returns the name of the mapping whose patterns match a record.
+func (d *Deployment) MappingOf(r planner.Record) (mapping string, isMapped bool) {
+	mapping, _ = d.looker.mapped.ownerOf(r)
+	return mapping, d.looker.mapped.has(r)
+}
+
 // lookAtMappings follows the reading of all that a file is about.
 func (l looker) lookAtMappings(node grpc.ClientConnInterface, f *file, prune bool) error {
 	if err := l.lookAtPatterns(mappingsv1.NewMappingsServiceClient(node)); err != nil || len(l.mapped.patterns) == 0 {

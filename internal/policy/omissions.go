@@ -33,9 +33,6 @@ func (o omission) String() string {
 	return text + ", because " + o.why
 }
 
-// hasOtherWriter reports whether a record is known not to be the file's, so that no file has to say so.
-func (p *project) hasOtherWriter(r planner.Record) bool { return p.mapped.has(r) }
-
 // omitsMembers reports whether the file does not say who manages a group's members. Only {} and managed_elsewhere say that others do.
 func (f *file) omitsMembers(g group, prune bool) bool {
 	isOmitted := g.isBare || prune && !g.hasMembers && !g.isEmptyMapping

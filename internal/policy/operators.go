@@ -17,31 +17,46 @@ func (d *Deployment) leaveOperatorsRestrictions(stored planner.State) {
 		return
 	}
 	existing := declarationsOf(stored)
-	existing[enforcementDeclaration] = d.looker.types.enforced
 	maps.DeleteFunc(d.Declares, func(one Declaration, _ bool) bool {
-		return one.isRestriction() && !isClaimable(one.Record) && existing[one] && !d.target.Earlier[one]
+		isDeployed := d.target.Earlier[one] || d.target.Peers.has(one)
+		return one.isRestriction() && !isClaimable(one.Record) && existing[one] && !isDeployed
 	})
 }
 
-// keepOthersParts adds to each desired role what somebody else has added to the stored one.
-func (d *Deployment) keepOthersParts(stored, desired planner.State) {
+// keepOthersConditions adds to each desired role the conditions that somebody else has added to the stored one.
+func (d *Deployment) keepOthersConditions(stored, desired planner.State) {
 	for _, role := range d.file.roles {
 		record := planner.Record{Kind: planner.Role, Name: role.text}
 		was := stored.Role(role.text)
 		if was == nil {
 			continue
 		}
-		for prefix, wanted := range listsOf(desired.Role(role.text)) {
-			for _, text := range listsOf(was)[prefix].Minus(*wanted) {
-				part := Declaration{record, prefix + text}
-				if d.target.Earlier[part] || d.namesDeleted(part) {
-					continue
-				}
-				*wanted = planner.SetOf(*wanted, []string{text})
+		wanted := desired.Role(role.text)
+		for _, text := range was.Conditions.Minus(wanted.Conditions) {
+			part := Declaration{record, conditionPart + text}
+			if !d.target.Earlier[part] {
+				wanted.Conditions = planner.SetOf(wanted.Conditions, []string{text})
 				d.Others = append(d.Others, subject(record)+": "+cli.Printable(part.Part))
 			}
 		}
 	}
+}
+
+// addHandAdded finds what roles lose because somebody else had added it.
+func (d *Deployment) addHandAdded() {
+	for _, difference := range d.plan.differences {
+		was, wanted := difference.StoredDefinition, difference.Definition
+		if difference.Kind != planner.Role || was == nil || wanted == nil {
+			continue
+		}
+		lost := &planner.Definition{Permissions: was.Permissions.Minus(wanted.Permissions), Includes: was.Includes.Minus(wanted.Includes)}
+		for _, part := range PartsOf(difference.Record, lost) {
+			if !d.target.Earlier[part] && !d.namesDeleted(part) {
+				d.HandAdded = append(d.HandAdded, subject(part.Record)+": "+cli.Printable(part.Part))
+			}
+		}
+	}
+	slices.Sort(d.HandAdded)
 }
 
 // namesDeleted reports whether a part of a role goes with a dropped definition.
@@ -58,7 +73,7 @@ func (d *Deployment) keepOthersLimits(stored, desired planner.State) {
 			continue
 		}
 		limit, hasLimit := limitOf(r, was)
-		if !hasLimit || d.target.Earlier[limit] {
+		if !hasLimit || d.target.Earlier[limit] || d.target.Peers.has(limit) {
 			continue
 		}
 		switch {
@@ -94,7 +109,7 @@ func (d *Deployment) addAdopted(stored planner.State) {
 	for one := range d.Declares {
 		isKeptApart := isClaimable(one.Record) && (earlier != nil || d.claims[one.Record].holder != "")
 		isListed := earlier != nil || one.isRestriction()
-		if one.Part == "" && !earlier[one] && stored.Has(one.Record) && isListed && !isKeptApart {
+		if one.Part == "" && !earlier[one] && !d.target.Peers.has(one) && stored.Has(one.Record) && isListed && !isKeptApart {
 			d.Adopted = append(d.Adopted, subject(one.Record))
 		}
 	}

@@ -22,6 +22,7 @@ type plan struct {
 	onlyAdds bool
 
 	// A saved plan has none of these.
+	rejection   error               // why remit apply must not make the changes
 	reserve     int                 // how many changes each call must have room for, beside its own
 	keepsRules  bool                // whether permissions keep rules that the file omits
 	strays      []*changesv1.Change // those that delete stray groups
@@ -39,7 +40,7 @@ var limits = planner.Limits{planner.Grant: maxTogether, planner.Membership: maxT
 
 // newPlan compares a file with a project.
 func newPlan(f *file, now *project, prune bool, today time.Time) *plan {
-	p := &plan{token: now.token, types: f.types.plan(now.types)}
+	p := &plan{token: now.token, types: f.types.plan(now.types, f.prunesType(now, prune))}
 	p.lines = p.types.lines()
 	for _, group := range sorted(now.strays) {
 		p.deleteStray(group, now.strays[group].State)
@@ -47,7 +48,7 @@ func newPlan(f *file, now *project, prune bool, today time.Time) *plan {
 	desired, declared := f.records(today)
 	isPrunable, isLeft := f.prunable(now), f.leftGrants(now)
 	p.comparison = planner.Comparison{Stored: now.withDefinitions(), Desired: desired, Boundary: func(r planner.Record) bool {
-		if now.mapped.has(r) && !declares(desired, r) {
+		if now.hasOtherWriter(r) && !declares(desired, r) {
 			return false
 		}
 		return (declared[declaration(r)] > 0 || prune && isPrunable(r)) && !isLeft(r)

@@ -88,6 +88,12 @@ func (p *Policy) Validate(cmd *cobra.Command) error {
 	return p.set.validate(cmd)
 }
 
+// EmptyPolicy declares nothing.
+func EmptyPolicy() *Policy { return &Policy{State: planner.NewState(), file: newFile("")} }
+
+// Digest returns the SHA-256 of the file's text, in hexadecimal.
+func (p *Policy) Digest() string { return p.file.digest }
+
 // Project returns the one that the file names, or nothing.
 func (p *Policy) Project() string { return p.file.project.text }
 

@@ -39,6 +39,8 @@ type project struct {
 	stopped map[string]string
 	types   typeState
 	mapped  mappedRecords
+	// deployed are the deployments whose records the file must leave alone.
+	deployed Deployments
 }
 
 // A looker asks a node for a project.

@@ -57,6 +57,13 @@ func (f *file) dropDangling(now *project) (warnings mistakes) {
 // checkTypes validates a file against the types that its project will have. If they will be enforced, a misfit is an error, unless the
 // project already lives with it under enforcement, or it restricts access: otherwise old data would block every revocation.
 func (l looker) checkTypes(cmd *cobra.Command, f *file, p *plan) error {
+	if p.types.conflict != nil {
+		return &cli.Failure{
+			Message: "nothing was changed: the types of " + cli.Name(f.path) + " do not go with the other types of project " + cli.Name(l.name) +
+				": " + cli.Printable(p.types.conflict.Error()),
+			Hint: "remit type list shows those; only its deployment removes one, or else remit apply --prune of a file that owns permissions",
+		}
+	}
 	var wrong mistakes
 	s := p.types.desired.schema
 	if f.types.enforces() && s == nil {

@@ -78,18 +78,19 @@ func (f *file) ownsDefinition(scope string, ownsUnscoped bool) bool {
 	return f.hasScopes && f.owns(scope)
 }
 
-func (f *file) ownsPermission(_ *project, name string) bool {
-	return f.ownsPermissions && !f.elsewhere.has(planner.Permission, name)
+func (f *file) ownsPermission(now *project, name string) bool {
+	isOthers := now.hasOtherWriter(planner.Record{Kind: planner.Permission, Name: name})
+	return !isOthers && f.ownsPermissions && !f.elsewhere.has(planner.Permission, name)
 }
 
 func (f *file) ownsRole(now *project, name string) bool {
-	isMapped := now.mapped.has(planner.Record{Kind: planner.Role, Name: name})
-	return !isMapped && !f.elsewhere.has(planner.Role, name) && f.ownsDefinition(now.roles[name].GetScope(), f.ownsRoles)
+	isOthers := now.hasOtherWriter(planner.Record{Kind: planner.Role, Name: name})
+	return !isOthers && !f.elsewhere.has(planner.Role, name) && f.ownsDefinition(now.roles[name].GetScope(), f.ownsRoles)
 }
 
 func (f *file) ownsGroup(now *project, name string) bool {
-	isMapped := now.mapped.has(planner.Record{Kind: planner.Group, Name: name}) || now.mapped.usedGroups[name]
-	return !isMapped && !f.elsewhere.has(planner.Group, name) && f.ownsDefinition(now.groups[name].GetScope(), f.ownsGroups)
+	isOthers := now.hasOtherWriter(planner.Record{Kind: planner.Group, Name: name}) || now.mapped.usedGroups[name]
+	return !isOthers && !f.elsewhere.has(planner.Group, name) && f.ownsDefinition(now.groups[name].GetScope(), f.ownsGroups)
 }
 
 // misplaced finds the full names that are defined at the top level of a file that also has scopes.

@@ -17,7 +17,7 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
-// This file compares resource types. They are one record, so a file that declares any replaces all.
+// This file compares resource types. They are one record, in which a file replaces its own types, and keeps the others.
 
 // A typeState is the types of a project, and whether it enforces them.
 type typeState struct {
@@ -26,19 +26,80 @@ type typeState struct {
 }
 
 // A typesPlan leads from the stored types to the desired ones.
-type typesPlan struct{ stored, desired typeState }
+type typesPlan struct {
+	stored, desired typeState
+	// conflict says why the file's types and the kept ones make no valid schema. The desired one is then the stored one.
+	conflict error
+}
 
-// plan compares what a file says about types with those of a project.
-func (t resourceTypes) plan(stored typeState) typesPlan {
-	desired := stored
-	if t.isDeclared {
-		desired.schema = t.schema
+// plan compares what a file says about types with those of a project. isDropped selects which go, of those that the file lacks.
+func (t resourceTypes) plan(stored typeState, isDropped func(Declaration) bool) typesPlan {
+	p := typesPlan{stored: stored, desired: stored}
+	merged, err := fsm.NewSchema(t.mergedInto(stored.schema, isDropped))
+	if err != nil {
+		p.conflict = err
+		return p
+	}
+	if merged.String() != stored.schema.String() {
+		p.desired.schema = merged
 	}
 	if t.enforced != nil {
-		desired.enforced = *t.enforced
+		p.desired.enforced = *t.enforced
 	}
-	desired.enforced = desired.enforced && desired.schema != nil
-	return typesPlan{stored, desired}
+	p.desired.enforced = p.desired.enforced && p.desired.schema != nil
+	return p
+}
+
+func (t resourceTypes) mergedInto(stored *fsm.Schema, isDropped func(Declaration) bool) fsm.TypeDeclarations {
+	isOwn := typeDeclarations(t.own)
+	goes := func(d Declaration) bool { return isOwn[d] || isDropped(d) }
+	kept := stored.Declarations()
+	kept.Types = slices.DeleteFunc(kept.Types, func(d fsm.TypeDeclaration) bool { return goes(TypeDeclaration(d.Name)) })
+	maps.DeleteFunc(kept.RequestValues, func(name string, _ fsm.ColumnKind) bool { return goes(requestValueDeclaration(name)) })
+	merged := fsm.TypeDeclarations{Types: slices.Concat(kept.Types, t.own.Types), RequestValues: map[string]fsm.ColumnKind{}}
+	if len(merged.Types) > 0 { // request values cannot outlive the last type
+		maps.Copy(merged.RequestValues, kept.RequestValues)
+	}
+	maps.Copy(merged.RequestValues, t.own.RequestValues)
+	return merged
+}
+
+// typeDeclarations returns one for each type and request value.
+func typeDeclarations(types fsm.TypeDeclarations) Declarations {
+	all := Declarations{}
+	for _, t := range types.Types {
+		all[TypeDeclaration(t.Name)] = true
+	}
+	for name := range types.RequestValues {
+		all[requestValueDeclaration(name)] = true
+	}
+	return all
+}
+
+// prunesType returns a function that reports whether remit apply removes a type or request value that a file lacks. Only a file that owns
+// all permissions can be taken for the project's only one.
+func (f *file) prunesType(now *project, prune bool) func(Declaration) bool {
+	return func(d Declaration) bool {
+		return prune && f.ownsPermissions && f.types.isDeclared && !now.deployed.has(d)
+	}
+}
+
+// altered returns the stored types and request values that the plan changes or removes.
+func (t typesPlan) altered() (all []Declaration) {
+	wanted := typesByName(t.desired.schema)
+	for name, old := range typesByName(t.stored.schema) {
+		if d, isWanted := wanted[name]; !isWanted || len(typeChanges(old, d)) > 0 {
+			all = append(all, TypeDeclaration(name))
+		}
+	}
+	values := t.desired.schema.Declarations().RequestValues
+	for name, kind := range t.stored.schema.Declarations().RequestValues {
+		if values[name] != kind {
+			all = append(all, requestValueDeclaration(name))
+		}
+	}
+	slices.SortFunc(all, func(a, b Declaration) int { return strings.Compare(a.String(), b.String()) })
+	return all
 }
 
 func (t typesPlan) replaces() bool       { return t.stored.schema.String() != t.desired.schema.String() }

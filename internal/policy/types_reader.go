@@ -28,7 +28,7 @@ type typePart struct {
 
 func (r *typesReader) types(n *yaml.Node) {
 	if isNothing(n) {
-		r.add(at(n), "expected types with their paths: write {} to remove all of them, or omit types")
+		r.add(at(n), "expected types with their paths: write {} for none, or omit types")
 	}
 	before := len(r.mistakes)
 	r.file.types.isDeclared, r.file.types.at = true, at(n)

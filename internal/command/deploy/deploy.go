@@ -48,12 +48,17 @@ During a deployment, nobody has more access than the old or the new files give, 
 unless the plan says otherwise. It is safe to repeat a deployment, to interrupt it, or to run two at
 once. To roll back, deploy the previous files.
 
-A deployment removes a part of the policy only if an earlier deployment declared it. For example, a role
-that somebody created by hand is kept. The plan lists such differences.
+A role gets exactly the permissions of the file, and nobody can rename or widen it by hand afterwards.
+Anything else is removed only if an earlier version of the files declared it. For example, a role that
+somebody created by hand is kept. The plan lists such differences.
+
+Several teams can deploy to one project. Each names its deployment in remit.yaml, as in
+deployment: billing, and can use what the others define. See remit deployment --help.
 
 In a terminal, the command asks for confirmation if anybody would lose access. Without a terminal, as in
-CI, it requires --yes if it would delete more records than --max-deletions allows, or if requests would
-fail during the deployment. A deletion that a rollback cannot restore requires --accept-data-loss.
+CI, it requires --yes if it would delete more records than --max-deletions allows, if it would remove
+a permission that was added to a role by hand, or if requests would fail during the deployment. A
+deletion that a rollback cannot restore requires --accept-data-loss.
 
 If the database still has an outbox of an earlier release, the command fails while that has undelivered
 rows, or cannot be read.
@@ -123,14 +128,13 @@ func (o *deployOptions) run(cmd *cobra.Command) error {
 	if err := o.requireDrainedOutboxes(cmd, files); err != nil {
 		return err
 	}
-	asIs := func(node grpc.ClientConnInterface) grpc.ClientConnInterface { return node }
-	return api.Dialled(o.connection, asIs, api.OfProject(o.connection, func(cmd *cobra.Command, node grpc.ClientConnInterface, _ []string) error {
+	return withNode(o.connection, func(cmd *cobra.Command, node grpc.ClientConnInterface, _ []string) error {
 		d.Node = node
 		if o.dryRun || o.check {
 			return o.show(cmd, d, outdated)
 		}
 		return o.deploy(cmd, d, outdated)
-	}))(cmd, nil)
+	})(cmd, nil)
 }
 
 // requireDrainedOutboxes also looks without a mapping, since an application may have only an outbox. A policy alone needs no database,
@@ -295,7 +299,10 @@ func (o *deployOptions) risk(p *deploy.Plan) string {
 		return fmt.Sprintf("this deletes or narrows %s, more than --max-deletions %d", cli.Count(deletions, "record"), o.maxDeletions)
 	}
 	if p.MayBeOfAnotherApplication() {
-		return "this replaces all that the previous deployment has declared (for a second application in a project, use remit apply)"
+		return "this replaces all that the previous deployment has declared (a second application needs its own name in remit.yaml, as in deployment: billing)"
+	}
+	if handAdded := p.HandAdded(); len(handAdded) > 0 {
+		return "this removes what was added to roles by hand, such as " + handAdded[0]
 	}
 	if disruptions := p.Disruptions(); len(disruptions) > 0 {
 		return disruptions[0]
@@ -303,11 +310,11 @@ func (o *deployOptions) risk(p *deploy.Plan) string {
 	return ""
 }
 
-func (o *deployOptions) review(cmd *cobra.Command, p *deploy.Plan) error {
-	isTerminal := cli.IsTerminal(cmd.InOrStdin())
+// reviewLosses asks about what no rollback restores.
+func (o *deployOptions) reviewLosses(cmd *cobra.Command, p *deploy.Plan) error {
 	if len(p.Unrestorable) > 0 && !o.acceptsDataLoss {
 		deed := fmt.Sprintf("this deletes %s that no rollback restores, such as %s", cli.Count(len(p.Unrestorable), "record"), p.Unrestorable[0])
-		if !isTerminal {
+		if !cli.IsTerminal(cmd.InOrStdin()) {
 			return &cli.Failure{Message: "nothing was changed: " + deed, Hint: "remit export saves them, and --accept-data-loss deletes them"}
 		}
 		question := "Delete " + cli.Count(len(p.Unrestorable), "record") + " for good?"
@@ -315,8 +322,15 @@ func (o *deployOptions) review(cmd *cobra.Command, p *deploy.Plan) error {
 			return &cli.Failure{Message: "not confirmed, so nothing was changed: " + deed, Cause: err}
 		}
 	}
+	return nil
+}
+
+func (o *deployOptions) review(cmd *cobra.Command, p *deploy.Plan) error {
+	if err := o.reviewLosses(cmd, p); err != nil {
+		return err
+	}
 	deed := o.risk(p)
-	if isTerminal && p.HasChanges() && p.MayTakeAccess() {
+	if cli.IsTerminal(cmd.InOrStdin()) && p.HasChanges() && p.MayTakeAccess() {
 		deed = cmp.Or(deed, "some principals may lose access")
 	}
 	if deed == "" {

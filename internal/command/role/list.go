@@ -63,7 +63,7 @@ scoped roles.`,
 }
 
 func roleTable(nothing string) api.Table[*permissionsv1.Role] {
-	return api.Table[*permissionsv1.Role]{Header: []string{"NAME", "PERMISSIONS", "DESCRIPTION"}, Row: roleRow, Nothing: nothing}
+	return api.Table[*permissionsv1.Role]{Header: []string{"NAME", "PERMISSIONS", "DESCRIPTION", "[DEPLOYMENT]"}, Row: roleRow, Nothing: nothing}
 }
 
 func roleRow(r *permissionsv1.Role) []string {
@@ -78,5 +78,5 @@ func roleRow(r *permissionsv1.Role) []string {
 	if conditions := r.GetConditions(); len(conditions) > 0 {
 		permissions += " if " + strings.Join(conditions, " and ")
 	}
-	return []string{cli.Cell(r.GetName()), permissions, r.GetDescription()}
+	return []string{cli.Cell(r.GetName()), permissions, r.GetDescription(), r.GetDeployment()}
 }

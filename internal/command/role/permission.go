@@ -55,6 +55,7 @@ func printPermission[P permissionAnswer](cmd *cobra.Command, p P) error {
 	return cli.WriteFields(cmd.OutOrStdout(),
 		cli.Line("Name", p.GetName()),
 		cli.Line("Description", p.GetDescription()),
+		deploymentField(p),
 		cli.Line("Project", p.GetProjectName()),
 		cli.Line("ID", p.GetId()),
 		cli.Optional("Sensitive", yesIf(p.GetSensitive())),
@@ -320,11 +321,11 @@ func NewPermissionListCommand(c *api.Connection) *cobra.Command {
 			all.UnfinishedSplit = unfinished
 			defer warnOfSplit(c, cmd, unfinished)
 			return api.Table[*permissionsv1.Permission]{
-				Header:  []string{"NAME", "DESCRIPTION", "[SENSITIVE]", "[RESERVED]", "[REQUIRES]"},
+				Header:  []string{"NAME", "DESCRIPTION", "[SENSITIVE]", "[RESERVED]", "[REQUIRES]", "[DEPLOYMENT]"},
 				Nothing: "No permissions yet. Create one: " + c.Command("permission create", []string{"document.read"}),
 				Row: func(p *permissionsv1.Permission) []string {
 					requires := strings.Join(cli.Map(p.GetRequirements(), requirementWords), ", ")
-					return []string{p.GetName(), p.GetDescription(), yesIf(p.GetSensitive()), yesIf(p.GetReserved()), requires}
+					return []string{p.GetName(), p.GetDescription(), yesIf(p.GetSensitive()), yesIf(p.GetReserved()), requires, p.GetDeployment()}
 				},
 			}.Show(c, cmd, &list, all, all.GetPermissions())
 		}),

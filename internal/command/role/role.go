@@ -73,9 +73,19 @@ func printRole(c *api.Connection, cmd *cobra.Command, r roleAnswer) error {
 			cli.OptionalNamed("Includes", r.GetIncludedRoles().GetRoles()...),
 			cli.Optional("Conditional", r.GetIncludedRoles().GetConditionalPermissions()...),
 			cli.Optional("Conditions", r.GetConditions()...),
+			deploymentField(r),
 			cli.Line("Project", r.GetProjectName()),
 			cli.Line("ID", r.GetId()))
 	})
+}
+
+// deploymentField names the deployment that declares a role or permission. Only the responses to reads have it.
+func deploymentField(response any) cli.Field {
+	name := ""
+	if read, hasField := response.(interface{ GetDeployment() string }); hasField {
+		name = read.GetDeployment()
+	}
+	return cli.Optional("Deployment", name)
 }
 
 // currentRole reads a role with every earlier change.

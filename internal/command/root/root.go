@@ -53,6 +53,7 @@ func sections() []section {
 		{"Server setup:", commands{"serve": newServeCommand, "setup": setup.NewCommand, "cert": setup.NewCertCommand}},
 		{"Development and deployment:", commands{
 			"dev": newDevCommand, "deploy": func() *cobra.Command { return deploy.NewCommand(&api.Connection{}, generate.File) },
+			"deployment": with(deploy.NewDeploymentCommand),
 		}},
 		{"Permissions and roles:", commands{
 			"permission": with(role.NewPermissionCommand), "role": with(role.NewCommand), "type": with(resourcetype.NewCommand),

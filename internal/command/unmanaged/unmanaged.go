@@ -11,7 +11,6 @@ import (
 	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
-	"github.com/remit-io/remit/internal/deploy"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/internal/planner/plantext"
 	"github.com/remit-io/remit/internal/planner/stored"
@@ -123,13 +122,13 @@ func (o *options) find(ctx context.Context, c *api.Connection, client changesv1.
 	if err != nil {
 		return nil, err
 	}
-	declared, err := deploy.ReadDeclarations(ctx, c)
+	deployments, err := policy.ReadDeployments(ctx, c.Node(), c.Project)
 	if err != nil {
 		return nil, err
 	}
 	isUnmanaged := func(e *stored.Entry) bool {
 		isAccess := e.Kind == planner.Grant || e.Kind == planner.Membership || e.Kind == planner.Link
-		return isAccess && !mappings.Keeps(e.Record) && !declared[policy.Declaration{Record: e.Record}] && !o.inFile.Has(e.Record)
+		return isAccess && !mappings.Keeps(e.Record) && deployments.Owner(policy.Declaration{Record: e.Record}) == "" && !o.inFile.Has(e.Record)
 	}
 	// An export omits provisioned members. A live one does not expire, however large the project is.
 	request := &changesv1.ExportRequest{ProjectName: c.Project, WithDefinitions: true, Consistency: organisationv1.Consistency_FULLY_CONSISTENT}

@@ -1,0 +1,92 @@
+package deploy
+
+import (
+	"context"
+	"slices"
+
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/internal/client/api"
+	"github.com/remit-io/remit/internal/planner"
+	"github.com/remit-io/remit/internal/policy"
+)
+
+// A mapping belongs to one deployment. The others deploy without its file or its database, and know it only from the project.
+
+// declareMapping finds what the deployment declares and uses through its mapping.
+func (d *Deployer) declareMapping(ctx context.Context, p *Plan) error {
+	if !d.Files.HasMapping() {
+		return d.requireNoMapping(ctx, p)
+	}
+	m, err := d.Files.ParseMapping()
+	if err != nil {
+		return err
+	}
+	declared := policy.MappingDeclaration(m.Name)
+	if owner := p.peers.Owner(declared); owner != "" {
+		return &cli.Failure{
+			Message: "nothing was changed: " + declared.String() + " belongs to the deployment " + cli.Name(owner),
+			Hint: "deploy without the mapping file, or have the mapping handed over with remit deployment release\n" +
+				"these files are deployed as " + cli.Name(p.earlier.name) + ": if that is wrong, set deployment in " + ProjectFile,
+		}
+	}
+	p.beside = []policy.Declaration{declared}
+	roles, permissions := m.Names()
+	for kind, names := range map[planner.Kind][]string{planner.Role: roles, planner.Permission: permissions} {
+		for _, name := range names {
+			p.beside = append(p.beside, policy.UseOf(planner.Record{Kind: kind, Name: name}))
+		}
+	}
+	return nil
+}
+
+// requireNoMapping fails if the files lack a mapping that was deployed with them. Removing it would fail the authorizers that still use
+// it, and keeping it would combine its records with a policy that was not written for them.
+func (d *Deployer) requireNoMapping(ctx context.Context, p *Plan) error {
+	declared := p.earlier.Mappings()
+	names, err := d.project().Mappings(ctx)
+	if api.IsDenied(err) {
+		names = declared
+	} else if err != nil {
+		return err
+	}
+	for _, name := range names {
+		mapping := policy.MappingDeclaration(name)
+		switch {
+		case slices.Contains(declared, name):
+			return &cli.Failure{
+				Message: "nothing was changed: the deployment " + cli.Name(p.earlier.name) + " has " + mapping.String() + ", but no file for it",
+				Hint:    "add the mapping file, or retire the mapping first with remit sync remove, or hand it over with remit deployment release --mapping",
+			}
+		case p.peers.Owner(mapping) == "" && p.earlier.name == fsm.DefaultDeployment:
+			p.others = append(p.others, mapping.String()+", which only remit sync remove retires")
+		}
+	}
+	return nil
+}
+
+// requireUnusedByMappings fails if the policy deletes a definition that the rows of a peer's mapping name.
+func (p *Plan) requireUnusedByMappings(deletion deletion, stored planner.State) error {
+	if len(p.peers) == 0 {
+		return nil
+	}
+	for r, v := range stored.Records {
+		named := definitionsOf(r)
+		if r.Kind == planner.Role {
+			for _, part := range policy.PartsOf(r, v.Definition) {
+				if definition, namesOne := part.Names(); namesOne {
+					named = append(named, definition)
+				}
+			}
+		}
+		i := slices.IndexFunc(named, func(definition planner.Record) bool { return deletion.deleted[definition] })
+		if i < 0 {
+			continue
+		}
+		name, isMapped := p.policy.MappingOf(r)
+		if owner := p.peers.Owner(policy.MappingDeclaration(name)); isMapped && owner != "" {
+			return policy.ErrStillUsed(policy.Declaration{Record: named[i]}, "the mapping of the deployment "+cli.Name(owner))
+		}
+	}
+	return nil
+}

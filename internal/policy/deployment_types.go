@@ -1,0 +1,146 @@
+package policy
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/internal/cli"
+)
+
+// This file has a deployment's part of the project's resource types, and of their enforcement, which applies to all deployments.
+
+func (d *Deployment) planTypes() (typesPlan, error) {
+	declared := d.file.types
+	stored := d.looker.types
+	enforced, err := d.planEnforcement()
+	if err != nil {
+		return typesPlan{}, err
+	}
+	declared.enforced = &enforced
+	isDropped := func(one Declaration) bool { return d.target.Earlier[one] && !d.target.Peers.has(one) }
+	types := declared.plan(stored, isDropped)
+	if stored.enforced && enforced && types.desired.schema == nil {
+		types = declared.plan(stored, func(Declaration) bool { return false })
+		for one := range typeDeclarations(stored.schema.Declarations()) {
+			d.Declares[one] = true
+		}
+		d.Others = append(d.Others, "the resource types, because an operator enforces them")
+	}
+	if types.conflict != nil {
+		return types, d.blameDroppedType(types)
+	}
+	if err := d.requireFittingPeers(types); err != nil {
+		return types, err
+	}
+	d.addOthersTypes(types)
+	return types, nil
+}
+
+// planEnforcement returns whether the project will enforce its types. That stays on for as long as an operator or any deployment wants it.
+func (d *Deployment) planEnforcement() (isEnforced bool, _ error) {
+	peers := d.target.Peers
+	wasEnforced := d.looker.types.enforced
+	isDeployed := d.target.Earlier[enforcementDeclaration] || peers.has(enforcementDeclaration)
+	if !d.file.types.enforces() {
+		isEnforced = wasEnforced && (peers.has(enforcementDeclaration) || !isDeployed)
+		if isEnforced && d.file.types.enforced != nil {
+			d.Others = append(d.Others, "enforce types: true")
+		}
+		return isEnforced, nil
+	}
+	for _, peer := range peers {
+		if !wasEnforced && !peer.Declares[enforcementDeclaration] {
+			return false, &cli.Failure{
+				Message: "nothing was changed: enforce_types applies to the whole project, so it could fail the checks of the deployment " + cli.Name(peer.Name),
+				Hint:    "deploy without it; once remit type report finds nothing for any team, run remit type enforce, and add it to the file",
+			}
+		}
+	}
+	isFirst := d.target.Earlier == nil && len(peers) == 0 // which cannot tell remit apply from an operator
+	if !wasEnforced || isDeployed || isFirst {
+		d.Declares[enforcementDeclaration] = true
+	}
+	return true, nil
+}
+
+// blameDroppedType explains a conflict if a peer's type refers to one that the file has dropped. checkTypes reports any other.
+func (d *Deployment) blameDroppedType(types typesPlan) error {
+	for _, t := range types.stored.schema.Types() {
+		one := TypeDeclaration(t.Name)
+		if !d.target.Earlier[one] || d.Declares[one] {
+			continue
+		}
+		for _, user := range types.stored.schema.Types() {
+			peer := d.target.Peers.Owner(TypeDeclaration(user.Name))
+			if peer != "" && refersTo(user, t.Name) {
+				return ErrStillUsed(one, "the type "+cli.Name(user.Name)+" of the deployment "+cli.Name(peer))
+			}
+		}
+	}
+	return nil
+}
+
+func refersTo(t *fsm.ResourceType, other string) bool {
+	for _, edge := range t.Edges {
+		if edge.ParentType != nil && edge.ParentType.Name == other {
+			return true
+		}
+	}
+	return slices.Contains(t.Links, other)
+}
+
+// requireFittingPeers fails if a peer's request value would change, or if one of its records would no longer fit the types.
+func (d *Deployment) requireFittingPeers(types typesPlan) error {
+	altered := types.altered()
+	for _, one := range altered {
+		if peer := d.target.Peers.Owner(one); peer != "" {
+			return &cli.Failure{
+				Message: fmt.Sprintf("nothing was changed: the deployment %s declares %s too, but differently", cli.Name(peer), one),
+				Hint:    "give it the same type in both policy files, or another name in one",
+			}
+		}
+	}
+	if len(altered) == 0 {
+		return nil
+	}
+	for _, peer := range d.target.Peers {
+		for declared := range peer.Declares {
+			use := typedUse{Record: declared.Record}
+			if condition, isOne := strings.CutPrefix(declared.Part, conditionPart); isOne {
+				use.condition = condition
+			}
+			isTyped := use.Resource != "" || use.condition != ""
+			if !isTyped || use.check(types.stored.schema) != nil || use.check(types.desired.schema) == nil {
+				continue
+			}
+			return &cli.Failure{
+				Message: fmt.Sprintf("nothing was changed: %s of the deployment %s would no longer fit the resource types", declared, cli.Name(peer.Name)),
+				Hint:    "keep the type or value that it uses until that deployment's files have changed",
+			}
+		}
+	}
+	return nil
+}
+
+// addOthersTypes reports the types that no deployment has declared, if the file takes them over or leaves them.
+func (d *Deployment) addOthersTypes(types typesPlan) {
+	isAltered := map[Declaration]bool{}
+	for _, one := range types.altered() {
+		isAltered[one] = true
+	}
+	isLater := d.target.Earlier != nil || len(d.target.Peers) > 0 // the first deployment takes over from remit apply
+	for _, t := range types.stored.schema.Types() {
+		one := TypeDeclaration(t.Name)
+		switch {
+		case d.target.Earlier[one] || d.target.Peers.has(one):
+		case !d.Declares[one] && d.file.prunesType(d.looker.project, true)(one):
+			d.Others = append(d.Others, one.String())
+		case d.Declares[one] && isLater && isAltered[one]:
+			d.Unrestorable = append(d.Unrestorable, one.String()+", which no deployment has declared")
+		case d.Declares[one] && isLater:
+			d.Adopted = append(d.Adopted, one.String())
+		}
+	}
+}
