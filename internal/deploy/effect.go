@@ -78,7 +78,7 @@ func (d *Deployer) try(ctx context.Context, run dryRun) (*changesv1.Effect, erro
 	}
 	changes = slices.Concat([]*changesv1.Change{policy.AsDeployment(d.Files.Deployment)}, changes)
 	n := min(len(changes), 3*maxTried)
-	for !api.InOneCall(changes[:n]) {
+	for !api.InOneCall(changes[:n]) || !policy.FitsOneCall(changes[:n]) {
 		n /= 2
 	}
 	request := &changesv1.ApplyRequest{

@@ -295,7 +295,7 @@ func (d *Deployer) takePrecautions(ctx context.Context, p *mappingPlan, planned 
 		return nil
 	}
 	precautions := p.preview.Precautions(planned.FinalRole)
-	if precautions.HoldsBroken || len(precautions.NarrowsFirst) > 0 {
+	if precautions.HoldsBroken || len(precautions.NarrowsFirst) > 0 || len(precautions.Linked) > 0 {
 		p.transition, err = d.Database.PrepareTransition(ctx, p.state, p.target, precautions)
 	}
 	return err

@@ -62,8 +62,8 @@ type Plan struct {
 	mapping *mappingPlan
 	// narrowing is the part of the policy that precedes a change of the mapping's records, or nil.
 	narrowing *policy.Deployment
-	// usedRoles are those that something names once the mapping's records have changed.
-	usedRoles map[string]bool
+	// usedDefinitions are the roles and permissions that something names once the mapping's records have changed.
+	usedDefinitions map[planner.Record]bool
 	// isReviving means that the installed mapping could grant what the policy adds. revived and revivedRoles are the grants and the mapped
 	// roles that do so now.
 	isReviving   bool
@@ -156,6 +156,7 @@ func (d *Deployer) Plan(ctx context.Context, purpose Purpose) (_ *Plan, err erro
 		return nil, err
 	}
 	p.handOverToMapping()
+	p.omitDropped()
 	p.others = slices.Concat(p.policy.Others, p.unconfirmedLines(), p.others)
 	if purpose == Check || !p.HasChanges() {
 		return p, nil

@@ -49,7 +49,16 @@ func (p *Plan) narrowingOf(planned *policy.Deployment) (*policy.Deployment, erro
 	if err != nil {
 		return nil, err
 	}
-	narrowing := planned.Narrowing(p.usedRoles, isRevivable, p.mapping.target.Mapping().MayList)
+	endsEarly, err := p.endingEarly()
+	if err != nil {
+		return nil, err
+	}
+	for r := range endsEarly {
+		if !planned.Removes(r) { // as after a stop has named it
+			return nil, errOutdated
+		}
+	}
+	narrowing := planned.Narrowing(endsEarly, isRevivable, p.mapping.target.Mapping().MayList)
 	var required []string
 	for _, d := range narrowing.Differences() {
 		if d.Action == planner.Restrict && d.Kind == planner.Requirement {

@@ -60,6 +60,9 @@ func (d *Deployer) runOnce(ctx context.Context, review func(*Plan) error) (*Plan
 	if err := l.release(ctx, true); err != nil || !p.mapping.changesRecords() {
 		return p, err
 	}
+	if err := r.requireNoLateLosses(ctx); err != nil {
+		return p, err
+	}
 	return p, r.requireNoNewUnconfirmed(ctx)
 }
 
@@ -70,6 +73,8 @@ type run struct {
 	lock     *lock
 	declared record
 	stage    stage
+	// watchedSince is the revision after which grants can be lost with the mapping's roles and groups, or 0.
+	watchedSince uint64
 }
 
 // A stage is how far a run has come, for the message if it fails.
@@ -157,6 +162,8 @@ func (r *run) applyPolicyOnce(ctx context.Context, onlyNarrows bool) error {
 	if len(planner.SetOf(policy.HandAdded).Minus(planner.SetOf(r.plan.HandAdded()))) > 0 {
 		return errOutdated
 	}
+	whole := policy
+	policy.BeforeDeletion = func() error { return r.requireReviewedLosses(ctx, r.plan, whole) }
 	if onlyNarrows {
 		if policy, err = r.plan.narrowingOf(policy); err != nil {
 			return err

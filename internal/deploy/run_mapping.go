@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/internal/relay"
 	"github.com/remit-io/remit/internal/relay/fencing"
 	"github.com/remit-io/remit/internal/relay/ledger"
 	"github.com/remit-io/remit/internal/relay/store"
@@ -53,6 +54,12 @@ func (r *run) narrow(ctx context.Context) error {
 	if err := r.requireNothingWithheld(ctx, r.plan.mapping); err != nil { // a failover may have happened since the plan
 		return err
 	}
+	if err := r.watchLosses(ctx); err != nil {
+		return err
+	}
+	if _, err := r.requireReviewedMappedLosses(ctx, r.plan); err != nil {
+		return err
+	}
 	if err := r.applyPolicy(ctx, true); err != nil {
 		return err
 	}
@@ -85,10 +92,13 @@ func (r *run) load(ctx context.Context) error {
 		if load.Deletions > int64(p.preview.Deletions)+unplannedDeletions {
 			return false, fmt.Errorf("the load would delete %d records, but the plan had only %d", load.Deletions, p.preview.Deletions)
 		}
+		if load.NeedsOperator() {
+			return false, errors.New("the load would delete hand-made records that the plan has not shown: remit sync confirm lists and deletes them")
+		}
 		if load.Confirmed == load.Deletions {
 			return false, nil
 		}
-		return false, r.Database.ConfirmLoad(ctx, s)
+		return false, r.Database.ConfirmPlannedLoad(ctx, s)
 	})
 	if err != nil {
 		return err
@@ -117,6 +127,9 @@ func (r *run) transition(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.requireUnlinked(ctx); err != nil {
+		return err
+	}
 
 	if err := r.narrow(ctx); err != nil {
 		return err
@@ -132,6 +145,20 @@ func (r *run) transition(ctx context.Context) error {
 		return err
 	}
 	return r.awaitRevocations(ctx, digest)
+}
+
+// requireUnlinked fails with errOutdated if the transition goes tenant by tenant, but somebody has linked two since the plan.
+func (r *run) requireUnlinked(ctx context.Context) error {
+	p := r.plan.mapping
+	m := p.transition.Mapping()
+	if m.TenantPattern == "" || m.LinksTenants {
+		return nil
+	}
+	links, err := r.project().ReadLinks(ctx)
+	if err == nil && len(relay.LinkedByOthers(m, p.registration, links)) > 0 {
+		return errOutdated
+	}
+	return err
 }
 
 // removeOldVersion comes last, because it can wait for locks, and no access depends on it.

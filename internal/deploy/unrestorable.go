@@ -30,7 +30,7 @@ func (d *Deployer) findUnrestorable(ctx context.Context, p *Plan) error {
 	}
 	lost, err := p.lostWith(deletion, stored)
 	p.Unrestorable = append(p.Unrestorable, lost...)
-	p.usedRoles = usedRoles(stored, deletion.changed)
+	p.usedDefinitions = usedDefinitions(stored, deletion.changed)
 	return err
 }
 
@@ -48,6 +48,28 @@ func (d *Deployer) requireReviewedLosses(ctx context.Context, p *Plan, planned *
 		}
 		lost = slices.Concat(lost, others)
 	}
+	return p.requireShown(lost)
+}
+
+// requireReviewedMappedLosses is the same for the roles and groups that the mapping's part deletes. It returns the token of its read, which
+// is empty if there are none.
+func (d *Deployer) requireReviewedMappedLosses(ctx context.Context, p *Plan) (token string, _ error) {
+	deletion := p.mappedDeletion()
+	if len(deletion.deleted) == 0 {
+		return "", nil
+	}
+	project, err := d.project().ReadAll(ctx)
+	if err != nil {
+		return "", err
+	}
+	lost, err := p.lostWith(deletion, project.State)
+	if err != nil {
+		return "", err
+	}
+	return project.Token, p.requireShown(lost)
+}
+
+func (p *Plan) requireShown(lost []string) error {
 	if len(planner.SetOf(lost).Minus(planner.SetOf(p.Unrestorable))) > 0 {
 		return errOutdated
 	}
@@ -67,6 +89,14 @@ func newDeletion(p *Plan, planned *policy.Deployment) deletion {
 		d.changed[difference.Record] = difference
 	}
 	d.addDeleted(planned.Differences())
+	return d
+}
+
+// mappedDeletion has only the mapping's definitions.
+func (p *Plan) mappedDeletion() deletion {
+	d := newDeletion(p, p.policy)
+	clear(d.deleted)
+	d.addDeleted(p.mapped())
 	return d
 }
 
@@ -144,10 +174,8 @@ func definitionsOf(r planner.Record) []planner.Record {
 	switch {
 	case r.Kind == planner.Membership:
 		return []planner.Record{holder, {Kind: planner.Group, Name: r.Name}}
-	case r.Kind == planner.Grant && r.IsRole:
-		return []planner.Record{holder, {Kind: planner.Role, Name: r.Name}}
 	case r.Kind == planner.Grant:
-		return []planner.Record{holder, {Kind: planner.Permission, Name: r.Name}}
+		return []planner.Record{holder, grantedBy(r)}
 	case r.Kind == planner.Requirement || r.Kind == planner.Reserved:
 		return []planner.Record{{Kind: planner.Permission, Name: r.Name}}
 	default:
@@ -167,28 +195,4 @@ func lostParts(role planner.Record, stored *planner.Definition, deleted map[plan
 		}
 	}
 	return lost
-}
-
-// usedRoles returns those that a grant or another role names after some changes.
-func usedRoles(stored planner.State, changed map[planner.Record]*planner.Difference) map[string]bool {
-	isUsed := map[string]bool{}
-	use := func(r planner.Record, v planner.Value) {
-		if r.IsRole && v.Until > 0 {
-			isUsed[r.Name] = true
-		}
-		if r.Kind == planner.Role && v.Definition != nil {
-			for _, included := range v.Definition.Includes {
-				isUsed[included] = true
-			}
-		}
-	}
-	for r, v := range stored.Records {
-		if changed[r] == nil {
-			use(r, v)
-		}
-	}
-	for r, difference := range changed {
-		use(r, difference.Value)
-	}
-	return isUsed
 }

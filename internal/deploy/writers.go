@@ -6,9 +6,11 @@ import (
 	"slices"
 
 	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/internal/relay/ledger"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/proto/reason"
 )
 
 // Only a relay can change what its stored patterns match. This file has the records that a deployment takes from one writer to another.
@@ -34,7 +36,6 @@ func (p *Plan) handMade() []*planner.Difference {
 
 // deleteHandMade precedes the time at which the new version owns those records. A relay would leave them until remit sync confirm.
 func (r *run) deleteHandMade(ctx context.Context) error {
-	const batch = 250 // other writes wait for each
 	all := r.plan.handMade()
 	for _, d := range r.plan.mapping.preview.HandMade {
 		if d.Kind == planner.Role && d.Action == planner.Remove && r.plan.policy.Removes(d.Record) { // the policy would delete it too late
@@ -47,10 +48,31 @@ func (r *run) deleteHandMade(ctx context.Context) error {
 	isInUse := r.plan.mapping.groupsInUse()
 	all = slices.DeleteFunc(all, func(d *planner.Difference) bool { return isInUse[d.Record] })
 	slices.SortStableFunc(all, func(a, b *planner.Difference) int { return rank(a) - rank(b) })
+	deletions := slices.IndexFunc(all, func(d *planner.Difference) bool { return isDefinition(d.Kind) && d.Action == planner.Remove })
+	if deletions < 0 {
+		return r.applyInBatches(ctx, all)
+	}
+	if err := r.applyInBatches(ctx, all[:deletions]); err != nil {
+		return err
+	}
+	token, err := r.requireReviewedMappedLosses(ctx, r.plan)
+	if err != nil {
+		return err
+	}
+	return r.applyInBatches(ctx, all[deletions:], api.UnchangedSince(token))
+}
+
+// applyInBatches fails with errOutdated if a condition does not hold.
+func (r *run) applyInBatches(ctx context.Context, all []*planner.Difference, conditions ...*changesv1.Change) error {
+	const batch = 250 // other writes wait for each
 	for some := range slices.Chunk(changesOf(all), batch) {
 		request := &changesv1.ApplyRequest{ProjectName: r.project().Name, Reason: ledger.DeploymentReason}
-		request.Changes = slices.Concat([]*changesv1.Change{r.lock.guard()}, some)
-		if _, err := r.project().Changes().Apply(ctx, request); err != nil {
+		request.Changes = slices.Concat([]*changesv1.Change{r.lock.guard()}, conditions, some)
+		_, err := r.project().Changes().Apply(ctx, request)
+		if reason.Of(err) == "CHANGED_SINCE" {
+			return errOutdated
+		}
+		if err != nil {
 			return outdatedIfMoved(err)
 		}
 	}

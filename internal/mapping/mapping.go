@@ -52,6 +52,9 @@ type Mapping struct {
 	// LinksTenants means that a link can lead into another tenant.
 	LinksTenants bool
 
+	// linksOut means that the parent of a link can be outside its row's tenant.
+	linksOut bool
+
 	rules   map[*Table][]*rule
 	tenants map[*Table]*template
 	// tenant has a pattern for each segment of a tenant. It is nil for one that is just a column, which is much quicker to match.
@@ -107,6 +110,7 @@ func New(f *File) (*Mapping, error) {
 			}
 			m.addUnscopedRoles(r)
 			m.LinksTenants = m.LinksTenants || r.kind == planner.Link && (!r.isWithin(resourceSlot, t.Tenant) || !r.isWithin(parentSlot, t.Tenant))
+			m.linksOut = m.linksOut || r.kind == planner.Link && !r.isWithin(parentSlot, t.Tenant)
 		}
 	}
 	if err := errors.Join(all...); err != nil {
@@ -247,6 +251,9 @@ func (r *rule) placeSlot() slot {
 func (r *rule) isWithin(s slot, tenant string) bool {
 	return r.has(s) && !slices.ContainsFunc(r.templates[s], func(t *template) bool { return !t.isWithin(tenant) })
 }
+
+// MayHaveGlobalParents reports whether a link can lead to a resource outside the tenants.
+func (m *Mapping) MayHaveGlobalParents() bool { return m.linksOut }
 
 // TenantAt returns the tenant that a path is in. It is empty for a global one.
 func (m *Mapping) TenantAt(path string) string {

@@ -23,6 +23,8 @@ type Precautions struct {
 	NarrowsFirst []string `json:"narrows_first,omitempty"`
 	// HoldsBroken makes the requests that depend on a broken source wait until it has been read. No trigger tells when its old records end.
 	HoldsBroken bool `json:"holds_broken,omitempty"`
+	// Linked is a ledger.Linked. With any, all tenants are switched together, so that a link which is made later is covered too.
+	Linked []string `json:"linked,omitempty"`
 }
 
 // BrokenSources returns the names of those whose old rules cannot be evaluated.
@@ -169,12 +171,20 @@ func (m *Mapping) WithTransition(t *Transition, isSwitching bool) (*Mapping, err
 	both := *m
 	both.File = &file
 	both.previous = previous
-	both.LinksTenants = m.LinksTenants || previous.LinksTenants
+	both.LinksTenants = m.LinksTenants || previous.LinksTenants || len(t.Linked) > 0
+	both.linksOut = m.linksOut || previous.linksOut
 	both.patterns = previous.patterns
 	if isSwitching {
 		both.patterns = previous.patterns.With(m.patterns)
 	}
 	return &both, nil
+}
+
+// WithLinkedTenants returns what a mapping with a transition becomes under that precaution.
+func (m *Mapping) WithLinkedTenants() *Mapping {
+	linking := *m
+	linking.LinksTenants = true
+	return &linking
 }
 
 // Previous returns the old version of a transition, or nil.

@@ -143,8 +143,10 @@ type maker struct {
 	everywhere bool
 	// surround can add changes to each call.
 	surround func(part []*changesv1.Change) []*changesv1.Change
-	tokens   []string // of the answers
-	last     *changesv1.ApplyResponse
+	// beforeDeletion can reject a later call that deletes a definition, and so whatever names that by then.
+	beforeDeletion func() error
+	tokens         []string // of the answers
+	last           *changesv1.ApplyResponse
 }
 
 // apply makes all changes in one call or, if that has no room for them, in a few that are one operation. A saved plan always has room.
@@ -167,6 +169,11 @@ func (m *maker) apply() error {
 		}
 		var err error
 		switch {
+		case i > 0 && m.beforeDeletion != nil && slices.ContainsFunc(part, deletesDefinition):
+			if err := m.beforeDeletion(); err != nil {
+				return err
+			}
+			m.last, err = send(api.UnchangedSince(m.last.GetToken()))
 		case i > 0: // a condition would find what the earlier calls changed
 			m.last, err = send()
 		case m.isSaved:
@@ -180,6 +187,10 @@ func (m *maker) apply() error {
 		m.tokens = append(m.tokens, m.last.GetToken())
 	}
 	return nil
+}
+
+func deletesDefinition(c *changesv1.Change) bool {
+	return c.GetDeleteRole() != nil || c.GetDeletePermission() != nil || c.GetDeleteGroup() != nil
 }
 
 // requireScopes fails if the changes need scopes, and the project cannot have them. Otherwise an apply in several calls would stop halfway.

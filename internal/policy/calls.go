@@ -31,7 +31,7 @@ func firstCall(changes []*changesv1.Change) []*changesv1.Change {
 
 // parts returns the changes of each call that applies a plan. If it takes several, they are in an order that is safe to interrupt.
 func (p *plan) parts() (all [][]*changesv1.Change) {
-	if len(p.changes) > 0 && fitsOneCall(p.changes) && len(p.changes)+p.reserve <= maxChanges {
+	if len(p.changes) > 0 && FitsOneCall(p.changes) && len(p.changes)+p.reserve <= maxChanges {
 		return [][]*changesv1.Change{p.changes}
 	}
 	o := p.comparison.Order(p.differences)
@@ -81,7 +81,8 @@ func withFewDefinitions(changes []*changesv1.Change) []*changesv1.Change {
 	return changes
 }
 
-func fitsOneCall(changes []*changesv1.Change) bool { return len(firstCall(changes)) == len(changes) }
+// FitsOneCall reports whether a node takes all of some changes in one call.
+func FitsOneCall(changes []*changesv1.Change) bool { return len(firstCall(changes)) == len(changes) }
 
 // namesIn counts the permissions, roles and members that a change names.
 func namesIn(c *changesv1.Change) int {

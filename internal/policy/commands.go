@@ -162,8 +162,8 @@ func makePlan(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInterfa
 		return nil, err
 	}
 	l.warnOfStoredMisfits(cmd, p)
-	p.comparison.UsesRequirements = !fitsOneCall(p.changes) && l.usesRequirements(f) // one call needs no order
-	if !fitsOneCall(p.strays) {                                                      // an interruption would lose grants that the file cannot give again
+	p.comparison.UsesRequirements = !FitsOneCall(p.changes) && l.usesRequirements(f) // one call needs no order
+	if !FitsOneCall(p.strays) {                                                      // an interruption would lose grants that the file cannot give again
 		return nil, &cli.Failure{
 			Message: fmt.Sprintf("the file owns but does not define %s, which is too much to delete in one request",
 				cli.NameList(f.strayGroups(now))),

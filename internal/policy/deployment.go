@@ -48,6 +48,8 @@ type Deployment struct {
 	HandAdded []string
 	// TakenOver are the file's records that the stored patterns of Target.Mapping still match. Nobody but the relay can change them yet.
 	TakenOver []planner.Record
+	// BeforeDeletion can be set to reject a deletion of definitions that does not fit into the first call of Apply.
+	BeforeDeletion func() error
 
 	target Target
 	file   *file
@@ -121,7 +123,7 @@ func (p *Policy) PlanDeployment(t Target) (*Deployment, error) {
 func (d *Deployment) newPlan(c planner.Comparison, types typesPlan, lists map[planner.Record]int) *plan {
 	p := &plan{project: d.target.Connection.Project, token: d.looker.token, types: types, comparison: c, lines: types.lines()}
 	p.compare(lists)
-	p.comparison.UsesRequirements = !fitsOneCall(p.changes) && d.looker.usesRequirements(d.file)
+	p.comparison.UsesRequirements = !FitsOneCall(p.changes) && d.looker.usesRequirements(d.file)
 	return p
 }
 
@@ -324,10 +326,11 @@ func (d *Deployment) Removes(r planner.Record) bool {
 }
 
 // Narrowing returns the part that precedes a change of the mapping. It takes away what the file does not give, and creates the definitions
-// that the new mapping may name. A dropped role stays until the mapping has replaced its grants, but is emptied if others are left.
+// that the new mapping may name. A dropped definition stays until the mapping has replaced its grants, unless it ends early. Such a
+// role is emptied, and such a permission is deleted with its stops.
 // A new definition that the old mapping could grant must give nothing yet, so such a role is empty, and such a permission comes later.
 // A permission is reserved early if the new mapping's roles could otherwise get it, and never released before the old ones are gone.
-func (d *Deployment) Narrowing(isStillUsed map[string]bool, isRevivable map[planner.Record]bool, mayList func(permission string) bool) *Deployment {
+func (d *Deployment) Narrowing(endsEarly, isRevivable map[planner.Record]bool, mayList func(permission string) bool) *Deployment {
 	whole := d.plan
 	desired := planner.NewState()
 	isChanged := map[planner.Record]bool{}
@@ -345,8 +348,9 @@ func (d *Deployment) Narrowing(isStillUsed map[string]bool, isRevivable map[plan
 		switch {
 		case isTakenOver:
 			continue
-		case r.Kind == planner.Role && difference.Action == planner.Remove && isStillUsed[r.Name]:
+		case r.Kind == planner.Role && difference.Action == planner.Remove && endsEarly[r]:
 			value = emptied(difference.StoredDefinition)
+		case (r.Kind == planner.Permission || r.Kind == planner.StoppedOn) && endsEarly[planner.Record{Kind: planner.Permission, Name: r.Name}]:
 		case r.Kind == planner.Role && isRevivable[r]:
 			value = emptied(difference.Definition)
 		case r.Kind == planner.Role && difference.Action == planner.Add:
@@ -393,7 +397,7 @@ func AsDeployment(name string) *changesv1.Change {
 func (d *Deployment) Apply(guard *changesv1.Change) error {
 	first := []*changesv1.Change{guard, AsDeployment(d.target.Name)}
 	d.plan.reserve = len(first) + min(len(d.claims), maxChanges/2)
-	m := &maker{cmd: d.target.Cmd, client: d.looker.changes, plan: d.plan}
+	m := &maker{cmd: d.target.Cmd, client: d.looker.changes, plan: d.plan, beforeDeletion: d.BeforeDeletion}
 	m.surround = func(part []*changesv1.Change) []*changesv1.Change {
 		return slices.Concat(first, d.claims.around(part))
 	}

@@ -87,7 +87,7 @@ func readPlan(cmd *cobra.Command, path string) (*plan, error) {
 
 // requireOneCall fails if a plan could not be made as a whole or not at all.
 func (p *plan) requireOneCall() error {
-	if fitsOneCall(p.changes) {
+	if FitsOneCall(p.changes) {
 		return nil
 	}
 	return &cli.Failure{

@@ -10,6 +10,7 @@ import (
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/mapping"
 	"github.com/remit-io/remit/internal/planner"
+	"github.com/remit-io/remit/internal/planner/stored"
 	"github.com/remit-io/remit/internal/relay/fencing"
 	"github.com/remit-io/remit/internal/relay/ledger"
 	"github.com/remit-io/remit/internal/relay/remote"
@@ -127,7 +128,19 @@ func (a *auditor) readExport(ctx context.Context, limit int) (ledger.Observed, e
 		return nil, err
 	}
 	a.exportAfter = next
+	if a.progress.MayHaveUnknownAccess() {
+		a.noteLinks(entries)
+	}
 	return a.audit.ObserveExport(entries, next == ""), nil
+}
+
+// noteLinks finds those of other writers, because a load changes many tenants at once.
+func (a *auditor) noteLinks(entries stored.Entries) {
+	for _, e := range entries {
+		if e.Kind == planner.Link && !a.registrar.record.Wrote(e.Record) {
+			a.progress.Linked = a.progress.Linked.With(a.mapping, e.Record)
+		}
+	}
 }
 
 func (a *auditor) readLedger(ctx context.Context, limit int) (ledger.Observed, error) {

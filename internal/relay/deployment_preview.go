@@ -26,6 +26,8 @@ type DeploymentPreview struct {
 
 	// forecast is nil for a load.
 	forecast *ledger.Forecast
+	// linked is empty for a load, whose audit finds them.
+	linked ledger.Linked
 	// Covers reports whether it has compared a record.
 	Covers func(planner.Record) bool
 }
@@ -57,7 +59,18 @@ func (p *DeploymentPreview) Precautions(policy planner.Roles) mapping.Precaution
 	return mapping.Precautions{
 		NarrowsFirst: p.forecast.Exchanges(p.Differences, p.stored.Role, after),
 		HoldsBroken:  isUnbound || narrows && len(p.mapping.Transition.BrokenSources()) > 0,
+		Linked:       p.linked,
 	}
+}
+
+// LinkedByOthers returns the tenants that links connect which no relay of the mapping has written.
+func LinkedByOthers(m *mapping.Mapping, record *remote.Registration, stored planner.State) (linked ledger.Linked) {
+	for r := range stored.Records {
+		if r.Kind == planner.Link && !record.Wrote(r) {
+			linked = linked.With(m, r)
+		}
+	}
+	return linked
 }
 
 // Stored returns the records that remit had.
@@ -82,6 +95,10 @@ func PreviewTransition(ctx context.Context, db *store.Database, project *remote.
 	if err != nil {
 		return nil, err
 	}
+	linked := LinkedByOthers(m, p.record, p.stored.State)
+	if len(linked) > 0 {
+		m = m.WithLinkedTenants()
+	}
 	t := &transitionPreview{Preview: p, db: db, forecast: ledger.NewForecast(m), concerned: map[planner.Record]bool{}}
 	if err := db.EvaluateChanges(ctx, m, t.addVersions); err != nil {
 		return nil, err
@@ -100,7 +117,14 @@ func PreviewTransition(ctx context.Context, db *store.Database, project *remote.
 	if err := p.findUnclaimed(ctx); err != nil {
 		return nil, err
 	}
-	return &DeploymentPreview{Preview: p, HandMade: p.handMade(), Adopted: p.adopted(), Covers: t.isConcerned, forecast: t.forecast}, nil
+	return &DeploymentPreview{
+		Preview:  p,
+		HandMade: p.handMade(),
+		Adopted:  p.adopted(),
+		Covers:   t.isConcerned,
+		forecast: t.forecast,
+		linked:   linked,
+	}, nil
 }
 
 func (p *Preview) handMade() (all []*planner.Difference) {

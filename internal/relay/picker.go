@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/remit-io/remit/internal/mapping"
 	"github.com/remit-io/remit/internal/relay/delivery"
 	"github.com/remit-io/remit/internal/relay/ledger"
 	"github.com/remit-io/remit/internal/relay/schedule"
@@ -22,6 +23,7 @@ const (
 // A picker chooses the dirty records that a round sends. delivery/holds.go explains its rules.
 type picker struct {
 	db       *store.Database
+	mapping  *mapping.Mapping
 	progress *schedule.Progress
 	backlog  *schedule.Backlog
 
@@ -34,7 +36,13 @@ type picker struct {
 }
 
 func newPicker(t *term) *picker {
-	return &picker{db: t.config.Database, progress: t.progress, backlog: t.backlog, revocations: delivery.Queue{Revokes: true}}
+	return &picker{
+		db:          t.config.Database,
+		mapping:     t.mapping,
+		progress:    t.progress,
+		backlog:     t.backlog,
+		revocations: delivery.Queue{Revokes: true},
+	}
 }
 
 // pick returns the next revocations, and the next additions that no other revocation holds. A record that is picked for its revocation can
@@ -149,13 +157,45 @@ func (p *picker) findHolds(ctx context.Context, seen view, sending []*ledger.Dir
 	if err != nil {
 		return delivery.Holds{}, err
 	}
-	return p.withLinked(ctx, missing.Holds())
+	holds, err := p.withLinked(ctx, missing.Holds())
+	if err == nil && len(p.progress.Linked) > 0 && !lacksRevocations(p.progress.Linked, holds, sending) {
+		p.progress.Linked = nil
+	}
+	return holds, err
+}
+
+// lacksRevocations includes those that are being sent, because remit can reject them.
+func lacksRevocations(linked ledger.Linked, holds delivery.Holds, sending []*ledger.Dirty) bool {
+	isStuck := func(user ledger.UserInTenant) bool { return user.Tenant == ledger.AnyTenant || linked.Has(user.Tenant) }
+	revokes := func(d *ledger.Dirty) bool { return d.Pending.Revokes }
+	return slices.ContainsFunc(linked, holds.Covers) || slices.ContainsFunc(holds.Stuck, isStuck) || slices.ContainsFunc(sending, revokes)
+}
+
+// linkedByOthers returns the tenants that are known to have links of other writers. The relay looks for those only when the rules change.
+func (p *picker) linkedByOthers() ledger.Linked {
+	isReleased := p.progress.Deployment != nil && p.progress.Deployment.Frontier != ledger.Unreleased
+	if !isReleased || p.mapping.Transition == nil {
+		return p.progress.Linked
+	}
+	return p.progress.Linked.Union(p.mapping.Transition.Linked)
 }
 
 // withLinked spreads holds along the links between tenants, in both directions. If the child's tenant lacks a revocation, a new grant in the
 // parent's would reach it. If the parent's lacks one, a new link in the child's would pass the revoked access on.
 func (p *picker) withLinked(ctx context.Context, holds delivery.Holds) (delivery.Holds, error) {
-	linked, err := p.db.LinkedTenants(ctx, holds.Named())
+	holds, err := p.withMappedLinks(ctx, holds)
+	if err != nil {
+		return holds, err
+	}
+	wider := holds.Across(p.linkedByOthers())
+	if len(wider.Named()) == len(holds.Named()) {
+		return wider, nil
+	}
+	return p.withMappedLinks(ctx, wider)
+}
+
+func (p *picker) withMappedLinks(ctx context.Context, holds delivery.Holds) (delivery.Holds, error) {
+	linked, err := p.db.LinkedTenants(ctx, holds.Named(), p.mapping.MayHaveGlobalParents())
 	return holds.With(linked), err
 }
 
@@ -169,7 +209,7 @@ func (p *picker) exemptUsers(
 	if !round.HasBacklog() {
 		unpicked = besides(records, slices.Concat(outcome.Dirty, p.recent.Records()))
 	}
-	own, err := p.db.ReadDirtyOf(ctx, heldUsers(unpicked, *holds))
+	own, err := p.db.ReadDirtyOf(ctx, p.heldUsers(unpicked, *holds))
 	if err != nil {
 		return nil, err
 	}
@@ -190,8 +230,10 @@ func (p *picker) exemptUsers(
 	return records, nil
 }
 
-func heldUsers(records []*ledger.Dirty, holds delivery.Holds) []ledger.UserInTenant {
-	return ledger.UsersOf(records, func(d *ledger.Dirty) bool { return d.Pending.Adds && holds.Covers(d.Tenant) })
+// heldUsers returns those who can be exempt. A request does not follow other writers' links, so it tells nothing about their tenants.
+func (p *picker) heldUsers(records []*ledger.Dirty, holds delivery.Holds) []ledger.UserInTenant {
+	linked := p.linkedByOthers()
+	return ledger.UsersOf(records, func(d *ledger.Dirty) bool { return d.Pending.Adds && holds.Covers(d.Tenant) && !linked.Has(d.Tenant) })
 }
 
 // searchOlderAdditions returns the next page of personal additions, if the search is due.
@@ -206,7 +248,7 @@ func (p *picker) searchOlderAdditions(ctx context.Context, round *schedule.Round
 
 // exempt counts the revocations among the records as delivered, so the round must send all of those.
 func (p *picker) exempt(ctx context.Context, seen view, records []*ledger.Dirty, holds *delivery.Holds) error {
-	free, err := p.db.Unheld(ctx, heldUsers(records, *holds), records, seen.visibility)
+	free, err := p.db.Unheld(ctx, p.heldUsers(records, *holds), records, seen.visibility)
 	if err != nil || len(free) == 0 {
 		return err
 	}

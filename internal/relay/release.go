@@ -89,7 +89,11 @@ func (t *term) releaseLoad(ctx context.Context) error {
 	for _, d := range spared {
 		handMade = append(handMade, d.Record)
 	}
-	if load.Exceeds(deletions, t.config.MaxDeletions) || len(handMade) > 0 && !t.registrar.canList(handMade) {
+	cannotSpare := len(handMade) > 0 && !t.registrar.canList(handMade)
+	if cannotSpare {
+		load.RequireOperator()
+	}
+	if load.Exceeds(deletions, t.config.MaxDeletions) || cannotSpare {
 		load.AwaitConfirmation(max(deletions, int64(len(handMade))))
 		t.config.Logger.Error(loadProblem(load.Deletions))
 		return nil

@@ -84,6 +84,20 @@ func (h Holds) With(more []string) Holds {
 	return h
 }
 
+// Across also holds the tenants that other writers have linked with a held one, and a user who is stuck in one of them in all tenants.
+func (h Holds) Across(linked ledger.Linked) Holds {
+	h.Stuck = slices.Clone(h.Stuck)
+	for i, user := range h.Stuck {
+		if linked.Has(user.Tenant) {
+			h.Stuck[i].Tenant = ledger.AnyTenant
+		}
+	}
+	if slices.ContainsFunc(h.tenants, linked.Has) {
+		return h.With(linked)
+	}
+	return h
+}
+
 // Exempt takes the records of some users out of the hold of their tenant. It leaves those that need a dirty role or group, because that is
 // held, and remit would reject them without it.
 func (h *Holds) Exempt(records []*ledger.Dirty, free []ledger.UserInTenant, isDirty map[uuid.UUID]bool) {

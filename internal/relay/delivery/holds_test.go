@@ -133,3 +133,25 @@ func TestRecentAdditions(t *testing.T) {
 		}
 	}
 }
+
+func TestHoldsAcrossOthersLinks(t *testing.T) {
+	linked := ledger.Linked{"/ws/1", "/ws/2"}
+	stuckIn := func(tenant string) Holds { return Holds{Stuck: []ledger.UserInTenant{{Name: "a", Tenant: tenant}}} }
+	for _, c := range []struct {
+		name     string
+		holds    Holds
+		addition string
+		want     bool
+	}{
+		{"a linked tenant", Holds{}.With([]string{"/ws/1"}), "+a /ws/2", true},
+		{"an unlinked addition", Holds{}.With([]string{"/ws/1"}), "+a /ws/3", false},
+		{"an unlinked hold", Holds{}.With([]string{"/ws/3"}), "+a /ws/2", false},
+		{"a stuck user", stuckIn("/ws/1"), "+a /ws/2", true},
+		{"another user", stuckIn("/ws/1"), "+b /ws/2", false},
+		{"stuck elsewhere", stuckIn("/ws/3"), "+a /ws/2", false},
+	} {
+		if got := c.holds.Across(linked).MustWait(grants(c.addition).Items[0].Dirty); got != c.want {
+			t.Errorf("%s: got %t", c.name, got)
+		}
+	}
+}

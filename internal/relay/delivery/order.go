@@ -121,6 +121,8 @@ func (b *Batch) unitTenant(it *Item) string {
 	switch {
 	case it.Cause.Lane == ledger.LoadLane || it.Cause.Note.Reason == ledger.DriftReason: // these need no revision for each tenant
 		return ledger.AnyTenant
+	case it.Cause.Note.Reason == ledger.DeploymentReason && b.mapping.LinksTenants: // as in the order of its steps, so the unit stays whole
+		return ledger.AnyTenant
 	case it.Tenant == ledger.NoAccessEffect: // a display name goes with the other changes of its resource
 		return cmp.Or(b.mapping.TenantOf(it.Record.Record), ledger.NoAccessEffect)
 	default:

@@ -72,6 +72,12 @@ func TestOrder(t *testing.T) {
 		{"a global swap first", []string{"*a / anna", "*b /ws/1 ben"}, nil, "-b -a+a +b"},
 		{"a global swap second", []string{"*a /ws/1 anna", "*b / ben"}, nil, "-b -a+a +b"},
 		{"linked tenants", twoTenants, func(b *Batch) { b.mapping.LinksTenants = true }, "-b -a+a +b"},
+		{"a deployment in linked tenants", twoTenants, func(b *Batch) {
+			b.mapping.LinksTenants = true
+			for _, it := range b.Items {
+				it.Cause.Note = ledger.Note{Reason: ledger.DeploymentReason}
+			}
+		}, "-a-b+a+b"},
 		{"a link of an earlier mapping", twoTenants, func(b *Batch) { b.Items[1].Parent = "/ws/1" }, "-b -a+a +b"},
 		{"small before bulk", twoTenants, func(b *Batch) { b.Items[0].Cause.Lane = ledger.BulkLane }, "-b+b -a+a"},
 		{"a hold lets revocations pass", twoTenants, func(b *Batch) { b.Hold(Holds{}.With([]string{"/ws/2"})) }, "-b -a+a"},

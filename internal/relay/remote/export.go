@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/remit-io/remit/internal/client/api"
+	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/internal/planner/stored"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -32,6 +33,14 @@ func (p *Project) ReadAll(ctx context.Context) (*stored.Project, error) {
 	stopped, err := p.stoppedPrincipals(ctx)
 	project.Take(stopped, nil)
 	return project, err
+}
+
+// ReadLinks returns the project's links and display names.
+func (p *Project) ReadLinks(ctx context.Context) (planner.State, error) {
+	project := stored.NewProject()
+	request := &changesv1.ExportRequest{ProjectName: p.Name, LinksOnly: true, Consistency: organisationv1.Consistency_FULLY_CONSISTENT}
+	_, err := project.Read(ctx, p.Changes(), stored.Query{Request: request})
+	return project.State, err
 }
 
 // ReadPage returns a page of the same records, each from the latest state. next is empty after the last page.

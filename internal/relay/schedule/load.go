@@ -25,6 +25,8 @@ type Load struct {
 	// Deletions is set while they await a confirmation. Confirmed ones do not count towards the limit.
 	Deletions int64 `json:"deletions"`
 	Confirmed int64 `json:"confirmed"`
+	// IsPlanned means that a deployment has confirmed them. It deletes the hand-made records of its plan itself, so any other is unreviewed.
+	IsPlanned bool `json:"planned,omitempty"`
 
 	// isCounted is not stored, so each term counts again, with its own limit.
 	isCounted bool
@@ -61,7 +63,17 @@ func (l *Load) Exceeds(deletions, maxDeletions int64) bool {
 }
 
 // IsConfirmed reports whether an operator has reviewed its deletions.
-func (l *Load) IsConfirmed() bool { return l.Confirmed > 0 }
+func (l *Load) IsConfirmed() bool { return l.Confirmed > 0 && !l.IsPlanned }
+
+// RequireOperator takes a deployment's confirmation back, because the load cannot leave the hand-made records.
+func (l *Load) RequireOperator() {
+	if l.IsPlanned {
+		l.Confirmed = 0
+	}
+}
+
+// NeedsOperator reports whether it has.
+func (l *Load) NeedsOperator() bool { return l.IsPlanned && l.Confirmed == 0 }
 
 // AwaitConfirmation keeps the changes of the load waiting.
 func (l *Load) AwaitConfirmation(deletions int64) {

@@ -38,6 +38,8 @@ type Progress struct {
 	// IsRestored means that remit can have any access: it has lost deliveries or has redirects, and has not been compared with the ledger
 	// since, or there is a Mismatch.
 	IsRestored bool `json:"restored,omitempty"`
+	// Linked are those that the audit of a load or a restore has found, until they have all its revocations.
+	Linked ledger.Linked `json:"linked,omitempty"`
 	// HeldSince is set while HasUntrackedRevocations.
 	HeldSince time.Time `json:"held_since,omitzero"`
 	// Problems are the errors of suspended sources by name, and those under AuditProblem and PatternsProblem.

@@ -87,7 +87,9 @@ func (d *Database) NarrowToStuckUsers(ctx context.Context, sending []*ledger.Dir
 }
 
 // LinkedTenants returns some tenants, and all that mapped links connect them with: in either direction, and through any others.
-func (d *Database) LinkedTenants(ctx context.Context, tenants []string) (linked []string, err error) {
+//
+// The ledger does not tell which tenants have a parent outside the tenants. If any may, a link from there into a tenant connects them all.
+func (d *Database) LinkedTenants(ctx context.Context, tenants []string, mayHaveGlobalParents bool) (linked []string, err error) {
 	if len(tenants) == 0 {
 		return nil, nil
 	}
@@ -95,11 +97,13 @@ func (d *Database) LinkedTenants(ctx context.Context, tenants []string) (linked 
 		WITH RECURSIVE linked (name) AS (
 			SELECT unnest($1::text[]) COLLATE "C"
 			UNION
+			SELECT '' WHERE $3 AND EXISTS (SELECT FROM mapping_links WHERE tenant = '' OFFSET 0)
+			UNION
 			SELECT l.* FROM linked, LATERAL (
 				SELECT parent FROM mapping_links WHERE tenant = name
 				UNION ALL
 				SELECT tenant FROM mapping_links WHERE parent = name
 				OFFSET 0) l)
-		SELECT ARRAY(TABLE linked LIMIT $2)`, tenants, maxTenants)
+		SELECT ARRAY(TABLE linked LIMIT $2)`, tenants, maxTenants, mayHaveGlobalParents)
 	return linked, err
 }

@@ -127,9 +127,19 @@ const isReviewed = ` (SELECT digest FROM mapping_file) = ? AND` + durably
 
 // ConfirmLoad accepts the deletions of a waiting load. It ends the term, so that the next one counts them again.
 func (d *Database) ConfirmLoad(ctx context.Context, reviewed *State) error {
+	return d.confirmLoad(ctx, reviewed, false)
+}
+
+// ConfirmPlannedLoad is ConfirmLoad for a deployment, which has reviewed only its plan. The load leaves the hand-made records.
+func (d *Database) ConfirmPlannedLoad(ctx context.Context, reviewed *State) error {
+	return d.confirmLoad(ctx, reviewed, true)
+}
+
+func (d *Database) confirmLoad(ctx context.Context, reviewed *State, isPlanned bool) error {
+	confirmation := fmt.Sprintf(`{"confirmed": %d, "planned": %t}`, reviewed.Progress.Load.Deletions, isPlanned)
 	w := new(statement)
-	w.add(`UPDATE mapping_state SET term = '', progress = jsonb_set(progress, '{load,confirmed}', ?) WHERE`+isReviewed,
-		fmt.Sprint(reviewed.Progress.Load.Deletions), reviewed.Fingerprint.File)
+	w.add(`UPDATE mapping_state SET term = '', progress = jsonb_set(progress, '{load}', (progress -> 'load') || ?::jsonb)
+		WHERE progress -> 'load' IS NOT NULL AND`+isReviewed, confirmation, reviewed.Fingerprint.File)
 	return d.write(ctx, w)
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -32,7 +33,7 @@ func TestDeployRandom(t *testing.T) {
 		all.Go(func() {
 			t.Run(fmt.Sprint("lane", lane), func(t *testing.T) {
 				t.Logf("REMIT_TEST_SEED=%d", seed)
-				r := &deployRun{deployRig: newDeployRig(t, pg), random: rand.New(rand.NewPCG(uint64(seed), uint64(lane))), questions: deployQuestions()}
+				r := &deployRun{deployRig: newDeployRig(t, pg), random: rand.New(rand.NewPCG(uint64(seed), uint64(lane))), questions: extendedQuestions()}
 				r.run((pairs + lanes - 1) / lanes)
 			})
 		})
@@ -57,16 +58,22 @@ type deployRun struct {
 }
 
 func (r *deployRun) run(pairs int) {
-	r.exec(deploySchema)
+	r.exec(deploySchema + ";" + extensionSchema)
 	choices := make([]int, len(mappingParts))
-	current := drawVersion(r.random, choices)
+	extensions := make([]int, len(extensionParts))
+	draw := func() deployVersion {
+		v := drawVersion(r.random, choices)
+		v.extend(r.random, extensions)
+		return v
+	}
+	current := draw()
 	r.deploy(current.policy, current.mapping)
 	r.relay("--repair-interval 1h") // which would hide a lost change
 	r.prints("", "stop user:2 --on /ws/2 --yes")
 	r.prints("", "grant service:1 --role viewer --on /ws/1/root")
 	r.checker = r.client(sdk.Config{Timeout: harness.Timeout})
 	for pair := range pairs {
-		next := drawVersion(r.random, choices)
+		next := draw()
 		r.versions = [2]deployVersion{current, next}
 		r.rebase()
 		r.underTraffic(func() { r.deployVersion(next, r.random.IntN(4) == 0) })
@@ -139,7 +146,7 @@ func (r *deployRun) underTraffic(work func()) {
 func (r *deployRun) writeAndCheck(random *rand.Rand) {
 	ws, user := 1+random.IntN(3), 1+random.IntN(4)
 	values := strings.NewReplacer("::", "::", ":t", fmt.Sprint(ws), ":u", fmt.Sprint(user), ":d", fmt.Sprint(10*ws+1+random.IntN(3)))
-	statement := values.Replace(deployWrites[random.IntN(len(deployWrites))])
+	statement := values.Replace(oneOf(random, slices.Concat(deployWrites, extensionWrites)...))
 	if _, err := r.db.Exec(statement); err != nil {
 		r.t.Errorf("%s: %v", statement, err)
 	}
@@ -262,7 +269,7 @@ func (r *deployRun) replayHistory(check func()) {
 		for _, event := range page.Events {
 			for _, c := range event.Changes {
 				r.base.replay(c)
-				r.base.replayRequirements(c)
+				r.base.replayPermissions(c)
 				isEnd = isEnd || c.GetRecord().GetName() == "group:"+end
 			}
 			check()
@@ -272,11 +279,25 @@ func (r *deployRun) replayHistory(check func()) {
 	}
 }
 
-func (f facts) replayRequirements(c *historyv1.Change) {
+// replayPermissions adds what replay omits: direct grants, requirements, and the deletion of a permission.
+func (f facts) replayPermissions(c *historyv1.Change) {
+	if c.Type == historyv1.RecordType_GRANT {
+		for _, p := range c.Permissions {
+			grant := fact{"grant", c.PrincipalId, c.ResourceUri, p.Name}
+			f[grant] = 0
+			if c.Action == historyv1.Action_REVOKED {
+				delete(f, grant)
+			}
+		}
+	}
 	if c.Type != historyv1.RecordType_PERMISSION {
 		return
 	}
 	name := c.GetRecord().GetName()
+	if c.Action == historyv1.Action_DELETED {
+		maps.DeleteFunc(f, func(one fact, _ int) bool { return one.name == name || one.who == name })
+		return
+	}
 	maps.DeleteFunc(f, func(one fact, _ int) bool { return one.kind == "requires" && one.name == name })
 	for _, required := range c.GetRecord().GetRequirements() {
 		f[fact{"requires", required.Name, "", name}] = 0

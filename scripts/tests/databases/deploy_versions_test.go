@@ -170,6 +170,8 @@ type deployVersion struct {
 	policy, mapping string
 	policyFacts     facts
 	query           string
+	// undefined are the roles and permissions that rows can name, but the policy lacks.
+	undefined []string
 }
 
 // drawVersion keeps some parts of an earlier draw, so that many sources stay unchanged.
@@ -235,7 +237,9 @@ func (v deployVersion) facts(db *sql.DB) (facts, error) {
 		if err := rows.Scan(&f.kind, &f.who, &f.on, &f.name); err != nil {
 			return nil, err
 		}
-		all[f] = 0
+		if !slices.Contains(v.undefined, f.name) && !slices.Contains(v.undefined, f.who) {
+			all[f] = 0
+		}
 	}
 	for _, more := range []facts{v.policyFacts, byHand} {
 		for f := range more {
@@ -270,7 +274,8 @@ var deployUsers = []string{"user:1", "user:2", "user:3", "user:4", "user:1000", 
 func (f facts) decide(questions []mappedQuestion) map[mappedQuestion]bool {
 	byResource := map[string][]fact{}
 	for one := range f {
-		if one.on != "" && (!strings.HasPrefix(one.who, "user:") || slices.Contains(deployUsers, one.who)) {
+		isProbed := slices.Contains(deployUsers, one.who) || slices.Contains(hubUsers, one.who)
+		if one.on != "" && (isProbed || !strings.HasPrefix(one.who, "user:")) {
 			byResource[one.on] = append(byResource[one.on], one)
 		}
 	}
@@ -290,7 +295,7 @@ func (f facts) decide(questions []mappedQuestion) map[mappedQuestion]bool {
 				return !has("close", "", q.on, "") && holds(mappedQuestion{q.who, q.permission, one.name})
 			}
 			isHolder := one.who == "" || one.who == q.who || has("member", q.who, "", one.who)
-			return one.kind == "grant" && isHolder && has("role", q.permission, "", one.name)
+			return one.kind == "grant" && isHolder && (one.name == q.permission || has("role", q.permission, "", one.name))
 		})
 	}
 	allowed := map[mappedQuestion]bool{}
