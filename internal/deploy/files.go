@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/mapping"
 	"github.com/remit-io/remit/internal/policy"
@@ -61,7 +62,11 @@ func (f *Files) readMapping(cmd *cobra.Command) (err error) {
 	if project := f.Policy.Project(); m.Project != "" && project != "" && m.Project != project {
 		return inFile(f.Mapping, fmt.Errorf("it is for project %q, but the policy is for %q", m.Project, project))
 	}
-	return inFile(f.Mapping, m.CheckPolicies(f.Policy.WithDependencies()))
+	err = inFile(f.Mapping, m.CheckPolicies(f.Policy.WithDependencies()))
+	if isOneOfSeveral := f.Deployment != fsm.DefaultDeployment; isOneOfSeveral {
+		return cli.SetHint(err, policy.DependencyHint)
+	}
+	return err
 }
 
 // HasMapping reports whether the application has one.

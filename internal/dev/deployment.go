@@ -161,24 +161,38 @@ func (s *session) deployPolicy(cmd *cobra.Command, files *deploy.Files) error {
 
 // deploy agrees to every plan, because the node has only a developer's data. Files that have a plan are valid.
 func (s *session) deploy(cmd *cobra.Command, files *deploy.Files, db *store.Database) (hasPlan bool, _ error) {
-	d := &deploy.Deployer{
-		Cmd: cmd, Connection: s.connection, Node: s.project.Conn, Files: files, Database: db, Relay: ownRelay{&s.relay}, Say: func(string) {},
+	if s.hasPeers {
+		unenforced := *files
+		unenforced.Policy = files.Policy.WithoutEnforcement()
+		files = &unenforced
 	}
 	agree := func(*deploy.Plan) error {
 		hasPlan = true
 		return nil
 	}
-	p, err := d.Run(cmd.Context(), agree)
-	if err == nil && p.HasChanges() {
-		printChanges(cmd, p)
+	p, err := s.deployer(cmd, files, db).Run(cmd.Context(), agree)
+	if err != nil || !p.HasChanges() {
+		return hasPlan, err
 	}
-	return hasPlan, err
+	source := ""
+	if s.hasPeers {
+		source = " from " + cli.Name(files.Layout.Policy)
+	}
+	printChanges(cmd, p, source)
+	return hasPlan, nil
 }
 
-func printChanges(cmd *cobra.Command, p *deploy.Plan) {
+func (s *session) deployer(cmd *cobra.Command, files *deploy.Files, db *store.Database) *deploy.Deployer {
+	return &deploy.Deployer{
+		Cmd: cmd, Connection: s.connection, Node: s.project.Conn, Files: files, Database: db, Relay: ownRelay{&s.relay}, Say: func(string) {},
+	}
+}
+
+// printChanges takes the end of its first line.
+func printChanges(cmd *cobra.Command, p *deploy.Plan, ending string) {
 	report := p.Report()
 	changes := append(report.Policy, report.Mapping...)
-	cmd.PrintErrln("remit: applied " + cli.Count(len(changes), "change"))
+	cmd.PrintErrln("remit: applied " + cli.Count(len(changes), "change") + ending)
 	if len(changes) <= maxShownChanges {
 		cmd.PrintErrln("  " + strings.Join(changes, "\n  "))
 	}

@@ -40,6 +40,8 @@ type session struct {
 	// current are the latest valid files. inForce are the latest that were deployed with their mapping, or nil.
 	// That deployment may have been interrupted.
 	current, inForce *deploy.Files
+	// hasPeers is whether the project has, or is about to have, other deployments than the application's.
+	hasPeers bool
 	// database is nil without a mapping. unusable says why it cannot be used now.
 	database *watcher
 	unusable error
@@ -207,13 +209,9 @@ func (s *session) deployIfDue(ctx context.Context) {
 	s.retryAt = time.Time{}
 
 	var output bytes.Buffer
-	cmd := &cobra.Command{}
-	cmd.SetOut(&output)
-	cmd.SetErr(&output)
 	ctx, stop := s.untilInterrupted(ctx)
 	defer stop()
-	cmd.SetContext(ctx)
-	err := s.deployCurrent(cmd)
+	err := s.deployTeams(writingTo(ctx, &output))
 	if ctx.Err() != nil {
 		s.done = situation{}
 		return

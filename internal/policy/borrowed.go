@@ -31,10 +31,7 @@ func (f *file) testReferences() references {
 // undefinedGroups returns those that have a grant or a stop in the file, which does not define them.
 func (f *file) undefinedGroups() []string {
 	defined := setOfNames(f.groups)
-	principals := slices.Concat(
-		mapped(f.allGrants(), func(g grant) string { return g.principal.text }),
-		mapped(f.allStops(), func(s stop) string { return s.principal.text }),
-	)
+	principals := principalsOf(f.allGrants(), f.allStops())
 	return slices.DeleteFunc(planner.SetOf(principals), func(principal string) bool { return !fsm.IsGroup(principal) || defined[principal] })
 }
 

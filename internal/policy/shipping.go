@@ -57,7 +57,11 @@ func (p *Policy) TestWithProject(d *Deployment) error {
 	if err != nil {
 		return err
 	}
-	return result.report(t.Cmd)
+	if err := result.report(t.Cmd); err != nil {
+		return cli.AddHint(err, "the tests see the project's definitions, but not its grants: add those under given, "+
+			"or list the team that declares them under depends_on in remit.yaml")
+	}
+	return nil
 }
 
 func shallowCopy(f *file) *file { return new(*f) }

@@ -19,7 +19,15 @@ func Test(cmd *cobra.Command, paths ...string) error {
 }
 
 // Test runs the tests of the policy, but not those of its dependencies, without a node.
-func (p *Policy) Test(cmd *cobra.Command) error { return p.set.test(cmd, []*file{p.file}) }
+func (p *Policy) Test(cmd *cobra.Command) error {
+	if err := p.set.requireComplete(cmd); err != nil {
+		return cli.AddHint(err, DependencyHint)
+	}
+	return p.set.test(cmd, []*file{p.file})
+}
+
+// DependencyHint follows an error that can be about another team's definition.
+const DependencyHint = "to refer to another team's definitions or types, list its directory under depends_on in remit.yaml"
 
 func (s *fileSet) test(cmd *cobra.Command, tested []*file) error {
 	if err := s.requireTestable(cmd, tested); err != nil {

@@ -44,6 +44,8 @@ PostgreSQL database. To use other file names, set them in remit.yaml. The comman
 both files, and returns when both have taken effect. With a mapping, run it after your migrations, and
 connect as the owner of the mapped tables.
 
+The policy's tests run first, also with --dry-run and --check. If one fails, nothing is changed.
+
 During a deployment, nobody has more access than the old or the new files give, and requests are served
 unless the plan says otherwise. It is safe to repeat a deployment, to interrupt it, or to run two at
 once. To roll back, deploy the previous files.

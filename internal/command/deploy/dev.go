@@ -29,8 +29,12 @@ environment. The node and the application stop together, and the exit code is th
 the CLI in another terminal, run source .remit/env.
 
 When you save a file, the command applies it and regenerates the code that remit.yaml lists. If the file
-has an error, the last valid version stays in effect. After a migration, or after you recreate the
-database or restore a dump, you do not need to run anything.
+has an error, or a test of the policy fails, the last valid version stays in effect. So it does if the
+mapping or remit.yaml disappears. To remove the mapping's records, put mapping: none into remit.yaml.
+After a migration, or after you recreate the database or restore a dump, you do not need to run anything.
+
+The command also applies and watches the policies that remit.yaml lists under depends_on, each as its own
+deployment. It does not need those teams' mappings or databases.
 
 A mapping uses the database in --database, or else DATABASE_URL from the environment, .env.local or
 .env. To protect production, the command asks before it first uses a database, and asks again if another

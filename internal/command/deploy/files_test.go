@@ -188,7 +188,7 @@ func TestDependencies(t *testing.T) {
 		"failing": {
 			tree{"platform/policy.yaml": platformWith("[anna]", "[anna, ben]")}, cli.ExitDenied, []string{"billing/policy.yaml:13:5:", "extra: ben"},
 		},
-		"unlisted":  {tree{"billing/remit.yaml": ""}, cli.ExitError, []string{"billing/policy.yaml:10:12:", `there is no type "team"`}},
+		"unlisted":  {tree{"billing/remit.yaml": ""}, cli.ExitError, []string{"billing/policy.yaml:10:12:", `there is no type "team"`, "depends_on"}},
 		"missing":   {tree{"billing/remit.yaml": dependsOn("../gone")}, cli.ExitError, []string{"billing/remit.yaml depends on", "gone: there is no such"}},
 		"no policy": {tree{"billing/remit.yaml": dependsOn("..")}, cli.ExitError, []string{"depends on", "there is no policy.yaml"}},
 		"same name": {tree{"platform/remit.yaml": "deployment: billing"}, cli.ExitError, []string{"belong to the deployment billing"}},
@@ -248,5 +248,23 @@ func TestMappingUsesDependencies(t *testing.T) {
 	} {
 		dir := write(t, teams, tree{"billing/mapping.yaml": "tables: {t: [grant: " + rule + "]}"})
 		clitest.Says(t, cli.ExitError, inDirectory(filepath.Join(dir, "billing"), "deploy"), want)
+	}
+}
+
+func TestDeployOneTeam(t *testing.T) {
+	t.Parallel()
+	clitest.StartEmptyNode(t)
+	dir := write(t, teams, tree{"platform/remit.yaml": "deployment: platform", "platform/policy.yaml": platformPolicy})
+	clitest.Says(t, cli.ExitError, inDirectory(filepath.Join(dir, "billing"), "deploy"), "has no role member")
+	clitest.Says(t, cli.ExitOK, inDirectory(filepath.Join(dir, "platform"), "deploy"), "deployed")
+
+	alone := tree{"remit.yaml": "deployment: billing", "policy.yaml": billingPolicy}
+	failing := tree{"policy.yaml": strings.Replace(billingPolicy, "exactly: [anna]", "exactly: []", 1)}
+	clitest.Says(t, cli.ExitError, inDirectory(write(t, alone, failing), "deploy"), "extra: anna", "1 of 2 assertions", "not its grants")
+	mistyped := tree{"policy.yaml": strings.Replace(billingPolicy, "type: org,", "type: orga,", 1)}
+	clitest.Says(t, cli.ExitError, inDirectory(write(t, alone, mistyped), "deploy"), `there is no type "orga"`)
+	clitest.Says(t, cli.ExitOK, inDirectory(write(t, alone), "deploy"), "2 assertions passed", "+ type invoice", "deployed")
+	for _, team := range []string{"billing", "platform"} {
+		clitest.Says(t, cli.ExitOK, inDirectory(filepath.Join(dir, team), "deploy --check"), "matches the files")
 	}
 }

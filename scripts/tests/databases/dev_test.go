@@ -74,15 +74,32 @@ func (s *devRig) testFiles() {
 	s.exec(`ALTER TABLE members ADD rank text; UPDATE members SET rank = 'editor' WHERE id = 4`) // the migration that the file was waiting for
 	s.reaches("read", "4")
 
+	// A mapping that is missing stays in force.
+	s.says("mapping: none", func() { must(s.t, os.Remove(filepath.Join(s.dir, "mapping.yaml"))) })
+	s.exec(`UPDATE members SET rank = 'editor' WHERE id = 3`)
+	s.reaches("read", "34")
+	s.stop()
+	s.fails("the mapping has disappeared", "dev --port 0 --dir "+s.dir)
+	must(s.t, os.Remove(filepath.Join(s.dir, ".remit/files"))) // as in the data directory of an earlier release
+	s.fails("the mapping has disappeared", "dev --port 0 --dir "+s.dir)
+
+	// The deployment gets a name, and keeps its mapping.
+	s.save("mapping.yaml", onlyEditors)
+	s.save("remit.yaml", "deployment: app\n")
+	s.start("")
+	s.reaches("read", "23")
+
 	// A branch without a mapping, on which the application writes to remit, and the way back.
 	s.says("group:admins", func() {
-		must(s.t, os.Remove(filepath.Join(s.dir, "mapping.yaml")))
+		s.save("remit.yaml", "mapping: none\n")
 		s.save("policy.yaml", devPolicy+"everyone: {}\n"+"groups: {admins: []}\n")
 	})
+	s.contains(s.running.Stderr.String(), "removed the mapping")
 	s.cli("grant service:1 --role viewer --on /ws/1/root")
 	s.exec(`DELETE FROM members WHERE id = 4`)
 	s.save("policy.yaml", devPolicy)
 	s.save("mapping.yaml", baseMapping)
+	s.save("remit.yaml", "")
 	s.reaches("read", "123")
 
 	s.stop()
