@@ -79,6 +79,8 @@ func TestNothingNamesEveryone(t *testing.T) {
 				})
 			}
 			api.registerMapping()
+			declared := &changesv1.Declaration{Kind: "grant", Name: "viewer", IsRole: true, Everyone: true, ResourceUri: "/public"}
+			api.apply(changeWith(&changesv1.UpdateDeploymentRequest{Name: "site", Added: []*changesv1.Declaration{declared}}))
 			weak := api.keyWith("weak", project, "")
 			_, err := access.ListResources(weak, &accessv1.ListResourcesRequest{Everyone: true})
 			wantReason(t, err, "PERMISSION_MISSING")
@@ -97,7 +99,7 @@ func TestNothingNamesEveryone(t *testing.T) {
 				"principal_id": "anna", "user_id": "anna", "ListHolders role": "viewer", "Search search": "everyone", "ListEvents principal_id": "", "PollEvents principal_id": "",
 				"ListEvents resource_uri": "", "PollEvents resource_uri": "", "ListEvents permission": "", "PollEvents permission": "", "reviews": "false", "escalations": "false",
 				"GetUsage this_node_only": "false", "ListEvents following": "false", "stored": "false", "grants_only": "false", "scope": "/",
-				"links_only": "false", "live": "false", "principal_ids": "anna", "resource_template": "/{name}",
+				"links_only": "false", "live": "false", "principal_ids": "anna", "resource_template": "/{name}", "deployment": "site",
 			}
 			calls := 0
 			for method := range adminauth.Rules {

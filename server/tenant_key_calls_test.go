@@ -246,8 +246,13 @@ var tenantCalls = map[string][]tenantCall{
 	"ChangesService/GetCursor":      denied(`"name": "outbox"`),
 	"ChangesService/ApplySequence":  denied(`"transactions": [{"changes": [{"set_cursor": {"name": "outbox", "value": "1"}}]}]`),
 	"ChangesService/SetCursor":      denied(`"name": "outbox", "value": "1"`),
-	"ChangesService/CloseResource":  {own(`"resourceUri": "{ws}/docs"`, `"changed":true`)},
-	"ChangesService/OpenResource":   {own(`"resourceUri": "{ws}/closed"`, `"changed":true`)},
+
+	"ChangesService/ListDeployments":  denied(``),
+	"ChangesService/ListDeclarations": denied(`"deployment": "default"`),
+	"ChangesService/UpdateDeployment": denied(`"name": "default", "added": [{"kind": "role", "name": "viewer"}]`),
+
+	"ChangesService/CloseResource": {own(`"resourceUri": "{ws}/docs"`, `"changed":true`)},
+	"ChangesService/OpenResource":  {own(`"resourceUri": "{ws}/closed"`, `"changed":true`)},
 	"ChangesService/Undo": {
 		own(`"revisions": [{revision}]`, "old@/ws/1"), own(`"revisions": [{revision}], "dryRun": true`, "effect"), {forbidden, `"key": "root", "since": "2020-01-01T00:00:00Z"`, ""},
 	},

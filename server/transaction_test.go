@@ -148,6 +148,7 @@ func (w *world) eachChange() []proto.Message {
 		&changesv1.SetPrincipalNameRequest{PrincipalId: "anna", DisplayName: "Anna"},
 		&accessv1.SetResourceTypesRequest{ResourceTypes: &accessv1.ResourceTypes{Types: []*accessv1.ResourceType{{Name: "bill", Path: "/bills/{id}"}}}},
 		&changesv1.SetCursorRequest{Name: "outbox", Value: "1"},
+		&changesv1.UpdateDeploymentRequest{Name: "billing", Added: []*changesv1.Declaration{{Kind: "role", Name: "auditor"}}},
 		&changesv1.UndeleteRequest{Id: deleted},
 		&permissionsv1.DeleteRoleRequest{Id: "head"},
 		&permissionsv1.DeletePermissionRequest{Name: "write"},

@@ -100,6 +100,7 @@ func TestWhatCanEnd(t *testing.T) {
 		&changesv1.SetPrincipalNameRequest{PrincipalId: "anna", DisplayName: "Anna"},
 		&accessv1.SetResourceTypesRequest{ResourceTypes: &accessv1.ResourceTypes{Types: []*accessv1.ResourceType{{Name: "bill", Path: "/bills/{id}"}}}},
 		&changesv1.SetCursorRequest{Name: "outbox", Value: "1"},
+		&changesv1.UpdateDeploymentRequest{Name: "billing"},
 		&accessv1.CreateScopedRoleRequest{Name: "new", Scope: "/a"}, &accessv1.CreateScopedGroupRequest{Name: "group:new", Scope: "/a"},
 		&changesv1.RemovePrincipalFromResourceRequest{PrincipalId: "anna", ResourceUri: "/a"},
 		&accessv1.SetRoleConditionsRequest{Role: "viewer", Always: true}, &accessv1.StopPrincipalRequest{PrincipalId: "anna"}, &accessv1.StartPrincipalRequest{PrincipalId: "anna"},

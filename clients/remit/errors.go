@@ -47,6 +47,10 @@ const RemovalIncomplete = "REMOVAL_INCOMPLETE"
 // "committed" is "true" there, the write has done all else, as [Client.RemovePrincipal] does.
 const MappedRecord = "MAPPED_RECORD"
 
+// DeclaredRecord means that a deployment declares a definition, so only its policy file can rename or widen it. The metadata
+// names the deployment and the record.
+const DeclaredRecord = "DECLARED_RECORD"
+
 // Reasons with which [Client.Who] fails rather than return a list that is not exact.
 const (
 	// StoppedResources means that a holder has exceptions. See [AcceptStops].

@@ -90,6 +90,7 @@ var changeActions = map[protoreflect.Name][]recordAction{
 	"set_principal_name":             {{fsm.TypePrincipalName, fsm.Updated}},
 	"set_resource_types":             {{fsm.TypeResourceTypes, fsm.Updated}},
 	"set_cursor":                     {},
+	"update_deployment":              {},
 	"require":                        {},
 }
 

@@ -82,6 +82,16 @@ func (m *member) listHandMade() error {
 	})
 }
 
+// recordDeployment needs the newest level.
+func (m *member) recordDeployment() error {
+	return m.call(func(ctx context.Context, conn *grpc.ClientConn) error {
+		_, err := changesv1.NewChangesServiceClient(conn).UpdateDeployment(ctx, &changesv1.UpdateDeploymentRequest{
+			ProjectName: project, Name: "billing", Added: []*changesv1.Declaration{{Kind: fsm.DeclaredPermission, Name: "document.read"}},
+		})
+		return err
+	})
+}
+
 // TestRollingUpgrade_Long upgrades a cluster node by node: as long as one node lacks the newest level, nothing of that level is proposed,
 // whoever leads. After that, the level rises by itself.
 func TestRollingUpgrade_Long(t *testing.T) {
@@ -101,6 +111,9 @@ func TestRollingUpgrade_Long(t *testing.T) {
 				if err := m.listHandMade(); reason.Of(err) != "LEVEL_TOO_LOW" {
 					t.Errorf("a hand-made record at the previous level: %v", err)
 				}
+				if err := m.recordDeployment(); reason.Of(err) != "LEVEL_TOO_LOW" {
+					t.Errorf("a deployment at the previous level: %v", err)
+				}
 			}
 		}
 		old.reopen(fsm.MaxLevel, 0)
@@ -111,6 +124,9 @@ func TestRollingUpgrade_Long(t *testing.T) {
 	for _, m := range nodes {
 		if err := m.listHandMade(); err != nil {
 			t.Errorf("a hand-made record at the newest level: %v", err)
+		}
+		if err := m.recordDeployment(); err != nil {
+			t.Errorf("a deployment at the newest level: %v", err)
 		}
 		if err := m.verify(); err != nil {
 			t.Error(err)

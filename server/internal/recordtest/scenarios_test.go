@@ -339,6 +339,7 @@ var recordTypes = map[fsm.RecordType]recordType{
 				&fsm.ChangeDeletedInRole{Scope: production, Role: reader, Remove: ids(read)}, nil},
 			{"checkpoint", "", same, nil, &fsm.Checkpoint{}, nil},
 			{"set a cursor", "", same, nil, &fsm.SetCursor{Scope: production, Name: "outbox", Value: "1"}, nil},
+			{"record a deployment", "", same, nil, &fsm.UpdateDeployment{Scope: production, Name: "billing"}, nil},
 			{"register a mapping", "", same, commands{mappingCursor}, registerMapping, nil},
 			{"delete a mapping", "", same, commands{mappingCursor, registerMapping}, &fsm.DeleteMapping{Scope: production, Cursor: "mapping"}, nil},
 			{"require", "", same, annaReads, &fsm.Require{Scope: production, Principal: "anna", URI: "/docs"}, nil},

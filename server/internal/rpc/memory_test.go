@@ -58,6 +58,8 @@ func TestRoomFor(t *testing.T) {
 		{"a new inactive SCIM user", &fsm.Push{IsNew: true, Fields: deactivated}, large, mark},
 		{"a change of a SCIM group", &fsm.Push{IsGroup: true}, large, mark},
 		{"a relay's revocations", transaction(revokes, &fsm.CloseResource{}, &fsm.SetCursor{}), large, 3800},
+		{"a deployment's revocations", transaction(revokes, &fsm.UpdateDeployment{}), large, 3800},
+		{"a new declaration", &fsm.UpdateDeployment{Added: []fsm.Declaration{{Kind: fsm.DeclaredRole}}}, large, mark},
 		{"a restriction with a grant", transaction(mixed, &fsm.CloseResource{}), large, mark},
 	} {
 		if got := roomFor(test.command, test.own, mark); got != test.want {

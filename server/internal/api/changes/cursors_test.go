@@ -24,6 +24,7 @@ func TestShareOfApply(t *testing.T) {
 		{`{"grant": {}}`, 1, cursor + `, "dry_run": true`, 1},
 		{`{"grant": {}}`, 0, cursor, 1},
 		{`{"link_resource": {}}`, 999, cursor, 0.1},
+		{`{"update_deployment": {}}`, 49, cursor, 0.01},
 		{`{"link_resource": {}}`, 9999, cursor, 1},
 		{`{"require": {"grant_missing": {}}}`, 49, cursor, 0.01},
 		{`{"require": {"unchanged_since": "x"}}`, 49, cursor, 0.495},
