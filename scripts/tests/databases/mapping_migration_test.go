@@ -267,7 +267,7 @@ func TestReleasedRedirects(t *testing.T) {
 			UPDATE members SET ws = 8 WHERE name = 'finn';
 			UPDATE members SET name = 'doris' WHERE name = 'dora';
 			UPDATE roles SET permissions = '{write, publish}' WHERE id = 2`)
-		s.replace(strings.Replace(readGolden(t, redirectedApplication+"mapping.yaml"), "  writers:\n", `  writers:
+		s.install(strings.Replace(readGolden(t, redirectedApplication+"mapping.yaml"), "  writers:\n", `  writers:
     - grant: {to: "corp/{name}", permission: publish, on: ./wiki}
     - stop: {who: "corp/{name}", permission: publish, on: ./wiki, if: muted}
 `, 1))

@@ -106,9 +106,13 @@ func (r *routineRig) replaceColumn() {
 	r.migrate(`ALTER TABLE page_shares DROP user_id`)
 }
 
-// initChanged shows what deploy saves.
-func (r *routineRig) initChanged() {
-	mapping := r.createTable("interns")
+// migrateMapping shows what deploy saves. It tries again, because the migration gives up on a lock rather than block the application.
+func (r *routineRig) migrateMapping() {
+	r.mapping = r.createTable("interns")
 	r.migrate(`GRANT SELECT ON interns TO relay`)
-	r.initialize(mapping)
+	migration := r.as("owner").migration(r.file(r.mapping))
+	r.eventually(func() error {
+		_, err := r.owner.Exec(migration)
+		return err
+	})
 }

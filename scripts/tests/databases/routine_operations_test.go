@@ -37,7 +37,7 @@ func routineOperations() []routineOperation {
 		{name: "replace-role", run: (*routineRig).replaceRole},
 		{name: "rename-table", run: (*routineRig).renameTable},
 		{name: "rename-expand-contract", run: (*routineRig).replaceColumn},
-		{name: "init-changed", run: (*routineRig).initChanged, promise: onlyFailsClosed},
+		{name: "mapping-in-migration", run: (*routineRig).migrateMapping, promise: onlyFailsClosed},
 		{name: "switchover", run: (*routineRig).switchOver, disconnects: true},
 		{name: "failover-async", run: (*routineRig).failOverWithLoss, promise: resumesSoon, disconnects: true},
 		{name: "old-clone", run: (*routineRig).meetOldClone, promise: onlyFailsClosed, disconnects: true},
