@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -28,6 +29,9 @@ const (
 
 // errOutdated means that something has changed since the plan was made, so that it must be made again.
 var errOutdated = errors.New("another deployment, or somebody else, keeps changing the project or the mapping: try again")
+
+// errOvertaken is errOutdated because another deployment has taken the lock since this one found it free.
+var errOvertaken = fmt.Errorf("%w", errOutdated)
 
 func outdatedIfMoved(err error) error {
 	if reason.Of(err) == "CURSOR_MOVED" {
@@ -82,6 +86,12 @@ func awaitIdle(ctx context.Context, project *remote.Project, onWait func()) (loc
 	}
 }
 
+// isOvertaken reports whether a deployment has begun since awaitIdle returned the state. If that is unknown, acquire still finds out.
+func isOvertaken(ctx context.Context, project *remote.Project, idle lockState) bool {
+	current, err := readLock(ctx, project)
+	return err == nil && current != idle
+}
+
 // A lock is held by this deployment.
 type lock struct {
 	project *remote.Project
@@ -89,10 +99,13 @@ type lock struct {
 	stop    func()
 }
 
-// acquire fails with errOutdated if a deployment has run since awaitIdle returned the state.
+// acquire fails with errOvertaken if a deployment has run since awaitIdle returned the state.
 func acquire(ctx context.Context, project *remote.Project, idle lockState) (*lock, error) {
 	l := &lock{project: project, holder: rand.Text()}
 	err := apply(ctx, project, delivery.SetCursor(holderCursor, idle.holder, l.holder), delivery.SetCursor(heartbeatCursor, idle.heartbeat, rand.Text()))
+	if errors.Is(err, errOutdated) {
+		return nil, errOvertaken
+	}
 	if err != nil {
 		return nil, err
 	}

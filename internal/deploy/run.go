@@ -17,12 +17,17 @@ const maxPlans = 10
 // Run plans, lets review reject the plan, and carries it out. It returns once all is in force. If another deployment gets in between, it
 // starts over, so review can be called again.
 func (d *Deployer) Run(ctx context.Context, review func(*Plan) error) (p *Plan, err error) {
-	for range maxPlans {
+	for plans := 0; plans < maxPlans; {
 		p, err = d.runOnce(ctx, review)
-		if !errors.Is(err, errOutdated) {
-			break
+		switch {
+		case errors.Is(err, errOvertaken): // which does not count, because any number of teams can deploy at once
+			d.Say("another deployment has come first, so the plan is made again")
+		case errors.Is(err, errOutdated):
+			d.Say("the project or the mapping has changed meanwhile, so the plan is made again")
+			plans++
+		default:
+			return p, err
 		}
-		d.Say("the project or the mapping has changed meanwhile, so the plan is made again")
 	}
 	return p, err
 }
@@ -36,6 +41,9 @@ func (d *Deployer) runOnce(ctx context.Context, review func(*Plan) error) (*Plan
 		return nil, err
 	}
 	p, err := d.Plan(ctx, Execution)
+	if isOvertaken(ctx, d.project(), idle) { // the plan may have seen half of its changes, and failed for that
+		return nil, errOvertaken
+	}
 	if err != nil {
 		return nil, err
 	}

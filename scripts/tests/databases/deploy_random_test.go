@@ -15,12 +15,14 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
+	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
 // TestDeployRandom deploys random pairs of policy and mapping, and rolls them back, while the application writes and checks. Some deployments
-// are killed, and some run twice at once. No revision of remit may allow what no version did, and no authorizer what the tables have revoked
-// in all versions. The result must be that of a fresh installation.
+// are killed, and some run twice at once. Two other teams deploy their policies at the same time. No revision of remit may allow what no
+// version did, and no authorizer what the tables have revoked in all versions. The other teams' checks must all succeed. The result must be
+// that of a fresh installation.
 func TestDeployRandom(t *testing.T) {
 	t.Parallel()
 	const lanes = 4
@@ -45,6 +47,7 @@ type deployRun struct {
 	random    *rand.Rand
 	questions []mappedQuestion
 	checker   *sdk.Client
+	teams     []*team
 
 	// versions are those of the current pair.
 	versions [2]deployVersion
@@ -64,13 +67,14 @@ func (r *deployRun) run(pairs int) {
 	draw := func() deployVersion {
 		v := drawVersion(r.random, choices)
 		v.extend(r.random, extensions)
+		v.policy += platformTypes
 		return v
 	}
 	current := draw()
-	r.deploy(current.policy, current.mapping)
+	r.teams = newTeams()
+	r.drawTeams(r.directory(current.policy, current.mapping))
+	r.installAll(current, r.teams)
 	r.relay("--repair-interval 1h") // which would hide a lost change
-	r.prints("", "stop user:2 --on /ws/2 --yes")
-	r.prints("", "grant service:1 --role viewer --on /ws/1/root")
 	r.checker = r.client(sdk.Config{Timeout: harness.Timeout})
 	for pair := range pairs {
 		next := draw()
@@ -85,23 +89,50 @@ func (r *deployRun) run(pairs int) {
 			current = next
 		}
 	}
-	r.requireFreshInstallation(current.mapping)
+	r.requireFreshProject(current)
 	r.t.Logf("%d pairs, %d kills, %d writes, %d checks, %d revisions", pairs, r.kills, r.writes, r.checks, r.revisions)
+}
+
+// installAll makes the first deployments, and then what an operator has done by hand.
+func (s *deployRig) installAll(v deployVersion, teams []*team) {
+	s.deploy(v.policy, v.mapping)
+	s.deployTeamsInTurn(teams)
+	s.prints("", "stop user:2 --on /ws/2 --yes")
+	s.prints("", "grant service:1 --role viewer --on /ws/1/root")
+}
+
+// requireFreshProject compares the database and the project with new ones, to which each team has deployed only its last version.
+func (r *deployRun) requireFreshProject(v deployVersion) {
+	fresh := r.copyOfTables()
+	fresh.installAll(v, r.teams)
+	want := fresh.value(installationQuery)
+	r.eventually(func() error { return firstDifference(r.value(installationQuery), want) })
+	must(r.t, firstDifference(r.export(), fresh.export()))
+}
+
+// export returns all definitions, types and records.
+func (s *deployRig) export() string {
+	out, err := s.command(s.t.Context(), "export --format yaml").Output()
+	must(s.t, err)
+	stored, _ := s.stored()
+	return string(out) + strings.Join(slices.Sorted(slices.Values(stored.lines())), "\n")
 }
 
 // deployVersion can leave the deployment unfinished, for the next one to roll back.
 func (r *deployRun) deployVersion(v deployVersion, mayAbandon bool) {
-	line := "deploy --yes --dir " + r.directory(v.policy, v.mapping)
+	dir := r.directory(v.policy, v.mapping)
+	line := "deploy --yes --dir " + dir
+	var others sync.WaitGroup
+	defer others.Wait()
+	r.startTeams(dir, &others)
 	if mayAbandon || r.random.IntN(8) == 0 {
 		r.kill(line)
 	}
 	if mayAbandon {
 		return
 	}
-	var twin sync.WaitGroup
-	defer twin.Wait()
 	if r.random.IntN(6) == 0 {
-		twin.Go(func() {
+		others.Go(func() {
 			if out, err := r.command(r.t.Context(), line).CombinedOutput(); err != nil {
 				r.t.Errorf("one of two deployments has failed: %v: %s", err, out)
 			}
@@ -134,6 +165,7 @@ func (r *deployRun) underTraffic(work func()) {
 	traffic.Go(func() {
 		for ctx.Err() == nil && !r.t.Failed() {
 			r.writeAndCheck(random)
+			r.checkTeams()
 			time.Sleep(40 * time.Millisecond) // which leaves the deployments some of the machine
 		}
 	})
@@ -209,6 +241,7 @@ func (r *deployRun) rebase() {
 func (r *deployRun) storedWithPolicy() (facts, string) {
 	all, token := r.stored()
 	request := &changesv1.ExportRequest{ProjectName: r.node.Project, WithDefinitions: true, WithRules: true, Consistency: organisationv1.Consistency_FULLY_CONSISTENT}
+	request.Pagination = &paginationv1.PaginationRequest{Limit: new(int32(1000))} // the definitions come first, and fit
 	page, err := changesv1.NewChangesServiceClient(r.node).Export(r.t.Context(), request)
 	must(r.t, err)
 	for _, role := range page.Definitions.Roles {
@@ -234,6 +267,7 @@ func (r *deployRun) verify(v deployVersion) {
 	r.awaitValue("false", `SELECT pending FROM remit_sync.freshness()`)
 	want, err := v.facts(r.db)
 	must(r.t, err)
+	maps.Copy(want, r.verifyTeams())
 	got, _ := r.storedWithPolicy()
 	for f := range got {
 		if _, isWanted := want[f]; !isWanted {

@@ -48,13 +48,20 @@ const installationQuery = `
 		UNION ALL SELECT concat_ws(' ', 'trigger', tgrelid::regclass, tgname, tgenabled, tgfoid::regproc) FROM pg_trigger WHERE NOT tgisinternal
 	) lines (line)`
 
-// requireFreshInstallation compares the installation with that of remit sync init on a copy of the tables.
-func (s *deployRig) requireFreshInstallation(mapping string) {
+// copyOfTables returns a new node and a new database, which has the application's tables.
+func (s *deployRig) copyOfTables() *deployRig {
 	s.t.Helper()
 	fresh := newDeployRig(s.t, s.pg)
 	dump := filepath.Join(memoryDir(s.t), "dump.sql")
 	s.postgresTool("pg_dump", "--no-sync", "-f", dump, s.url)
 	s.postgresTool("psql", "-Xq1", "-v", "ON_ERROR_STOP=1", "-f", dump, "-c", "DROP SCHEMA remit_sync CASCADE", fresh.url)
+	return fresh
+}
+
+// requireFreshInstallation compares the installation with that of remit sync init on a copy of the tables.
+func (s *deployRig) requireFreshInstallation(mapping string) {
+	s.t.Helper()
+	fresh := s.copyOfTables()
 	fresh.prints("", "role create reader --permission read")
 	fresh.install(mapping)
 	relay := fresh.relay()
