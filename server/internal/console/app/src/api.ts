@@ -28,6 +28,9 @@ export const olderNode = (): Problem =>
 export const isMappedRecord = (error: unknown): error is Problem =>
   error instanceof Problem && error.reason === 'MAPPED_RECORD';
 
+/** isDeclaredRecord says whether a change was rejected because only a deployment may make it. */
+export const isDeclaredRecord = (error: unknown) => error instanceof Problem && error.reason === 'DECLARED_RECORD';
+
 /** leavesMapped says whether such a change has done all else or, in a preview, would. An offboarding does that. */
 export const leavesMapped = (error: unknown): error is Problem => isMappedRecord(error) && !!error.metadata.committed;
 

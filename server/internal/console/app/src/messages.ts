@@ -422,7 +422,12 @@ export interface Found {
   named_principals?: NamedPrincipal[];
 }
 
-export interface Permission extends Named {
+/** A definition that a deployment declares has that deployment's name. */
+export interface Declared {
+  deployment?: string | null;
+}
+
+export interface Permission extends Named, Declared {
   description: string;
   sensitive?: boolean;
   requirements?: Requirement[];
@@ -435,7 +440,7 @@ export interface Scoped {
   scope?: string | null;
 }
 
-export interface Role extends Named, Scoped {
+export interface Role extends Named, Scoped, Declared {
   description: string;
   permissions: Permission[];
   included_roles?: { roles: string[]; permissions: string[]; conditional_permissions?: string[] } | null;
@@ -636,4 +641,17 @@ export interface BadRow {
   error: string;
   /** Whether a restriction is missing, so that those whom it could restrict get no new access. */
   holds: boolean;
+}
+
+/** A deployment of an earlier release has no version, author or time. */
+export interface Deployment {
+  name: string;
+  version: { policy_digest: string; mapping_digest: string; unfinished: boolean } | null;
+  author: string;
+  deployed_at: string | null;
+  permissions: number;
+  roles: number;
+  groups: number;
+  types: number;
+  mappings: string[];
 }

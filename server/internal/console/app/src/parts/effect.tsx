@@ -1,6 +1,6 @@
 // What changes come to, before they are made: who gains and who loses access.
 import { useContext, useEffect, useState } from 'preact/hooks';
-import { Problem, Unreachable, isMappedRecord, leavesMapped } from '../api';
+import { Problem, Unreachable, isDeclaredRecord, isMappedRecord, leavesMapped } from '../api';
 import type { Difference, Effect, GrantName } from '../messages';
 import { messageOf } from '../problems';
 import { useDebounced, usePages, type Pages } from '../reading';
@@ -112,7 +112,7 @@ export function Tried({ about, read }: { about: string; read: Try }) {
     { once: true },
   );
   const setRejected = useContext(SetRejected);
-  const isRejected = isMappedRecord(pages.error) && !leavesMapped(pages.error);
+  const isRejected = isDeclaredRecord(pages.error) || (isMappedRecord(pages.error) && !leavesMapped(pages.error));
   useEffect(() => {
     setRejected(isRejected);
     return () => setRejected(false);

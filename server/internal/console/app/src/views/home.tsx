@@ -12,6 +12,7 @@ import { chained, listOf, some, useRead, type ReadPage } from '../reading';
 import { scopedList } from '../scopes';
 import { useAddress, useSession } from '../session';
 import { Hold, useMembers } from './cluster';
+import { Deployments } from './deployments';
 import { Endings } from './endings';
 import { Mappings } from './mappings';
 import { EditPermission } from './permissions';
@@ -46,6 +47,7 @@ export function HomeView() {
       ) : (
         <>
           <Mappings />
+          <Deployments />
           <FirstSteps done={steps.data} />
         </>
       )}
@@ -113,6 +115,7 @@ function State() {
         </p>
       )}
       <Mappings />
+      <Deployments />
       {tenants.length > 0 ? <Tenants /> : <Endings />}
       {usage.data && <Checks usage={usage.data} title="Checks in all projects" />}
       {events.data && events.data.length > 0 && (

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 import { permissionPath } from '../api';
 import type { Permission } from '../messages';
 import { Button } from '../parts/buttons';
+import { DeclaredNote, DeploymentFact, deploymentColumn } from '../parts/declared';
 import { ChangeDialog } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
 import { Checkbox, Filter, Resembles, TextField, refuseChanged, refuseKnown } from '../parts/fields';
@@ -89,6 +90,7 @@ export function PermissionsView() {
                   </span>
                 </Entity>
               ),
+              Deployment: deploymentColumn(items),
               Description: (one) => <bdi>{one.description}</bdi>,
               Requires:
                 items.some((one) => one.requirements?.length) &&
@@ -154,13 +156,16 @@ export function EditPermission({ permission, onClose }: { permission?: Permissio
         if (permission && name !== permission.name) go('permission', { name });
       }}
     >
+      <DeclaredNote kind="permission" of={permission} />
       <TextField
         label="Name"
         required
         autofocus
         value={name}
         onInput={setName}
-        hint="For example, document.read. Renaming a permission keeps its grants."
+        hint={
+          permission?.deployment ? undefined : 'For example, document.read. Renaming a permission keeps its grants.'
+        }
       />
       {!permission && <Resembles kinds={['permissions']} name={name} />}
       <TextField label="Description" rows={2} value={description} onInput={setDescription} />
@@ -213,6 +218,7 @@ export function PermissionView() {
             )}
           </Head>
           <dl class="facts">
+            <DeploymentFact of={one} />
             {!!one.requirements?.length && <Fact label="Requires" value={<Requirements all={one.requirements} />} />}
             <NamesFact
               label="Required by"

@@ -5,6 +5,7 @@ import { Problem, rolePath } from '../api';
 import { parseConditions } from '../conditions';
 import type { Role } from '../messages';
 import { Button } from '../parts/buttons';
+import { DeclaredNote, DeploymentFact, deploymentColumn } from '../parts/declared';
 import { ChangeDialog } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
 import { Filter, NamesField, Resembles, TextField, refuseChanged, refuseKnown } from '../parts/fields';
@@ -65,6 +66,7 @@ export function RolesView() {
                 </Entity>
               ),
               Scope: scopeColumn(items),
+              Deployment: deploymentColumn(items),
               Description: (role) => <bdi>{role.description}</bdi>,
               Permissions: (role) => <Summary role={role} />,
             }}
@@ -163,6 +165,7 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
         if (role && name !== role.name) go('role', { name });
       }}
     >
+      <DeclaredNote kind="role" of={role} />
       <TextField label="Name" required autofocus value={local} onInput={setLocal} hint="For example, document_editor" />
       {!role && <Resembles kinds={['roles']} name={local && name} />}
       <ScopeField {...field} />
@@ -241,6 +244,7 @@ export function RoleView() {
           </Head>
           <dl class="facts">
             {one.scope && <Fact label="Scope" value={<Resource uri={one.scope} />} />}
+            <DeploymentFact of={one} />
             <Fact label="Used in" value={<GrantCount path={rolePath(one.id)} />} />
             <dt>Permissions</dt>
             <dd>
