@@ -36,6 +36,7 @@ func claimName(r planner.Record) string { return fsm.ClaimName(r.Principal, r.Re
 // readClaims also takes the desired restrictions that only a mapping has placed out of the stored state, so that they outlive its rule.
 func (l looker) readClaims(stored, desired planner.State, earlier Declarations) (claims, error) {
 	all := claims{}
+	expectedHolders := map[planner.Record]string{}
 	for d := range earlier.Union(declarationsOf(desired)) {
 		r := d.Record
 		if !isClaimable(r) {
@@ -43,34 +44,23 @@ func (l looker) readClaims(stored, desired planner.State, earlier Declarations) 
 		}
 		_, mayBeMapped := l.mapped.ownerOf(r)
 		staysAsItIs := desired.Has(r) && earlier != nil && !mayBeMapped
-		if !stored.Has(r) || staysAsItIs { // each claim takes a call
+		switch {
+		case !stored.Has(r) || staysAsItIs:
 			all[r] = claim{}
-			continue
+		case earlier == nil:
+			expectedHolders[r] = ""
+		default:
+			expectedHolders[r] = deploymentClaim
 		}
-		c, err := l.readClaim(r)
-		if err != nil {
-			return nil, err
-		}
+	}
+	found, err := l.findClaims(expectedHolders)
+	for r, c := range found {
 		all[r] = c
 		if desired.Has(r) && c.isOnlyMapped() {
 			delete(stored.Records, r)
 		}
 	}
-	return all, nil
-}
-
-func (l looker) readClaim(r planner.Record) (c claim, err error) {
-	c.holder, err = l.cursor(claimName(r))
-	if err != nil || c.holder == "" {
-		return c, err
-	}
-	c.otherPlacer, err = l.cursor(fsm.OtherPlacerName(r.Principal, r.Resource, r.Name))
-	return c, err
-}
-
-func (l looker) cursor(name string) (string, error) {
-	cursor, err := l.changes.GetCursor(l.ctx, &changesv1.GetCursorRequest{ProjectName: l.name, Name: name, Token: l.token})
-	return cursor.GetValue(), err
+	return all, err
 }
 
 func setClaim(r planner.Record, from, to string) *changesv1.Change {

@@ -225,6 +225,7 @@ func (d Declaration) isRestriction() bool {
 // fileWith returns a file that names some records, so that a looker reads them.
 func fileWith(records []planner.Record) *file {
 	f := newFile("")
+	hasGroup := map[string]bool{}
 	for _, r := range records {
 		named, principal, resource := name{text: r.Name}, name{text: r.Principal}, name{text: r.Resource}
 		if r.Resource != "" && r.Kind != planner.Requirement {
@@ -236,7 +237,8 @@ func fileWith(records []planner.Record) *file {
 		case planner.Role:
 			f.roles = append(f.roles, role{name: named})
 		case planner.Group, planner.Membership:
-			if !slices.ContainsFunc(f.groups, func(g group) bool { return g.name == named }) {
+			if !hasGroup[r.Name] {
+				hasGroup[r.Name] = true
 				f.groups = append(f.groups, group{name: named, hasMembers: true})
 			}
 		case planner.Grant:

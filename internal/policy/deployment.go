@@ -8,10 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
-	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/planner"
-	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
@@ -186,91 +184,7 @@ func (d *Deployment) removals(stored planner.State) (map[planner.Record]bool, er
 	for _, r := range definitions {
 		isRemoved[r] = true
 	}
-	for hasKept := true; hasKept; { // a permission that stays can require another
-		var err error
-		if hasKept, err = d.keepNeeded(definitions, stored, isRemoved); err != nil {
-			return nil, err
-		}
-	}
-	return isRemoved, nil
-}
-
-// keepNeeded reports whether it has found a further one of some definitions that must stay.
-func (d *Deployment) keepNeeded(definitions []planner.Record, stored planner.State, isRemoved map[planner.Record]bool) (hasKept bool, _ error) {
-	for _, r := range definitions {
-		if !isRemoved[r] {
-			continue
-		}
-		why, err := d.whyKept(r, stored, isRemoved)
-		if err != nil {
-			return false, err
-		}
-		if why == "" {
-			continue
-		}
-		hasKept = true
-		isRemoved[r] = false
-		d.Declares[Declaration{Record: r}] = true
-		delete(d.Declares, UseOf(r))
-		d.Others = append(d.Others, subject(r)+", because "+why)
-		d.keepRules(r, stored, isRemoved)
-	}
-	return hasKept, nil
-}
-
-// keepRules leaves a permission that stays as restricted as it is.
-func (d *Deployment) keepRules(definition planner.Record, stored planner.State, isRemoved map[planner.Record]bool) {
-	if definition.Kind != planner.Permission {
-		return
-	}
-	for r := range stored.Records {
-		if isRemoved[r] && (r.Kind == planner.Requirement || r.Kind == planner.Reserved) && r.Name == definition.Name {
-			isRemoved[r] = false
-			d.Declares[Declaration{Record: r}] = true
-		}
-	}
-}
-
-// whyKept returns nothing if a definition can be deleted.
-func (d *Deployment) whyKept(r planner.Record, stored planner.State, isRemoved map[planner.Record]bool) (why string, _ error) {
-	used := d.file.references()
-	names := map[planner.Kind][]name{planner.Permission: used.permissions, planner.Role: used.roles, planner.Group: used.groups}
-	switch {
-	case setOfNames(names[r.Kind])[r.Name]:
-		return "the file still uses it", nil
-	case r.Kind == planner.Group && d.file.principals()[r.Name]:
-		return "the file still grants to it", nil
-	case d.target.Reviewed != nil && !d.target.Reviewed.Removes(r):
-		return "the plan has not shown its deletion", nil
-	case r.Kind == planner.Group:
-		return d.whyGroupIsKept(r.Name)
-	case r.Kind != planner.Permission:
-		return "", nil
-	}
-	for other := range stored.Records {
-		owner := planner.Record{Kind: planner.Permission, Name: other.Name}
-		stays := !isRemoved[other] && !isRemoved[owner]
-		if other.Kind == planner.Requirement && stays && slices.Contains(other.RequiredNames(), r.Name) {
-			return cli.Name(other.Name) + " requires it", nil
-		}
-	}
-	err := d.looker.names.Stops(&accessv1.ListResourceStopsRequest{ResourceUri: "/", Permission: r.Name}, func(s *accessv1.ResourceStop) bool {
-		stop := planner.Record{Kind: planner.StoppedOn, Principal: cli.HolderOf(s), Resource: s.ResourceUri, Name: r.Name}
-		if !isRemoved[stop] && !d.target.MappingRemoves(stop) {
-			why = "a stop on " + cli.Name(s.ResourceUri) + " names it"
-		}
-		return why == ""
-	})
-	return why, err
-}
-
-// whyGroupIsKept also postpones a deletion until the mapping has removed its records of the group.
-func (d *Deployment) whyGroupIsKept(group string) (why string, _ error) {
-	records, err := d.looker.mappedRecordsOf(group)
-	if len(slices.DeleteFunc(records, d.target.MappingRemoves)) > 0 {
-		why = "a mapping has members in it or grants to it"
-	}
-	return why, err
+	return isRemoved, d.keepNeeded(definitions, stored, isRemoved)
 }
 
 // addOthers adds what remit apply --prune would remove too, and the rules that even that would keep.

@@ -83,7 +83,12 @@ func (all Deployments) has(d Declaration) bool { return all.Owner(d) != "" }
 
 // hasOtherWriter reports whether a file must leave a record that it does not declare: a mapping owns it, or a deployment declares or uses it.
 func (p *project) hasOtherWriter(r planner.Record) bool {
-	return p.mapped.has(r) || p.deployed.has(Declaration{Record: r}) || p.deployed.has(UseOf(r))
+	return p.isDeclaredElsewhere(r) || p.deployed.has(UseOf(r))
+}
+
+// isDeclaredElsewhere reports whether a mapping or a deployment says what a record is. One that only uses a role does not.
+func (p *project) isDeclaredElsewhere(r planner.Record) bool {
+	return p.mapped.has(r) || p.deployed.has(Declaration{Record: r})
 }
 
 // touched returns what the plan changes or removes, as declarations. A change of a rule also touches its permission.

@@ -86,14 +86,14 @@ func (f *file) rejectOmissions(cmd *cobra.Command, now *project, prune bool) err
 	return wrong.failure(cmd, f.path)
 }
 
-// omissions leaves out the records with another writer, and those that the caller deals with.
+// omissions leaves out the records of mappings and deployments, and those that the caller deals with.
 func (f *file) omissions(now *project, prune bool, isHandled func(planner.Record) bool) (all []omission) {
 	found := slices.Concat(f.omittedMembers(now, prune), f.omittedGrants(now, prune))
 	if prune {
 		found = slices.Concat(found, f.omittedSections(now), f.undefinedNames(now), f.undeletedPermissions(now), now.mapped.omittedMembers())
 	}
 	for _, o := range found {
-		o.records = slices.DeleteFunc(o.records, func(r planner.Record) bool { return now.hasOtherWriter(r) || isHandled(r) })
+		o.records = slices.DeleteFunc(o.records, func(r planner.Record) bool { return now.isDeclaredElsewhere(r) || isHandled(r) })
 		if len(o.records) > 0 {
 			all = append(all, o)
 		}
@@ -195,12 +195,12 @@ func (f *file) undefinedNames(now *project) (all []omission) {
 	}
 	used := f.references()
 	for _, role := range used.roles {
-		if f.ownsRole(now, role.text) {
+		if f.ownsDefinition(now.roles[role.text].GetScope(), f.ownsRoles) && !f.elsewhere.has(planner.Role, role.text) {
 			add(planner.Role, role)
 		}
 	}
 	for _, group := range used.groups {
-		if f.ownsGroup(now, group.text) {
+		if f.ownsDefinition(now.groups[group.text].GetScope(), f.ownsGroups) && !f.elsewhere.has(planner.Group, group.text) {
 			add(planner.Group, group)
 		}
 	}

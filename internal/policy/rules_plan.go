@@ -132,7 +132,7 @@ func (l looker) lookAtStopped(f *file) error {
 	return err
 }
 
-// findStops returns, for each of some sorted permissions, the resource of the first stop that names it and stays. It first reads all stops,
+// findStops returns, for each of some permissions, the resource of the first stop that names it and stays. It first reads all stops,
 // for as many requests as it would take to ask for each permission.
 func (l looker) findStops(permissions planner.Set, stays func(stop planner.Record) bool) (resources map[string]string, err error) {
 	resources = map[string]string{}
