@@ -30,12 +30,12 @@ grant true "group:staff" "/books" "viewer" ""
 permission false "" "" "books.read" ""
 `
 	billing := &UpdateDeployment{Scope: s, Name: "billing", Version: &FilesVersion{"p1", "m1", true}, Added: []Declaration{
-		permissionDeclaration("books.pay"), roleDeclaration("clerk"), roleDeclaration("clerk").With(PermissionPart + "books.pay"),
-		{Kind: "grant", Name: "clerk", Principal: Everyone, Resource: "/books", IsRole: true},
+		permissionDeclaration("books.pay"), roleDeclaration("bookkeeper"), roleDeclaration("bookkeeper").With(PermissionPart + "books.pay"),
+		{Kind: "grant", Name: "bookkeeper", Principal: Everyone, Resource: "/books", IsRole: true},
 	}}
 	steps := []goldenStep{{transactionOf(cursorsOfLevel33(s, earlier)...), ""}}
 	steps = append(steps, []goldenStep{
-		{transactionOf(billing, &PutPermission{s, pay, "books.pay", "", nil}, &PutRole{s, clerk, "clerk", "", []ID{pay}, nil}), ""},
+		{transactionOf(billing, &PutPermission{s, pay, "books.pay", "", nil}, &PutRole{s, clerk, "bookkeeper", "", []ID{pay}, nil}), ""},
 		{&UpdateDeployment{Scope: s, Name: "billing", Added: []Declaration{permissionDeclaration("books.read")}}, DeclaredRecordReason},
 		{&PutPermission{s, other, "books.burn", "", nil}, ""},
 		{&UpdateRole{s, clerk, "", "", []ID{pay, other}, nil}, DeclaredRecordReason},
