@@ -60,7 +60,7 @@ permissions: {p: }
 
 var wrongTypes = []wrongFile{
 	{"types:",
-		"f:1:7: expected types with their paths: write {} to remove all of them, or omit types", true},
+		"f:1:7: expected types with their paths: write {} for none, or omit types", true},
 	{"types:\n  a:\n    path: /a/{id}\n    values:\n      v: {id:int}",
 		`f:5:10: YAML reads this template as a mapping: quote it, as in "{id:int}"`, true},
 	{"types:\n  a:\n    path: /a/{id}\n    parents: [/b/{b_id:int}]",

@@ -149,7 +149,7 @@ func TestPlansWithTypes(t *testing.T) {
 	s.apply("types: {a: /a, b: /b}")
 	path := s.dir + "/plan.json"
 	save := func() {
-		if _, stderr, err := s.run("diff", "types: {a: /a}\nenforce_types: true", "--out", path); !errors.Is(err, cli.ErrDiffers) {
+		if _, stderr, err := s.run("diff", "owns: permissions\ntypes: {a: /a}\nenforce_types: true", "--prune", "--out", path); !errors.Is(err, cli.ErrDiffers) {
 			t.Fatal(stderr, err)
 		}
 	}

@@ -12,12 +12,15 @@ import (
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/deploy"
 	"github.com/remit-io/remit/internal/relay/remote"
 	"github.com/remit-io/remit/internal/relay/store"
+	"github.com/remit-io/remit/proto/reason"
 )
 
 type deployOptions struct {
@@ -133,10 +136,22 @@ func (o *deployOptions) run(cmd *cobra.Command) error {
 	return withNode(o.connection, func(cmd *cobra.Command, node grpc.ClientConnInterface, _ []string) error {
 		d.Node = node
 		if o.dryRun || o.check {
-			return o.show(cmd, d, outdated)
+			return explainLevel(o.show(cmd, d, outdated))
 		}
-		return o.deploy(cmd, d, outdated)
+		return explainLevel(o.deploy(cmd, d, outdated))
 	})(cmd, nil)
+}
+
+// explainLevel is for a cluster that cannot store deployments yet. It rejects the first write, or already the dry run.
+func explainLevel(err error) error {
+	if reason.Of(err) != "LEVEL_TOO_LOW" && status.Code(err) != codes.Unimplemented {
+		return err
+	}
+	return &cli.Failure{
+		Message: "nothing was changed: remit deploy needs a cluster at feature level 34",
+		Hint:    "upgrade every node, and remove --max-level; until then, deploy with the CLI of the previous release",
+		Cause:   err,
+	}
 }
 
 // requireDrainedOutboxes also looks without a mapping, since an application may have only an outbox. A policy alone needs no database,

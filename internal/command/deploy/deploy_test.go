@@ -91,8 +91,9 @@ func TestOperatorsChangesStay(t *testing.T) {
 func TestOperatorsTypesStay(t *testing.T) {
 	start(t)
 	clitest.Stage(t, "apply -f "+clitest.Saved(t, "types.yaml", "{owns: [], types: {a: /a}}"))
-	deploys(t, base+"types: {a: /a, b: /b}", "", cli.ExitError, "no rollback restores, such as the resource types")
-	deploys(t, base+"types: {a: /a}", "", cli.ExitOK, "a rollback removes it:\n  the resource types")
+	deploys(t, base+"types: {a: {path: /a, subpaths: true}}", "", cli.ExitError, "no rollback restores, such as type a")
+	deploys(t, base+"types: {b: /b}", "", cli.ExitOK, "add it to them):\n  type a")
+	deploys(t, base+"types: {a: /a}", "", cli.ExitOK, "- type b", "a rollback removes it:\n  type a")
 	clitest.Stage(t, "type enforce")
 	deploys(t, base+"types: {}", "", cli.ExitOK, "nothing to deploy", "an operator enforces them")
 	deploys(t, base, "", cli.ExitOK, "nothing to deploy", "an operator enforces them")

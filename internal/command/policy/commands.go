@@ -58,7 +58,10 @@ Everything that the file declares is set to exactly what the file says. Anything
 unless the file owns it and you use --prune. Scoped roles and groups are pruned only if the file has
 a scopes section and owns their scope. Links, display names and stops likewise need their sections.
 A permission keeps its requirements unless it has a requires list, and a reserved permission keeps its
-direct grants unless the file has one or owns them. A types section replaces all resource types.
+direct grants unless the file has one or owns them. Resource types that the file lacks are pruned only
+if it has a types section and owns permissions.
+
+What a deployment declares is never pruned, and a file that would change it is rejected.
 
 If a missing section or list would keep access, the command fails without changing anything. Add it,
 even empty, or list what others manage under managed_elsewhere.
