@@ -60,6 +60,7 @@ nav:
           - guides/testing.md
       - Deploy:
           - guides/develop-and-deploy.md
+          - guides/teams.md
       - Switch over:
           - getting-started/adopt.md
           - guides/migrate.md

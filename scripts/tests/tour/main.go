@@ -35,7 +35,7 @@ import (
 var toured = []string{
 	"docs/getting-started/quickstart.md", "docs/guides/modelling.md", "docs/operations/nodes.md", "docs/guides/agents.md", "docs/guides/import.md",
 	"docs/guides/openfga-spicedb.md", "docs/guides/migrate.md", "docs/guides/recipes.md", "docs/operations/restore-tenant.md",
-	"docs/guides/changing-permissions.md", "docs/guides/offboarding.md", "docs/guides/write-api.md",
+	"docs/guides/changing-permissions.md", "docs/guides/offboarding.md", "docs/guides/write-api.md", "docs/guides/teams.md",
 }
 
 const (
