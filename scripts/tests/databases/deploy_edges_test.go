@@ -187,9 +187,11 @@ func (s *deployRig) testDroppedMapping() {
 		must(s.t, os.Remove(filepath.Join(dir, "mapping.yaml")))
 		return "deploy --dir " + dir
 	}
+	for _, viewer := range []string{"[]", "[read, write]", "[]\n  admin: [read]"} {
+		s.fails("has the mapping, but no file for it", withoutMapping(viewer))
+	}
+	s.prints("", "deployment release default --mapping")
 	s.prints("only remit sync remove retires", withoutMapping("[]"))
-	s.fails("the previous deployment had a mapping", withoutMapping("[read, write]"))
-	s.fails("the previous deployment had a mapping", withoutMapping("[]\n  admin: [read]"))
 }
 
 // testMaintenance holds the lock of VACUUM and CREATE INDEX CONCURRENTLY on a table whose rules stay.

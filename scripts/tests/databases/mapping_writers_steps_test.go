@@ -332,6 +332,7 @@ func (r *writersRun) undo() {
 
 // renameDefinitions is rejected if a rule could name the role or permission, and is otherwise reverted.
 func (r *writersRun) renameDefinitions() {
+	r.do("deployment release default --role editor --permission read")
 	for _, c := range []struct{ change, revert, rule string }{
 		{"role update editor --rename author", "role update author --rename editor", `role: editor|role: "\{role\}"`},
 		{"permission update read --rename view", "permission update view --rename read", `\{rights\}`},
@@ -347,6 +348,7 @@ func (r *writersRun) renameDefinitions() {
 	}
 	r.do("permission create spare")
 	r.do("permission delete spare --yes")
+	r.deployTo(r.current) // which declares both again
 }
 
 // membersRole returns the role that the mapping grants to an ordinary member.
@@ -383,5 +385,11 @@ func (r *writersRun) changeSettings() {
 	r.do("apply --yes -f " + r.file(`types: {page: "/page/{id}"}`))
 	r.do("type enforce --force")
 	r.do("type report")
-	r.do("apply --yes -f " + r.file(`types: {}`))
+	r.do("apply --yes --prune -f " + r.file("owns: [permissions]\ntypes: {}"))
+
+	dir := r.t.TempDir()
+	must(r.t, os.WriteFile(filepath.Join(dir, "remit.yaml"), []byte("deployment: billing"), 0o600))
+	must(r.t, os.WriteFile(filepath.Join(dir, "policy.yaml"), []byte("permissions: {pay: Pay}"), 0o600))
+	r.do("deploy --dir " + dir)
+	r.do("deployment retire billing --yes")
 }
