@@ -29,6 +29,8 @@ func inFile(path string, err error) error {
 type Files struct {
 	Layout
 	Policy *policy.Policy
+	// Misfit says why the mapping does not fit the policy and its dependencies. Other deployments can make up for that, so the plan decides.
+	Misfit error
 	// mappingText is parsed for each plan, because binding a mapping changes it.
 	mappingText string
 }
@@ -62,11 +64,11 @@ func (f *Files) readMapping(cmd *cobra.Command) (err error) {
 	if project := f.Policy.Project(); m.Project != "" && project != "" && m.Project != project {
 		return inFile(f.Mapping, fmt.Errorf("it is for project %q, but the policy is for %q", m.Project, project))
 	}
-	err = inFile(f.Mapping, m.CheckPolicies(f.Policy.WithDependencies()))
+	f.Misfit = inFile(f.Mapping, m.CheckPolicies(f.Policy.WithDependencies()))
 	if isOneOfSeveral := f.Deployment != fsm.DefaultDeployment; isOneOfSeveral {
-		return cli.SetHint(err, policy.DependencyHint)
+		f.Misfit = cli.SetHint(f.Misfit, policy.DependencyHint)
 	}
-	return err
+	return nil
 }
 
 // HasMapping reports whether the application has one.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/planner"
+	"github.com/remit-io/remit/internal/policy"
 	"github.com/remit-io/remit/internal/relay/store"
 )
 
@@ -39,7 +40,10 @@ func (d *Deployer) requireUnreservedIncludes(ctx context.Context, p *Plan) error
 		return nil
 	}
 	m := p.mapping.target.Mapping()
-	isReserved := d.Files.Policy.Reserves
+	isReserved := func(name string) bool {
+		reserved := policy.Declaration{Record: planner.Record{Kind: planner.Reserved, Name: name}}
+		return d.Files.Policy.Reserves(name) || p.peers.Owner(reserved) != ""
+	}
 	project, err := d.project().ReadAll(ctx)
 	if err != nil {
 		return err

@@ -78,8 +78,12 @@ func (p *mappingPlan) changes() []mapping.SourceChange {
 	return p.transition.Mapping().Changes()
 }
 
-func (d *Deployer) planMapping(ctx context.Context) (*mappingPlan, error) {
+func (d *Deployer) planMapping(ctx context.Context, peers policy.Deployments) (*mappingPlan, error) {
 	m, err := d.Files.ParseMapping()
+	if err != nil {
+		return nil, err
+	}
+	policies, err := d.policiesFor(ctx, m, peers)
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +97,7 @@ func (d *Deployer) planMapping(ctx context.Context) (*mappingPlan, error) {
 		}
 		return nil, inFile(d.Files.Mapping, err)
 	}
-	warnings, err := m.CheckRules(p.target.Catalog, d.Files.Policy.WithDependencies())
+	warnings, err := m.CheckRules(p.target.Catalog, policies)
 	if err != nil {
 		return nil, inFile(d.Files.Mapping, err)
 	}

@@ -2,9 +2,7 @@ package dev
 
 import (
 	"context"
-	"slices"
 
-	"github.com/remit-io/remit/internal/policy"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 )
 
@@ -13,13 +11,9 @@ import (
 // enforcedFile is not empty if the session has done so.
 const enforcedFile = "enforced"
 
-func (s *session) wantsEnforcement() bool {
-	return slices.ContainsFunc(s.current.Policy.WithDependencies(), (*policy.Policy).EnforcesTypes)
-}
-
 // startEnforcement follows the deployments, which bring the types.
 func (s *session) startEnforcement(ctx context.Context) error {
-	if !s.hasPeers || !s.wantsEnforcement() {
+	if !s.hasPeers || !s.current.Policy.EnforcesTypes() {
 		return nil
 	}
 	if err := s.state.write(enforcedFile, "true\n"); err != nil {
@@ -31,7 +25,7 @@ func (s *session) startEnforcement(ctx context.Context) error {
 // endEnforcement precedes them, because their records may no longer fit.
 func (s *session) endEnforcement(ctx context.Context) error {
 	started, err := s.state.read(enforcedFile)
-	if err != nil || started == "" || s.wantsEnforcement() {
+	if err != nil || started == "" || s.current.Policy.EnforcesTypes() {
 		return err
 	}
 	if err := s.setEnforced(ctx, false); err != nil {

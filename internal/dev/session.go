@@ -88,6 +88,9 @@ func (s *session) readFiles(cmd *cobra.Command) (*deploy.Files, error) {
 	if err != nil {
 		return nil, err
 	}
+	if files.Misfit != nil { // the node has no other teams than the dependencies
+		return nil, files.Misfit
+	}
 	if s.project != nil && projectOf(files) != s.project.Name {
 		return nil, fmt.Errorf("the files are for project %s now: restart remit dev, so that the application gets that name", cli.Name(projectOf(files)))
 	}

@@ -3,7 +3,6 @@ package dev
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -56,13 +55,12 @@ func (s *session) deployTeams(cmd *cobra.Command) error {
 		}
 		failed = attempt(cmd, failed)
 	}
-	var errs []error
-	for _, one := range failed {
+	for i, one := range failed {
 		cmd.PrintErr(one.output)
-		errs = append(errs, one.err)
-	}
-	if len(errs) > 0 {
-		return errors.Join(errs...)
+		if i == len(failed)-1 {
+			return one.err
+		}
+		cmd.PrintErr(describe(one.err))
 	}
 	if err := s.startEnforcement(ctx); err != nil {
 		return err
@@ -181,7 +179,14 @@ func (s *session) untie(ctx context.Context) error {
 			return err
 		}
 	}
-	return knot.Untie()
+	if !s.current.HasMapping() {
+		return knot.Untie(nil, nil)
+	}
+	m, err := s.current.ParseMapping()
+	if err != nil {
+		return err
+	}
+	return knot.Untie(m.Names())
 }
 
 func (s *session) retire(cmd *cobra.Command, deployment string) error {

@@ -89,7 +89,10 @@ func (p *Policy) Validate(cmd *cobra.Command) error {
 }
 
 // EmptyPolicy declares nothing.
-func EmptyPolicy() *Policy { return &Policy{State: planner.NewState(), file: newFile("")} }
+func EmptyPolicy() *Policy {
+	f := newFile("")
+	return newPolicy(f, &fileSet{files: []*file{f}})
+}
 
 // Digest returns the SHA-256 of the file's text, in hexadecimal.
 func (p *Policy) Digest() string { return p.file.digest }
@@ -100,5 +103,5 @@ func (p *Policy) Project() string { return p.file.project.text }
 // Choose makes a command about that project, and fails if a flag names another.
 func (p *Policy) Choose(cmd *cobra.Command) error { return choose(cmd, p.Path, p.Project()) }
 
-// EnforcesTypes reports whether the file has enforce_types: true. Without that, a project can still enforce them.
-func (p *Policy) EnforcesTypes() bool { return p.file.types.enforces() }
+// EnforcesTypes reports whether the file or a dependency has enforce_types: true. Without that, a project can still enforce them.
+func (p *Policy) EnforcesTypes() bool { return p.set.enforcesTypes() }

@@ -28,7 +28,7 @@ func (p *Policy) Definitions() Declarations {
 	return all
 }
 
-// WithoutEnforcement returns the policy as if it had no enforce_types.
+// WithoutEnforcement returns a policy whose deployment ignores its enforce_types.
 func (p *Policy) WithoutEnforcement() *Policy {
 	other := *p
 	other.file = shallowCopy(p.file)
@@ -80,11 +80,11 @@ func (k *Knot) types() typesPlan {
 }
 
 // Untie sets the types of all files, and creates the definitions to which one file refers before another has deployed them. Those are empty,
-// and belong to no deployment yet.
-func (k *Knot) Untie() error {
+// and belong to no deployment yet. It takes the roles and permissions that the mapping names, which the files must define.
+func (k *Knot) Untie(roles, permissions []string) error {
 	needed := map[planner.Record]bool{}
-	for _, f := range k.set.files {
-		used := f.references()
+	ofMapping := references{roles: namesOf(roles), permissions: namesOf(permissions)}
+	for _, used := range append(mapped(k.set.files, (*file).references), ofMapping) {
 		for kind, names := range map[planner.Kind][]name{planner.Permission: used.permissions, planner.Role: used.roles, planner.Group: used.groups} {
 			for _, n := range names {
 				needed[planner.Record{Kind: kind, Name: n.text}] = true

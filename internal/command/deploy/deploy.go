@@ -121,7 +121,7 @@ func (o *deployOptions) run(cmd *cobra.Command) error {
 	d := &deploy.Deployer{Cmd: cmd, Connection: o.connection, Files: files, Say: func(line string) { cmd.PrintErrln(line) }}
 	if files.HasMapping() {
 		if o.database == "" {
-			return cli.Usagef("%s needs a PostgreSQL URL: set REMIT_DATABASE or --database", cli.Name(files.Mapping))
+			return cmp.Or(files.Misfit, cli.Usagef("%s needs a PostgreSQL URL: set REMIT_DATABASE or --database", cli.Name(files.Mapping)))
 		}
 		pool, err := store.OpenPool(cmd.Context(), o.database, store.PoolOptions{})
 		if err != nil {

@@ -22,6 +22,7 @@ func TestDev(t *testing.T) {
 	defer all.Wait()
 	for name, test := range map[string]func(*devRig){
 		"files":       (*devRig).testFiles,
+		"dependency":  (*devRig).testMappingWithDependency,
 		"interrupted": (*devRig).testInterruption,
 		"dropped":     (*devRig).testDropDuringDeployment,
 		"database":    (*devRig).testDatabaseEvents,
