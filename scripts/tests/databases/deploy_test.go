@@ -47,6 +47,7 @@ func TestDeploy(t *testing.T) {
 		"migrated mapping":          (*deployRig).testMigratedMapping,
 		"grant changes hands":       (*deployRig).testGrantChangesHands,
 		"dropped group":             (*deployRig).testDroppedGroup,
+		"group of a mapping":        (*deployRig).testGroupOfMapping,
 		"policy beside mapping":     (*deployRig).testPolicyBesideMapping,
 		"hand-made in load":         (*deployRig).testHandMadeInLoad,
 		"late hand-made":            (*deployRig).testLateHandMade,

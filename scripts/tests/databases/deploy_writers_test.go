@@ -131,11 +131,22 @@ func (s *deployRig) testDroppedGroup() {
 	s.deploy(withGroup, baseMapping+`  shares: [member: {who: "user:{user_id}", of: "group:staff"}]`)
 	s.relay()
 	pruning := strings.Replace(standardPolicy, "roles]", "roles, groups]", 1)
-	s.prints("--prune keeps group:staff", "apply --prune --yes -f "+s.file(pruning))
+	s.prints("nothing to change", "apply --prune --yes -f "+s.file(pruning))
 	s.prints("user:3", "group members staff")
 
 	s.deploy(standardPolicy, baseMapping)
 	s.isNow(memberGrants...)
+}
+
+// testGroupOfMapping prunes a hand-made group that a mapping needs. Its other members must not stay unnoticed.
+func (s *deployRig) testGroupOfMapping() {
+	s.deploy(standardPolicy, baseMapping)
+	s.prints("staff", "group create staff")
+	s.deploy(standardPolicy, baseMapping+`  shares: [member: {who: "user:{user_id}", of: "group:staff"}]`)
+	pruning := s.file("owns: groups")
+	s.prints("--prune keeps group:staff", "apply --prune --yes -f "+pruning)
+	s.prints("added", "group add staff robot")
+	s.fails("robot in group:staff, because a mapping has members", "diff --prune -f "+pruning)
 }
 
 // testPolicyBesideMapping applies files that own the mapping's resources.
