@@ -21,6 +21,7 @@ type settings struct {
 	remit, against, etcd string
 	dir                  string // of the running section
 	keep                 string
+	shapes               string
 
 	rounds        int
 	slice         time.Duration
@@ -62,6 +63,7 @@ var sections = []section{
 	{"recovery", "Failover", measureRecovery, 0},
 	{"hang", "A hung disk", measureHangs, 0},
 	{"imports", "Imports", measureImports, 1_000_000},
+	{"policies", "Policy files", measurePolicies, 40_000},
 	{"scopes", "Tenants in one project", measureScopes, 0},
 	{"split", "Splitting a permission", measureSplit, 1_000_000},
 	{"large", "A large data set", measureLarge, 10_000_000},
@@ -84,6 +86,7 @@ func main() {
 	flag.DurationVar(&s.slice, "slice", 2*time.Second, "scales the duration of each measurement in a round")
 	flag.IntVar(&s.grants, "grants", 0, "grants in the data set (the default depends on the section)")
 	flag.IntVar(&s.tenants, "tenants", 100_000, "scopes and split: tenants in the large project")
+	flag.StringVar(&s.shapes, "shapes", "", "policies: the `kinds` of records, separated by commas (default: all)")
 	flag.IntVar(&s.organisations, "organisations", 1000, "tenants: organisations to create")
 	flag.IntVar(&s.connections, "connections", 8, fmt.Sprintf("throughput: connections, each with %d concurrent calls", streamsAtATime))
 	flag.BoolVar(&s.smoke, "smoke", false, "only test that the benchmarks work, at tiny sizes")
