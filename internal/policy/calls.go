@@ -63,16 +63,17 @@ func inCalls(first []*changesv1.Change, ordered []*planner.Difference, reserve i
 	return all
 }
 
-// maxDefined is how many roles and groups one of several calls creates. Each costs a node several times as much as a grant, so a call full
-// of them would come close to the time limit of a write.
+// maxDefined is how many roles and groups one of several calls creates, or how many roles and permissions it deletes. Each costs a node
+// several times as much as a grant, so a call full of them would come close to the time limit of a write.
 const maxDefined = 2000
 
-// withFewDefinitions returns the first changes, with at most maxDefined roles and groups.
+// withFewDefinitions returns the first changes, with at most maxDefined of those.
 func withFewDefinitions(changes []*changesv1.Change) []*changesv1.Change {
 	defined := 0
 	for i, c := range changes {
 		switch c.Change.(type) {
-		case *changesv1.Change_CreateRole, *changesv1.Change_CreateScopedRole, *changesv1.Change_CreateGroup, *changesv1.Change_CreateScopedGroup:
+		case *changesv1.Change_CreateRole, *changesv1.Change_CreateScopedRole, *changesv1.Change_CreateGroup, *changesv1.Change_CreateScopedGroup,
+			*changesv1.Change_DeleteRole, *changesv1.Change_DeletePermission:
 			if defined++; defined > maxDefined {
 				return changes[:i]
 			}

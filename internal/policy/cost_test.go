@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/remit-io/remit/internal/planner/stored"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
 // numbered returns a list in brackets.
@@ -63,6 +66,16 @@ func TestCallsWithManyRoles(t *testing.T) {
 		if parts := newPlan(f, &project{}, false, time.Now()).parts(); len(parts) != want || len(slices.Concat(parts...)) != roles {
 			t.Errorf("%d roles take %d calls", roles, len(parts))
 		}
+	}
+}
+
+func TestCallsWithManyDeletions(t *testing.T) {
+	now := &project{Project: *stored.NewProject(), roles: map[string]*permissionsv1.Role{}}
+	for i := range maxChanges + 1 {
+		now.roles[fmt.Sprint("r", i)] = &permissionsv1.Role{Name: fmt.Sprint("r", i)}
+	}
+	if parts := newPlan(&file{ownsRoles: true}, now, true, time.Now()).parts(); len(parts) != 5 {
+		t.Errorf("%d deletions take %d calls", len(now.roles), len(parts))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/remit-io/remit/scripts/framework/harness"
@@ -136,8 +137,10 @@ func (r *policyRun) run(ctx context.Context, key string, step policyStep) (elaps
 	n := r.cluster.leader
 	cmd := harness.Command(ctx, []string{"REMIT_ADDR=" + n.GRPC, "REMIT_KEY=" + key, "REMIT_TIMEOUT=2m"}, n.Binary, step.args...)
 	started, before := time.Now(), r.cluster.cpu()
-	if _, err := harness.Run(cmd); err != nil {
-		return 0, 0, fmt.Errorf("%.2000w", err) // it may contain a whole plan
+	var stderr strings.Builder // and not the output, which can be a whole plan
+	cmd.Stderr = &stderr
+	if err := cmd.Run(); err != nil {
+		return 0, 0, fmt.Errorf("%s: %w: %s", step.name, err, stderr.String())
 	}
 	return time.Since(started), cpuOf(cmd) + r.cluster.cpu() - before, nil
 }
