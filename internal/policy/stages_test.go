@@ -71,7 +71,7 @@ func TestStagesAllowNoMoreThanTheEnds_Long(t *testing.T) {
 		"roles: {a: {permissions: [write, read], if: amount < 3}, b: {includes: a, permissions: [read]}}\ngrants: {/w: {ben: b}}",
 		"roles: {a: {permissions: [write, read], if: amount > 3}, b: {includes: a, permissions: [write]}}\ngrants: {/w: {carl: b}}",
 		"roles: {a: [write], b: {includes: a}, c: {includes: d}, d: [share]}\ngrants: {/w: {anna: b}}",
-		"grants: {/w: {ben: c}}", // which loses d
+		"managed_elsewhere: {role: c}\ngrants: {/w: {ben: c}}", // which loses d
 	} {
 		s.applyInSteps(begin + text)
 	}
