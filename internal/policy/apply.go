@@ -205,7 +205,11 @@ func (m *maker) requireScopes() error {
 	if role := change.GetCreateScopedRole(); role != nil { // whose content may not exist yet
 		role.Permissions, role.IncludedRoles = nil, nil
 	}
-	_, err := m.client.Apply(m.cmd.Context(), &changesv1.ApplyRequest{ProjectName: m.project, Changes: []*changesv1.Change{change}, DryRun: true})
+	changes := []*changesv1.Change{change}
+	if m.surround != nil { // only a deployment can create what it declares
+		changes = m.surround(changes)
+	}
+	_, err := m.client.Apply(m.cmd.Context(), &changesv1.ApplyRequest{ProjectName: m.project, Changes: changes, DryRun: true})
 	if status.Code(err) == codes.FailedPrecondition {
 		return err
 	}

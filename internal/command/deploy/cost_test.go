@@ -71,6 +71,17 @@ func TestWorkGrowsLinearly_Long(t *testing.T) {
 	}
 }
 
+// A plan of several calls first tries whether the project can have scopes, which it must do as the deployment.
+func TestScopesInSeveralCalls_Long(t *testing.T) {
+	testsize.Slow(t)
+	clitest.StartEmptyNode(t)
+	var grants strings.Builder
+	for i := range 700 { // which exceed the size of a call
+		fmt.Fprintf(&grants, "  ? /a/%d%s\n  : {anna: own@/a}\n", i, strings.Repeat("x", 1500))
+	}
+	deploys(t, "owns: /a\nscopes: {/a: {roles: {own: }}}\ngrants:\n"+grants.String(), "--yes", cli.ExitOK, "deployed to project")
+}
+
 // The claims are compared in bulk, which has to find the one that an operator has taken.
 func TestOperatorsStopAmongMany(t *testing.T) {
 	start(t)
