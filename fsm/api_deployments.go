@@ -39,6 +39,7 @@ const (
 	RequirementPart = project.RequirementPart
 	SensitivePart   = project.SensitivePart
 	UsedPart        = project.UsedPart
+	ReleasedPart    = project.ReleasedPart
 )
 
 // PartOfRequirement returns the part by which a permission declares a requirement.

@@ -76,7 +76,7 @@ func (c *UpdateDeployment) requireSoleOwner(p *project.Draft) *Error {
 func (c *UpdateDeployment) record(b *batch, old *Deployment) DeploymentRecord {
 	switch {
 	case c.Version != nil:
-		return DeploymentRecord{Name: c.Name, FilesVersion: *c.Version, Author: b.author(), DeployedAt: b.time}
+		return DeploymentRecord{Name: c.Name, FilesVersion: *c.Version, Author: b.author(), DeployedAt: b.time, OnBehalfOf: b.onBehalfOf}
 	case old != nil:
 		return old.DeploymentRecord
 	}

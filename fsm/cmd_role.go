@@ -82,6 +82,7 @@ func (c *UpdatePermission) apply(b *batch) Result {
 	if result.Err == nil {
 		redirected.store()
 		b.renamePlacers(p, old, permission.Name, false)
+		p.RenameInDeclarations(permissionDeclaration(old.Name), permission.Name)
 	}
 	return result
 }
@@ -229,6 +230,7 @@ func (c *UpdateRole) apply(b *batch) Result {
 		return failed(err)
 	}
 	redirected.store()
+	p.RenameInDeclarations(roleDeclaration(old.Name), role.Name)
 	return b.putRole(c.Scope, p, old, role)
 }
 

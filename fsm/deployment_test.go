@@ -63,6 +63,10 @@ func TestDeclaredDefinitionsHaveOneWriter(t *testing.T) {
 	unrequire := &UpdateRules{Scope: s, Permission: shareID, Remove: []RequiredPermission{{ID: readID}}}
 	dropViewer := &UpdateDeployment{Scope: s, Name: "docs", Dropped: []Declaration{roleDeclaration("guarded").With("role viewer")}}
 	dropWrite := &UpdateDeployment{Scope: s, Name: "docs", Dropped: []Declaration{roleDeclaration("editor").With("permission doc.write")}}
+	renameViewer := &UpdateRole{s, viewerID, "reader", "", nil, nil}
+	releaseViewer := func(added ...Declaration) Body {
+		return &UpdateDeployment{Scope: s, Name: "docs", Dropped: []Declaration{roleDeclaration("viewer")}, Added: added}
+	}
 	undeleteShare := func(rules *PermissionRules) Body {
 		return &UndeletePermission{Scope: s, ID: shareID, Name: "doc.share", Sensitive: true, Rules: rules}
 	}
@@ -71,29 +75,31 @@ func TestDeclaredDefinitionsHaveOneWriter(t *testing.T) {
 		commands []Body
 		problem  *base.Problem
 	}{
-		"add a permission":        {[]Body{&UpdateRole{s, viewerID, "", "", []ID{readID, writeID}, nil}}, base.DeclaredChange},
-		"add one by creating":     {[]Body{&PutRole{s, newID, "viewer", "", []ID{writeID}, nil}}, base.DeclaredChange},
-		"add an include":          {[]Body{&UpdateRole{s, editorID, "", "", nil, includes(clerkID)}}, base.DeclaredChange},
-		"narrow":                  {[]Body{emptyEditor}, nil},
-		"undo the narrowing":      {[]Body{emptyEditor, &UpdateRole{s, editorID, "", "", []ID{readID, writeID}, nil}}, nil},
-		"remove a condition":      {[]Body{&SetConditions{s, guardedID, nil}}, base.DeclaredChange},
-		"loosen a condition":      {[]Body{&SetConditions{s, guardedID, []string{"amount <= 501"}}}, base.DeclaredChange},
-		"tighten and restore one": {[]Body{&SetConditions{s, guardedID, []string{"amount <= 5"}}, &SetConditions{s, guardedID, []string{"amount <= 500"}}}, nil},
-		"remove one's own":        {[]Body{&SetConditions{s, editorID, []string{"amount <= 5"}}, &SetConditions{s, editorID, nil}}, nil},
-		"rename a role":           {[]Body{&UpdateRole{s, editorID, "writer", "", nil, nil}}, base.DeclaredName},
-		"rename a permission":     {[]Body{&UpdatePermission{s, writeID, "doc.edit", "", nil}}, base.DeclaredName},
-		"split a permission":      {[]Body{&SplitPermission{Scope: s, ID: newID, Name: "doc.purge", Like: writeID}}, base.DeclaredName},
-		"rename to a deleted one": {[]Body{stranger, &DeletePermission{s, payID}, &UpdatePermission{s, newID, "invoice.pay", "", nil}}, base.DeclaredName},
-		"delete a used role":      {[]Body{&DeleteRole{s, viewerID}}, nil},
-		"create a role again":     {[]Body{&DeleteRole{s, guardedID}, &PutRole{s, newID, "guarded", "", []ID{writeID}, nil}}, base.DeclaredChange},
-		"create a permission":     {[]Body{&DeletePermission{s, shareID}, &PutPermission{s, newID, "doc.share", "", nil}}, base.DeclaredChange},
-		"undelete a role":         {[]Body{&DeleteRole{s, guardedID}, &UndeleteRole{s, guardedID, "guarded", ""}}, nil},
-		"undelete a wider role":   {[]Body{&DeleteRole{s, guardedID}, dropViewer, &UndeleteRole{s, guardedID, "guarded", ""}}, base.DeclaredChange},
-		"undelete into a role":    {[]Body{&DeleteRole{s, viewerID}, dropViewer, &UndeleteRole{s, viewerID, "viewer", ""}}, base.DeclaredChange},
-		"undelete a dropped part": {[]Body{&DeletePermission{s, writeID}, dropWrite, &UndeletePermission{Scope: s, ID: writeID, Name: "doc.write"}}, base.DeclaredChange},
-		"undelete with rules":     {[]Body{&DeletePermission{s, shareID}, undeleteShare(&PermissionRules{[]RequiredPermission{{ID: readID}}, true})}, nil},
-		"undelete without them":   {[]Body{&DeletePermission{s, shareID}, undeleteShare(&PermissionRules{Reserved: true})}, base.DeclaredChange},
-		"remove a requirement":    {[]Body{unrequire}, base.DeclaredChange},
+		"add a permission":         {[]Body{&UpdateRole{s, viewerID, "", "", []ID{readID, writeID}, nil}}, base.DeclaredChange},
+		"add one by creating":      {[]Body{&PutRole{s, newID, "viewer", "", []ID{writeID}, nil}}, base.DeclaredChange},
+		"add an include":           {[]Body{&UpdateRole{s, editorID, "", "", nil, includes(clerkID)}}, base.DeclaredChange},
+		"narrow":                   {[]Body{emptyEditor}, nil},
+		"undo the narrowing":       {[]Body{emptyEditor, &UpdateRole{s, editorID, "", "", []ID{readID, writeID}, nil}}, nil},
+		"remove a condition":       {[]Body{&SetConditions{s, guardedID, nil}}, base.DeclaredChange},
+		"loosen a condition":       {[]Body{&SetConditions{s, guardedID, []string{"amount <= 501"}}}, base.DeclaredChange},
+		"tighten and restore one":  {[]Body{&SetConditions{s, guardedID, []string{"amount <= 5"}}, &SetConditions{s, guardedID, []string{"amount <= 500"}}}, nil},
+		"remove one's own":         {[]Body{&SetConditions{s, editorID, []string{"amount <= 5"}}, &SetConditions{s, editorID, nil}}, nil},
+		"rename a role":            {[]Body{&UpdateRole{s, editorID, "writer", "", nil, nil}}, base.DeclaredName},
+		"rename a permission":      {[]Body{&UpdatePermission{s, writeID, "doc.edit", "", nil}}, base.DeclaredName},
+		"split a permission":       {[]Body{&SplitPermission{Scope: s, ID: newID, Name: "doc.purge", Like: writeID}}, base.DeclaredName},
+		"rename to a deleted one":  {[]Body{stranger, &DeletePermission{s, payID}, &UpdatePermission{s, newID, "invoice.pay", "", nil}}, base.DeclaredName},
+		"rename what is only used": {[]Body{releaseViewer(), renameViewer}, base.DeclaredName},
+		"rename what is released":  {[]Body{releaseViewer(roleDeclaration("viewer").With(ReleasedPart)), renameViewer}, nil},
+		"delete a used role":       {[]Body{&DeleteRole{s, viewerID}}, nil},
+		"create a role again":      {[]Body{&DeleteRole{s, guardedID}, &PutRole{s, newID, "guarded", "", []ID{writeID}, nil}}, base.DeclaredChange},
+		"create a permission":      {[]Body{&DeletePermission{s, shareID}, &PutPermission{s, newID, "doc.share", "", nil}}, base.DeclaredChange},
+		"undelete a role":          {[]Body{&DeleteRole{s, guardedID}, &UndeleteRole{s, guardedID, "guarded", ""}}, nil},
+		"undelete a wider role":    {[]Body{&DeleteRole{s, guardedID}, dropViewer, &UndeleteRole{s, guardedID, "guarded", ""}}, base.DeclaredChange},
+		"undelete into a role":     {[]Body{&DeleteRole{s, viewerID}, dropViewer, &UndeleteRole{s, viewerID, "viewer", ""}}, base.DeclaredChange},
+		"undelete a dropped part":  {[]Body{&DeletePermission{s, writeID}, dropWrite, &UndeletePermission{Scope: s, ID: writeID, Name: "doc.write"}}, base.DeclaredChange},
+		"undelete with rules":      {[]Body{&DeletePermission{s, shareID}, undeleteShare(&PermissionRules{[]RequiredPermission{{ID: readID}}, true})}, nil},
+		"undelete without them":    {[]Body{&DeletePermission{s, shareID}, undeleteShare(&PermissionRules{Reserved: true})}, base.DeclaredChange},
+		"remove a requirement":     {[]Body{unrequire}, base.DeclaredChange},
 		"remove one's own rule": {[]Body{
 			&UpdateRules{Scope: s, Permission: shareID, Add: []RequiredPermission{{ID: payID}}},
 			&UpdateRules{Scope: s, Permission: shareID, Remove: []RequiredPermission{{ID: payID}}},
@@ -131,6 +137,26 @@ func TestDeclaredDefinitionsHaveOneWriter(t *testing.T) {
 				m.refuses(byCluster(c.commands[last]), because(c.problem))
 			}
 		})
+	}
+}
+
+func TestDeclarationsFollowARename(t *testing.T) {
+	m := newFixture(t)
+	declared := func(role, permission string) []Declaration {
+		return []Declaration{
+			{Kind: "grant", Name: permission, Principal: "anna", Resource: "/a"},
+			{Kind: "grant", Name: "viewer", Principal: "anna", Resource: "/a"}, // of a permission with that name
+			{Kind: "grant", Name: role, Principal: "ben", Resource: "/a", IsRole: true},
+			permissionDeclaration(permission).With(ReleasedPart),
+			roleDeclaration("other").With(PermissionPart + permission), roleDeclaration("other").With(IncludePart + role),
+			roleDeclaration(role).With(ReleasedPart), roleDeclaration(role).With(UsedPart),
+		}
+	}
+	m.must(&UpdateDeployment{Scope: m.scope, Name: "docs", Added: declared("viewer", "doc.read")})
+	m.must(&UpdateRole{m.scope, viewerID, "watcher", "", nil, nil})
+	m.must(&UpdatePermission{m.scope, readID, "doc.see", "", nil})
+	if got := slices.Collect(m.project().Deployment("docs").Declarations("")); !slices.Equal(got, declared("watcher", "doc.see")) {
+		t.Errorf("the deployment has %+v", got)
 	}
 }
 

@@ -88,12 +88,15 @@ func (b *batch) mayDeleteDeclared(p *project.Draft, definition Declaration) *Err
 	return nil
 }
 
-// mayRebindDeclared is for the old and the new name of a rename or split. A file would go on to name one, and miss the holders of the other.
-func mayRebindDeclared(p *project.Draft, definitions ...Declaration) *Error {
-	for _, definition := range definitions {
+// mayRebindDeclared is for a rename or split. A file would go on to name the old one, and its roles would have what it does not list.
+func mayRebindDeclared(p *project.Draft, old, next Declaration) *Error {
+	for _, definition := range []Declaration{old, next} {
 		if d := p.DeploymentWith(definition); d != nil {
 			return base.DeclaredName.With(d.Name, describeDefinition(definition))
 		}
+	}
+	if d := p.DeploymentWith(old.With(UsedPart)); d != nil && p.DeploymentWith(old.With(ReleasedPart)) == nil {
+		return base.DeclaredName.With(d.Name, describeDefinition(old))
 	}
 	return nil
 }

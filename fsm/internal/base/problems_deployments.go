@@ -10,7 +10,7 @@ var (
 	DeclaredChange = newProblem("DECLARED_RECORD.CHANGE", CodeFailedPrecondition,
 		"the deployment %q declares %s, so %s: change its policy file, and run remit deploy", "deployment", "record", "problem")
 	DeclaredName = newProblem("DECLARED_RECORD.NAME", CodeFailedPrecondition,
-		"the deployment %q declares %s, so no rename or split can involve it: "+
+		"the deployment %q names %s, so no rename or split can involve it: "+
 			"run remit deployment release for it first, and deploy the changed file afterwards", "deployment", "record")
 )
 

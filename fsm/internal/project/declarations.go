@@ -26,6 +26,7 @@ const (
 	DeclaredRequestValue = "request_value"
 	DeclaredEnforcement  = "enforce_types"
 	DeclaredReservation  = "reservation"
+	DeclaredGrant        = "grant"
 )
 
 // These parts are stored. Those that end in a space are followed by a name or a text.
@@ -37,6 +38,8 @@ const (
 	SensitivePart   = "sensitive"
 	// UsedPart says that the deployment refers to a definition that it does not declare.
 	UsedPart = "used"
+	// ReleasedPart lets anybody rename or split a definition that deployments only use.
+	ReleasedPart = "released"
 )
 
 // IsExclusive reports whether only one deployment can have the declaration.
@@ -48,6 +51,24 @@ func (d Declaration) IsExclusive() bool {
 // With returns the declaration of a part of the record.
 func (d Declaration) With(part string) Declaration {
 	d.Part = part
+	return d
+}
+
+// renamed returns a declaration as it is after a role or permission has got another name, if it gives or uses that. A restriction keeps
+// the old name, and so stays in force as an operator's.
+func (d Declaration) renamed(definition Declaration, to string) Declaration {
+	isRole := definition.Kind == DeclaredRole
+	prefix := PermissionPart
+	if isRole {
+		prefix = IncludePart
+	}
+	isGrant := d.Kind == DeclaredGrant && d.IsRole == isRole
+	switch {
+	case d.Name == definition.Name && (isGrant || d.Kind == definition.Kind):
+		d.Name = to
+	case d.Kind == DeclaredRole && d.Part == prefix+definition.Name:
+		d.Part = prefix + to
+	}
 	return d
 }
 

@@ -43,6 +43,8 @@ type DeploymentRecord struct {
 	// Author has deployed that version: the name of a key, or a principal who has signed in. DeployedAt is in Unix milliseconds.
 	Author     string `msgpack:"author,omitempty"`
 	DeployedAt int64  `msgpack:"deployed_at,omitempty"`
+	// OnBehalfOf is the person for whom the author says that it has deployed.
+	OnBehalfOf string `msgpack:"on_behalf_of,omitempty"`
 }
 
 // A FilesVersion is a version of a deployment's files.
@@ -204,6 +206,25 @@ func (p *Project) setDeployment(name string, next *Deployment) {
 	p.deployments = nil
 	if len(all) > 0 {
 		p.deployments = &deployments{all}
+	}
+}
+
+// RenameInDeclarations makes them follow a role or permission. Otherwise a deployment would not find a grant that its file drops.
+func (d *Draft) RenameInDeclarations(definition Declaration, to string) {
+	if definition.Name == to {
+		return
+	}
+	for _, deployment := range d.Deployments() {
+		var dropped, added []Declaration
+		for declaration := range deployment.Declarations("") {
+			if renamed := declaration.renamed(definition, to); renamed != declaration {
+				dropped = append(dropped, declaration)
+				added = append(added, renamed)
+			}
+		}
+		if next, err := ChangeDeployment(deployment, deployment.DeploymentRecord, dropped, added); err == nil { // no real one is near the limit
+			d.setDeployment(deployment.Name, next)
+		}
 	}
 }
 

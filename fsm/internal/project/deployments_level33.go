@@ -118,9 +118,9 @@ func definitionsIn(d Declaration) (all []Declaration) {
 		all = append(all, Declaration{Kind: DeclaredRole, Name: name})
 	}
 	switch {
-	case d.Kind == "grant" && d.IsRole:
+	case d.Kind == DeclaredGrant && d.IsRole:
 		all = append(all, Declaration{Kind: DeclaredRole, Name: d.Name})
-	case d.Kind == "grant":
+	case d.Kind == DeclaredGrant:
 		all = append(all, Declaration{Kind: DeclaredPermission, Name: d.Name})
 	}
 	return all

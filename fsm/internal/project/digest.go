@@ -155,6 +155,9 @@ func digestProject(d base.Digest, p *Project, level uint32) {
 	for _, deployment := range p.Deployments() {
 		r := deployment.DeploymentRecord
 		d.Add("deployment", []byte(r.Name), []byte(r.PolicyDigest), []byte(r.MappingDigest), []byte(r.Author), fmt.Append(nil, r.IsUnfinished, r.DeployedAt))
+		if r.OnBehalfOf != "" {
+			d.Add("on behalf of", []byte(r.OnBehalfOf))
+		}
 		for key := range deployment.keys.From("") {
 			d.Add("declaration", []byte(key))
 		}

@@ -6376,7 +6376,9 @@ type Deployment struct {
 	// The names of its mappings. A mapping's name can be empty.
 	Mappings []string `protobuf:"bytes,9,rep,name=mappings,proto3" json:"mappings,omitempty"`
 	// The number of all its declarations.
-	Declarations  int32 `protobuf:"varint,10,opt,name=declarations,proto3" json:"declarations,omitempty"`
+	Declarations int32 `protobuf:"varint,10,opt,name=declarations,proto3" json:"declarations,omitempty"`
+	// The person for whom the author has deployed, as in remit deploy --for.
+	OnBehalfOf    string `protobuf:"bytes,11,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6481,6 +6483,13 @@ func (x *Deployment) GetDeclarations() int32 {
 	return 0
 }
 
+func (x *Deployment) GetOnBehalfOf() string {
+	if x != nil {
+		return x.OnBehalfOf
+	}
+	return ""
+}
+
 // DeploymentVersion is a version of a deployment's files.
 type DeploymentVersion struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -6551,14 +6560,15 @@ type Declaration struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One of permission, role, group, type and mapping, of which each has only one deployment, or of
 	// grant, membership, link, requirement, reservation, resource (which is closed), resource_stop,
-	// display_name, principal_name, request_value and enforce_types.
+	// display_name, principal_name, request_value, enforce_types and path (which its mapping uses).
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The name of a definition, the role or permission of a grant, the group of a membership, or the
 	// parent of a link. For a requirement, a reservation or a stop, it is the permission.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// Empty for the record itself. Otherwise "permission NAME", "role NAME" or "if CONDITION" for a
 	// role, "requires TEXT" or "sensitive" for a permission, or "until TIME". "used" means that the
-	// deployment refers to a definition that it does not declare.
+	// deployment refers to a definition that it does not declare, and "released" that it allows its
+	// rename or split. A part that starts with "operator's " marks a restriction that a rollback keeps.
 	Part string `protobuf:"bytes,3,opt,name=part,proto3" json:"part,omitempty"`
 	// The principal or member. For a requirement, it is what is required.
 	PrincipalId string `protobuf:"bytes,4,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
@@ -7543,7 +7553,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x05token\x18o \x01(\tR\x05token\"i\n" +
 	"\x17ListDeploymentsResponse\x128\n" +
 	"\vdeployments\x18\x01 \x03(\v2\x16.changes.v1.DeploymentR\vdeployments\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05token\"\xd4\x02\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\"\xf6\x02\n" +
 	"\n" +
 	"Deployment\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
@@ -7557,7 +7567,9 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x05types\x18\b \x01(\x05R\x05types\x12\x1a\n" +
 	"\bmappings\x18\t \x03(\tR\bmappings\x12\"\n" +
 	"\fdeclarations\x18\n" +
-	" \x01(\x05R\fdeclarations\"\x7f\n" +
+	" \x01(\x05R\fdeclarations\x12 \n" +
+	"\fon_behalf_of\x18\v \x01(\tR\n" +
+	"onBehalfOf\"\x7f\n" +
 	"\x11DeploymentVersion\x12#\n" +
 	"\rpolicy_digest\x18\x01 \x01(\tR\fpolicyDigest\x12%\n" +
 	"\x0emapping_digest\x18\x02 \x01(\tR\rmappingDigest\x12\x1e\n" +

@@ -36,6 +36,7 @@ func deploymentMessage(d *fsm.Deployment) *changesv1.Deployment {
 	m := &changesv1.Deployment{
 		Name:         d.Name,
 		Author:       d.Author,
+		OnBehalfOf:   d.OnBehalfOf,
 		Permissions:  count(fsm.DeclaredPermission),
 		Roles:        count(fsm.DeclaredRole),
 		Groups:       count(fsm.DeclaredGroup),

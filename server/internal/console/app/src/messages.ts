@@ -648,6 +648,7 @@ export interface Deployment {
   name: string;
   version: { policy_digest: string; mapping_digest: string; unfinished: boolean } | null;
   author: string;
+  on_behalf_of: string;
   deployed_at: string | null;
   permissions: number;
   roles: number;

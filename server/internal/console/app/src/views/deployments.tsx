@@ -67,7 +67,7 @@ export function Deployments() {
   );
 }
 
-function Deployed({ of: { deployed_at: at, author } }: { of: Deployment }) {
+function Deployed({ of: { deployed_at: at, author, on_behalf_of: person } }: { of: Deployment }) {
   if (!at) return <span class="muted">By an earlier release</span>;
   return (
     <span>
@@ -75,6 +75,12 @@ function Deployed({ of: { deployed_at: at, author } }: { of: Deployment }) {
       {author && (
         <small>
           by <Name>{author}</Name>
+          {person && (
+            <>
+              {' '}
+              for <Name>{person}</Name>
+            </>
+          )}
         </small>
       )}
     </span>
