@@ -19,6 +19,7 @@ type options struct {
 	check       bool
 	camelCase   bool
 	packageName string
+	dir         string
 }
 
 // NewCommand returns remit generate.
@@ -33,7 +34,7 @@ extension selects: .ts, .py, .go or .java. Your application passes its rows to t
 and list filters. A misspelt permission or a missing column is then a compile error. The file also has
 the names of the roles.
 
-Without -f, the command finds the policy as remit dev does: in remit.yaml in the current directory, or
+Without -f, the command finds the policy as remit dev does: in remit.yaml in --dir, or
 else as policy.yaml. It then writes every file that remit.yaml lists under generate, or only FILE, with
 the options listed there. With -f, FILE is required and remit.yaml is not read.
 
@@ -57,6 +58,9 @@ The exit code is 0 on success, 1 if --check finds that a file is not current, an
 			return []string{"ts", "py", "go", "java"}, cobra.ShellCompDirectiveFilterFileExt
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(o.policies) > 0 && cmd.Flags().Changed("dir") {
+				return cli.Usagef("--dir cannot be combined with -f, which does not read remit.yaml")
+			}
 			if len(o.policies) > 0 {
 				return o.run(cmd, args[0])
 			}
@@ -66,6 +70,8 @@ The exit code is 0 on success, 1 if --check finds that a file is not current, an
 	flags := cmd.Flags()
 	flags.StringArrayVarP(&o.policies, "file", "f", nil, "policy `file`, or - for standard input (repeat it for the files to which it refers)")
 	cli.MarkFiles(flags, "file")
+	flags.StringVar(&o.dir, "dir", ".", "`directory` that contains remit.yaml or policy.yaml; not with -f")
+	cli.MarkDirectory(cmd, "dir")
 	flags.BoolVar(&o.check, "check", false, "write nothing, and fail unless the files are current")
 	flags.BoolVar(&o.camelCase, "camel-case", false, "TypeScript: name the column team_id as teamId, in rows and in list filters")
 	flags.StringVar(&o.packageName, "package", "", "Go, Java: the package `name` (default: from the directory's path or, in Go, its other files)")

@@ -12,7 +12,7 @@ import (
 
 // runProject is the command without -f, which takes what its arguments omit from the project file.
 func (o *options) runProject(cmd *cobra.Command, args []string) error {
-	layout, err := deploy.ReadLayout(cmd, ".")
+	layout, err := deploy.ReadLayout(cmd, o.dir)
 	if err != nil {
 		return err
 	}

@@ -38,6 +38,12 @@ func TestProjectFile(t *testing.T) {
 	run(cli.ExitOK, "generate ./types.ts --check")
 	clitest.Succeeds(t, "generate", must(filepath.Abs("types.ts")), "--check")
 
+	dir := must(filepath.Abs("."))
+	t.Chdir(t.TempDir())
+	clitest.Says(t, cli.ExitOK, []string{"generate", "--check", "--dir", dir}, "types.ts is current")
+	run(cli.ExitError, "generate --dir . -f rules.yaml types.ts", "cannot be combined")
+	t.Chdir(dir)
+
 	run(cli.ExitError, "generate --package other", "need a FILE")
 	run(cli.ExitOK, "generate types.go --package other")
 	has("types.go", "package other")
