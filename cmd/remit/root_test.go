@@ -318,7 +318,7 @@ func TestVersion(t *testing.T) {
 // changing are the names of the commands that change permissions, grants, keys and organisations.
 var changing = []string{
 	"create", "update", "rename", "delete", "invalidate", "quotas", "grant", "revoke", "limits", "add", "remove", "move", "close", "open", "undo", "import", "apply", "stop", "start",
-	"configure", "scim", "link", "unlink", "name", "enforce", "report", "revocations", "hold", "release", "deploy",
+	"configure", "scim", "link", "unlink", "name", "enforce", "report", "revocations", "hold", "release", "retire", "deploy",
 }
 
 func TestEveryChangeTakesAReason(t *testing.T) {

@@ -32,7 +32,7 @@ func (d *Deployer) tryChanges(ctx context.Context, p *Plan, purpose Purpose) err
 		}
 		p.effect, err = d.try(ctx, dryRun{changes: p.policy.Changes(), isPartial: len(p.mapped()) > 0, asMapping: p.writerOfPolicy()})
 	}
-	if p.effect != nil && (len(p.revivedRoles) > 0 || p.mayChangeMappedRoles()) {
+	if p.effect != nil && (len(p.revivedRoles) > 0 || p.mayChangeMappedRoles() || p.revivedByPeers() != "") {
 		api.MarkUntried(p.effect, false)
 	}
 	if err == nil && p.narrowing != nil {

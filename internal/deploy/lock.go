@@ -123,6 +123,27 @@ func acquire(ctx context.Context, project *remote.Project, idle lockState) (*loc
 	return l, nil
 }
 
+// awaitLock returns once it has the lock.
+func awaitLock(ctx context.Context, project *remote.Project, onWait func()) (*lock, error) {
+	for {
+		idle, err := awaitIdle(ctx, project, onWait)
+		if err != nil {
+			return nil, err
+		}
+		l, err := acquire(ctx, project, idle)
+		if !errors.Is(err, errOvertaken) {
+			return l, err
+		}
+	}
+}
+
+// abandon releases the lock after a failure, even if the context has ended. Otherwise the next deployment waits a few seconds.
+func (l *lock) abandon(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+	defer cancel()
+	_ = l.release(ctx, false)
+}
+
 // beat ignores errors. If they last, another deployment can take over, and then this one's next write fails.
 func (l *lock) beat(ctx context.Context) {
 	if current, err := readCursor(ctx, l.project, heartbeatCursor); err == nil {

@@ -2,11 +2,13 @@ package deploy
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
+	"github.com/remit-io/remit/internal/mapping"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/internal/policy"
 )
@@ -30,11 +32,30 @@ func (d *Deployer) declareMapping(ctx context.Context, p *Plan) error {
 				"these files are deployed as " + cli.Name(p.earlier.name) + ": if that is wrong, set deployment in " + ProjectFile,
 		}
 	}
-	p.beside = []policy.Declaration{declared}
+	if err := requireUnmappedPeers(m, p.peers); err != nil {
+		return err
+	}
+	p.beside = append(cli.Map(m.Paths(), policy.UseOfPath), declared)
 	roles, permissions := m.Names()
 	for kind, names := range map[planner.Kind][]string{planner.Role: roles, planner.Permission: permissions} {
 		for _, name := range names {
 			p.beside = append(p.beside, policy.UseOf(planner.Record{Kind: kind, Name: name}))
+		}
+	}
+	return nil
+}
+
+// requireUnmappedPeers fails if the mapping would own a peer's record. It would delete that, or make the peer's deployments fail.
+func requireUnmappedPeers(m *mapping.Mapping, peers policy.Deployments) error {
+	for _, peer := range peers {
+		for declared := range peer.Declares {
+			if declared.Part != "" || declared.Kind.IsRestriction() || !m.Owns(declared.Record) {
+				continue
+			}
+			return &cli.Failure{
+				Message: "nothing was changed: the mapping would own " + declared.String() + ", which the deployment " + cli.Name(peer.Name) + " declares",
+				Hint:    "narrow the mapping with owns, or have that team remove the record from its policy first",
+			}
 		}
 	}
 	return nil
@@ -51,18 +72,36 @@ func (d *Deployer) requireNoMapping(ctx context.Context, p *Plan) error {
 		return err
 	}
 	for _, name := range names {
-		mapping := policy.MappingDeclaration(name)
+		one := policy.MappingDeclaration(name)
 		switch {
+		case slices.Contains(declared, name) && d.Retires:
+			return &cli.Failure{
+				Message: "nothing was changed: the deployment " + cli.Name(p.earlier.name) + " still has " + one.String(),
+				Hint:    "retire the mapping first with remit sync remove, or hand it over with remit deployment release --mapping",
+			}
 		case slices.Contains(declared, name):
 			return &cli.Failure{
-				Message: "nothing was changed: the deployment " + cli.Name(p.earlier.name) + " has " + mapping.String() + ", but no file for it",
+				Message: "nothing was changed: the deployment " + cli.Name(p.earlier.name) + " has " + one.String() + ", but no file for it",
 				Hint:    "add the mapping file, or retire the mapping first with remit sync remove, or hand it over with remit deployment release --mapping",
 			}
-		case p.peers.Owner(mapping) == "" && p.earlier.name == fsm.DefaultDeployment:
-			p.others = append(p.others, mapping.String()+", which only remit sync remove retires")
+		case p.peers.Owner(one) == "" && p.earlier.name == fsm.DefaultDeployment:
+			p.others = append(p.others, one.String()+", which only remit sync remove retires")
 		}
 	}
 	return nil
+}
+
+// revivedByPeers says if rows of a peer's mapping may already name a new definition. Only that peer's database could tell who gains access.
+func (p *Plan) revivedByPeers() (note string) {
+	for _, definition := range addedDefinitions(p.policy) {
+		for _, name := range p.policy.MappingsThatCanName(definition) {
+			if owner := p.peers.Owner(policy.MappingDeclaration(name)); owner != "" {
+				return fmt.Sprintf("rows of the mapping of the deployment %s that already name %s give access once it exists: remit sync list counts its bad rows",
+					cli.Name(owner), policy.Declaration{Record: definition})
+			}
+		}
+	}
+	return ""
 }
 
 // requireUnusedByMappings fails if the policy deletes a definition that the rows of a peer's mapping name.

@@ -209,7 +209,7 @@ func (d *Deployer) planPolicy(p *Plan) (*policy.Deployment, error) {
 		Connection:     d.Connection,
 		Node:           d.Node,
 		Name:           d.Files.Deployment,
-		Earlier:        p.earlier.Declarations,
+		Earlier:        p.earlier.Removable(),
 		Peers:          p.peers,
 		Beside:         p.beside,
 		MappingRemoves: func(r planner.Record) bool { return isRemoved[r] },

@@ -3,7 +3,6 @@ package deploy
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 
@@ -19,15 +18,17 @@ func Release(ctx context.Context, project *remote.Project, deployment string, re
 	return changeRecord(ctx, project, deployment, func(r *record, l *lock) error {
 		rest := maps.Clone(r.Declarations)
 		for _, whole := range released {
-			if !r.Declarations[whole] {
+			isDefinition := whole.Part == ""
+			if !r.Declarations[whole] && !(isDefinition && r.Declarations[policy.UseOf(whole.Record)]) {
 				return &cli.Failure{
 					Message: fmt.Sprintf("nothing was changed: the deployment %s does not declare %s", cli.Name(deployment), whole),
-					Hint:    "remit deployment show " + cli.ShellWord(deployment) + " lists what it declares",
+					Hint:    "remit deployment show lists what it declares",
 				}
 			}
 			maps.DeleteFunc(rest, func(d policy.Declaration, _ bool) bool { return d.BelongsTo(whole) })
-			if isDefinition := whole.Part == ""; isDefinition { // its other records may name it, until its next deployment says otherwise
+			if isDefinition { // both last until its next deployment
 				rest[policy.UseOf(whole.Record)] = true
+				rest[policy.Declaration{Record: whole.Record, Part: fsm.ReleasedPart}] = true
 			}
 		}
 		return r.replace(ctx, l, rest, nil)
@@ -41,20 +42,11 @@ func Forget(ctx context.Context, project *remote.Project, deployment string) err
 
 // changeRecord waits for a running deployment, whose plan depends on all records.
 func changeRecord(ctx context.Context, project *remote.Project, deployment string, change func(*record, *lock) error) (err error) {
-	for range maxPlans {
-		err = changeRecordOnce(ctx, project, deployment, change)
-		if !errors.Is(err, errOutdated) {
-			break
-		}
-	}
-	return err
-}
-
-func changeRecordOnce(ctx context.Context, project *remote.Project, deployment string, change func(*record, *lock) error) error {
-	idle, err := awaitIdle(ctx, project, func() {})
+	l, err := awaitLock(ctx, project, func() {})
 	if err != nil {
 		return err
 	}
+	defer func() { err = cmp.Or(err, l.release(ctx, false)) }()
 	all, err := policy.ReadDeployments(ctx, project.Conn, project.Name)
 	if err != nil {
 		return err
@@ -63,12 +55,7 @@ func changeRecordOnce(ctx context.Context, project *remote.Project, deployment s
 	if r.Declarations == nil {
 		return fsm.ErrDeploymentNotFound(deployment)
 	}
-	l, err := acquire(ctx, project, idle)
-	if err != nil {
-		return err
-	}
-	err = change(&r, l)
-	return cmp.Or(err, l.release(ctx, false))
+	return change(&r, l)
 }
 
 // RetiredFiles are those of a deployment that declares nothing any more.

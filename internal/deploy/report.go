@@ -73,6 +73,9 @@ func (p *Plan) Report() *Report {
 	if len(p.revivedRoles) > 0 {
 		r.Warnings = append(r.Warnings, "rows already put what the policy adds into "+cli.NameList(p.revivedRoles)+", whose holders gain it too")
 	}
+	if note := p.revivedByPeers(); note != "" {
+		r.effectLines = append(r.effectLines, note)
+	}
 	if p.effectNote != "" {
 		r.Warnings = append(r.Warnings, p.effectNote)
 	}

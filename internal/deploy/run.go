@@ -4,24 +4,33 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/proto/reason"
 )
 
-// maxPlans bounds how often a deployment starts over because something has changed since its plan.
-const maxPlans = 10
+const (
+	// maxPlans bounds how often a deployment starts over because something has changed since its plan.
+	maxPlans = 10
+	// maxOvertakes is how often it lets other deployments come first. It then plans under the lock, or a slow plan would never be carried out.
+	maxOvertakes = 3
+)
 
 // Run plans, lets review reject the plan, and carries it out. It returns once all is in force. If another deployment gets in between, it
 // starts over, so review can be called again.
 func (d *Deployer) Run(ctx context.Context, review func(*Plan) error) (p *Plan, err error) {
+	overtakes := 0
 	for plans := 0; plans < maxPlans; {
-		p, err = d.runOnce(ctx, review)
+		if overtakes < maxOvertakes {
+			p, err = d.planThenLock(ctx, review)
+		} else {
+			p, err = d.lockThenPlan(ctx, review)
+		}
 		switch {
-		case errors.Is(err, errOvertaken): // which does not count, because any number of teams can deploy at once
+		case errors.Is(err, errOvertaken):
 			d.Say("another deployment has come first, so the plan is made again")
+			overtakes++
 		case errors.Is(err, errOutdated):
 			d.Say("the project or the mapping has changed meanwhile, so the plan is made again")
 			plans++
@@ -32,15 +41,14 @@ func (d *Deployer) Run(ctx context.Context, review func(*Plan) error) (p *Plan, 
 	return p, err
 }
 
-func (d *Deployer) runOnce(ctx context.Context, review func(*Plan) error) (*Plan, error) {
-	idle, err := awaitIdle(ctx, d.project(), func() { d.Say("waiting for another deployment") })
+func (d *Deployer) sayWaiting() { d.Say("waiting for another deployment") }
+
+func (d *Deployer) planThenLock(ctx context.Context, review func(*Plan) error) (*Plan, error) {
+	idle, err := awaitIdle(ctx, d.project(), d.sayWaiting)
 	if err != nil {
 		return nil, err
 	}
-	if err := d.finishInterrupted(ctx); err != nil {
-		return nil, err
-	}
-	p, err := d.Plan(ctx, Execution)
+	p, err := d.planExecution(ctx)
 	if isOvertaken(ctx, d.project(), idle) { // the plan may have seen half of its changes, and failed for that
 		return nil, errOvertaken
 	}
@@ -58,20 +66,46 @@ func (d *Deployer) runOnce(ctx context.Context, review func(*Plan) error) (*Plan
 	if err != nil {
 		return p, err
 	}
+	return p, d.carryOut(ctx, p, l)
+}
+
+func (d *Deployer) lockThenPlan(ctx context.Context, review func(*Plan) error) (*Plan, error) {
+	l, err := awaitLock(ctx, d.project(), d.sayWaiting)
+	if err != nil {
+		return nil, err
+	}
+	p, err := d.planExecution(ctx)
+	if err == nil {
+		err = review(p)
+	}
+	if err != nil {
+		l.abandon(ctx)
+		return p, err
+	}
+	return p, d.carryOut(ctx, p, l)
+}
+
+func (d *Deployer) planExecution(ctx context.Context) (*Plan, error) {
+	if err := d.finishInterrupted(ctx); err != nil {
+		return nil, err
+	}
+	return d.Plan(ctx, Execution)
+}
+
+// carryOut releases the lock.
+func (d *Deployer) carryOut(ctx context.Context, p *Plan, l *lock) error {
 	r := &run{Deployer: d, plan: p, lock: l, declared: p.earlier}
 	if err := r.execute(ctx); err != nil {
-		releasing, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
-		defer cancel()
-		_ = l.release(releasing, false) // otherwise the next deployment waits a few seconds
-		return p, r.explain(err)
+		l.abandon(ctx)
+		return r.explain(err)
 	}
 	if err := l.release(ctx, true); err != nil || !p.mapping.changesRecords() {
-		return p, err
+		return err
 	}
 	if err := r.requireNoLateLosses(ctx); err != nil {
-		return p, err
+		return err
 	}
-	return p, r.requireNoNewUnconfirmed(ctx)
+	return r.requireNoNewUnconfirmed(ctx)
 }
 
 // A run carries a plan out. Every step leaves a state from which any other plan is safe.
@@ -96,6 +130,9 @@ const (
 
 func (r *run) execute(ctx context.Context) error {
 	p := r.plan
+	if err := p.policy.Adopt(r.lock.guard()); err != nil {
+		return outdatedIfMoved(err)
+	}
 	// The record comes first, so that the next deployment can remove whatever an interrupted one has added.
 	unfinished := r.version(p)
 	unfinished.Unfinished = true

@@ -115,6 +115,7 @@ func (p *Plan) lostWith(deletion deletion, stored planner.State) (lost []string,
 		return nil, err
 	}
 	isDeleted := func(definition planner.Record) bool { return deletion.deleted[definition] }
+	removable := p.earlier.Removable()
 	for r, v := range stored.Records {
 		if isMapped(r) {
 			continue
@@ -123,7 +124,7 @@ func (p *Plan) lostWith(deletion deletion, stored planner.State) (lost []string,
 			lost = append(lost, describe(r))
 		}
 		if r.Kind == planner.Role {
-			lost = append(lost, lostParts(r, v.Definition, deletion.deleted, p.earlier.Declarations)...)
+			lost = append(lost, lostParts(r, v.Definition, deletion.deleted, removable)...)
 		}
 	}
 	slices.Sort(lost)

@@ -48,6 +48,28 @@ func (m *Mapping) CheckPolicies(policies []*policy.Policy) error {
 var variableSegment = regexp.MustCompile(`[^/]*\{[^/]*`)
 
 func (r *rule) checkPolicy(p *policy.Policy) error {
+	for t, path := range r.paths {
+		if p.Types.CheckPath(path) != nil {
+			return fmt.Errorf("%s fits no resource type in %s", t.text, p.Path)
+		}
+	}
+	return nil
+}
+
+// Paths returns the patterns of the resources that its rules name. They can repeat.
+func (m *Mapping) Paths() (all []string) {
+	for _, t := range m.Tables {
+		for _, r := range m.rules[t] {
+			for _, path := range r.paths {
+				all = append(all, path)
+			}
+		}
+	}
+	return all
+}
+
+// paths yields each template that names a resource, with a pattern for that.
+func (r *rule) paths(yield func(*template, string) bool) {
 	for _, t := range slices.Concat(r.templates[r.placeSlot()], r.templates[parentSlot]) {
 		path := t.text
 		if t.isScopable {
@@ -62,9 +84,8 @@ func (r *rule) checkPolicy(p *policy.Policy) error {
 			path = ""
 		}
 		path = variableSegment.ReplaceAllString(path, index.Wildcard)
-		if path != "" && p.Types.CheckPath(path) != nil {
-			return fmt.Errorf("%s fits no resource type in %s", t.text, p.Path)
+		if path != "" && !yield(t, path) {
+			return
 		}
 	}
-	return nil
 }

@@ -101,8 +101,12 @@ func restrictionsIn(change *changesv1.Change) (placed, lifted []planner.Record) 
 	return placed, lifted
 }
 
-// adopt claims the file's restrictions that existed before the first deployment.
-func (d *Deployment) adopt(guard *changesv1.Change) error {
+// Adopt claims the file's restrictions that existed before the first deployment. It precedes the deployment's record, because a repetition
+// is not the first one any more.
+func (d *Deployment) Adopt(guard *changesv1.Change) error {
+	if d.target.Earlier != nil {
+		return nil
+	}
 	var changes []*changesv1.Change
 	for r, c := range d.claims {
 		if c.holder == "" && d.plan.comparison.Stored.Has(r) {

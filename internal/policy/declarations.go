@@ -26,9 +26,13 @@ const (
 	conditionPart  = fsm.ConditionPart
 	expiryPart     = "until "
 	sensitivePart  = fsm.SensitivePart
+	// operatorsPart precedes the part of a restriction that an operator had placed before the file had it.
+	operatorsPart = "operator's "
+	// pathKind is that of a pattern on which a mapping has records.
+	pathKind = "path"
 )
 
-var kindsWithoutRecord = []string{fsm.DeclaredType, fsm.DeclaredRequestValue, fsm.DeclaredEnforcement, fsm.DeclaredMapping}
+var kindsWithoutRecord = []string{fsm.DeclaredType, fsm.DeclaredRequestValue, fsm.DeclaredEnforcement, fsm.DeclaredMapping, pathKind}
 
 var enforcementDeclaration = Declaration{Part: fsm.DeclaredEnforcement}
 
@@ -44,6 +48,11 @@ func requestValueDeclaration(name string) Declaration {
 // MappingDeclaration says that a mapping was deployed with the policy.
 func MappingDeclaration(name string) Declaration {
 	return Declaration{planner.Record{Name: name}, fsm.DeclaredMapping}
+}
+
+// UseOfPath says that a deployment's mapping needs a pattern to fit the resource types.
+func UseOfPath(pattern string) Declaration {
+	return Declaration{planner.Record{Name: pattern}, pathKind}
 }
 
 // UseOf says that a deployment refers to a permission, role or group that it does not declare.
@@ -78,6 +87,8 @@ func (d Declaration) String() string {
 		return "type " + cli.Name(d.Name)
 	case fsm.DeclaredRequestValue:
 		return "request value " + cli.Name(d.Name)
+	case pathKind:
+		return "the mapped path " + cli.Name(d.Name)
 	case fsm.DeclaredEnforcement:
 		return "enforce_types: true"
 	case fsm.DeclaredMapping:
@@ -119,12 +130,27 @@ func (all Declarations) Equal(other Declarations) bool {
 	return (all == nil) == (other == nil) && maps.Equal(all, other)
 }
 
-// IsUnrelatedTo reports whether both have records, but none in common.
+// IsUnrelatedTo reports whether both have definitions, but none in common. If one has none, it compares the other records, which two
+// applications can share.
 func (all Declarations) IsUnrelatedTo(other Declarations) bool {
+	isDefinition := func(d Declaration) bool { return d.Part == "" && d.Stored().IsExclusive() }
 	isRecord := func(d Declaration) bool { return d.Part == "" }
-	records := slices.DeleteFunc(slices.Collect(maps.Keys(all)), func(d Declaration) bool { return !isRecord(d) })
-	isShared := func(d Declaration) bool { return other[d] }
-	return len(records) > 0 && slices.ContainsFunc(slices.Collect(maps.Keys(other)), isRecord) && !slices.ContainsFunc(records, isShared)
+	for _, counts := range []func(Declaration) bool{isDefinition, isRecord} {
+		isShared := func(d Declaration) bool { return counts(d) && other[d] }
+		if all.hasAny(counts) && other.hasAny(counts) {
+			return !all.hasAny(isShared)
+		}
+	}
+	return false
+}
+
+func (all Declarations) hasAny(matches func(Declaration) bool) bool {
+	for d := range all {
+		if matches(d) {
+			return true
+		}
+	}
+	return false
 }
 
 // Without returns those that the others lack.
@@ -135,6 +161,22 @@ func (all Declarations) Without(others Declarations) (rest []Declaration) {
 		}
 	}
 	return rest
+}
+
+// operatorsMark says that a restriction was an operator's first. Nobody can lift it while the file has it, and no rollback does.
+func (d Declaration) operatorsMark() Declaration {
+	return Declaration{d.Record, operatorsPart + d.Part}
+}
+
+// Removable returns those that a later version of the files can remove.
+func (all Declarations) Removable() Declarations {
+	removable := maps.Clone(all)
+	for d := range all {
+		if part, isMark := strings.CutPrefix(d.Part, operatorsPart); isMark {
+			delete(removable, Declaration{d.Record, part})
+		}
+	}
+	return removable
 }
 
 // Mappings returns the names of the declared ones.
@@ -218,8 +260,7 @@ func requirementPartOf(r planner.Record) Declaration {
 // isRestriction is true of what an operator may have added to take access away.
 func (d Declaration) isRestriction() bool {
 	isLimit := d.Part == sensitivePart || strings.HasPrefix(d.Part, expiryPart)
-	isRule := strings.HasPrefix(d.Part, conditionPart) || strings.HasPrefix(d.Part, fsm.RequirementPart)
-	return isLimit || isRule || d == enforcementDeclaration || d.Part == "" && d.Kind.IsRestriction()
+	return isLimit || strings.HasPrefix(d.Part, conditionPart) || d.Part == "" && d.Kind.IsRestriction()
 }
 
 // fileWith returns a file that names some records, so that a looker reads them.

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
+	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/planner"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -169,7 +170,8 @@ func (d *Deployment) removals(stored planner.State) (map[planner.Record]bool, er
 		switch {
 		case !stored.Has(r) && !r.Kind.IsName():
 		case !r.Kind.IsRestriction() && d.looker.mapped.has(r): // a mapping has taken it over
-		case d.target.Peers.has(Declaration{Record: r}): // it goes with the last deployment that declares it
+		case d.target.Peers.has(Declaration{Record: r}):
+			d.Others = append(d.Others, subject(r)+", which the deployment "+cli.Name(d.target.Peers.Owner(Declaration{Record: r}))+" declares too")
 		case r.Kind == planner.Permission || r.Kind == planner.Role || r.Kind == planner.Group:
 			if err := d.requireUnused(r); err != nil {
 				return nil, err
@@ -315,13 +317,8 @@ func (d *Deployment) Apply(guard *changesv1.Change) error {
 	m.surround = func(part []*changesv1.Change) []*changesv1.Change {
 		return slices.Concat(first, d.claims.around(part))
 	}
-	if len(d.plan.changes) > 0 {
-		if err := m.apply(); err != nil {
-			return err
-		}
-	}
-	if d.target.Earlier != nil {
+	if len(d.plan.changes) == 0 {
 		return nil
 	}
-	return d.adopt(guard)
+	return m.apply()
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/internal/planner"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // This file has a deployment's part of the project's resource types, and of their enforcement, which applies to all deployments.
@@ -54,7 +56,7 @@ func (d *Deployment) planEnforcement() (isEnforced bool, _ error) {
 		if !wasEnforced && !peer.Declares[enforcementDeclaration] {
 			return false, &cli.Failure{
 				Message: "nothing was changed: enforce_types applies to the whole project, so it could fail the checks of the deployment " + cli.Name(peer.Name),
-				Hint:    "deploy without it; once remit type report finds nothing for any team, run remit type enforce, and add it to the file",
+				Hint:    "deploy without it; once remit type errors finds nothing for any team, run remit type enforce, and add it to the file",
 			}
 		}
 	}
@@ -105,14 +107,12 @@ func (d *Deployment) requireFittingPeers(types typesPlan) error {
 	if len(altered) == 0 {
 		return nil
 	}
+	isBroken := func(u typedUse) bool {
+		return u.check(types.stored.schema) == nil && u.check(types.desired.schema) != nil
+	}
 	for _, peer := range d.target.Peers {
 		for declared := range peer.Declares {
-			use := typedUse{Record: declared.Record}
-			if condition, isOne := strings.CutPrefix(declared.Part, conditionPart); isOne {
-				use.condition = condition
-			}
-			isTyped := use.Resource != "" || use.condition != ""
-			if !isTyped || use.check(types.stored.schema) != nil || use.check(types.desired.schema) == nil {
+			if !slices.ContainsFunc(typedUsesOf(declared), isBroken) {
 				continue
 			}
 			return &cli.Failure{
@@ -122,6 +122,25 @@ func (d *Deployment) requireFittingPeers(types typesPlan) error {
 		}
 	}
 	return nil
+}
+
+// typedUsesOf returns the paths, links and conditions in a declaration.
+func typedUsesOf(d Declaration) (all []typedUse) {
+	condition, isCondition := strings.CutPrefix(d.Part, conditionPart)
+	switch {
+	case isCondition:
+		all = append(all, typedUse{condition: condition})
+	case d.Part == pathKind:
+		all = append(all, typedUse{Record: planner.Record{Resource: d.Name}})
+	case d.Kind == planner.Requirement:
+		for _, c := range conditions.Required(d.Requirement()) {
+			all = append(all, typedUse{condition: c})
+		}
+	}
+	if d.Resource != "" {
+		all = append(all, typedUse{Record: d.Record})
+	}
+	return all
 }
 
 // addOthersTypes reports the types that no deployment has declared, if the file takes them over or leaves them.

@@ -94,6 +94,20 @@ func (m *mappedRecords) reject(declared []planner.Record) error {
 	}
 }
 
+// MappingsThatCanName returns the names of those whose rules could grant a role or permission, such as with one from a column.
+func (d *Deployment) MappingsThatCanName(definition planner.Record) (names []string) {
+	for name, patterns := range d.looker.mapped.patterns {
+		canName := patterns.CanNamePermission
+		if definition.Kind == planner.Role {
+			canName = patterns.CanNameRole
+		}
+		if canName(definition.Name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // MappingOf returns the name of the mapping whose patterns match a record.
 func (d *Deployment) MappingOf(r planner.Record) (mapping string, isMapped bool) {
 	mapping, _ = d.looker.mapped.ownerOf(r)

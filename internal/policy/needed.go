@@ -3,6 +3,7 @@ package policy
 import (
 	"slices"
 
+	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/planner"
 )
@@ -21,6 +22,12 @@ func (d *Deployment) keepNeeded(definitions []planner.Record, stored planner.Sta
 			rules[r.Name] = append(rules[r.Name], r)
 		}
 	}
+	earlierParts := map[planner.Record][]Declaration{}
+	for earlier := range d.target.Earlier {
+		if earlier.Part != fsm.UsedPart && earlier.Part != fsm.ReleasedPart && isRemoved[earlier.Record] {
+			earlierParts[earlier.Record] = append(earlierParts[earlier.Record], earlier)
+		}
+	}
 	var keep func(r planner.Record, why string)
 	keepRequiredBy := func(rule planner.Record) {
 		if rule.Kind != planner.Requirement {
@@ -35,7 +42,9 @@ func (d *Deployment) keepNeeded(definitions []planner.Record, stored planner.Sta
 			return
 		}
 		isRemoved[r] = false
-		d.Declares[Declaration{Record: r}] = true
+		for _, part := range earlierParts[r] {
+			d.Declares[part] = true
+		}
 		delete(d.Declares, UseOf(r))
 		d.Others = append(d.Others, subject(r)+", because "+why)
 		if r.Kind != planner.Permission {

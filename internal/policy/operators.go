@@ -1,8 +1,8 @@
 package policy
 
 import (
-	"maps"
 	"slices"
+	"strings"
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/planner"
@@ -10,17 +10,27 @@ import (
 
 // This file has what a deployment does with the changes that others have made to its records.
 
-// leaveOperatorsRestrictions does not declare a restriction that somebody has placed before the file had it, so no rollback lifts it.
-// The first deployment does, because those are from remit apply. Stops and closed resources have their claims for that.
+// leaveOperatorsRestrictions marks each restriction that somebody has placed before the file had it, so that no rollback lifts it. The first
+// deployment takes those for its own, because they are from remit apply, and so does one that takes a definition over. Stops and closed
+// resources have their claims for that.
 func (d *Deployment) leaveOperatorsRestrictions(stored planner.State) {
-	if d.target.Earlier == nil {
+	earlier := d.target.Earlier
+	if earlier == nil {
 		return
 	}
-	existing := declarationsOf(stored)
-	maps.DeleteFunc(d.Declares, func(one Declaration, _ bool) bool {
-		isDeployed := d.target.Earlier[one] || d.target.Peers.has(one)
-		return one.isRestriction() && !isClaimable(one.Record) && existing[one] && !isDeployed
-	})
+	for one := range declarationsOf(stored) {
+		isDeployed := earlier[one] || d.target.Peers.has(one)
+		if !d.Declares[one] || !one.isRestriction() || isClaimable(one.Record) || isDeployed {
+			continue
+		}
+		definition := Declaration{Record: one.Record}
+		if one.Kind == planner.Requirement || one.Kind == planner.Reserved {
+			definition.Record = planner.Record{Kind: planner.Permission, Name: one.Name}
+		}
+		if isExpiry := strings.HasPrefix(one.Part, expiryPart); isExpiry || earlier[definition] {
+			d.Declares[one.operatorsMark()] = true
+		}
+	}
 }
 
 // keepOthersConditions adds to each desired role the conditions that somebody else has added to the stored one.
@@ -107,7 +117,8 @@ func (d *Deployment) addLostLimits() {
 func (d *Deployment) addAdopted(stored planner.State) {
 	earlier := d.target.Earlier
 	for one := range d.Declares {
-		isKeptApart := isClaimable(one.Record) && (earlier != nil || d.claims[one.Record].holder != "")
+		isClaimed := isClaimable(one.Record) && (earlier != nil || d.claims[one.Record].holder != "")
+		isKeptApart := isClaimed || d.Declares[one.operatorsMark()]
 		isListed := earlier != nil || one.isRestriction()
 		if one.Part == "" && !earlier[one] && !d.target.Peers.has(one) && stored.Has(one.Record) && isListed && !isKeptApart {
 			d.Adopted = append(d.Adopted, subject(one.Record))

@@ -56,7 +56,8 @@ func (d *Deployment) requireOwnDefinitions() error {
 	return &cli.Failure{
 		Message: message,
 		Hint: "remove it from these files, which can refer to it without defining it, or have it handed over with remit deployment release\n" +
-			"these files are deployed as " + cli.Name(d.target.Name) + ": if that is wrong, set deployment in remit.yaml",
+			"these files are deployed as " + cli.Name(d.target.Name) + ": if that is wrong, set deployment in remit.yaml; " +
+			"to rename a deployment, first run remit deployment retire --keep",
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/internal/planner"
 )
 
 // This file runs a policy's tests before a deployment. The plan reports what does not fit the types, so they only ask their questions.
@@ -34,18 +35,32 @@ func (p *Policy) TestBeforeShipping(cmd *cobra.Command) error {
 	return result.report(cmd)
 }
 
-// TestWithProject runs the tests that TestBeforeShipping has left. What the files lack is as it will be after the deployment.
+// TestWithProject runs the tests that TestBeforeShipping has left. What the files lack is as it will be after the deployment. It repeats them
+// if another version of a dependency is deployed, because that one decides the checks.
 func (p *Policy) TestWithProject(d *Deployment) error {
-	if !p.awaitsProject {
+	if len(p.file.tests) == 0 {
 		return nil
 	}
 	t := d.target
-	borrowed, err := borrow(newLooker(t.Cmd.Context(), t.Node, t.Connection.Project), p.set.combined(p.file), d.Removes)
+	s := &fileSet{files: mapped(p.set.files, shallowCopy)}
+	var outdated []string
+	for _, dependency := range s.files[1:] {
+		if dependency.omitDeployedOtherwise(t.Peers) {
+			outdated = append(outdated, dependency.path)
+		}
+	}
+	if !p.awaitsProject && len(outdated) == 0 {
+		return nil
+	}
+	if len(outdated) > 0 {
+		t.Cmd.PrintErrf("another version of %s is deployed, so the tests use the project's permissions and roles\n", cli.NameList(outdated))
+	}
+	borrowed, err := borrow(newLooker(t.Cmd.Context(), t.Node, t.Connection.Project), s.combined(s.files[0]), d.Removes)
 	if err != nil {
 		return fmt.Errorf("cannot read the definitions that the tests of %s need: %w", cli.Name(p.Path), err)
 	}
 	borrowed.path = "project " + t.Connection.Project
-	s := &fileSet{files: append(mapped(p.set.files, shallowCopy), borrowed)}
+	s.files = append(s.files, borrowed)
 	borrowed.types.own = s.missingTypes(d.plan.types.desired.schema)
 	if err := s.combineTypes(t.Cmd); err != nil {
 		return err
@@ -62,6 +77,18 @@ func (p *Policy) TestWithProject(d *Deployment) error {
 			"or list the team that declares them under depends_on in remit.yaml")
 	}
 	return nil
+}
+
+// omitDeployedOtherwise takes out the permissions and roles that a deployment has from another text, and reports whether there were any.
+func (f *file) omitDeployedOtherwise(deployed Deployments) bool {
+	if slices.ContainsFunc(deployed, func(d Deployed) bool { return d.Version.GetPolicyDigest() == f.digest }) {
+		return false
+	}
+	isDeployed := func(kind planner.Kind, name string) bool { return deployed.has(Declaration{Record: planner.Record{Kind: kind, Name: name}}) }
+	before := len(f.permissions) + len(f.roles)
+	f.permissions = slices.DeleteFunc(slices.Clone(f.permissions), func(p permission) bool { return isDeployed(planner.Permission, p.text) })
+	f.roles = slices.DeleteFunc(slices.Clone(f.roles), func(r role) bool { return isDeployed(planner.Role, r.text) })
+	return len(f.permissions)+len(f.roles) < before
 }
 
 func shallowCopy(f *file) *file { return new(*f) }

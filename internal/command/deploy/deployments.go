@@ -72,7 +72,7 @@ var deploymentTable = api.Table[*changesv1.Deployment]{
 	Row: func(d *changesv1.Deployment) []string {
 		return []string{
 			d.Name, strconv.Itoa(int(d.Permissions)), strconv.Itoa(int(d.Roles)), unlessZero(d.Groups), unlessZero(d.Types),
-			strings.Join(mappingNames(d), ", "), deployedAt(d), cli.Printable(d.Author), noteOf(d),
+			strings.Join(mappingNames(d), ", "), deployedAt(d), authorOf(d), noteOf(d),
 		}
 	},
 }
@@ -95,6 +95,13 @@ func deployedAt(d *changesv1.Deployment) string {
 	return d.DeployedAt.AsTime().Format(time.RFC3339)
 }
 
+func authorOf(d *changesv1.Deployment) string {
+	if d.OnBehalfOf == "" {
+		return cli.Printable(d.Author)
+	}
+	return cli.Printable(d.Author + " for " + d.OnBehalfOf)
+}
+
 func noteOf(d *changesv1.Deployment) string {
 	switch {
 	case d.Version == nil:
@@ -109,6 +116,7 @@ func noteOf(d *changesv1.Deployment) string {
 type description struct {
 	Name          string   `json:"name"`
 	Author        string   `json:"author"`
+	OnBehalfOf    string   `json:"on_behalf_of"`
 	DeployedAt    string   `json:"deployed_at"`
 	IsUnfinished  bool     `json:"unfinished"`
 	PolicyDigest  string   `json:"policy_digest"`
@@ -157,7 +165,7 @@ shares with other deployments.`,
 			return cli.WriteFields(cmd.OutOrStdout(),
 				cli.Line("Name", described.Name),
 				cli.Line("Deployed", described.DeployedAt),
-				cli.Line("By", cli.Printable(described.Author)),
+				cli.Line("By", authorOf(all[i].Deployment)),
 				cli.Optional("Note", noteOf(all[i].Deployment)),
 				cli.Line("Policy digest", cli.Printable(described.PolicyDigest)),
 				cli.Optional("Mapping", mappingNames(all[i].Deployment)...),
@@ -186,6 +194,7 @@ func describeDeployment(d policy.Deployed, all policy.Deployments) description {
 	described := description{
 		Name:          d.Name,
 		Author:        d.Author,
+		OnBehalfOf:    d.OnBehalfOf,
 		DeployedAt:    deployedAt(d.Deployment),
 		IsUnfinished:  d.Version.GetUnfinished(),
 		PolicyDigest:  d.Version.GetPolicyDigest(),

@@ -32,9 +32,9 @@ func newReleaseCommand(c *api.Connection) *cobra.Command {
 		Long: `Takes permissions, roles, groups, resource types or the mapping out of a deployment. They stay in the
 project as they are, and nobody's access changes. The next deployment that declares one takes it over.
 
-To hand a role over, release it, add it to the other team's policy file and deploy that, and then remove
-it from the first team's file. To rename a role or permission, or to split a permission, release it, make
-the change, and deploy the changed file.`,
+To hand a role over, release it, move it from the first team's policy file to the other team's, and deploy
+the other team's files first. To rename a role or permission, or to split a permission, release it, make
+the change, and deploy the changed file. Deploying the unchanged file takes a definition back.`,
 		Example: `  remit deployment release platform --role accountant --permission invoice.pay
   remit deployment release default --mapping`,
 		Args: cli.ExactArgs("NAME"),
@@ -53,6 +53,7 @@ the change, and deploy the changed file.`,
 			return cli.WriteLines(cmd, cli.Map(names, func(name string) string { return "released " + name + " from deployment " + cli.Name(args[0]) }))
 		}),
 	}
+	c.AddReasonFlags(cmd)
 	flags := cmd.Flags()
 	flags.StringArrayVar(&s.permissions, "permission", nil, "release the permission with this `name`, with its rules (repeatable)")
 	flags.StringArrayVar(&s.roles, "role", nil, "release the role with this `name` (repeatable)")

@@ -1,7 +1,9 @@
 package deploy_test
 
 import (
+	"fmt"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/remit-io/remit/internal/cli"
@@ -124,6 +126,7 @@ func TestSharedRecordsGoWithTheLastTeam(t *testing.T) {
 	}
 	teamDeploys(t, "platform", shared(platform), "", cli.ExitOK)
 	teamDeploys(t, "billing", shared(billing), "", cli.ExitOK)
+	teamDeploys(t, "platform", platform, "--check", cli.ExitDenied, "carl: role member on /org/acme, which the deployment billing declares too")
 	teamDeploys(t, "platform", platform, "", cli.ExitOK)
 	teamDeploys(t, "platform", platform, "--check", cli.ExitOK)
 	says(t, "check carl org.read --on /org/acme", cli.ExitOK)
@@ -220,4 +223,101 @@ func TestDeclaredRequirementsStay(t *testing.T) {
 	clitest.Says(t, cli.ExitError, []string{"permission", "update", "edit", "--remove-requirement", required, "--yes"}, "must keep requiring")
 	says(t, "permission update edit --add-requirement read --yes", cli.ExitOK)
 	says(t, "permission update edit --remove-requirement read --yes", cli.ExitOK)
+}
+
+func TestRestrictionsOfTheFileCannotBeLifted(t *testing.T) {
+	conditional := with("viewer: [read]", "viewer: {permissions: [read], if: [mfa = true]}")
+	restricted := replaced(conditional, "edit: Edit", "edit: {description: Edit, requires: [read]}")
+	const addCondition, addRequirement = "role update viewer --add-if mfa=true", "permission update edit --add-requirement read"
+	for name, c := range map[string]struct {
+		before      func(t *testing.T)
+		isOperators bool
+	}{
+		"placed by the file": {func(*testing.T) {}, false},
+		"placed by hand":     {func(t *testing.T) { clitest.Stage(t, addCondition, addRequirement) }, true},
+		"released": {func(t *testing.T) {
+			deploys(t, restricted, "", cli.ExitOK)
+			clitest.Stage(t, "deployment release default --role viewer --permission edit")
+		}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			start(t)
+			c.before(t)
+			deploys(t, restricted, "", cli.ExitOK)
+			deploys(t, restricted, "--check", cli.ExitOK)
+			deploys(t, restricted, "", cli.ExitOK)
+			says(t, "role update viewer --remove-if mfa=true --yes", cli.ExitError, "must keep the condition")
+			says(t, "permission update edit --remove-requirement read --yes", cli.ExitError, "must keep requiring")
+			deploys(t, base, "", cli.ExitOK)
+			if c.isOperators {
+				deploys(t, base, "--check", cli.ExitDenied, "role viewer: if mfa", "edit requires read")
+				clitest.Stage(t, "role update viewer --remove-if mfa=true --yes", "permission update edit --remove-requirement read --yes")
+			}
+			deploys(t, base, "--check", cli.ExitOK)
+		})
+	}
+}
+
+func TestKeptRoleStaysRestricted(t *testing.T) {
+	start(t)
+	deploys(t, with("viewer: [read]", "viewer: {permissions: [read], if: [mfa = true]}"), "", cli.ExitOK)
+	deploys(t, with("viewer: [read]", "guest: [read]"), "", cli.ExitOK, "the file still uses it")
+	says(t, "role update viewer --remove-if mfa=true --yes", cli.ExitError, "must keep the condition")
+}
+
+func TestDroppedGrantGoesAfterARename(t *testing.T) {
+	startTeams(t)
+	teamDeploys(t, "support", "owns: [/team]\ngrants: {/team/1: {carl: admin}}", "--for sam", cli.ExitOK)
+	says(t, "deployment list", cli.ExitOK, "root for sam")
+	clitest.Stage(t, "deployment release platform --role admin", "role update admin --rename owner")
+	teamDeploys(t, "platform", strings.ReplaceAll(platform, "admin", "owner"), "", cli.ExitOK, "nothing to deploy")
+	teamDeploys(t, "support", "permissions: {ticket.read: }", "--yes", cli.ExitOK)
+	says(t, "check carl org.read --on /team/1", cli.ExitDenied)
+}
+
+func TestHandMadePermissionIsSplitOnlyOnceReleased(t *testing.T) {
+	start(t)
+	clitest.Stage(t, "permission create print")
+	deploys(t, with("viewer: [read]", "viewer: [read, print]"), "", cli.ExitOK)
+	says(t, "permission create shred --like print", cli.ExitError, "remit deployment release")
+	says(t, "permission update print --rename shred", cli.ExitError, "remit deployment release")
+	clitest.Stage(t, "deployment release default --permission print", "permission create copy --like print")
+	deploys(t, with("viewer: [read]", "viewer: [read, print, copy]"), "", cli.ExitOK, "nothing to deploy")
+	says(t, "permission create shred --like print", cli.ExitError, "remit deployment release")
+}
+
+func TestManyTeamsDeployAtOnce(t *testing.T) {
+	start(t)
+	var teams sync.WaitGroup
+	const count = 8
+	for i := range count {
+		policy := fmt.Sprintf("roles: {role%d: [read]}\ntypes: {type%[1]d: /path%[1]d}", i)
+		teams.Go(func() { teamDeploys(t, fmt.Sprint("team", i), policy, "", cli.ExitOK, "deployed") })
+	}
+	teams.Wait()
+	clitest.Lists(t, count, "type list")
+}
+
+func TestForgottenNameIsNoticedDespiteASharedGrant(t *testing.T) {
+	startTeams(t)
+	const shared = "owns: [/team]\ngrants: {/team/1: {carl: member}}\n"
+	deploys(t, shared+"permissions: {ticket.read: }", "", cli.ExitOK)
+	deploys(t, shared+"permissions: {page.read: }", "", cli.ExitError, "needs its own name")
+}
+
+func TestRequestValueOfAnotherTeamsRequirementStays(t *testing.T) {
+	startTeams(t)
+	teamDeploys(t, "billing", replaced(billing, "invoice.pay: ", "invoice.pay: {requires: [(mfa = true)]}"), "", cli.ExitOK)
+	teamDeploys(t, "platform", replaced(platform, "request_values: {mfa: bool}", ""), "", cli.ExitError, "of the deployment billing would no longer fit")
+}
+
+func TestTestsMeetTheDeployedVersionOfADependency(t *testing.T) {
+	startTeams(t)
+	const tests = "tests: [ben may not org.manage on /org/acme]"
+	deploy := command(t, "--check", "policy.yaml", billing+tests, "platform.yaml", platform, "remit.yaml", "{deployment: billing, depends_on: [platform.yaml]}")
+	clitest.Says(t, cli.ExitOK, deploy, "1 assertion passed")
+	teamDeploys(t, "platform", platform+"# a comment", "", cli.ExitOK)
+	clitest.Says(t, cli.ExitOK, deploy, "another version")
+	teamDeploys(t, "platform", replaced(platform, "member: [org.read]", "member: [org.read, org.manage]"), "", cli.ExitOK)
+	clitest.Says(t, cli.ExitError, deploy, "another version", "1 of 1 assertion")
 }

@@ -57,6 +57,8 @@ func TestAnotherTeamDeploysFirstAfterTheUpgrade(t *testing.T) {
 	teamDeploys(t, "audit", "roles: {auditor: [read]}", "", cli.ExitError, "belongs to the deployment default")
 	teamDeploys(t, "audit", "roles: {inspector: [read]}", "", cli.ExitOK)
 	says(t, "role update auditor --add-permission edit", cli.ExitError, "declares")
+	says(t, "deploy --dir testdata/level33", cli.ExitOK, "nothing to deploy")
+	says(t, "permission update read --remove-requirement visible --yes", cli.ExitError, "must keep requiring")
 	says(t, "deployment retire audit --yes", cli.ExitOK)
 	deploys(t, base, "", cli.ExitOK, "deployed")
 	clitest.Prints(t, previous, "export", "--format", "yaml")
