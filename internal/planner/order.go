@@ -65,7 +65,9 @@ func (c *Comparison) Order(differences []*Difference) (o Order) {
 	// Deleting a role revokes all its grants at once, so one that is being replaced is deleted afterwards, if that is safe.
 	waits := !isIntersected && slices.ContainsFunc(o.Replacements, isDeleted) && !c.mayPassOn(o.Replacements, deleted)
 	for _, d := range slices.Concat(removals, o.Replacements) {
-		d.isImplied = !waits && isDeleted(d)
+		if d.Kind == Grant {
+			d.isImplied = !waits && isDeleted(d)
+		}
 	}
 	if waits {
 		o.Replacements, deletions = append(o.Replacements, deletions...), nil

@@ -70,7 +70,7 @@ type Difference struct {
 	// Joined means that access is interrupted unless it is in the same transaction as the previous difference of its order.
 	Joined bool
 
-	isImplied bool // deleting its role or permission has revoked it
+	isImplied bool // deleting its role or permission has removed it
 }
 
 var (

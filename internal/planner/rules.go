@@ -118,9 +118,19 @@ func (c *Comparison) orderRules(differences []*Difference) (o ruleOrder, rest []
 		return o, differences
 	}
 	isUsed, isBlocked := SetOf(PostOrder(inUse, c.Stored.required())), map[string]bool{}
+	isDeleted := map[string]bool{}
 	for _, d := range differences {
-		if d.Kind == Permission && d.Action == Remove && isUsed.Has(d.Name) {
-			isBlocked[d.Name] = true
+		if d.Kind == Permission && d.Action == Remove {
+			isDeleted[d.Name] = true
+			if isUsed.Has(d.Name) {
+				isBlocked[d.Name] = true
+			}
+		}
+	}
+	for _, d := range differences { // a node rejects the lifting of a rule that has gone with its permission
+		followsDeletion := d.Kind == Reserved || d.Kind == Requirement && !isBlocked[d.Name]
+		if d.Action == Lift && isDeleted[d.Name] && followsDeletion {
+			d.isImplied = true
 		}
 	}
 	var lifted, deleted, added []*Difference

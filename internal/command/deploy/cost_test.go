@@ -82,6 +82,18 @@ func TestScopesInSeveralCalls_Long(t *testing.T) {
 	deploys(t, "owns: /a\nscopes: {/a: {roles: {own: }}}\ngrants:\n"+grants.String(), "--yes", cli.ExitOK, "deployed to project")
 }
 
+// In a plan of several calls, a permission is deleted before its rules would be lifted.
+func TestDroppedRulesInSeveralCalls_Long(t *testing.T) {
+	testsize.Slow(t)
+	clitest.StartEmptyNode(t)
+	var grants strings.Builder
+	for i := range 700 {
+		fmt.Fprintf(&grants, "  ? /a/%d%s\n  : {anna: {permission: read}}\n", i, strings.Repeat("x", 1500))
+	}
+	deploys(t, "permissions: {read: , a: {requires: [read, b], reserved: true}, b: {requires: read, reserved: true}}", "--yes", cli.ExitOK)
+	deploys(t, "owns: /a\npermissions: {read: }\ngrants:\n"+grants.String(), "--yes", cli.ExitOK, "- permission a", "deployed to project")
+}
+
 // The claims are compared in bulk, which has to find the one that an operator has taken.
 func TestOperatorsStopAmongMany(t *testing.T) {
 	start(t)
