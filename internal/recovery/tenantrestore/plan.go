@@ -81,6 +81,9 @@ func (r *restore) plan(from *source) (*plan, error) {
 	}
 	b.keepMapped()
 	b.addRecords()
+	if err := b.keepDeclaredRoles(); err != nil {
+		return nil, err
+	}
 	b.addNames()
 	if err := b.keepClosedByMapping(); err != nil {
 		return nil, err
