@@ -62,7 +62,7 @@ func (l looker) checkTypes(cmd *cobra.Command, f *file, p *plan) error {
 			Message: "nothing was changed: the types of " + cli.Name(f.path) + " do not go with the other types of project " + cli.Name(l.name) +
 				": " + cli.Printable(p.types.conflict.Error()),
 			Hint: "remit type list shows those; if a type refers to another team's, deploy that team's files first\n" +
-				"only its deployment removes a type, or else remit apply --prune of a file that owns permissions",
+				"only its deployment removes a type, or else remit apply --prune of a file that owns permissions or /",
 		}
 	}
 	var wrong mistakes

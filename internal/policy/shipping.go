@@ -84,7 +84,9 @@ func (f *file) omitDeployedOtherwise(deployed Deployments) bool {
 	if slices.ContainsFunc(deployed, func(d Deployed) bool { return d.Version.GetPolicyDigest() == f.digest }) {
 		return false
 	}
-	isDeployed := func(kind planner.Kind, name string) bool { return deployed.has(Declaration{Record: planner.Record{Kind: kind, Name: name}}) }
+	isDeployed := func(kind planner.Kind, name string) bool {
+		return deployed.has(Declaration{Record: planner.Record{Kind: kind, Name: name}})
+	}
 	before := len(f.permissions) + len(f.roles)
 	f.permissions = slices.DeleteFunc(slices.Clone(f.permissions), func(p permission) bool { return isDeployed(planner.Permission, p.text) })
 	f.roles = slices.DeleteFunc(slices.Clone(f.roles), func(r role) bool { return isDeployed(planner.Role, r.text) })

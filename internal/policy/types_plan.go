@@ -77,11 +77,10 @@ func typeDeclarations(types fsm.TypeDeclarations) Declarations {
 }
 
 // prunesType returns a function that reports whether remit apply removes a type or request value that a file lacks. Only a file that owns
-// all permissions can be taken for the project's only one.
+// all permissions or all resources can be taken for the project's only one.
 func (f *file) prunesType(now *project, prune bool) func(Declaration) bool {
-	return func(d Declaration) bool {
-		return prune && f.ownsPermissions && f.types.isDeclared && !now.deployed.has(d)
-	}
+	isOnlyFile := f.ownsPermissions || slices.Contains(f.ownsResources, "/")
+	return func(d Declaration) bool { return prune && isOnlyFile && f.types.isDeclared && !now.deployed.has(d) }
 }
 
 // altered returns the stored types and request values that the plan changes or removes.

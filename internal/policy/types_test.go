@@ -108,12 +108,12 @@ func TestChangesOfTypes_Long(t *testing.T) {
 			file: begin + "types: {dir: '/dir/{id}', doc: {path: '/doc/{id}', links: dir, values: {v: '{v}'}, permissions: read}}\nroles: {r: [read]}\n" +
 				"links: {/doc/1: /dir/a}\n" + grants + "  /dir/a: {ben: r}",
 			stdout: "+ type dir: /dir/{id}\n~ type doc: path /doc/{id:int} -> /doc/{id}, + link to dir, + value v {v}, + permission read\n- request value mfa\n"},
-		{name: "type removed, not its data", file: doc + "roles: {r: [read]}\n" + grants + "  /dir/a: {ben: r}", stderr: `8:3: the path "/dir/a"`,
+		{name: "type removed, not its data", file: doc + "roles: {r: [read]}\n" + grants + "  /dir/a: {ben: r}\nlinks: {}", stderr: `8:3: the path "/dir/a"`,
 			isRejected: true, isEnforced: true},
 		{name: "type removed with its data", file: doc + "roles: {r: [read]}\nlinks: {}\n" + grants, stdout: "- type dir", isEnforced: true},
 		{name: "reported again", file: begin + "enforce_types: false\nroles: {r: [read]}\n" + grants + legacy, stdout: "~ enforce types: false", stderr: "warning: " + misfit},
 		{name: "cleaned and enforced", file: begin + "enforce_types: true\nroles: {r: [read]}\n" + grants, stdout: "~ enforce types: true", isEnforced: true},
-		{name: "no types", file: "types: {}", stdout: "- type doc\n~ enforce types: false\n"},
+		{name: "no types", file: begin + "types: {}\nroles: {r: [read]}\n" + grants + "links: {}", stdout: "- type doc\n~ enforce types: false\n"},
 	} {
 		stdout, stderr, err := s.run("apply", step.file, "--prune")
 		if (err != nil) != step.isRejected || !strings.Contains(stdout, step.stdout) || !strings.Contains(stderr, step.stderr) ||

@@ -59,7 +59,7 @@ unless the file owns it and you use --prune. Scoped roles and groups are pruned 
 a scopes section and owns their scope. Links, display names and stops likewise need their sections.
 A permission keeps its requirements unless it has a requires list, and a reserved permission keeps its
 direct grants unless the file has one or owns them. Resource types that the file lacks are pruned only
-if it has a types section and owns permissions.
+if it has a types section and owns permissions or /.
 
 What a deployment declares is never pruned, and a file that would change it is rejected.
 
