@@ -145,6 +145,7 @@ type maker struct {
 	surround func(part []*changesv1.Change) []*changesv1.Change
 	// beforeDeletion can reject a later call that deletes a definition, and so whatever names that by then.
 	beforeDeletion func() error
+	checkedAt      string   // the token before its latest call
 	tokens         []string // of the answers
 	last           *changesv1.ApplyResponse
 }
@@ -170,10 +171,10 @@ func (m *maker) apply() error {
 		var err error
 		switch {
 		case i > 0 && m.beforeDeletion != nil && slices.ContainsFunc(part, deletesDefinition):
-			if err := m.beforeDeletion(); err != nil {
-				return err
+			err = m.sendDeletions(send)
+			if rejected, isOne := errors.AsType[rejectedDeletion](err); isOne {
+				return rejected.error
 			}
-			m.last, err = send(api.UnchangedSince(m.last.GetToken()))
 		case i > 0: // a condition would find what the earlier calls changed
 			m.last, err = send()
 		case m.isSaved:
@@ -191,6 +192,27 @@ func (m *maker) apply() error {
 
 func deletesDefinition(c *changesv1.Change) bool {
 	return c.GetDeleteRole() != nil || c.GetDeletePermission() != nil || c.GetDeleteGroup() != nil
+}
+
+// A rejectedDeletion is the error of beforeDeletion.
+type rejectedDeletion struct{ error }
+
+// sendDeletions calls beforeDeletion, unless nothing that matters to the call has changed since the last time. It can read the whole project.
+func (m *maker) sendDeletions(send func(conditions ...*changesv1.Change) (*changesv1.ApplyResponse, error)) error {
+	if m.checkedAt != "" {
+		response, err := send(api.UnchangedSince(m.checkedAt))
+		if reason.Of(cause(err)) != "CHANGED_SINCE" {
+			m.last = response
+			return err
+		}
+	}
+	m.checkedAt = m.last.GetToken()
+	if err := m.beforeDeletion(); err != nil {
+		return rejectedDeletion{err}
+	}
+	var err error
+	m.last, err = send(api.UnchangedSince(m.checkedAt))
+	return err
 }
 
 // requireScopes fails if the changes need scopes, and the project cannot have them. Otherwise an apply in several calls would stop halfway.

@@ -62,3 +62,34 @@ func TestGrantJustBeforeTheDeletion(t *testing.T) {
 		})
 	}
 }
+
+// The third call relies on the look at the project that preceded the second.
+func TestGrantBeforeAFurtherCallOfDeletions(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	proxy := clitest.StartProxy(t)
+	const permissions = "permissions: {read: }\n"
+	var roles strings.Builder
+	for i := range 4500 {
+		fmt.Fprintf(&roles, "  role%d: [read]\n", i)
+	}
+	deploys(t, permissions+"roles:\n"+roles.String(), "", cli.ExitOK)
+	calls := 0
+	proxy.Rejects = func(request any) error {
+		r, isApply := request.(*changesv1.ApplyRequest)
+		if !isApply || r.DryRun {
+			return nil
+		}
+		role := r.Changes[len(r.Changes)-1].GetDeleteRole()
+		if role == nil {
+			return nil
+		}
+		calls++
+		if calls == 3 {
+			proxy.Apply(clitest.GrantRole("anna", role.Id, "/a"))
+		}
+		return nil
+	}
+	deploys(t, permissions, "--yes", cli.ExitError, "no rollback restores, such as grant role")
+	clitest.ExpectAccess(t, "anna read /a")
+}
