@@ -70,7 +70,7 @@ func TestGrantBeforeAFurtherCallOfDeletions(t *testing.T) {
 	proxy := clitest.StartProxy(t)
 	const permissions = "permissions: {read: }\n"
 	var roles strings.Builder
-	for i := range 4500 {
+	for i := range 10_001 { // which is more than one call takes
 		fmt.Fprintf(&roles, "  role%d: [read]\n", i)
 	}
 	deploys(t, permissions+"roles:\n"+roles.String(), "", cli.ExitOK)
