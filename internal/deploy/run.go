@@ -22,7 +22,7 @@ const (
 func (d *Deployer) Run(ctx context.Context, review func(*Plan) error) (p *Plan, err error) {
 	overtakes := 0
 	for plans := 0; plans < maxPlans; {
-		if overtakes < maxOvertakes {
+		if overtakes < maxOvertakes || cli.IsTerminal(d.Cmd.InOrStdin()) { // an unanswered question must not hold up the other teams
 			p, err = d.planThenLock(ctx, review)
 		} else {
 			p, err = d.lockThenPlan(ctx, review)

@@ -171,6 +171,9 @@ func (s *session) deploy(cmd *cobra.Command, files *deploy.Files, db *store.Data
 		return nil
 	}
 	p, err := s.deployer(cmd, files, db).Run(cmd.Context(), agree)
+	if err == nil && s.hasPeers { // a definition that has moved keeps the restrictions that its new file lacks
+		printKept(cmd, p, files)
+	}
 	if err != nil || !p.HasChanges() {
 		return hasPlan, err
 	}
@@ -189,6 +192,12 @@ func (s *session) deployer(cmd *cobra.Command, files *deploy.Files, db *store.Da
 }
 
 // printChanges takes the end of its first line.
+func printKept(cmd *cobra.Command, p *deploy.Plan, files *deploy.Files) {
+	if kept := p.Report().Others; len(kept) > 0 {
+		cmd.PrintErrf("remit: the project keeps %s that %s lacks, such as %s\n", cli.Count(len(kept), "record"), cli.Name(files.Layout.Policy), kept[0])
+	}
+}
+
 func printChanges(cmd *cobra.Command, p *deploy.Plan, ending string) {
 	report := p.Report()
 	changes := append(report.Policy, report.Mapping...)

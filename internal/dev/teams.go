@@ -54,6 +54,9 @@ func (s *session) deployTeams(cmd *cobra.Command) error {
 			return err
 		}
 		failed = attempt(cmd, failed)
+		if len(failed) == 0 { // the first ones have kept what the others still required
+			failed = attempt(cmd, s.steps(teams, nil))
+		}
 	}
 	for i, one := range failed {
 		cmd.PrintErr(one.output)

@@ -34,7 +34,7 @@ func isClaimable(r planner.Record) bool {
 func claimName(r planner.Record) string { return fsm.ClaimName(r.Principal, r.Resource, r.Name) }
 
 // readClaims also takes the desired restrictions that only a mapping has placed out of the stored state, so that they outlive its rule.
-func (l looker) readClaims(stored, desired planner.State, earlier Declarations) (claims, error) {
+func (l looker) readClaims(stored, desired planner.State, earlier Declarations, adopts bool) (claims, error) {
 	all := claims{}
 	expectedHolders := map[planner.Record]string{}
 	for d := range earlier.Union(declarationsOf(desired)) {
@@ -43,11 +43,13 @@ func (l looker) readClaims(stored, desired planner.State, earlier Declarations) 
 			continue
 		}
 		_, mayBeMapped := l.mapped.ownerOf(r)
-		staysAsItIs := desired.Has(r) && earlier != nil && !mayBeMapped
+		staysAsItIs := desired.Has(r) && !adopts && !mayBeMapped
 		switch {
+		case desired.Has(r) && !stored.Has(r): // the rename of its permission can have left a claim behind
+			expectedHolders[r] = ""
 		case !stored.Has(r) || staysAsItIs:
 			all[r] = claim{}
-		case earlier == nil:
+		case adopts:
 			expectedHolders[r] = ""
 		default:
 			expectedHolders[r] = deploymentClaim

@@ -100,9 +100,11 @@ func (d Declaration) String() string {
 	return subject(d.Record)
 }
 
-// BelongsTo reports whether it is that of a definition, a type or a mapping, or one of its parts and rules.
+// BelongsTo reports whether it is that of a definition, a type or a mapping, or one of its parts and rules. A mark is not, so that it lasts
+// until the definition is declared again.
 func (d Declaration) BelongsTo(whole Declaration) bool {
-	if d == whole || whole.Part != "" || d.Name != whole.Name || d.Part == fsm.UsedPart {
+	isMark := d.Part == fsm.UsedPart || strings.HasPrefix(d.Part, operatorsPart)
+	if d == whole || whole.Part != "" || d.Name != whole.Name || isMark {
 		return d == whole
 	}
 	switch d.Kind {

@@ -80,7 +80,8 @@ func (p *Policy) PlanDeployment(t Target) (*Deployment, error) {
 	pruning := newPlan(f, l.project, true, time.Now())
 	stored := l.withDefinitions()
 	stored.Records = maps.Clone(stored.Records)
-	if d.claims, err = l.readClaims(stored, desired, t.Earlier); err != nil {
+	adopts := t.Earlier == nil && t.Reviewed == nil
+	if d.claims, err = l.readClaims(stored, desired, t.Earlier, adopts); err != nil {
 		return nil, err
 	}
 	isRemoved, err := d.removals(stored)
@@ -170,6 +171,7 @@ func (d *Deployment) removals(stored planner.State) (map[planner.Record]bool, er
 		switch {
 		case !stored.Has(r) && !r.Kind.IsName():
 		case !r.Kind.IsRestriction() && d.looker.mapped.has(r): // a mapping has taken it over
+		case d.file.elsewhere.takesOver(r):
 		case d.target.Peers.has(Declaration{Record: r}):
 			d.Others = append(d.Others, subject(r)+", which the deployment "+cli.Name(d.target.Peers.Owner(Declaration{Record: r}))+" declares too")
 		case r.Kind == planner.Permission || r.Kind == planner.Role || r.Kind == planner.Group:

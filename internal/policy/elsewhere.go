@@ -32,6 +32,22 @@ func (e elsewhere) has(kind planner.Kind, name string) bool {
 	return has
 }
 
+// takesOver reports whether a deployment leaves a record that its file has dropped. That goes for the named definitions, with their members
+// and rules, and for restrictions. A dropped grant or link is still removed, because the statement cannot tell it from those of others.
+func (e elsewhere) takesOver(r planner.Record) bool {
+	switch r.Kind {
+	case planner.Closed:
+		return e.hasSection(closedSection)
+	case planner.StoppedOn:
+		return e.hasSection(stopsSection)
+	case planner.Membership:
+		return e.has(planner.Group, r.Name)
+	case planner.Requirement, planner.Reserved:
+		return e.has(planner.Permission, r.Name)
+	}
+	return e.has(r.Kind, r.Name)
+}
+
 func (e elsewhere) permissions() (all []string) {
 	for r := range e.definitions {
 		if r.Kind == planner.Permission {

@@ -2,7 +2,6 @@ package policy
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/planner"
@@ -11,24 +10,22 @@ import (
 // This file has what a deployment does with the changes that others have made to its records.
 
 // leaveOperatorsRestrictions marks each restriction that somebody has placed before the file had it, so that no rollback lifts it. The first
-// deployment takes those for its own, because they are from remit apply, and so does one that takes a definition over. Stops and closed
+// deployment takes those for its own, because they are from remit apply, and so does one that takes a record over. Stops and closed
 // resources have their claims for that.
 func (d *Deployment) leaveOperatorsRestrictions(stored planner.State) {
-	earlier := d.target.Earlier
-	if earlier == nil {
-		return
-	}
+	earlier, peers := d.target.Earlier, d.target.Peers
 	for one := range declarationsOf(stored) {
-		isDeployed := earlier[one] || d.target.Peers.has(one)
-		if !d.Declares[one] || !one.isRestriction() || isClaimable(one.Record) || isDeployed {
+		if !d.Declares[one] || !one.isRestriction() || isClaimable(one.Record) {
 			continue
 		}
 		definition := Declaration{Record: one.Record}
 		if one.Kind == planner.Requirement || one.Kind == planner.Reserved {
 			definition.Record = planner.Record{Kind: planner.Permission, Name: one.Name}
 		}
-		if isExpiry := strings.HasPrefix(one.Part, expiryPart); isExpiry || earlier[definition] {
-			d.Declares[one.operatorsMark()] = true
+		mark := one.operatorsMark()
+		isNew := !earlier[one] && !peers.has(one) && earlier[definition]
+		if isNew || earlier[mark] || peers.has(mark) {
+			d.Declares[mark] = true
 		}
 	}
 }

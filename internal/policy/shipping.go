@@ -53,7 +53,7 @@ func (p *Policy) TestWithProject(d *Deployment) error {
 		return nil
 	}
 	if len(outdated) > 0 {
-		t.Cmd.PrintErrf("another version of %s is deployed, so the tests use the project's permissions and roles\n", cli.NameList(outdated))
+		t.Cmd.PrintErrf("another version of %s is deployed, so the tests use the project's definitions\n", cli.NameList(outdated))
 	}
 	borrowed, err := borrow(newLooker(t.Cmd.Context(), t.Node, t.Connection.Project), s.combined(s.files[0]), d.Removes)
 	if err != nil {
@@ -79,7 +79,7 @@ func (p *Policy) TestWithProject(d *Deployment) error {
 	return nil
 }
 
-// omitDeployedOtherwise takes out the permissions and roles that a deployment has from another text, and reports whether there were any.
+// omitDeployedOtherwise takes out the definitions that a deployment has from another text, and reports whether there were any.
 func (f *file) omitDeployedOtherwise(deployed Deployments) bool {
 	if slices.ContainsFunc(deployed, func(d Deployed) bool { return d.Version.GetPolicyDigest() == f.digest }) {
 		return false
@@ -87,10 +87,11 @@ func (f *file) omitDeployedOtherwise(deployed Deployments) bool {
 	isDeployed := func(kind planner.Kind, name string) bool {
 		return deployed.has(Declaration{Record: planner.Record{Kind: kind, Name: name}})
 	}
-	before := len(f.permissions) + len(f.roles)
+	before := len(f.permissions) + len(f.roles) + len(f.groups)
+	f.groups = slices.DeleteFunc(slices.Clone(f.groups), func(g group) bool { return isDeployed(planner.Group, g.text) })
 	f.permissions = slices.DeleteFunc(slices.Clone(f.permissions), func(p permission) bool { return isDeployed(planner.Permission, p.text) })
 	f.roles = slices.DeleteFunc(slices.Clone(f.roles), func(r role) bool { return isDeployed(planner.Role, r.text) })
-	return len(f.permissions)+len(f.roles) < before
+	return len(f.permissions)+len(f.roles)+len(f.groups) < before
 }
 
 func shallowCopy(f *file) *file { return new(*f) }

@@ -203,3 +203,33 @@ func TestProjectFile(t *testing.T) {
 		clitest.Says(t, c.code, command(t, "--check", c.files...), c.want)
 	}
 }
+
+func TestRollbackAfterTheRenameOfAStoppedPermission(t *testing.T) {
+	start(t)
+	stopping := base + "stops: [{principal: anna, on: /a, permissions: [edit]}]"
+	deploys(t, stopping, "", cli.ExitOK)
+	clitest.Stage(t, "deployment release default --permission edit", "permission update edit --rename change")
+	deploys(t, stopping, "", cli.ExitOK, "deployed")
+	says(t, "stop --list --on /a", cli.ExitOK, "edit")
+}
+
+func TestDeploymentLeavesWhatOthersTakeOver(t *testing.T) {
+	start(t)
+	deploys(t, base+"closed: [/a/secret]\ngroups: {staff: [ben]}", "", cli.ExitOK)
+	before := exported(t)
+	handedOver := base + "managed_elsewhere: [closed, {group: staff}]"
+	deploys(t, handedOver, "", cli.ExitOK, "nothing to deploy")
+	deploys(t, handedOver, "--check", cli.ExitOK)
+	clitest.Prints(t, before, "export", "--format", "yaml")
+}
+
+func TestAdoptedGrantCanBeRenewed(t *testing.T) {
+	start(t)
+	clitest.Stage(t, "grant ben --role viewer --on /a --until 2098-01-01T00:00:00Z")
+	until := func(year string) string {
+		return with("anna: viewer", "anna: viewer, ben: {role: viewer, until: "+year+"-01-01T00:00:00Z}")
+	}
+	deploys(t, until("2098"), "", cli.ExitOK, "belongs to the files from now on")
+	deploys(t, until("2099"), "", cli.ExitOK, "deployed")
+	deploys(t, until("2099"), "--check", cli.ExitOK)
+}

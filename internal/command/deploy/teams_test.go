@@ -235,6 +235,11 @@ func TestRestrictionsOfTheFileCannotBeLifted(t *testing.T) {
 	}{
 		"placed by the file": {func(*testing.T) {}, false},
 		"placed by hand":     {func(t *testing.T) { clitest.Stage(t, addCondition, addRequirement) }, true},
+		"placed by hand, and released": {func(t *testing.T) {
+			clitest.Stage(t, addCondition, addRequirement)
+			deploys(t, restricted, "", cli.ExitOK)
+			clitest.Stage(t, "deployment release default --role viewer --permission edit")
+		}, true},
 		"released": {func(t *testing.T) {
 			deploys(t, restricted, "", cli.ExitOK)
 			clitest.Stage(t, "deployment release default --role viewer --permission edit")
@@ -320,4 +325,15 @@ func TestTestsMeetTheDeployedVersionOfADependency(t *testing.T) {
 	clitest.Says(t, cli.ExitOK, deploy, "another version")
 	teamDeploys(t, "platform", replaced(platform, "member: [org.read]", "member: [org.read, org.manage]"), "", cli.ExitOK)
 	clitest.Says(t, cli.ExitError, deploy, "another version", "1 of 1 assertion")
+}
+
+func TestOperatorsExpiryOutlastsAPeer(t *testing.T) {
+	startTeams(t)
+	const expiring = "anna: {role: admin, until: 2099-01-01T00:00:00Z}"
+	clitest.Stage(t, "revoke anna --role admin --on /org/acme --at 2099-01-01T00:00:00Z")
+	teamDeploys(t, "platform", replaced(platform, "anna: admin", expiring), "", cli.ExitOK)
+	teamDeploys(t, "billing", replaced(billing, "ben:", expiring+", ben:"), "", cli.ExitOK)
+	teamDeploys(t, "platform", replaced(platform, "anna: admin", expiring), "", cli.ExitOK)
+	teamDeploys(t, "billing", billing, "", cli.ExitOK)
+	teamDeploys(t, "platform", platform, "", cli.ExitOK, "nothing to deploy", "until 2099-01-01")
 }
