@@ -80,6 +80,12 @@ func recount(o *Organisation) Usage {
 			u.Bytes += project.BytesOf(r)
 		}
 		u.Bytes += cursorBytes * int64(len(slices.Collect(project.ViewOf(p).Cursors())))
+		for _, d := range p.Deployments() {
+			u.Bytes += 2000
+			for declaration := range d.Declarations("") {
+				u.Bytes += 64 + project.TextBytes(declaration.Key())
+			}
+		}
 		for m := range p.Mappings() {
 			for _, r := range m.HandMade {
 				u.Bytes += 250 + int64(r.Bytes())

@@ -226,7 +226,7 @@ func TestPartsOfTransactions(t *testing.T) {
 			}
 		}
 	}
-	if possible != 39 {
+	if possible != 40 {
 		t.Errorf("%d kinds can be parts", possible)
 	}
 }

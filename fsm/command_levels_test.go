@@ -13,8 +13,9 @@ import (
 func TestEveryKindNeedsItsLevel(t *testing.T) {
 	t.Parallel()
 	since := map[Kind]uint32{}
-	for level := uint32(MaxLevel); level > 0; level-- {
-		for _, c := range goldenLog(t, level) {
+	for _, log := range slices.Backward(goldenLogs(t)) {
+		level := log.level
+		for _, c := range log.commands {
 			if since[kindOf(c.Body)] = level; kindOf(c.Body) == KindTransaction {
 				for _, part := range c.Body.(*Transaction).Parts {
 					since[kindOf(part.Body)] = level

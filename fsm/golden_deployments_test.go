@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // cursorsOfLevel33 stores declarations as that release's remit deploy did.
@@ -21,20 +23,20 @@ func cursorsOfLevel33(s Scope, lines string) (all []Body) {
 	return append(all, &SetCursor{s, "deployment.declared", "", fmt.Sprintf("1 1 %d HOLDER", len(all))})
 }
 
-// goldenStateOfDeployments has a migrated deployment and a new one.
-func goldenStateOfDeployments(t testing.TB) *State {
+// goldenStepsOfDeployments migrate one deployment, and create another. They are of the same level as goldenStepsOfWriters, and follow those.
+func goldenStepsOfDeployments() []goldenStep {
 	s := goldenScope
 	pay, clerk, other := ID{0x34, 3}, ID{0x34, 4}, ID{0x34, 5}
 	const earlier = `display_name false "" "" "" "mapping"
 grant true "group:staff" "/books" "viewer" ""
 permission false "" "" "books.read" ""
 `
-	billing := &UpdateDeployment{Scope: s, Name: "billing", Version: &FilesVersion{"p1", "m1", true}, Added: []Declaration{
+	billing := &UpdateDeployment{Scope: s, Name: "billing", Version: &FilesVersion{PolicyDigest: "p1", MappingDigest: "m1", IsUnfinished: true}, Added: []Declaration{
 		permissionDeclaration("books.pay"), roleDeclaration("bookkeeper"), roleDeclaration("bookkeeper").With(PermissionPart + "books.pay"),
 		{Kind: "grant", Name: "bookkeeper", Principal: Everyone, Resource: "/books", IsRole: true},
 	}}
 	steps := []goldenStep{{transactionOf(cursorsOfLevel33(s, earlier)...), ""}}
-	steps = append(steps, []goldenStep{
+	return append(steps, []goldenStep{
 		{transactionOf(billing, &PutPermission{s, pay, "books.pay", "", nil}, &PutRole{s, clerk, "bookkeeper", "", []ID{pay}, nil}), ""},
 		{&UpdateDeployment{Scope: s, Name: "billing", Added: []Declaration{permissionDeclaration("books.read")}}, DeclaredRecordReason},
 		{&PutPermission{s, other, "books.burn", "", nil}, ""},
@@ -43,5 +45,27 @@ permission false "" "" "books.read" ""
 		{&UpdateDeployment{Scope: s, Name: "retired"}, ""},
 		{&UpdateDeployment{Scope: s, Name: "retired", Deleted: true}, ""},
 	}...)
-	return stateAfterSteps(t, goldenStateOfWriters(t), steps, 0xc1)
+}
+
+func goldenStateOfDeployments(t testing.TB) *State {
+	return stateAfterSteps(t, goldenStateOfWriters(t), goldenStepsOfDeployments(), 0xc1)
+}
+
+// A namedLog is a golden log, with the name of its file.
+type namedLog struct {
+	name     string
+	level    uint32
+	commands []*Command
+}
+
+// goldenLogs are in the order of their levels. A level has a further one if it got commands after its log was frozen.
+func goldenLogs(t *testing.T) (all []namedLog) {
+	for level := uint32(1); level <= MaxLevel; level++ {
+		commands := goldenLog(t, level)
+		all = append(all, namedLog{fmt.Sprint("log_of_level_", level), level, commands})
+		if level == base.LevelOfDeployments {
+			all = append(all, namedLog{"log_of_deployments", level, slices.Concat(commands, goldenLogOfSteps(goldenStepsOfDeployments(), 0xc1))})
+		}
+	}
+	return all
 }

@@ -155,11 +155,11 @@ func goldenStateOfLevel9(t testing.TB) *State {
 
 // TestGoldenLogs: an old log always leads to the same state.
 func TestGoldenLogs(t *testing.T) {
-	for level := uint32(1); level <= MaxLevel; level++ {
-		name := fmt.Sprint("log_of_level_", level)
+	for _, log := range goldenLogs(t) {
+		name, level := log.name, log.level
 		store := newStore(t)
 		var outcomes []byte
-		for i, command := range goldenLogFile(t, name, goldenLog(t, level)) {
+		for i, command := range goldenLogFile(t, name, log.commands) {
 			r := *store.Apply(LogEntry{Index: uint64(i + 1), Command: command})
 			code := byte(0)
 			if r.Err != nil {
@@ -206,6 +206,10 @@ func TestGoldenLogs(t *testing.T) {
 		if o := base.Must(restored.Organisation(goldenScope.Organisation)); level >= base.LevelOfTypes &&
 			base.Must(o.ProjectByID(goldenScope.Project)).PrincipalName("corp/id of Anna") != "Anna" {
 			t.Errorf("at level %d, a renamed user has lost its display name: %v", level, outcomes)
+		}
+		if o := base.Must(restored.Organisation(goldenScope.Organisation)); name == "log_of_deployments" &&
+			len(base.Must(o.ProjectByID(goldenScope.Project)).Deployments()) != 2 {
+			t.Errorf("a deployment is missing: %v", outcomes)
 		}
 		if level > 1 && (store.State().Epoch != epoch || !bytes.Contains(outcomes, []byte{5, 5})) {
 			t.Errorf("the log came to %v in epoch %s", outcomes, store.State().Epoch)
