@@ -33,6 +33,12 @@ func (s *deployRig) apply(policy string, flags ...string) string {
 	return s.prints("", "apply --yes -f "+s.file(policy)+" "+strings.Join(flags, " "))
 }
 
+// forgetDeployment lets anybody change the definitions that have been deployed.
+func (s *deployRig) forgetDeployment() {
+	s.t.Helper()
+	s.prints("retired", "deployment retire default --keep --yes")
+}
+
 // inBoth returns the facts of the roles role:shared and role:local@/ws/1.
 func inBoth(parts ...string) (all []string) {
 	for _, part := range parts {
@@ -88,6 +94,7 @@ func (s *deployRig) testPatterns() {
 
 	// A relay catches up with a change that it has missed.
 	must(s.t, relay.Stop())
+	s.forgetDeployment()
 	s.apply(policyWith("doc.a: A, doc.e: E, doc.f: F", ""), "--prune")
 	relay = s.relay(noRepairs)
 	s.gets(inBoth("doc.a", "doc.e", "doc.f")...)
@@ -155,6 +162,7 @@ func (s *deployRig) testReservedThroughRole() {
 
 	// The mapped roles would have the permission until the relay has compared them.
 	s.fails("which would have a reserved permission", "deploy --yes --dir "+s.directory(policy("read, plan"), mapping))
+	s.forgetDeployment()
 	s.apply(policy("read, plan"))
 	s.gets(append(inBoth("write", "viewer"), "role named plan@/ws/1")...)
 
@@ -209,6 +217,7 @@ func (s *deployRig) testOwnPermissions() {
 	s.exec(`UPDATE roles SET permissions = '{write}' WHERE name = 'base'`)
 	s.awaitRounds()
 	must(s.t, relay.Stop()) // so that it cannot restore what the policy takes
+	s.forgetDeployment()
 	s.apply(policyWith("", "staff: [write]"))
 	for _, who := range []string{"user:1", "user:2", "user:3"} {
 		s.prints("", "check "+who+" read --on /ws/1/root --consistent")
@@ -238,6 +247,7 @@ func (s *deployRig) testUnscopedRoles() {
 		s.fails("roles", line)
 	}
 	must(s.t, s.compare(sharedRole))
+	s.forgetDeployment()
 	s.prints("", "role update viewer --add-permission write")
 
 	s.prints("", "role create other:mine --permission read")

@@ -120,7 +120,7 @@ test('a declared role can be narrowed, but not widened or renamed', async ({ pag
   await dialog.getByRole('button', { name: 'Remove invoice.pay' }).click();
   await dialog.getByLabel('Name', { exact: true }).fill('clerk');
   await save.click();
-  await expect(dialog.getByRole('alert')).toContainText(/"billing" declares the role "payer", so no rename/);
+  await expect(dialog.getByRole('alert')).toContainText(/"billing" names the role "payer", so no rename/);
   await shoot(page, 'deployments-rename');
 
   await dialog.getByLabel('Name', { exact: true }).fill('payer');
