@@ -73,6 +73,7 @@ def test_steps(project, postgres_folder, tmp_path):
 
         export PGDATABASE=production
         python manage.py migrate
+        remit role delete editor --yes  # the fixture's, which the guide's new project does not have
         {deploy}
         REMIT_KEY=$(remit key create relay --admin-role editor) {relay.strip()} &
         key=$(remit key create wiki --admin-role viewer)
