@@ -88,6 +88,7 @@ nav:
           - operations/relay.md
           - operations/database-maintenance.md
           - operations/database-failover.md
+          - operations/hosted-postgresql.md
       - Recovery:
           - operations/backup.md
           - operations/restore-tenant.md
@@ -121,6 +122,7 @@ nav:
           - reference/api/cluster.md
       - reference/list-filter.md
       - reference/mapping.md
+      - reference/database-url.md
       - reference/deployments.md
       - reference/authorizer.md
       - reference/undo.md

@@ -87,6 +87,9 @@ func (d *Deployer) planMapping(ctx context.Context, peers policy.Deployments) (*
 	if err != nil {
 		return nil, err
 	}
+	if err := d.Database.CheckSearchPaths(ctx, m, d.SearchPaths); err != nil {
+		return nil, inFile(d.Files.Mapping, err)
+	}
 	p := new(mappingPlan)
 	if p.state, err = d.readState(ctx, m); err != nil {
 		return nil, err

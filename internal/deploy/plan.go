@@ -12,6 +12,7 @@ import (
 	"github.com/remit-io/remit/internal/mapping"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/internal/policy"
+	"github.com/remit-io/remit/internal/relay/dburl"
 	"github.com/remit-io/remit/internal/relay/remote"
 	"github.com/remit-io/remit/internal/relay/store"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -25,6 +26,8 @@ type Deployer struct {
 	Files      *Files
 	// Database is nil if only the policy is to be deployed.
 	Database *store.Database
+	// SearchPaths are those of the database's URL.
+	SearchPaths []dburl.SearchPath
 	// Relay delivers the mapping's records while no other does.
 	Relay StandIn
 	// Retires deletes the deployment's record at the end. The files must be empty.

@@ -27,7 +27,7 @@ const (
 // clusterVariables would make the application, or a command that it runs, reach another cluster or its database.
 var clusterVariables = []string{
 	"REMIT_ADDR", "REMIT_URL", "REMIT_KEY", "REMIT_KEY_FILE", "REMIT_PROJECT", "REMIT_TLS", "REMIT_TLS_CA", "REMIT_INSECURE",
-	"REMIT_CONFIG", "REMIT_ROOT_KEY", "REMIT_ROOT_KEY_FILE", "REMIT_DATABASE", "REMIT_DATABASE_FILE",
+	"REMIT_CONFIG", "REMIT_ROOT_KEY", "REMIT_ROOT_KEY_FILE", "REMIT_DATABASE", "REMIT_DATABASE_FILE", "REMIT_MAPPING_SCHEMA",
 }
 
 func environment(inherited, settings []string) []string {

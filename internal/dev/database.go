@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/internal/relay/dburl"
 	"github.com/remit-io/remit/internal/relay/store"
 )
 
@@ -43,7 +44,10 @@ type Consent struct {
 
 // A watcher connects to the application's database, as long as that is one to which the developer has agreed.
 type watcher struct {
-	url, urlSource string
+	url *dburl.URL
+	// resolvedURL leads another terminal to the same database.
+	resolvedURL string
+	urlSource   string
 
 	state   stateDir
 	own     owner
@@ -62,9 +66,9 @@ type watcher struct {
 // look returns the version of the catalog once the database may be used. After errNotYet, open connections can stay in use.
 func (w *watcher) look(ctx context.Context) (catalog string, _ error) {
 	if w.probe == nil {
-		probe, err := store.OpenPool(ctx, w.url, store.PoolOptions{})
+		probe, err := store.OpenPool(ctx, w.url, store.PoolOptions{ApplicationName: applicationName})
 		if err != nil {
-			return "", rejection{&cli.Failure{Message: err.Error(), Hint: "correct " + w.urlSource + ", and start remit dev again"}}
+			return "", invalidURL(err, w.urlSource)
 		}
 		w.probe = probe
 	}
@@ -86,7 +90,8 @@ func (w *watcher) look(ctx context.Context) (catalog string, _ error) {
 		return "", errNotYet
 	}
 	if w.pool == nil {
-		w.pool, err = store.OpenPool(context.WithoutCancel(ctx), w.url, store.PoolOptions{Writable: true, Admit: w.admitConnection})
+		options := store.PoolOptions{Writable: true, Admit: w.admitConnection, ApplicationName: applicationName}
+		w.pool, err = store.OpenPool(context.WithoutCancel(ctx), w.url, options)
 	}
 	return w.catalog, err
 }

@@ -186,9 +186,13 @@ func (s *session) deploy(cmd *cobra.Command, files *deploy.Files, db *store.Data
 }
 
 func (s *session) deployer(cmd *cobra.Command, files *deploy.Files, db *store.Database) *deploy.Deployer {
-	return &deploy.Deployer{
+	d := &deploy.Deployer{
 		Cmd: cmd, Connection: s.connection, Node: s.project.Conn, Files: files, Database: db, Relay: ownRelay{&s.relay}, Say: func(string) {},
 	}
+	if db != nil {
+		d.SearchPaths = s.database.url.SearchPaths()
+	}
+	return d
 }
 
 // printChanges takes the end of its first line.

@@ -84,12 +84,13 @@ func (s *session) run(ctx context.Context, n *node.Node) error {
 		return err
 	}
 	s.options.Consent.endStart()
-	settings := []string{
+	s.nodeSettings = []string{
 		"REMIT_ADDR=" + n.GRPCAddr(), "REMIT_URL=http://" + n.HTTPAddr(), "REMIT_KEY=" + s.connection.Key, "REMIT_PROJECT=" + s.project.Name,
 	}
-	if err := s.state.writeSettings(settings); err != nil {
+	if err := s.publishSettings(); err != nil {
 		return err
 	}
+	settings := s.settings // which the follower can replace
 	s.say(fmt.Sprintf("ready: the console is at http://%s/console/, with the key %s", n.HTTPAddr(), s.connection.Key))
 	s.say("to use the CLI in another terminal, run: source " + cli.ShellWord(s.state.path("env")))
 	if len(s.options.Application) == 0 {

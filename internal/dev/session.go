@@ -36,6 +36,8 @@ type session struct {
 	project    *remote.Project
 	own        owner
 	watched    fileWatcher
+	// nodeSettings are the variables that lead to the node. settings also has those for the database, as last published.
+	nodeSettings, settings []string
 
 	// current are the latest valid files. inForce are the latest that were deployed with their mapping, or nil.
 	// That deployment may have been interrupted.
@@ -144,6 +146,9 @@ func (s *session) follow(ctx context.Context) {
 		if time.Now().After(s.lookAt) {
 			s.look(ctx)
 		}
+		if err := s.publishSettings(); err != nil {
+			s.cmd.PrintErr(describe(err))
+		}
 		if s.watched.isSettled() && !errors.Is(s.unusable, errNotYet) && ctx.Err() == nil {
 			s.deployIfDue(ctx)
 		}
@@ -173,15 +178,10 @@ func (s *session) look(ctx context.Context) {
 		return
 	}
 	if s.database == nil {
-		url, source := findURL(ctx, s.options.DatabaseURL, s.options.Dir)
-		if url == "" {
-			s.unusable = rejection{&cli.Failure{
-				Message: cli.Name(s.current.Mapping) + " needs a PostgreSQL URL",
-				Hint:    "set " + urlVariable + " in the environment or in .env; remit dev ignores REMIT_DATABASE, which may name production",
-			}}
+		s.database, s.unusable = s.newWatcher(ctx)
+		if s.unusable != nil {
 			return
 		}
-		s.database = &watcher{url: plainURL(url), urlSource: source, state: s.state, own: s.own, consent: &s.options.Consent}
 	}
 	s.catalog, s.unusable = s.database.look(ctx)
 	if errors.Is(s.unusable, errSuspect) || s.unusable != nil && !errors.Is(s.unusable, errNotYet) {

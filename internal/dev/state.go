@@ -79,7 +79,7 @@ func (s stateDir) writeSettings(variables []string) error {
 	fmt.Fprintln(&text, "unset", strings.Join(clusterVariables, " "))
 	for _, variable := range variables {
 		name, value, _ := strings.Cut(variable, "=")
-		fmt.Fprintf(&text, "export %s=%s\n", name, cli.ShellWord(value))
+		fmt.Fprintf(&text, "export %s=%s\n", name, cli.ScriptWord(value))
 	}
 	return s.write("env", text.String())
 }

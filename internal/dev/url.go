@@ -1,15 +1,17 @@
 package dev
 
 import (
+	"bytes"
 	"context"
-	"net/url"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
-	"strings"
 
+	"github.com/remit-io/remit/cluster/fileutil"
 	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/internal/relay/dburl"
+	"github.com/remit-io/remit/internal/relay/store"
 )
 
 const urlVariable = "DATABASE_URL"
@@ -28,7 +30,8 @@ func findURL(ctx context.Context, flag, dir string) (found, source string) {
 	}
 	for _, name := range []string{".env.local", ".env"} {
 		path := filepath.Join(dir, name)
-		text, _ := os.ReadFile(path) // the caller says that no URL was found
+		content, _ := os.ReadFile(path)                                     // the caller says that no URL was found
+		text, _ := io.ReadAll(fileutil.NewReader(bytes.NewReader(content))) // PowerShell writes UTF-16
 		if found := urlInEnvFile(string(text)); found != "" {
 			return found, urlVariable + " in " + cli.Name(path)
 		}
@@ -45,23 +48,33 @@ func urlInEnvFile(text string) (found string) {
 	return found
 }
 
-// prismaParameters are no settings of PostgreSQL, which would reject them.
-var prismaParameters = []string{"schema", "connection_limit", "pool_timeout", "socket_timeout", "pgbouncer", "statement_cache_size", "sslaccept"}
-
-var driverInScheme = regexp.MustCompile(`^(postgres(?:ql)?)\+\w+://`)
-
-// plainURL removes what Prisma and SQLAlchemy add, and names the sessions.
-func plainURL(text string) string {
-	text = driverInScheme.ReplaceAllString(text, "$1://")
-	if !strings.Contains(text, "://") {
-		return text + " application_name='" + applicationName + "'"
+// newWatcher rejects a URL that is missing, is invalid, or contradicts the mapping. It does not connect yet.
+func (s *session) newWatcher(ctx context.Context) (*watcher, error) {
+	text, source := findURL(ctx, s.options.DatabaseURL, s.options.Dir)
+	if text == "" {
+		return nil, rejection{&cli.Failure{
+			Message: cli.Name(s.current.Mapping) + " needs a PostgreSQL URL",
+			Hint:    "set " + urlVariable + " in the environment or in .env; remit dev ignores REMIT_DATABASE, which may name production",
+		}}
 	}
-	// The other parameters stay as they are written. Encoding them anew would hide a password with a "?" from the URL's validation.
-	address, query, _ := strings.Cut(text, "?")
-	parameters := slices.DeleteFunc(strings.Split(query, "&"), func(parameter string) bool {
-		name, _, _ := strings.Cut(parameter, "=")
-		return parameter == "" || name == "application_name" || slices.Contains(prismaParameters, name)
-	})
-	parameters = append(parameters, "application_name="+url.PathEscape(applicationName))
-	return address + "?" + strings.Join(parameters, "&")
+	url, err := dburl.Parse(text)
+	if err != nil {
+		return nil, invalidURL(err, source)
+	}
+	resolved, err := url.Resolved()
+	if err != nil {
+		return nil, invalidURL(err, source)
+	}
+	m, err := s.current.ParseMapping()
+	if err != nil {
+		return nil, err
+	}
+	if err := store.CheckDeclaredSchemas(m, url.SearchPaths()); err != nil {
+		return nil, rejection{&cli.Failure{Message: cli.Printable(err.Error()), Hint: "the URL is from " + source}}
+	}
+	return &watcher{url: url, resolvedURL: resolved, urlSource: source, state: s.state, own: s.own, consent: &s.options.Consent}, nil
+}
+
+func invalidURL(err error, source string) error {
+	return rejection{&cli.Failure{Message: err.Error(), Hint: "correct " + source + ", and start remit dev again"}}
 }

@@ -4,8 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-
-	"github.com/remit-io/remit/internal/relay/store"
 )
 
 func TestFindURL(t *testing.T) {
@@ -52,34 +50,6 @@ func TestURLInEnvFile(t *testing.T) {
 	} {
 		if got := urlInEnvFile(text); got != want {
 			t.Errorf("%q: got %q, want %q", text, got, want)
-		}
-	}
-}
-
-func TestPlainURL(t *testing.T) {
-	const name = "application_name=remit%20dev"
-	for text, want := range map[string]string{
-		"postgres://u:p@h/d":                                "postgres://u:p@h/d?" + name,
-		"postgresql+psycopg2://u@h/d":                       "postgresql://u@h/d?" + name,
-		"postgresql://h/d?schema=public&connection_limit=1": "postgresql://h/d?" + name,
-		"postgres://h/d?pgbouncer=true&sslmode=require":     "postgres://h/d?sslmode=require&" + name,
-		"postgres://h/d?application_name=web":               "postgres://h/d?" + name,
-		"postgres:///d?host=/run/pg&options=-c%20a%3Db;c":   "postgres:///d?host=/run/pg&options=-c%20a%3Db;c&" + name,
-		"host=h dbname=d":                                   "host=h dbname=d application_name='remit dev'",
-	} {
-		if got := plainURL(text); got != want {
-			t.Errorf("%q: got %q, want %q", text, got, want)
-		}
-	}
-}
-
-// OpenPool does not connect.
-func TestPlainURLLeavesInvalidOnesInvalid(t *testing.T) {
-	for _, text := range []string{"postgres://app:123?secret@h/d", "mysql://h/d", "file:./dev.db", "${OTHER_URL}"} {
-		db, err := store.OpenPool(t.Context(), plainURL(text), store.PoolOptions{})
-		if err == nil {
-			db.Close()
-			t.Errorf("%q is accepted", text)
 		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/cli/profiling"
 	"github.com/remit-io/remit/internal/client/api"
+	"github.com/remit-io/remit/internal/relay/dburl"
 	"github.com/remit-io/remit/internal/relay/remote"
 	"github.com/remit-io/remit/internal/relay/store"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
@@ -28,6 +29,8 @@ import (
 type endpoints struct {
 	*api.Connection
 	url, mappingSchema string
+	// parsedURL is set by withDatabase.
+	parsedURL *dburl.URL
 	// outboxSchema is the value of --database-schema.
 	outboxSchema string
 }
@@ -86,12 +89,17 @@ type runE = func(*cobra.Command, []string) error
 func (e *endpoints) withDatabase(run func(*cobra.Command, *pgxpool.Pool, []string) error) runE {
 	return func(cmd *cobra.Command, args []string) error {
 		if e.url == "" {
-			return cli.Usagef("a PostgreSQL URL is required: set REMIT_DATABASE or --database")
+			return cli.Usagef("a PostgreSQL URL is required: set REMIT_DATABASE or --database; with remit dev, run source .remit/env")
 		}
 		if err := store.ValidateSchema(e.mappingSchema); err != nil {
 			return cli.Usagef("--mapping-schema: %v", err)
 		}
-		db, err := store.OpenPool(cmd.Context(), e.url, store.PoolOptions{Writable: isRelay(cmd)})
+		url, err := dburl.Parse(e.url)
+		if err != nil {
+			return cli.Usagef("%v", err)
+		}
+		e.parsedURL = url
+		db, err := store.OpenPool(cmd.Context(), url, store.PoolOptions{Writable: isRelay(cmd)})
 		if err != nil {
 			return cli.Usagef("%v", err)
 		}

@@ -43,7 +43,7 @@ func (e *endpoints) rejectOutboxRelay(ctx context.Context, pool *pgxpool.Pool) e
 	if e.outboxSchema != "" {
 		return errSelectsOutbox
 	}
-	isSelected, err := store.SearchPathHasOutbox(ctx, pool, e.url)
+	isSelected, err := store.SearchPathHasOutbox(ctx, pool, e.parsedURL)
 	if isSelected {
 		return errSelectsOutbox
 	}

@@ -75,6 +75,9 @@ func (f *relayFlags) run(cmd *cobra.Command, t *target) error {
 		}
 	}
 	h.logger = logger.With("project", t.project.Name)
+	for _, warning := range f.installedSchemaWarnings(ctx, t.pool) {
+		h.logger.Warn(warning)
+	}
 	return f.follow(ctx, t, h)
 }
 

@@ -56,6 +56,7 @@ a reachable node.`,
 			if err != nil {
 				return err
 			}
+			printWarnings(cmd, e.installedSchemaWarnings(cmd.Context(), db))
 			if err := e.say(cmd, r, r.lines()...); err != nil {
 				return err
 			}

@@ -108,6 +108,9 @@ func (e *endpoints) bindFile(cmd *cobra.Command, db *pgxpool.Pool) (*mapping.Map
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := e.tables(db).CheckSearchPaths(cmd.Context(), m, e.parsedURL.SearchPaths()); err != nil {
+		return nil, nil, inMapping(cmd, err)
+	}
 	in, err := e.tables(db).Prepare(cmd.Context(), m)
 	if err != nil {
 		return nil, nil, inMapping(cmd, err)

@@ -19,6 +19,7 @@ import (
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/deploy"
 	"github.com/remit-io/remit/internal/relay/remote"
+	"github.com/remit-io/remit/internal/relay/dburl"
 	"github.com/remit-io/remit/internal/relay/store"
 	"github.com/remit-io/remit/proto/reason"
 )
@@ -123,7 +124,12 @@ func (o *deployOptions) run(cmd *cobra.Command) error {
 		if o.database == "" {
 			return cmp.Or(files.Misfit, cli.Usagef("%s needs a PostgreSQL URL: set REMIT_DATABASE or --database", cli.Name(files.Mapping)))
 		}
-		pool, err := store.OpenPool(cmd.Context(), o.database, store.PoolOptions{})
+		url, err := dburl.Parse(o.database)
+		if err != nil {
+			return cli.Usagef("%v", err)
+		}
+		d.SearchPaths = url.SearchPaths()
+		pool, err := store.OpenPool(cmd.Context(), url, store.PoolOptions{})
 		if err != nil {
 			return cli.Usagef("%v", err)
 		}
@@ -181,7 +187,11 @@ func (o *deployOptions) requireDrainedOutboxes(cmd *cobra.Command, files *deploy
 	return nil
 }
 
-func findOutboxes(ctx context.Context, url string) ([]store.Outbox, error) {
+func findOutboxes(ctx context.Context, text string) ([]store.Outbox, error) {
+	url, err := dburl.Parse(text)
+	if err != nil {
+		return nil, err
+	}
 	pool, err := store.OpenPool(ctx, url, store.PoolOptions{})
 	if err != nil {
 		return nil, err

@@ -2,14 +2,13 @@ package store
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/internal/relay/dburl"
 )
 
 // An Outbox is a table remit_outbox that an earlier release has installed. Nothing delivers its rows, which can be revocations, so they
@@ -71,12 +70,8 @@ func FindOutboxes(ctx context.Context, pool *pgxpool.Pool) ([]Outbox, error) {
 }
 
 // SearchPathHasOutbox reports whether a database URL has a search_path that leads to an outbox.
-func SearchPathHasOutbox(ctx context.Context, pool *pgxpool.Pool, url string) (found bool, err error) {
-	config, err := pgconn.ParseConfig(url)
-	if err != nil {
-		return false, errors.New("invalid database URL") // the cause could contain the password
-	}
-	searchPath := config.RuntimeParams["search_path"]
+func SearchPathHasOutbox(ctx context.Context, pool *pgxpool.Pool, url *dburl.URL) (found bool, err error) {
+	searchPath := url.OutboxSearchPath()
 	if searchPath == "" {
 		return false, nil
 	}

@@ -1,16 +1,17 @@
 package store
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/remit-io/remit/internal/relay/dburl"
 )
 
 const (
@@ -26,29 +27,21 @@ type PoolOptions struct {
 	Writable bool
 	// Admit is optional. It can reject each new connection.
 	Admit func(context.Context, *pgx.Conn) error
+	// ApplicationName is optional. It overrides the URL's.
+	ApplicationName string
 }
 
-// ambiguousURL matches if a part of the password could be taken for the host or the database, which connection errors name.
-var ambiguousURL = regexp.MustCompile(`(?s)^postgres(ql)?://[^/?#]*:.*[/?#@].*@`)
-
-// isForeignURL reports a scheme such as jdbc:postgresql. pgx would read that URL as keywords, and connect to the default database.
-func isForeignURL(url string) bool {
-	scheme, _, isURL := strings.Cut(url, "://")
-	return isURL && scheme != "postgres" && scheme != "postgresql" && !strings.Contains(scheme, "=")
-}
-
-// OpenPool does not connect yet. Its error never contains the URL, which is a secret.
-func OpenPool(ctx context.Context, url string, options PoolOptions) (*pgxpool.Pool, error) {
-	config, err := pgxpool.ParseConfig(url)
-	if err != nil || ambiguousURL.MatchString(url) || isForeignURL(url) { // pgx redacts a malformed URL only as well as it can
-		return nil, errors.New("invalid database URL: expected postgres://USER:PASSWORD@HOST:PORT/DATABASE, " +
-			"with special characters percent-encoded, valid options and readable certificate files")
+// OpenPool does not connect yet. Its error never contains the password.
+func OpenPool(ctx context.Context, url *dburl.URL, options PoolOptions) (*pgxpool.Pool, error) {
+	config, err := url.PoolConfig()
+	if err != nil {
+		return nil, err
 	}
 	config.MaxConns = max(config.MaxConns, minConnections)
 	config.MaxConnLifetime = min(config.MaxConnLifetime, maxConnectionAge)
 	config.AfterConnect = options.Admit
 	conn := config.ConnConfig
-	delete(conn.RuntimeParams, "search_path") // PgBouncer rejects it, and a mapping names its schemas
+	delete(conn.RuntimeParams, "search_path") // of a service file
 	if conn.ConnectTimeout == 0 {
 		conn.ConnectTimeout = 10 * time.Second
 	}
@@ -58,9 +51,7 @@ func OpenPool(ctx context.Context, url string, options PoolOptions) (*pgxpool.Po
 	// A statement is parsed within its transaction, and no plan made for an empty table is reused for a backlog.
 	conn.DefaultQueryExecMode = pgx.QueryExecModeExec
 	conn.RuntimeParams["client_encoding"] = "UTF8"
-	if conn.RuntimeParams["application_name"] == "" {
-		conn.RuntimeParams["application_name"] = "remit sync"
-	}
+	conn.RuntimeParams["application_name"] = cmp.Or(options.ApplicationName, conn.RuntimeParams["application_name"], "remit sync")
 	return pgxpool.NewWithConfig(ctx, config)
 }
 

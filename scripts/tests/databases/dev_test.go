@@ -28,6 +28,7 @@ func TestDev(t *testing.T) {
 		"database":    (*devRig).testDatabaseEvents,
 		"production":  (*devRig).testProduction,
 		"application": (*devRig).testApplication,
+		"settings":    (*devRig).testSettings,
 		"tunnel":      (*devRig).testTunnel,
 	} {
 		all.Go(func() { t.Run(name, func(t *testing.T) { test(newDevRig(t, pg)) }) })
@@ -239,6 +240,9 @@ func (s *devRig) testTunnel() {
 		must(s.t, os.Symlink(original.pg.dir, tunnel))
 		execute(s.t, copied.db, `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'remit dev'`)
 	})
+	if s.read(".remit/database-url") != "" || strings.Contains(s.read(".remit/env"), "export REMIT_DATABASE") {
+		s.t.Error("the CLI's settings lead to a database that remit dev has rejected")
+	}
 	s.stop()
 	s.fails("another cluster has followed", "dev --port 0 --yes --dir "+s.dir)
 	original.awaitValue(before, ownTables)

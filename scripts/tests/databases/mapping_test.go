@@ -48,6 +48,8 @@ func TestMapping(t *testing.T) {
 		"late roles":              (*mappingRig).testLateRoles,
 		"late groups":             (*mappingRig).testLateGroups,
 		"configuration":           (*mappingRig).testConfiguration,
+		"framework URLs":          (*mappingRig).testFrameworkURLs,
+		"schema in the URL":       (*mappingRig).testSchemaInURL,
 		"rate limits":             (*mappingRig).testRateLimits,
 		"serializable":            (*mappingRig).testSerializable,
 		"recreated group":         (*mappingRig).testRecreatedGroup,
