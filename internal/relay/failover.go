@@ -18,10 +18,15 @@ func resume(ctx context.Context, c *Config, journal *fencing.Journal, state *sto
 	}
 	divergence := p.evidence.Verify()
 	if divergence == nil && state.Progress.Handover != nil {
-		return fencing.ErrHandedOver
+		return stayHandedOver(ctx, c, state)
 	}
 	if divergence == nil {
 		return nil
+	}
+	if state.IsCopy && !state.Progress.IsCopied {
+		if err := c.Database.NoteCopy(ctx, state); err != nil {
+			return err
+		}
 	}
 	lost, isKnown := journal.Lost(fencing.Failover{
 		Evidence:     p.evidence,

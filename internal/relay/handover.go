@@ -98,6 +98,16 @@ func interrupt(ctx context.Context, db *store.Database, project *remote.Project,
 	return project.NewSender(m.Name, position.Term, cursor).Advance(ctx, position.Round)
 }
 
+// stayHandedOver returns fencing.ErrHandedOver. The source still serves requests, also once it has failed over.
+func stayHandedOver(ctx context.Context, c *Config, state *store.State) error {
+	if state.Fingerprint.Timeline.IsAfter(state.Progress.Handover.Source.Timeline) {
+		if err := c.Database.AcceptTimeline(ctx, state); err != nil {
+			return err
+		}
+	}
+	return fencing.ErrHandedOver
+}
+
 // adoptHandover returns fencing.ErrStale once a term can begin on the copy.
 func adoptHandover(ctx context.Context, c *Config, state *store.State) error {
 	target, err := readTarget(ctx, c.Database, state)

@@ -178,10 +178,12 @@ func (s *Status) describe(state *store.State, triggerProblems []string, now time
 		}
 		s.Problems = append(s.Problems, "no relay is following the tables: "+why)
 	}
-	if h := state.Progress.Handover; h != nil && h.Source == state.Identity() {
+	if h := state.Progress.Handover; h != nil && h.IsSource(state.Identity(), state.IsCopy) {
 		s.addBehind(fencing.ErrHandedOver.Error())
 	} else if h != nil {
 		s.addBehind("no relay has adopted the handover on this copy")
+	} else if state.IsCopy {
+		s.addBehind(fencing.CopyError(state.Progress.Project).Error())
 	}
 	if s.Bad > 0 {
 		problem := "bad rows give no access: correct them or the policy"

@@ -141,6 +141,7 @@ func readPairing(ctx context.Context, db *store.Database, project *remote.Projec
 		Recorded:        fencing.Pairing{Project: p.Project, Server: p.Server, Database: p.Fingerprint.Database, Cursor: state.Acknowledged.Value},
 		Actual:          fencing.Pairing{Project: project.Name, Server: state.Server, Database: state.Fingerprint.Database, Cursor: cursor.Value},
 		KnowsCursor:     isKnown,
+		IsCopy:          state.IsCopy,
 	}
 	return pairing{cursor: cursor, evidence: evidence}, nil
 }

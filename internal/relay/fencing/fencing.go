@@ -72,6 +72,8 @@ type Evidence struct {
 	Recorded, Actual Pairing
 	// KnowsCursor means that the database has the round and term of the actual cursor.
 	KnowsCursor bool
+	// IsCopy is the result of the database's Lineage.
+	IsCopy bool
 }
 
 // A Divergence says why the database is not the one that the project has followed, or has lost changes.
@@ -86,6 +88,11 @@ func IsDivergence(err error) bool { return errors.As(err, new(*Divergence)) }
 
 func diverged(format string, args ...any) error { return &Divergence{fmt.Sprintf(format, args...)} }
 
+// CopyError is the Divergence of a copy, which can be known without asking remit.
+func CopyError(project string) error {
+	return diverged("the database is a copy of the one that project %q has followed", project)
+}
+
 // Verify returns a Divergence unless the database may feed the project.
 func (e Evidence) Verify() error {
 	project := e.Actual.Project
@@ -95,8 +102,8 @@ func (e Evidence) Verify() error {
 		return diverged("the mapping is for project %q, not %q", e.RequiredProject, project)
 	case e.Recorded.Project != "" && e.Recorded.Project != project:
 		return diverged("the database feeds project %q, not %q", e.Recorded.Project, project)
-	case e.Recorded.Server != "" && !isSameDatabase:
-		return diverged("the database is a copy of the one that project %q has followed", project)
+	case e.IsCopy || e.Recorded.Server != "" && !isSameDatabase:
+		return CopyError(project)
 	case e.Actual.Cursor == "" && e.Recorded.Cursor != "":
 		return diverged("project %q has none of this database's deliveries", project)
 	case e.Actual.Cursor != e.Recorded.Cursor && !e.KnowsCursor:

@@ -21,6 +21,7 @@ func TestVerify(t *testing.T) {
 		{"another project", func(e *Evidence) { e.Actual.Project = "staging" }, "the database feeds project"},
 		{"another server", func(e *Evidence) { e.Actual.Server = "2" }, "is a copy"},
 		{"restored dump", func(e *Evidence) { e.Actual.Database = "5/20" }, "is a copy"},
+		{"replicated clone", func(e *Evidence) { e.IsCopy = true }, "is a copy"},
 		{"another cluster", func(e *Evidence) { e.Actual.Cursor = "" }, "has none of this database's deliveries"},
 		{"lost commits", func(e *Evidence) { e.Actual.Cursor = "9.1.T" }, "a later state of this one"},
 		{"second database", func(e *Evidence) { e.Recorded = Pairing{} }, "has followed another database"},

@@ -30,6 +30,21 @@ type Handover struct {
 	Term      string    `json:"term"`
 	Source    Identity  `json:"source"`
 	Inventory Inventory `json:"inventory"`
+	// Seal is that of the term's row.
+	Seal Seal `json:"seal,omitzero"`
+	// IsPublished means that logical replication publishes the source's state.
+	IsPublished bool `json:"published,omitempty"`
+}
+
+// IsSource reports whether a database is the one that was handed over. isCopy is the result of its Lineage.
+//
+// A promoted standby counts as the copy, unless the source is published. The move is then to the subscriber, which a failover of the source
+// must not rob of the handover.
+func (h *Handover) IsSource(actual Identity, isCopy bool) bool {
+	if isCopy || actual.Server != h.Source.Server || actual.Database != h.Source.Database {
+		return false
+	}
+	return h.IsPublished || !actual.Timeline.IsAfter(h.Source.Timeline)
 }
 
 // IsFor reports whether a database may adopt the handover in its state. That can be nil.
@@ -37,10 +52,13 @@ func (h *Handover) IsFor(actual Identity, e Evidence) bool {
 	if h == nil || (Cursor{Value: e.Actual.Cursor}).Position().Term != h.Term {
 		return false
 	}
-	isCopy := actual.Server != h.Source.Server || actual.Database != h.Source.Database
+	if h.IsSource(actual, e.IsCopy) {
+		return false
+	}
+	e.IsCopy = false
 	e.Recorded.Server = e.Actual.Server
 	e.Recorded.Database = e.Actual.Database
-	return (isCopy || actual.Timeline.IsAfter(h.Source.Timeline)) && e.Verify() == nil
+	return e.Verify() == nil
 }
 
 // A Target is the state of a copy, which may still be in the making.

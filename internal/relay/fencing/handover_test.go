@@ -39,6 +39,27 @@ func TestIsFor(t *testing.T) {
 	}
 }
 
+func TestIsSource(t *testing.T) {
+	for _, c := range []struct {
+		name                      string
+		before, after             Timeline
+		isPublished, isCopy, want bool
+	}{
+		{name: "the source", before: "00000001", after: "00000001", isPublished: true, want: true},
+		{name: "the source with a hidden timeline", isPublished: true, want: true},
+		{name: "a failover of a published source", before: "00000001", after: "00000002", isPublished: true, want: true},
+		{name: "a move to a promoted standby", before: "00000001", after: "00000002"},
+		{name: "a promoted clone", before: "00000001", after: "00000002", isPublished: true, isCopy: true},
+		{name: "a clone on the same timeline", before: "00000001", after: "00000001", isPublished: true, isCopy: true},
+		{name: "a clone with a hidden timeline", isPublished: true, isCopy: true},
+	} {
+		h := Handover{Source: Identity{"1", "5/10", c.before}, IsPublished: c.isPublished}
+		if got := h.IsSource(Identity{"1", "5/10", c.after}, c.isCopy); got != c.want {
+			t.Errorf("%s: got %t", c.name, got)
+		}
+	}
+}
+
 func TestRequireComplete(t *testing.T) {
 	h := Handover{Inventory: Inventory{Entries: 5, Tables: []string{"members", "users"}}}
 	for _, c := range []struct {

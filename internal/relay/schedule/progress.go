@@ -72,6 +72,8 @@ type Progress struct {
 	// isAuditExtra means that the current audit is no part of a repair or a load.
 	isAuditExtra bool
 	AuditEnded   time.Time `json:"audit_ended,omitzero"`
+	// IsCopied means that this state is another database's, until a handover is adopted or the copy is confirmed.
+	IsCopied bool `json:"copied,omitempty"`
 	// Handover is set from remit sync handover until a copy adopts it, or it is cancelled.
 	Handover *fencing.Handover `json:"handover,omitempty"`
 }

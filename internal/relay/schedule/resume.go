@@ -20,6 +20,7 @@ func (p *Progress) ScheduleRepair() {
 // at all markers again. The repair finds what the copy has changed without leaving one.
 func (p *Progress) AdoptHandover(server string, current Fingerprint) {
 	p.Handover = nil
+	p.IsCopied = false
 	p.Server = server
 	p.Fingerprint.Database = current.Database
 	p.Floor = 0

@@ -38,7 +38,7 @@ func (d *Database) Recover(ctx context.Context, s *State, r Recovery) error {
 }
 
 func (s *statement) isUnchanged(state *State) string {
-	return s.bind(` term = ? AND round = ? AND cursor = ? `, state.term, state.round, state.Acknowledged.Value)
+	return s.bind(` term = ? AND round = ? AND cursor = ? `, state.term, state.round, state.Acknowledged.Value) + `AND` + s.isSameServer(state.started)
 }
 
 // ReadWithheld returns all withheld records by ID.

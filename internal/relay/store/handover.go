@@ -23,19 +23,24 @@ func (d *Database) Interrupt(ctx context.Context, s *State, source *fencing.Iden
 		WITH state AS (
 			UPDATE mapping_state
 			SET term = $1, leader = '', round = round + 1, progress = (progress - 'handover') || $2::jsonb
-			WHERE term = $3 AND`+durably+`
+			WHERE term = $3 AND pg_postmaster_start_time() = $4 AND`+durably+`
 			RETURNING round, term)
-		INSERT INTO mapping_terms TABLE state RETURNING first_round`, p.Term, asJSON(addition), s.term)
+		INSERT INTO mapping_terms TABLE state RETURNING first_round`, p.Term, asJSON(addition), s.term, timestamp(s.started))
 	if err == nil && p.Round == 0 {
 		err = fencing.ErrStale
 	}
 	return p, err
 }
 
-// StoreInventory completes the handover that a term has begun.
+// StoreInventory completes the handover that a term has begun. It also records what tells the source from a clone.
 func (d *Database) StoreInventory(ctx context.Context, term string, inventory fencing.Inventory) error {
 	w := new(statement)
-	w.add(`UPDATE mapping_state SET progress = jsonb_set(progress, '{handover,inventory}', ?) WHERE term = ? AND`+durably, asJSON(inventory), term)
+	w.add(`UPDATE mapping_state
+		SET progress = jsonb_set(progress, '{handover}', (progress -> 'handover') || jsonb_build_object(
+			'inventory', ?::jsonb,
+			'seal', (SELECT `+termSeal+` FROM mapping_terms WHERE term = mapping_state.term),
+			'published', EXISTS (SELECT FROM pg_publication_tables WHERE schemaname = ? AND tablename = 'mapping_state')))
+		WHERE term = ? AND`+durably, asJSON(inventory), d.schema, term)
 	return d.write(ctx, w)
 }
 
@@ -59,6 +64,16 @@ func (d *Database) ReadInventory(ctx context.Context, m *mapping.Mapping) (in fe
 	return in, err
 }
 
+// AcceptTimeline lets a source that was handed over serve requests after a failover that has lost no round, although no term begins on it.
+func (d *Database) AcceptTimeline(ctx context.Context, s *State) error {
+	w := new(statement)
+	isUnchanged := w.isUnchanged(s)
+	timeline := w.bind(`?`, string(s.Fingerprint.Timeline))
+	return d.query(ctx, into(), `
+		UPDATE mapping_file SET timeline = `+timeline+`
+		WHERE timeline <> `+timeline+` AND EXISTS (SELECT FROM mapping_state WHERE`+isUnchanged+`)`, w.args...)
+}
+
 // IsSubscriber reports whether logical replication writes the mapping's state.
 func (d *Database) IsSubscriber(ctx context.Context) (is bool, err error) {
 	err = d.query(ctx, into(&is), `SELECT EXISTS (SELECT FROM pg_subscription_rel WHERE srrelid = 'mapping_state'::regclass)`)
@@ -69,12 +84,12 @@ func (d *Database) IsSubscriber(ctx context.Context) (is bool, err error) {
 // and takes the current catalog for the baseline.
 //
 // The markers' transaction IDs can be in this server's future. So they all get the ID 1, which precedes every snapshot, even that of a
-// request that is already waiting.
+// request that is already waiting. Those in the relay's own queues get new IDs too, because replication does not advance the sequence.
 func (d *Database) Adopt(ctx context.Context, s *State) error {
 	w := new(statement)
 	w.add(`UPDATE mapping_state SET progress = ? WHERE`+w.isUnchanged(s)+`AND progress -> 'handover' IS NOT NULL AND`+durably, asJSON(s.Progress))
 	w.storeBaseline(s.Fingerprint)
-	w.add(`UPDATE mapping_markers SET xid = 1, id = DEFAULT WHERE xid > 0 AND` + guarded)
+	w.add(`UPDATE mapping_markers SET xid = least(xid, 1), id = DEFAULT WHERE` + guarded)
 	w.add(`DELETE FROM mapping_relays WHERE` + guarded)
 	return d.write(ctx, w)
 }

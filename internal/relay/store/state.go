@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/remit-io/remit/internal/mapping"
 	"github.com/remit-io/remit/internal/relay/fencing"
@@ -38,9 +39,13 @@ type State struct {
 	Server      string
 	// User is the current database user.
 	User string
+	// IsCopy means that the state was written in another database, although that can have the same Identity.
+	IsCopy bool
 
 	term  string
 	round int64
+	// started is the server's start time.
+	started time.Time
 }
 
 // ReadState fails unless a mapping of a supported format is installed.
@@ -48,12 +53,15 @@ func (d *Database) ReadState(ctx context.Context) (*State, error) {
 	s := new(State)
 	var found bool
 	var format int
+	var lineage fencing.Lineage
 	read := each(func() { found = true },
 		&s.term, &s.round, &s.Leader, &s.Acknowledged.Value, &s.Acknowledged.Token, &s.Progress,
-		&format, &s.File, &s.Fingerprint, &s.Server, &s.User, &s.IsLeaderUp)
+		&format, &s.File, &s.Fingerprint, &s.Server, &s.User, &s.started,
+		&lineage.NextXID, &lineage.StateXmin, &lineage.HasFutureMarkers, &s.IsLeaderUp)
 	err := d.query(ctx, read, `
 		SELECT term, round, leader, cursor, token, progress,
-			format, content, mapping_fingerprint(), (pg_control_system()).system_identifier::text, current_user::text,
+			format, content, mapping_fingerprint(), (pg_control_system()).system_identifier::text, current_user::text, pg_postmaster_start_time(),
+			`+lineageColumns+`,
 			EXISTS (
 				SELECT FROM mapping_relays
 				WHERE name = leader AND error = '' AND clock_timestamp() - seen_at BETWEEN '-1 s'
@@ -68,6 +76,10 @@ func (d *Database) ReadState(ctx context.Context) (*State, error) {
 		return nil, fmt.Errorf("schema %s: %w", d.schema, ErrOldFormat)
 	case format > currentFormat:
 		return nil, fmt.Errorf("the mapping's tables have the format %d, not %d: upgrade remit", format, currentFormat)
+	}
+	s.IsCopy, err = d.isCopy(ctx, lineage, &s.Progress)
+	if err != nil {
+		return nil, err
 	}
 	return s, nil
 }
@@ -155,7 +167,7 @@ func (d *Database) StartOver(ctx context.Context, reviewed *State, cursor fencin
 	w := new(statement)
 	w.add(`UPDATE mapping_state
 		SET term = '', leader = '', round = greatest(round, ?), cursor = ?, token = '', progress = ?
-		WHERE`+isReviewed, cursor.Position().Round, cursor.Value, asJSON(progress), reviewed.Fingerprint.File)
+		WHERE`+w.isSameServer(reviewed.started)+`AND`+isReviewed, cursor.Position().Round, cursor.Value, asJSON(progress), reviewed.Fingerprint.File)
 	for _, table := range []string{"mapping_markers", "mapping_terms", "mapping_relays", "mapping_withheld"} {
 		w.add(`DELETE FROM ` + table + ` WHERE` + guarded)
 	}

@@ -18,13 +18,15 @@ type Writer struct {
 	term   string
 	round  int64
 	cursor string // the latest that it has acknowledged
+	// started is the start time of the server on which the term has begun.
+	started time.Time
 
 	owesSummary bool
 }
 
 // BeginTerm makes a relay the leader, unless the state has changed since it was read. It stores the state's progress and baseline.
 func (d *Database) BeginTerm(ctx context.Context, s *State, relayName string) (*Writer, error) {
-	writer := &Writer{db: d, term: rand.Text(), round: s.round + 1, cursor: s.Acknowledged.Value}
+	writer := &Writer{db: d, term: rand.Text(), round: s.round + 1, cursor: s.Acknowledged.Value, started: s.started}
 	s.Progress.MaxFormat = currentFormat
 	w := new(statement)
 	w.add(`UPDATE mapping_state
@@ -102,7 +104,12 @@ func (w *Writer) Verify(ctx context.Context) (left Leftovers, err error) {
 
 // isCurrent returns the condition that neither the state nor the catalog has changed since the term's latest write.
 func (w *Writer) isCurrent(s *statement) string {
-	return s.bind(` term = ? AND round = ? AND cursor = ? AND (SELECT mapping_is_unchanged()) `, w.term, w.round, w.cursor)
+	return w.isInRound(s) + s.bind(`AND cursor = ? AND NOT jsonb_exists(progress, 'copied') AND (SELECT mapping_is_unchanged()) `, w.cursor)
+}
+
+// isInRound returns the condition that no other round has been committed.
+func (w *Writer) isInRound(s *statement) string {
+	return s.bind(` term = ? AND round = ? AND`, w.term, w.round) + s.isSameServer(w.started)
 }
 
 // Commit writes an outcome atomically. It also fails if the catalog has changed, because the snapshot may then have seen a table as empty
@@ -157,7 +164,7 @@ func (w *Writer) Acknowledge(ctx context.Context, cursor fencing.Cursor, deliver
 	}
 	s.add(`UPDATE mapping_state
 		SET cursor = ?, token = ?`+summary+`
-		WHERE term = ? AND round = ? AND`+lazily, cursor.Value, cursor.Token, w.term, w.round)
+		WHERE`+w.isInRound(s)+`AND`+lazily, cursor.Value, cursor.Token)
 	s.deleteDirty(delivered)
 	s.updateDirty(left)
 	if err := w.db.write(ctx, s); err != nil {
@@ -172,7 +179,7 @@ func (w *Writer) Acknowledge(ctx context.Context, cursor fencing.Cursor, deliver
 // requests that are already waiting.
 func (w *Writer) RetryStuck(ctx context.Context, records []uuid.UUID) error {
 	s := new(statement)
-	s.add(`UPDATE mapping_state SET dirty_floor = 0 WHERE term = ? AND round = ? AND`+lazily, w.term, w.round)
+	s.add(`UPDATE mapping_state SET dirty_floor = 0 WHERE` + w.isInRound(s) + `AND` + lazily)
 	s.add(`UPDATE mapping_dirty
 		SET lane = ?, attempts = 1, created_at = clock_timestamp()
 		WHERE id = ANY (?::uuid[]) AND`+guarded, ledger.BulkLane, uuids(records))
