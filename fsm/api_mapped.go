@@ -10,6 +10,8 @@ type (
 	Mapping = project.Mapping
 	// A MappingRecord is what a project knows of a mapping.
 	MappingRecord = project.MappingRecord
+	// A MappingLag is the state of a mapping's lag bound.
+	MappingLag = project.MappingLag
 	// A MappedRecord identifies something that a row can yield.
 	MappedRecord = mapped.Record
 	// A MappedKind has the values of RecordType.
@@ -42,6 +44,16 @@ const (
 	MappedTableClass   = mapped.TableClass
 	MappedAnyName      = mapped.AnyName
 )
+
+// These limit a mapping's lag bound.
+const (
+	DefaultMaxLagSeconds = project.DefaultMaxLagSeconds
+	MinMaxLagSeconds     = project.MinMaxLagSeconds
+	MaxMaxLagSeconds     = project.MaxMaxLagSeconds
+)
+
+// DefaultMappingName stands for a project's only mapping, or for the one without a name.
+const DefaultMappingName = project.DefaultMappingName
 
 // MaxOwnedBytes limits the expression of a mapping's patterns.
 const MaxOwnedBytes = mapped.MaxExpressionBytes

@@ -23,6 +23,9 @@ type SetMapping struct {
 	// DroppedHandMade and then AddedHandMade change the mapping's hand-made records.
 	DroppedHandMade []MappedRecord `msgpack:"dropped_hand_made,omitempty"`
 	AddedHandMade   []MappedRecord `msgpack:"added_hand_made,omitempty"`
+	// ActiveUntil replaces that of the mapping's lag bound, so zero suspends the bound. MaxLagSeconds replaces the bound unless it is zero.
+	ActiveUntil   *int64 `msgpack:"active_until,omitempty"`
+	MaxLagSeconds int32  `msgpack:"max_lag_seconds,omitempty"`
 	// Dropped are the numbers of redirects that have been migrated.
 	Dropped []uint64 `msgpack:"dropped,omitempty"`
 	// Announced and Acknowledged occur only in logs of level 33.
@@ -86,6 +89,11 @@ func (c *SetMapping) apply(b *batch) Result {
 			return failed(err)
 		}
 	}
+	if c.ActiveUntil != nil || c.MaxLagSeconds != 0 {
+		if err := b.requireLevel(base.LevelOfLagBounds); err != nil {
+			return failed(err)
+		}
+	}
 	old := p.Mapping(c.Cursor)
 	switch actual := p.Cursor(c.Cursor); {
 	case actual == "" || c.Expected != "" && actual != c.Expected:
@@ -124,6 +132,7 @@ func (c *SetMapping) record(old *Mapping, now int64) MappingRecord {
 		record.Report = c.Report
 		record.ReportedAt = now
 	}
+	record.Lag = c.lag(record.Lag, now)
 	if c.Acknowledged != nil {
 		record.StoresAliases = true
 		record.AcknowledgedRedirect = min(*c.Acknowledged, record.LatestRedirect)

@@ -77,6 +77,7 @@ const (
 	KindReleaseCluster
 	KindRevokeAll
 	KindUpdateDeployment
+	KindMarkMappingStale
 )
 
 // A commandTrait is a rule that apply follows for some kinds of commands.
@@ -164,6 +165,7 @@ var commandTypes = [...]struct {
 	KindReleaseCluster:      {new(ReleaseCluster), 0},
 	KindRevokeAll:           {new(RevokeAll), inTransaction | withExpiry},
 	KindUpdateDeployment:    {new(UpdateDeployment), inTransaction},
+	KindMarkMappingStale:    {new(MarkMappingStale), 0},
 }
 
 var kindsByType = func() map[reflect.Type]Kind {

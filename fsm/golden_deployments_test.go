@@ -64,7 +64,10 @@ func goldenLogs(t *testing.T) (all []namedLog) {
 		commands := goldenLog(t, level)
 		all = append(all, namedLog{fmt.Sprint("log_of_level_", level), level, commands})
 		if level == base.LevelOfDeployments {
-			all = append(all, namedLog{"log_of_deployments", level, slices.Concat(commands, goldenLogOfSteps(goldenStepsOfDeployments(), 0xc1))})
+			commands = slices.Concat(commands, goldenLogOfSteps(goldenStepsOfDeployments(), 0xc1))
+			all = append(all, namedLog{"log_of_deployments", level, commands})
+			commands = slices.Concat(commands, goldenLogOfSteps(goldenStepsOfLagBounds(), 0xc2))
+			all = append(all, namedLog{"log_of_lag_bounds", level, commands})
 		}
 	}
 	return all

@@ -80,6 +80,9 @@ const (
 	// LevelOfDeployments adds UpdateDeployment. Nobody else can rename or widen what a deployment declares, and a deleted user is stopped in a
 	// project with one.
 	LevelOfDeployments = 34
+
+	// LevelOfLagBounds adds MarkMappingStale. A mapping's record has its lag bound, and the time of its relay's latest progress.
+	LevelOfLagBounds = 34
 )
 
 // RequireLevel fails if the current level is below the required one.

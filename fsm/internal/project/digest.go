@@ -139,6 +139,9 @@ func digestProject(d base.Digest, p *Project, level uint32) {
 	}
 	for m := range p.Mappings() {
 		d.Add("mapping", []byte(m.Cursor), []byte(m.Digest), []byte(m.Owned), m.Report, fmt.Append(nil, m.ReportedAt, m.LatestRedirect))
+		if !m.Lag.IsZero() {
+			d.Add("lag", fmt.Appendf(nil, "%d %d %d", m.Lag.MaxSeconds, m.Lag.ActiveUntil, m.Lag.StaleSince))
+		}
 		for _, r := range m.HandMade {
 			d.Add("hand-made", []byte(r.Line()))
 		}

@@ -50,8 +50,9 @@ type MappingRecord struct {
 	// HandMade are records that Owned matches, but that were there before, and that no row yields. They await a confirmation.
 	HandMade []mapped.Record `msgpack:"hand_made,omitempty"`
 	// Report is the relay's latest, which only the server decodes. ReportedAt is in Unix milliseconds.
-	Report     []byte `msgpack:"report,omitempty"`
-	ReportedAt int64  `msgpack:"reported_at,omitempty"`
+	Report     []byte     `msgpack:"report,omitempty"`
+	ReportedAt int64      `msgpack:"reported_at,omitempty"`
+	Lag        MappingLag `msgpack:"lag,omitempty"`
 	// The other fields are from level 33. LatestRedirect is a number, even if that redirect has been dropped.
 	LatestRedirect uint64 `msgpack:"latest_redirect,omitempty"`
 	// StoresAliases means that its relay tells the database of redirects. It has done so up to the number AcknowledgedRedirect.
@@ -175,6 +176,8 @@ func WithRecord(old *Mapping, r MappingRecord) (*Mapping, *Error) {
 	switch {
 	case r.Cursor != MappingCursor && (!isNamed || name == ""), CursorRecord{r.Cursor, r.Digest}.Validate(0) != nil:
 		return nil, invalid("its name or digest is not short, printable ASCII")
+	case !r.Lag.isValid():
+		return nil, invalid(fmt.Sprintf("its lag bound must be between %d and %d seconds", MinMaxLagSeconds, MaxMaxLagSeconds))
 	case len(r.Report) > MaxMappingReportBytes:
 		return nil, invalid(fmt.Sprintf("its report exceeds %d bytes", MaxMappingReportBytes))
 	case len(r.HandMade) > MaxHandMade || bytesOf(r.HandMade) > MaxHandMadeBytes:
@@ -335,7 +338,7 @@ func (b *Loader) addMapping(r *MappingRecord) error {
 	isInOrder := len(all) == 0 || all[len(all)-1].Cursor < r.Cursor
 	m, err := WithRecord(nil, *r)
 	hasRoom := b.level >= base.LevelOfMappings && !b.project.IsBuiltIn() && len(all) < MaxMappings
-	isOfLevel := len(r.HandMade) == 0 || b.level >= base.LevelOfWriters
+	isOfLevel := len(r.HandMade) == 0 && r.Lag.IsZero() || b.level >= base.LevelOfWriters
 	if err != nil || !hasRoom || !isInOrder || !isOfLevel {
 		return fmt.Errorf("invalid or misplaced mapping %q", base.Excerpt(r.Cursor))
 	}

@@ -86,6 +86,63 @@ func (MappingState) EnumDescriptor() ([]byte, []int) {
 	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{0}
 }
 
+// RelayProgress is what a relay tells the nodes for the lag bound.
+type RelayProgress int32
+
+const (
+	// With a report, it suspends the bound, because that relay never reports its progress.
+	RelayProgress_RELAY_PROGRESS_UNSPECIFIED RelayProgress = 0
+	// The request does not affect the bound.
+	RelayProgress_UNCHANGED RelayProgress = 1
+	// The relay has just finished a round, so the bound starts again.
+	RelayProgress_DELIVERING RelayProgress = 2
+	// The mapping has been handed over, which suspends the bound until a relay is delivering.
+	RelayProgress_HANDED_OVER RelayProgress = 3
+)
+
+// Enum value maps for RelayProgress.
+var (
+	RelayProgress_name = map[int32]string{
+		0: "RELAY_PROGRESS_UNSPECIFIED",
+		1: "UNCHANGED",
+		2: "DELIVERING",
+		3: "HANDED_OVER",
+	}
+	RelayProgress_value = map[string]int32{
+		"RELAY_PROGRESS_UNSPECIFIED": 0,
+		"UNCHANGED":                  1,
+		"DELIVERING":                 2,
+		"HANDED_OVER":                3,
+	}
+)
+
+func (x RelayProgress) Enum() *RelayProgress {
+	p := new(RelayProgress)
+	*p = x
+	return p
+}
+
+func (x RelayProgress) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (RelayProgress) Descriptor() protoreflect.EnumDescriptor {
+	return file_proto_mappings_v1_mappings_service_proto_enumTypes[1].Descriptor()
+}
+
+func (RelayProgress) Type() protoreflect.EnumType {
+	return &file_proto_mappings_v1_mappings_service_proto_enumTypes[1]
+}
+
+func (x RelayProgress) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use RelayProgress.Descriptor instead.
+func (RelayProgress) EnumDescriptor() ([]byte, []int) {
+	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{1}
+}
+
 // ListMappingsRequest names a project, and optionally a tenant.
 type ListMappingsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -231,7 +288,15 @@ type Mapping struct {
 	ReportedAt *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=reported_at,json=reportedAt,proto3" json:"reported_at,omitempty"`
 	// The number of redirects of an earlier release that no relay has migrated yet. Omitted for a
 	// tenant.
-	Redirects     int32 `protobuf:"varint,6,opt,name=redirects,proto3" json:"redirects,omitempty"`
+	Redirects int32 `protobuf:"varint,6,opt,name=redirects,proto3" json:"redirects,omitempty"`
+	// The lag bound, in seconds.
+	MaxLagSeconds int32 `protobuf:"varint,7,opt,name=max_lag_seconds,json=maxLagSeconds,proto3" json:"max_lag_seconds,omitempty"`
+	// Whether the lag bound applies. It does not before a relay has reported progress, or during a
+	// handover.
+	Bounded bool `protobuf:"varint,8,opt,name=bounded,proto3" json:"bounded,omitempty"`
+	// Whether no relay has made progress for longer than the lag bound. The project's checks and
+	// lists then fail with MAPPING_STALE.
+	Stale         bool `protobuf:"varint,9,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -306,6 +371,27 @@ func (x *Mapping) GetRedirects() int32 {
 		return x.Redirects
 	}
 	return 0
+}
+
+func (x *Mapping) GetMaxLagSeconds() int32 {
+	if x != nil {
+		return x.MaxLagSeconds
+	}
+	return 0
+}
+
+func (x *Mapping) GetBounded() bool {
+	if x != nil {
+		return x.Bounded
+	}
+	return false
+}
+
+func (x *Mapping) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
 }
 
 // MappingReport is a summary of remit sync status.
@@ -600,6 +686,117 @@ func (x *BadRow) GetHolds() bool {
 	return false
 }
 
+// SetMaxLagRequest names a mapping and its lag bound.
+type SetMaxLagRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The name in the mapping file, which can be empty.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// How long checks continue while no relay makes progress: from 5 seconds to 30 days. The default
+	// is 120.
+	MaxLagSeconds int32 `protobuf:"varint,3,opt,name=max_lag_seconds,json=maxLagSeconds,proto3" json:"max_lag_seconds,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetMaxLagRequest) Reset() {
+	*x = SetMaxLagRequest{}
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetMaxLagRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetMaxLagRequest) ProtoMessage() {}
+
+func (x *SetMaxLagRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetMaxLagRequest.ProtoReflect.Descriptor instead.
+func (*SetMaxLagRequest) Descriptor() ([]byte, []int) {
+	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *SetMaxLagRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *SetMaxLagRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SetMaxLagRequest) GetMaxLagSeconds() int32 {
+	if x != nil {
+		return x.MaxLagSeconds
+	}
+	return 0
+}
+
+// SetMaxLagResponse confirms the change.
+type SetMaxLagResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The revision token of this write.
+	Token         string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetMaxLagResponse) Reset() {
+	*x = SetMaxLagResponse{}
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetMaxLagResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetMaxLagResponse) ProtoMessage() {}
+
+func (x *SetMaxLagResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetMaxLagResponse.ProtoReflect.Descriptor instead.
+func (*SetMaxLagResponse) Descriptor() ([]byte, []int) {
+	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *SetMaxLagResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
 // SetMappingRequest contains the parts of a mapping's record to replace.
 type SetMappingRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -626,13 +823,15 @@ type SetMappingRequest struct {
 	AddedHandMade []*MappedRecord `protobuf:"bytes,10,rep,name=added_hand_made,json=addedHandMade,proto3" json:"added_hand_made,omitempty"`
 	// Records that no longer count as hand-made. The relay deletes them unless a row yields them.
 	DroppedHandMade []*MappedRecord `protobuf:"bytes,11,rep,name=dropped_hand_made,json=droppedHandMade,proto3" json:"dropped_hand_made,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The relay's progress. It has no effect below feature level 34.
+	Progress      RelayProgress `protobuf:"varint,12,opt,name=progress,proto3,enum=mappings.v1.RelayProgress" json:"progress,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SetMappingRequest) Reset() {
 	*x = SetMappingRequest{}
-	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[6]
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -644,7 +843,7 @@ func (x *SetMappingRequest) String() string {
 func (*SetMappingRequest) ProtoMessage() {}
 
 func (x *SetMappingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[6]
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -657,7 +856,7 @@ func (x *SetMappingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetMappingRequest.ProtoReflect.Descriptor instead.
 func (*SetMappingRequest) Descriptor() ([]byte, []int) {
-	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{6}
+	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SetMappingRequest) GetProjectName() string {
@@ -730,18 +929,28 @@ func (x *SetMappingRequest) GetDroppedHandMade() []*MappedRecord {
 	return nil
 }
 
+func (x *SetMappingRequest) GetProgress() RelayProgress {
+	if x != nil {
+		return x.Progress
+	}
+	return RelayProgress_RELAY_PROGRESS_UNSPECIFIED
+}
+
 // SetMappingResponse confirms the update.
 type SetMappingResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The revision token of this write.
-	Token         string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	// With DELIVERING, the time after which the relay must report its progress again, in
+	// milliseconds.
+	NextProgressMs int32 `protobuf:"varint,2,opt,name=next_progress_ms,json=nextProgressMs,proto3" json:"next_progress_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SetMappingResponse) Reset() {
 	*x = SetMappingResponse{}
-	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[7]
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -753,7 +962,7 @@ func (x *SetMappingResponse) String() string {
 func (*SetMappingResponse) ProtoMessage() {}
 
 func (x *SetMappingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[7]
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -766,7 +975,7 @@ func (x *SetMappingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetMappingResponse.ProtoReflect.Descriptor instead.
 func (*SetMappingResponse) Descriptor() ([]byte, []int) {
-	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{7}
+	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SetMappingResponse) GetToken() string {
@@ -774,6 +983,13 @@ func (x *SetMappingResponse) GetToken() string {
 		return x.Token
 	}
 	return ""
+}
+
+func (x *SetMappingResponse) GetNextProgressMs() int32 {
+	if x != nil {
+		return x.NextProgressMs
+	}
+	return 0
 }
 
 // DeleteMappingRequest names a mapping.
@@ -789,7 +1005,7 @@ type DeleteMappingRequest struct {
 
 func (x *DeleteMappingRequest) Reset() {
 	*x = DeleteMappingRequest{}
-	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[8]
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -801,7 +1017,7 @@ func (x *DeleteMappingRequest) String() string {
 func (*DeleteMappingRequest) ProtoMessage() {}
 
 func (x *DeleteMappingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[8]
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -814,7 +1030,7 @@ func (x *DeleteMappingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMappingRequest.ProtoReflect.Descriptor instead.
 func (*DeleteMappingRequest) Descriptor() ([]byte, []int) {
-	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{8}
+	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DeleteMappingRequest) GetProjectName() string {
@@ -842,7 +1058,7 @@ type DeleteMappingResponse struct {
 
 func (x *DeleteMappingResponse) Reset() {
 	*x = DeleteMappingResponse{}
-	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[9]
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -854,7 +1070,7 @@ func (x *DeleteMappingResponse) String() string {
 func (*DeleteMappingResponse) ProtoMessage() {}
 
 func (x *DeleteMappingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[9]
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -867,7 +1083,7 @@ func (x *DeleteMappingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMappingResponse.ProtoReflect.Descriptor instead.
 func (*DeleteMappingResponse) Descriptor() ([]byte, []int) {
-	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{9}
+	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *DeleteMappingResponse) GetToken() string {
@@ -901,7 +1117,7 @@ type FollowMappingRequest struct {
 
 func (x *FollowMappingRequest) Reset() {
 	*x = FollowMappingRequest{}
-	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[10]
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -913,7 +1129,7 @@ func (x *FollowMappingRequest) String() string {
 func (*FollowMappingRequest) ProtoMessage() {}
 
 func (x *FollowMappingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[10]
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -926,7 +1142,7 @@ func (x *FollowMappingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowMappingRequest.ProtoReflect.Descriptor instead.
 func (*FollowMappingRequest) Descriptor() ([]byte, []int) {
-	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{10}
+	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *FollowMappingRequest) GetProjectName() string {
@@ -1012,7 +1228,7 @@ type FollowMappingResponse struct {
 
 func (x *FollowMappingResponse) Reset() {
 	*x = FollowMappingResponse{}
-	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[11]
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1024,7 +1240,7 @@ func (x *FollowMappingResponse) String() string {
 func (*FollowMappingResponse) ProtoMessage() {}
 
 func (x *FollowMappingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[11]
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1037,7 +1253,7 @@ func (x *FollowMappingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowMappingResponse.ProtoReflect.Descriptor instead.
 func (*FollowMappingResponse) Descriptor() ([]byte, []int) {
-	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{11}
+	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *FollowMappingResponse) GetDigest() string {
@@ -1146,7 +1362,7 @@ type MappedRecord struct {
 
 func (x *MappedRecord) Reset() {
 	*x = MappedRecord{}
-	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[12]
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1158,7 +1374,7 @@ func (x *MappedRecord) String() string {
 func (*MappedRecord) ProtoMessage() {}
 
 func (x *MappedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[12]
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1171,7 +1387,7 @@ func (x *MappedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MappedRecord.ProtoReflect.Descriptor instead.
 func (*MappedRecord) Descriptor() ([]byte, []int) {
-	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{12}
+	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *MappedRecord) GetKind() string {
@@ -1238,7 +1454,7 @@ type Redirect struct {
 
 func (x *Redirect) Reset() {
 	*x = Redirect{}
-	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[13]
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1250,7 +1466,7 @@ func (x *Redirect) String() string {
 func (*Redirect) ProtoMessage() {}
 
 func (x *Redirect) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[13]
+	mi := &file_proto_mappings_v1_mappings_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1263,7 +1479,7 @@ func (x *Redirect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redirect.ProtoReflect.Descriptor instead.
 func (*Redirect) Descriptor() ([]byte, []int) {
-	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{13}
+	return file_proto_mappings_v1_mappings_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Redirect) GetNumber() uint64 {
@@ -1320,7 +1536,7 @@ const file_proto_mappings_v1_mappings_service_proto_rawDesc = "" +
 	"\x05token\x18o \x01(\tR\x05token\"^\n" +
 	"\x14ListMappingsResponse\x120\n" +
 	"\bmappings\x18\x01 \x03(\v2\x14.mappings.v1.MappingR\bmappings\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05token\"\xf5\x01\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\"\xcd\x02\n" +
 	"\aMapping\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\tR\x06digest\x12/\n" +
@@ -1328,7 +1544,10 @@ const file_proto_mappings_v1_mappings_service_proto_rawDesc = "" +
 	"\x06report\x18\x04 \x01(\v2\x1a.mappings.v1.MappingReportR\x06report\x12;\n" +
 	"\vreported_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"reportedAt\x12\x1c\n" +
-	"\tredirects\x18\x06 \x01(\x05R\tredirects\"\xc9\x02\n" +
+	"\tredirects\x18\x06 \x01(\x05R\tredirects\x12&\n" +
+	"\x0fmax_lag_seconds\x18\a \x01(\x05R\rmaxLagSeconds\x12\x18\n" +
+	"\abounded\x18\b \x01(\bR\abounded\x12\x14\n" +
+	"\x05stale\x18\t \x01(\bR\x05stale\"\xc9\x02\n" +
 	"\rMappingReport\x12\x14\n" +
 	"\x05relay\x18\x01 \x01(\tR\x05relay\x12\x1a\n" +
 	"\bactivity\x18\x02 \x01(\tR\bactivity\x12\x1a\n" +
@@ -1356,7 +1575,13 @@ const file_proto_mappings_v1_mappings_service_proto_rawDesc = "" +
 	"\x06tenant\x18\x03 \x01(\tR\x06tenant\x12\x16\n" +
 	"\x06record\x18\x04 \x01(\tR\x06record\x12\x14\n" +
 	"\x05error\x18\x05 \x01(\tR\x05error\x12\x14\n" +
-	"\x05holds\x18\x06 \x01(\bR\x05holds\"\xca\x03\n" +
+	"\x05holds\x18\x06 \x01(\bR\x05holds\"q\n" +
+	"\x10SetMaxLagRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12&\n" +
+	"\x0fmax_lag_seconds\x18\x03 \x01(\x05R\rmaxLagSeconds\")\n" +
+	"\x11SetMaxLagResponse\x12\x14\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\"\x82\x04\n" +
 	"\x11SetMappingRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12'\n" +
@@ -1369,9 +1594,11 @@ const file_proto_mappings_v1_mappings_service_proto_rawDesc = "" +
 	"notAwaited\x12A\n" +
 	"\x0fadded_hand_made\x18\n" +
 	" \x03(\v2\x19.mappings.v1.MappedRecordR\raddedHandMade\x12E\n" +
-	"\x11dropped_hand_made\x18\v \x03(\v2\x19.mappings.v1.MappedRecordR\x0fdroppedHandMadeJ\x04\b\b\x10\tR\x15acknowledged_redirect\"*\n" +
+	"\x11dropped_hand_made\x18\v \x03(\v2\x19.mappings.v1.MappedRecordR\x0fdroppedHandMade\x126\n" +
+	"\bprogress\x18\f \x01(\x0e2\x1a.mappings.v1.RelayProgressR\bprogressJ\x04\b\b\x10\tR\x15acknowledged_redirect\"T\n" +
 	"\x12SetMappingResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token\"M\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\x12(\n" +
+	"\x10next_progress_ms\x18\x02 \x01(\x05R\x0enextProgressMs\"M\n" +
 	"\x14DeleteMappingRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"-\n" +
@@ -1421,9 +1648,16 @@ const file_proto_mappings_v1_mappings_service_proto_rawDesc = "" +
 	"\tFOLLOWING\x10\x01\x12\x0f\n" +
 	"\vCATCHING_UP\x10\x02\x12\x13\n" +
 	"\x0fNEEDS_ATTENTION\x10\x03\x12\x11\n" +
-	"\rNOT_REPORTING\x10\x042\xe5\x02\n" +
+	"\rNOT_REPORTING\x10\x04*_\n" +
+	"\rRelayProgress\x12\x1e\n" +
+	"\x1aRELAY_PROGRESS_UNSPECIFIED\x10\x00\x12\r\n" +
+	"\tUNCHANGED\x10\x01\x12\x0e\n" +
+	"\n" +
+	"DELIVERING\x10\x02\x12\x0f\n" +
+	"\vHANDED_OVER\x10\x032\xb1\x03\n" +
 	"\x0fMappingsService\x12S\n" +
-	"\fListMappings\x12 .mappings.v1.ListMappingsRequest\x1a!.mappings.v1.ListMappingsResponse\x12M\n" +
+	"\fListMappings\x12 .mappings.v1.ListMappingsRequest\x1a!.mappings.v1.ListMappingsResponse\x12J\n" +
+	"\tSetMaxLag\x12\x1d.mappings.v1.SetMaxLagRequest\x1a\x1e.mappings.v1.SetMaxLagResponse\x12M\n" +
 	"\n" +
 	"SetMapping\x12\x1e.mappings.v1.SetMappingRequest\x1a\x1f.mappings.v1.SetMappingResponse\x12V\n" +
 	"\rDeleteMapping\x12!.mappings.v1.DeleteMappingRequest\x1a\".mappings.v1.DeleteMappingResponse\x12V\n" +
@@ -1441,54 +1675,60 @@ func file_proto_mappings_v1_mappings_service_proto_rawDescGZIP() []byte {
 	return file_proto_mappings_v1_mappings_service_proto_rawDescData
 }
 
-var file_proto_mappings_v1_mappings_service_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_proto_mappings_v1_mappings_service_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_proto_mappings_v1_mappings_service_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_proto_mappings_v1_mappings_service_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_proto_mappings_v1_mappings_service_proto_goTypes = []any{
 	(MappingState)(0),             // 0: mappings.v1.MappingState
-	(*ListMappingsRequest)(nil),   // 1: mappings.v1.ListMappingsRequest
-	(*ListMappingsResponse)(nil),  // 2: mappings.v1.ListMappingsResponse
-	(*Mapping)(nil),               // 3: mappings.v1.Mapping
-	(*MappingReport)(nil),         // 4: mappings.v1.MappingReport
-	(*TenantReport)(nil),          // 5: mappings.v1.TenantReport
-	(*BadRow)(nil),                // 6: mappings.v1.BadRow
-	(*SetMappingRequest)(nil),     // 7: mappings.v1.SetMappingRequest
-	(*SetMappingResponse)(nil),    // 8: mappings.v1.SetMappingResponse
-	(*DeleteMappingRequest)(nil),  // 9: mappings.v1.DeleteMappingRequest
-	(*DeleteMappingResponse)(nil), // 10: mappings.v1.DeleteMappingResponse
-	(*FollowMappingRequest)(nil),  // 11: mappings.v1.FollowMappingRequest
-	(*FollowMappingResponse)(nil), // 12: mappings.v1.FollowMappingResponse
-	(*MappedRecord)(nil),          // 13: mappings.v1.MappedRecord
-	(*Redirect)(nil),              // 14: mappings.v1.Redirect
-	(v1.Consistency)(0),           // 15: organisation.v1.Consistency
-	(*timestamppb.Timestamp)(nil), // 16: google.protobuf.Timestamp
+	(RelayProgress)(0),            // 1: mappings.v1.RelayProgress
+	(*ListMappingsRequest)(nil),   // 2: mappings.v1.ListMappingsRequest
+	(*ListMappingsResponse)(nil),  // 3: mappings.v1.ListMappingsResponse
+	(*Mapping)(nil),               // 4: mappings.v1.Mapping
+	(*MappingReport)(nil),         // 5: mappings.v1.MappingReport
+	(*TenantReport)(nil),          // 6: mappings.v1.TenantReport
+	(*BadRow)(nil),                // 7: mappings.v1.BadRow
+	(*SetMaxLagRequest)(nil),      // 8: mappings.v1.SetMaxLagRequest
+	(*SetMaxLagResponse)(nil),     // 9: mappings.v1.SetMaxLagResponse
+	(*SetMappingRequest)(nil),     // 10: mappings.v1.SetMappingRequest
+	(*SetMappingResponse)(nil),    // 11: mappings.v1.SetMappingResponse
+	(*DeleteMappingRequest)(nil),  // 12: mappings.v1.DeleteMappingRequest
+	(*DeleteMappingResponse)(nil), // 13: mappings.v1.DeleteMappingResponse
+	(*FollowMappingRequest)(nil),  // 14: mappings.v1.FollowMappingRequest
+	(*FollowMappingResponse)(nil), // 15: mappings.v1.FollowMappingResponse
+	(*MappedRecord)(nil),          // 16: mappings.v1.MappedRecord
+	(*Redirect)(nil),              // 17: mappings.v1.Redirect
+	(v1.Consistency)(0),           // 18: organisation.v1.Consistency
+	(*timestamppb.Timestamp)(nil), // 19: google.protobuf.Timestamp
 }
 var file_proto_mappings_v1_mappings_service_proto_depIdxs = []int32{
-	15, // 0: mappings.v1.ListMappingsRequest.consistency:type_name -> organisation.v1.Consistency
-	3,  // 1: mappings.v1.ListMappingsResponse.mappings:type_name -> mappings.v1.Mapping
+	18, // 0: mappings.v1.ListMappingsRequest.consistency:type_name -> organisation.v1.Consistency
+	4,  // 1: mappings.v1.ListMappingsResponse.mappings:type_name -> mappings.v1.Mapping
 	0,  // 2: mappings.v1.Mapping.state:type_name -> mappings.v1.MappingState
-	4,  // 3: mappings.v1.Mapping.report:type_name -> mappings.v1.MappingReport
-	16, // 4: mappings.v1.Mapping.reported_at:type_name -> google.protobuf.Timestamp
-	6,  // 5: mappings.v1.MappingReport.bad_rows:type_name -> mappings.v1.BadRow
-	5,  // 6: mappings.v1.MappingReport.tenants:type_name -> mappings.v1.TenantReport
-	4,  // 7: mappings.v1.SetMappingRequest.report:type_name -> mappings.v1.MappingReport
-	13, // 8: mappings.v1.SetMappingRequest.added_hand_made:type_name -> mappings.v1.MappedRecord
-	13, // 9: mappings.v1.SetMappingRequest.dropped_hand_made:type_name -> mappings.v1.MappedRecord
-	15, // 10: mappings.v1.FollowMappingRequest.consistency:type_name -> organisation.v1.Consistency
-	14, // 11: mappings.v1.FollowMappingResponse.redirects:type_name -> mappings.v1.Redirect
-	13, // 12: mappings.v1.FollowMappingResponse.hand_made:type_name -> mappings.v1.MappedRecord
-	1,  // 13: mappings.v1.MappingsService.ListMappings:input_type -> mappings.v1.ListMappingsRequest
-	7,  // 14: mappings.v1.MappingsService.SetMapping:input_type -> mappings.v1.SetMappingRequest
-	9,  // 15: mappings.v1.MappingsService.DeleteMapping:input_type -> mappings.v1.DeleteMappingRequest
-	11, // 16: mappings.v1.MappingsService.FollowMapping:input_type -> mappings.v1.FollowMappingRequest
-	2,  // 17: mappings.v1.MappingsService.ListMappings:output_type -> mappings.v1.ListMappingsResponse
-	8,  // 18: mappings.v1.MappingsService.SetMapping:output_type -> mappings.v1.SetMappingResponse
-	10, // 19: mappings.v1.MappingsService.DeleteMapping:output_type -> mappings.v1.DeleteMappingResponse
-	12, // 20: mappings.v1.MappingsService.FollowMapping:output_type -> mappings.v1.FollowMappingResponse
-	17, // [17:21] is the sub-list for method output_type
-	13, // [13:17] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	5,  // 3: mappings.v1.Mapping.report:type_name -> mappings.v1.MappingReport
+	19, // 4: mappings.v1.Mapping.reported_at:type_name -> google.protobuf.Timestamp
+	7,  // 5: mappings.v1.MappingReport.bad_rows:type_name -> mappings.v1.BadRow
+	6,  // 6: mappings.v1.MappingReport.tenants:type_name -> mappings.v1.TenantReport
+	5,  // 7: mappings.v1.SetMappingRequest.report:type_name -> mappings.v1.MappingReport
+	16, // 8: mappings.v1.SetMappingRequest.added_hand_made:type_name -> mappings.v1.MappedRecord
+	16, // 9: mappings.v1.SetMappingRequest.dropped_hand_made:type_name -> mappings.v1.MappedRecord
+	1,  // 10: mappings.v1.SetMappingRequest.progress:type_name -> mappings.v1.RelayProgress
+	18, // 11: mappings.v1.FollowMappingRequest.consistency:type_name -> organisation.v1.Consistency
+	17, // 12: mappings.v1.FollowMappingResponse.redirects:type_name -> mappings.v1.Redirect
+	16, // 13: mappings.v1.FollowMappingResponse.hand_made:type_name -> mappings.v1.MappedRecord
+	2,  // 14: mappings.v1.MappingsService.ListMappings:input_type -> mappings.v1.ListMappingsRequest
+	8,  // 15: mappings.v1.MappingsService.SetMaxLag:input_type -> mappings.v1.SetMaxLagRequest
+	10, // 16: mappings.v1.MappingsService.SetMapping:input_type -> mappings.v1.SetMappingRequest
+	12, // 17: mappings.v1.MappingsService.DeleteMapping:input_type -> mappings.v1.DeleteMappingRequest
+	14, // 18: mappings.v1.MappingsService.FollowMapping:input_type -> mappings.v1.FollowMappingRequest
+	3,  // 19: mappings.v1.MappingsService.ListMappings:output_type -> mappings.v1.ListMappingsResponse
+	9,  // 20: mappings.v1.MappingsService.SetMaxLag:output_type -> mappings.v1.SetMaxLagResponse
+	11, // 21: mappings.v1.MappingsService.SetMapping:output_type -> mappings.v1.SetMappingResponse
+	13, // 22: mappings.v1.MappingsService.DeleteMapping:output_type -> mappings.v1.DeleteMappingResponse
+	15, // 23: mappings.v1.MappingsService.FollowMapping:output_type -> mappings.v1.FollowMappingResponse
+	19, // [19:24] is the sub-list for method output_type
+	14, // [14:19] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_proto_mappings_v1_mappings_service_proto_init() }
@@ -1501,8 +1741,8 @@ func file_proto_mappings_v1_mappings_service_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_mappings_v1_mappings_service_proto_rawDesc), len(file_proto_mappings_v1_mappings_service_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   14,
+			NumEnums:      2,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

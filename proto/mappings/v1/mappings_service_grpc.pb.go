@@ -22,6 +22,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	MappingsService_ListMappings_FullMethodName  = "/mappings.v1.MappingsService/ListMappings"
+	MappingsService_SetMaxLag_FullMethodName     = "/mappings.v1.MappingsService/SetMaxLag"
 	MappingsService_SetMapping_FullMethodName    = "/mappings.v1.MappingsService/SetMapping"
 	MappingsService_DeleteMapping_FullMethodName = "/mappings.v1.MappingsService/DeleteMapping"
 	MappingsService_FollowMapping_FullMethodName = "/mappings.v1.MappingsService/FollowMapping"
@@ -31,12 +32,14 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// MappingsService has the records of a project's mappings. Applications need only ListMappings, and
-// remit sync makes the other calls.
+// MappingsService has the records of a project's mappings. Applications need only ListMappings and
+// SetMaxLag, and the relay makes the other calls.
 type MappingsServiceClient interface {
 	// ListMappings returns the mappings of a project, each with the state that its relay has last
 	// reported.
 	ListMappings(ctx context.Context, in *ListMappingsRequest, opts ...grpc.CallOption) (*ListMappingsResponse, error)
+	// SetMaxLag changes a mapping's lag bound. It needs no relay, and applies at once.
+	SetMaxLag(ctx context.Context, in *SetMaxLagRequest, opts ...grpc.CallOption) (*SetMaxLagResponse, error)
 	// SetMapping registers a mapping, or updates its record. The mapping's cursor must exist. It is
 	// rejected if another mapping owns any of the same records.
 	SetMapping(ctx context.Context, in *SetMappingRequest, opts ...grpc.CallOption) (*SetMappingResponse, error)
@@ -59,6 +62,16 @@ func (c *mappingsServiceClient) ListMappings(ctx context.Context, in *ListMappin
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListMappingsResponse)
 	err := c.cc.Invoke(ctx, MappingsService_ListMappings_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *mappingsServiceClient) SetMaxLag(ctx context.Context, in *SetMaxLagRequest, opts ...grpc.CallOption) (*SetMaxLagResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SetMaxLagResponse)
+	err := c.cc.Invoke(ctx, MappingsService_SetMaxLag_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -99,12 +112,14 @@ func (c *mappingsServiceClient) FollowMapping(ctx context.Context, in *FollowMap
 // All implementations should embed UnimplementedMappingsServiceServer
 // for forward compatibility.
 //
-// MappingsService has the records of a project's mappings. Applications need only ListMappings, and
-// remit sync makes the other calls.
+// MappingsService has the records of a project's mappings. Applications need only ListMappings and
+// SetMaxLag, and the relay makes the other calls.
 type MappingsServiceServer interface {
 	// ListMappings returns the mappings of a project, each with the state that its relay has last
 	// reported.
 	ListMappings(context.Context, *ListMappingsRequest) (*ListMappingsResponse, error)
+	// SetMaxLag changes a mapping's lag bound. It needs no relay, and applies at once.
+	SetMaxLag(context.Context, *SetMaxLagRequest) (*SetMaxLagResponse, error)
 	// SetMapping registers a mapping, or updates its record. The mapping's cursor must exist. It is
 	// rejected if another mapping owns any of the same records.
 	SetMapping(context.Context, *SetMappingRequest) (*SetMappingResponse, error)
@@ -124,6 +139,9 @@ type UnimplementedMappingsServiceServer struct{}
 
 func (UnimplementedMappingsServiceServer) ListMappings(context.Context, *ListMappingsRequest) (*ListMappingsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListMappings not implemented")
+}
+func (UnimplementedMappingsServiceServer) SetMaxLag(context.Context, *SetMaxLagRequest) (*SetMaxLagResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetMaxLag not implemented")
 }
 func (UnimplementedMappingsServiceServer) SetMapping(context.Context, *SetMappingRequest) (*SetMappingResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetMapping not implemented")
@@ -168,6 +186,24 @@ func _MappingsService_ListMappings_Handler(srv interface{}, ctx context.Context,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(MappingsServiceServer).ListMappings(ctx, req.(*ListMappingsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _MappingsService_SetMaxLag_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetMaxLagRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MappingsServiceServer).SetMaxLag(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: MappingsService_SetMaxLag_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MappingsServiceServer).SetMaxLag(ctx, req.(*SetMaxLagRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -236,6 +272,10 @@ var MappingsService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListMappings",
 			Handler:    _MappingsService_ListMappings_Handler,
+		},
+		{
+			MethodName: "SetMaxLag",
+			Handler:    _MappingsService_SetMaxLag_Handler,
 		},
 		{
 			MethodName: "SetMapping",

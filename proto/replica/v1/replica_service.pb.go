@@ -100,9 +100,14 @@ type FollowResponse struct {
 	// sent. A delayed message therefore cannot extend the bound, and clocks need not agree.
 	FreshUntilMs int64 `protobuf:"varint,3,opt,name=fresh_until_ms,json=freshUntilMs,proto3" json:"fresh_until_ms,omitempty"`
 	// The actor to which the caller's key is bound, if any.
-	Actor         string `protobuf:"bytes,4,opt,name=actor,proto3" json:"actor,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Actor string `protobuf:"bytes,4,opt,name=actor,proto3" json:"actor,omitempty"`
+	// Whether a mapping of the project is beyond its lag bound. The replica must then leave a check
+	// to a node, unless that is exempt.
+	HasStaleMapping bool `protobuf:"varint,5,opt,name=has_stale_mapping,json=hasStaleMapping,proto3" json:"has_stale_mapping,omitempty"`
+	// The values of the header Remit-Fresh-Mapping of which any one exempts a check.
+	ExemptMappings []string `protobuf:"bytes,6,rep,name=exempt_mappings,json=exemptMappings,proto3" json:"exempt_mappings,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *FollowResponse) Reset() {
@@ -161,6 +166,20 @@ func (x *FollowResponse) GetActor() string {
 		return x.Actor
 	}
 	return ""
+}
+
+func (x *FollowResponse) GetHasStaleMapping() bool {
+	if x != nil {
+		return x.HasStaleMapping
+	}
+	return false
+}
+
+func (x *FollowResponse) GetExemptMappings() []string {
+	if x != nil {
+		return x.ExemptMappings
+	}
+	return nil
 }
 
 // ReportUseRequest lists grants that allowed a check.
@@ -437,12 +456,14 @@ const file_proto_replica_v1_replica_service_proto_rawDesc = "" +
 	"\rFollowRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\tR\x05after\x12\x1b\n" +
-	"\tmax_level\x18\x03 \x01(\rR\bmaxLevel\"v\n" +
+	"\tmax_level\x18\x03 \x01(\rR\bmaxLevel\"\xcb\x01\n" +
 	"\x0eFollowResponse\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12$\n" +
 	"\x0efresh_until_ms\x18\x03 \x01(\x03R\ffreshUntilMs\x12\x14\n" +
-	"\x05actor\x18\x04 \x01(\tR\x05actor\"\xf9\x01\n" +
+	"\x05actor\x18\x04 \x01(\tR\x05actor\x12*\n" +
+	"\x11has_stale_mapping\x18\x05 \x01(\bR\x0fhasStaleMapping\x12'\n" +
+	"\x0fexempt_mappings\x18\x06 \x03(\tR\x0eexemptMappings\"\xf9\x01\n" +
 	"\x10ReportUseRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12-\n" +
 	"\x06grants\x18\x02 \x03(\v2\x15.replica.v1.UsedGrantR\x06grants\x12=\n" +
