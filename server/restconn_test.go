@@ -114,6 +114,7 @@ var routes = map[string]struct{ verb, path string }{
 	"UpdateDeployment":     {"POST", "/deployments/{name}"},
 	"ListMappings":         {"GET", "/mappings"},
 	"SetMapping":           {"PUT", "/mappings"},
+	"SetMaxLag":            {"PUT", "/mappings/max-lag"},
 	"DeleteMapping":        {"DELETE", "/mappings"},
 	"FollowMapping":        {"GET", "/mappings/changes"},
 	"CloseResource":        {"POST", "/resources/close"},
@@ -232,7 +233,11 @@ func (c *restConn) Invoke(ctx context.Context, method string, args, reply any, o
 	if err := json.Unmarshal(w.Body.Bytes(), &body); err != nil {
 		return fmt.Errorf("HTTP status %d with %q: %w", w.Code, w.Body, err)
 	}
-	if httpStatuses[body.Error.Code] != w.Code {
+	want := httpStatuses[body.Error.Code]
+	if body.Error.Reason == "MAPPING_STALE" {
+		want = http.StatusServiceUnavailable
+	}
+	if want != w.Code {
 		c.t.Errorf("HTTP status %d with code %v", w.Code, body.Error.Code)
 	}
 	err = reason.Error(body.Error.Code, body.Error.Reason, body.Error.Message, body.Error.Metadata)

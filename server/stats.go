@@ -2,12 +2,15 @@ package server
 
 import (
 	"time"
+
+	"github.com/remit-io/remit/fsm"
 )
 
 // Figures are the stats of this node at one moment, for metrics.
 type Figures struct {
 	Ready         bool
 	Held          bool          // by the cluster's hold or the node's own
+	StaleMappings int           // that are beyond their lag bound
 	Age           time.Duration // of the state; -1 before the first response of the leader
 	WaitingReads  int64         // for a newer state
 	WaitingTurns  int           // expensive calls that wait for a turn
@@ -32,5 +35,15 @@ func (s *Server) Figures() Figures {
 		Watchers: s.history.Watchers.Len(), LocalReplicas: s.replicas.Streams.Len(), MemoryLimit: p.Memory.Mark(), ReadSteps: p.Reader.Steps.Load(),
 		EndingSoon: p.States.Store.State().CountEndings(time.Now().Add(24*time.Hour).UnixMilli(), maxExpiringSoon), ClockAhead: p.Clock.IsAhead(),
 		TypeErrors: p.Reader.TypeErrors.Total.Load(), RejectedTypeErrors: p.Reader.TypeErrors.Rejected.Load(), Held: p.IsHeld(),
+		StaleMappings: countStaleMappings(p.States.Store.State()),
 	}
+}
+
+func countStaleMappings(state *fsm.State) (n int) {
+	for _, m := range state.Mappings() {
+		if m.Lag.IsStale() {
+			n++
+		}
+	}
+	return n
 }

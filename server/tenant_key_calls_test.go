@@ -97,6 +97,7 @@ var tenantCalls = map[string][]tenantCall{
 
 	"MappingsService/ListMappings":  {own(`"tenant": "{ws}"`, ""), {forbidden, ``, ""}, {forbidden, `"tenant": "/ws"`, ""}},
 	"MappingsService/SetMapping":    denied(`"digest": "1"`),
+	"MappingsService/SetMaxLag":     denied(``),
 	"MappingsService/DeleteMapping": denied(``),
 	"MappingsService/FollowMapping": denied(``),
 

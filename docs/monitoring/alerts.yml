@@ -47,6 +47,17 @@ groups:
           action: >-
             Finish the repairs, and release the hold. `remit members` names any node that runs with `--hold`.
           runbook_url: https://github.com/remit-io/remit/blob/main/docs/operations/backup.md#hold-the-cluster
+      - alert: RemitMappingIsStale
+        expr: max by (job) (remit_stale_mappings > 0)
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} mappings are beyond their lag bound, so checks in their projects fail"
+          description: >-
+            No relay has made progress with a mapping for longer than its lag bound. Checks and lists in its project fail, unless they come
+            from an authorizer. The leader's log names the project.
+          action: >-
+            Run `remit sync status`, and bring a relay back. To accept stale decisions meanwhile, raise the bound with `remit sync max-lag`.
+          runbook_url: https://github.com/remit-io/remit/blob/main/docs/operations/relay.md#the-lag-bound
       - alert: RemitNodeLags
         expr: max by (job) (remit_raft_applied_revision) - on (job) group_right remit_raft_applied_revision > 10000
         for: 1m

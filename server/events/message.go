@@ -74,6 +74,7 @@ var calls = map[fsm.Kind]string{
 	fsm.KindDeleteMapping:       "DeleteMapping",
 	fsm.KindChangeDeletedInRole: "Apply",
 	fsm.KindUpdateDeployment:    "UpdateDeployment",
+	fsm.KindMarkMappingStale:    "MarkMappingStale",
 	fsm.KindSetCursor:           "SetCursor",
 	fsm.KindSetConditions:       "SetRoleConditions",
 	fsm.KindStop:                "StopPrincipal",

@@ -266,6 +266,7 @@ var Rules = map[string]Rule{
 	"MappingsService/ListMappings":    {Reach: InProject, Rights: []Right{{"principal.list", organisation.or(askedTenant)}, {"principal.assignment.get", tenantOrAll}}},
 	"MappingsService/FollowMapping":   wholeProject,
 	"MappingsService/SetMapping":      ofRelay,
+	"MappingsService/SetMaxLag":       ofRelay,
 	"MappingsService/DeleteMapping":   ofRelay,
 	"ChangesService/Undo":             {Reach: InProject, Note: "the caller must be able to see the events, and each inverse change requires the admin permissions of the equivalent single call"},
 	"ChangesService/Undelete": {Reach: InProject, Rights: []Right{

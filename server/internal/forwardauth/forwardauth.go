@@ -219,6 +219,9 @@ func failure(err error) (result Result, cause string) {
 	if reason.Of(err) == "TYPE_MISMATCH" { // any user can send such a URL
 		return Denied, cause
 	}
+	if reason.Of(err) == "MAPPING_STALE" { // whose code would blame the proxy's configuration
+		return Unavailable, cause
+	}
 	switch status.Code(err) {
 	case codes.Unauthenticated:
 		return InvalidProxyKey, cause

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/server/internal/problem"
 )
 
 // These are the problems of requests that are no call of any API.
@@ -65,12 +66,14 @@ var exactStatuses = map[*reason.Problem]int{
 	AddressTooLong:   http.StatusRequestURITooLong,
 	HeadersTooLarge:  http.StatusRequestHeaderFieldsTooLarge,
 	codingUnknown:    http.StatusUnsupportedMediaType,
+	// A gateway that passed on 400 would blame its user.
+	problem.MappingStale: http.StatusServiceUnavailable,
 }
 
 // Status is the HTTP status of an error, and its gRPC code. Every code that is not in the table is a fault of ours.
 func Status(err error) (int, codes.Code) {
-	for problem, exact := range exactStatuses {
-		if problem.Is(err) {
+	for known, exact := range exactStatuses {
+		if known.Is(err) {
 			return exact, status.Code(err)
 		}
 	}

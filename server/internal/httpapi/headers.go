@@ -14,7 +14,7 @@ import (
 // metadata may carry what only nodes may say to each other.
 var forwarded = []string{
 	"Authorization", "Remit-Consistency", "Remit-Token", "Remit-Bounded-Staleness", "Remit-Request-Id", "Remit-Reason", "Remit-On-Behalf-Of",
-	"Remit-Wildcard",
+	"Remit-Wildcard", "Remit-Fresh-Mapping", "Remit-Allow-Stale",
 }
 
 // encoded are those for people's words, which are percent-encoded.

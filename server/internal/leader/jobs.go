@@ -1,4 +1,5 @@
-// Package leader has the background jobs of the leader: expiry, sweeping, abandoned restores, the level and the first rate limits.
+// Package leader has the background jobs of the leader: expiry, lag bounds, sweeping, abandoned restores, the level and the first rate
+// limits.
 package leader
 
 import (
@@ -29,6 +30,7 @@ func (j *Jobs) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	all.Go(func() { Sweeper{p.Writer}.run(ctx) })
 	all.Go(func() { Expirer{p.Writer, p.Clock}.Run(ctx) })
+	all.Go(func() { lagBounds{p.Writer, p.Clock}.watch(ctx) })
 	all.Go(func() { restores{p.Writer}.watch(ctx) })
 	all.Go(func() { j.FirstRates.await(ctx) })
 	if p.Peers.Cluster != nil {

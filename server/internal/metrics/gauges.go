@@ -72,6 +72,8 @@ var gauges = []gauge{
 	{"remit_ready", "1 if the node is ready to serve reads.", gaugeValue, func(f *Figures) float64 { return flag(f.Server.Ready) }},
 	{"remit_on_hold", "1 if the node rejects checks, because the cluster is on hold or the node runs with --hold.", gaugeValue,
 		func(f *Figures) float64 { return flag(f.Server.Held) }},
+	{"remit_stale_mappings", "Number of mappings that are beyond their lag bound, so that checks in their projects fail.", gaugeValue,
+		func(f *Figures) float64 { return float64(f.Server.StaleMappings) }},
 	{"remit_state_age_seconds", "Upper bound on the staleness of the node's state; -1 until it has heard from the leader.", gaugeValue, stateAge},
 	{"remit_clock_ahead_seconds", "How far the node's clock is ahead of the clocks of most voters.", gaugeValue, func(f *Figures) float64 { return f.Server.ClockAhead.Seconds() }},
 	{"remit_waiting_reads", "Number of reads waiting for a newer revision.", gaugeValue, func(f *Figures) float64 { return float64(f.Server.WaitingReads) }},

@@ -240,6 +240,13 @@ var (
 		"this node serves no checks while lost revocations are repaired: retry after its operator has restarted it without --hold")
 	ClusterOnHold = reason.New(codes.Unavailable, "NODE_ON_HOLD",
 		"the cluster is on hold, and serves no checks while its data is repaired: retry after its operator has run remit release")
+	// MappingStale is not UNAVAILABLE, because clients would then try the other nodes, and take it for an outage of the cluster.
+	MappingStale = reason.New(codes.FailedPrecondition, "MAPPING_STALE",
+		"no relay has made progress with %s for over %s, so revocations may be missing, and checks fail until one does: "+
+			"run remit sync status", "", "limit")
+	StaleNotAllowed = reason.New(codes.PermissionDenied, "OWNER_REQUIRED",
+		"Permission denied: only an owner or a cluster key can allow stale decisions: use such a key, or omit --allow-stale or Remit-Allow-Stale")
+	MaxLagWrong   = reason.New(codes.InvalidArgument, "INVALID_MAX_LAG", "invalid lag bound %s: expected at least 5 seconds, and at most 30 days", "value")
 	ReleasedAgain = reason.New(codes.FailedPrecondition, "RELEASED_AGAIN",
 		"the cluster was put on hold at revision %s, but has since been released: see remit history, and repeat the hold if you need it", "revision")
 	NodeDraining = reason.New(codes.Unavailable, "NODE_SHUTTING_DOWN", "this node is shutting down: use another node")

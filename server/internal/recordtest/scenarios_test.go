@@ -341,6 +341,7 @@ var recordTypes = map[fsm.RecordType]recordType{
 			{"set a cursor", "", same, nil, &fsm.SetCursor{Scope: production, Name: "outbox", Value: "1"}, nil},
 			{"record a deployment", "", same, nil, &fsm.UpdateDeployment{Scope: production, Name: "billing"}, nil},
 			{"register a mapping", "", same, commands{mappingCursor}, registerMapping, nil},
+			{"mark a mapping as stale", "", same, commands{mappingCursor, registerMapping}, &fsm.MarkMappingStale{Scope: production, Cursor: "mapping"}, nil},
 			{"delete a mapping", "", same, commands{mappingCursor, registerMapping}, &fsm.DeleteMapping{Scope: production, Cursor: "mapping"}, nil},
 			{"require", "", same, annaReads, &fsm.Require{Scope: production, Principal: "anna", URI: "/docs"}, nil},
 		},

@@ -177,6 +177,7 @@ func mappingsRoutes(conn grpc.ClientConnInterface) []route {
 	client := mappingsv1.NewMappingsServiceClient(conn)
 	s.handle("GET /mappings", unary(client.ListMappings))
 	s.handle("PUT /mappings", unary(client.SetMapping))
+	s.handle("PUT /mappings/max-lag", unary(client.SetMaxLag))
 	s.handle("DELETE /mappings", unary(client.DeleteMapping))
 	s.handle("GET /mappings/changes", unary(client.FollowMapping))
 	return s.routes

@@ -26,6 +26,8 @@ const (
 	metadataConsistency   = "remit-consistency"
 	metadataToken         = "remit-token"
 	metadataBounded       = "remit-bounded-staleness"
+	metadataFreshMapping  = "remit-fresh-mapping"
+	metadataAllowStale    = "remit-allow-stale"
 	MetadataRequestID     = "remit-request-id"
 	MetadataReason        = "remit-reason" // percent-encoded, like the next one
 	MetadataOnBehalfOf    = "remit-on-behalf-of"

@@ -35,9 +35,11 @@ type Operation struct {
 	Patterns func(request any) []*string
 	// Pairs makes a request count as checks in rate limits, by its number of pairs of resource and permission: see rates.take.
 	Pairs func(request any) int
-	// Decides says that applications act on its result as on that of a check, so a hold rejects it. Pairs implies that.
+	// Decides says that applications act on its result as on that of a check, so a hold or a stale mapping rejects it. Pairs implies
+	// that.
 	Decides bool
-	// DuringHold says that such a call still reaches its handler while the cluster is on hold. The handler must reveal no decision.
+	// DuringHold says that such a call still reaches its handler while the cluster is on hold, or a mapping is stale. The handler
+	// must reveal no decision.
 	DuringHold bool
 	// Class is the rate limit that a request counts toward, if that is not the one for management, or for checks by its Pairs.
 	Class func(request any) ratelimit.Class

@@ -116,6 +116,9 @@ func (p *Pipeline) run(ctx context.Context, c *Call, handler grpc.UnaryHandler) 
 	if err := c.resolveProject(); err != nil {
 		return nil, err
 	}
+	if err := c.checkLagBound(ctx); err != nil {
+		return nil, err
+	}
 	if c.Op.Needs == ProjectWork {
 		if err := ctx.Err(); err != nil {
 			return nil, err

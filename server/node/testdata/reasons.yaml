@@ -361,6 +361,13 @@ NODE_ID_IN_USE: >-
   certificate](../operations/troubleshooting.md#duplicate-node-id).
 NODE_NOT_READY: >-
   The node cannot serve requests, for example because it has not heard from the leader since it started. Retry, or use another node.
+MAPPING_STALE: >-
+  No relay has made progress within a mapping's [lag bound](../operations/relay.md#the-lag-bound), so the decision could lack a revocation.
+  Other nodes respond the same. Deny the request, and bring a relay back. Over HTTP, the status is 503.
+OWNER_REQUIRED: >-
+  The request has the header `Remit-Allow-Stale`, which needs an owner's or cluster key. Use such a key, or omit the header.
+INVALID_MAX_LAG: >-
+  A lag bound must be between 5 seconds and 30 days.
 NODE_ON_HOLD: >-
   An operator has put the node or cluster [on hold](../operations/backup.md#hold-the-cluster), so it serves no checks while its data is
   repaired. Retry after the hold is released.

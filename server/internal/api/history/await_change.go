@@ -63,11 +63,17 @@ func (s *Service) hasChanged(ctx context.Context, c *rpc.Call, state *fsm.State,
 		return false, err
 	}
 	*c = *now // which lasts: it must not keep the state that it began with
-	if _, err := c.Project(project); err != nil {
+	v, err := c.Project(project)
+	if err != nil {
 		return false, err
 	}
 	if state.IsHeld() { // a cache would keep its decisions after an UNAVAILABLE
 		return true, nil
+	}
+	for m := range v.Project.Mappings() {
+		if m.Lag.StaleSince > since.Revision { // which is not in the history
+			return true, nil
+		}
 	}
 	entries, complete := state.HistoryAfter(since.Epoch, since.Revision)
 	if since.Cluster != state.Cluster || since.Epoch != state.Epoch || !complete {

@@ -80,7 +80,10 @@ func firstAccess(p *fsm.Project, m *fsm.Mapping, principal string) (fsm.MappedRe
 }
 
 func describe(m *fsm.Mapping, tenant string, now time.Time) *mappingsv1.Mapping {
-	described := &mappingsv1.Mapping{Name: m.Name(), Digest: m.Digest, State: mappingsv1.MappingState_NOT_REPORTING}
+	described := &mappingsv1.Mapping{
+		Name: m.Name(), Digest: m.Digest, State: mappingsv1.MappingState_NOT_REPORTING,
+		MaxLagSeconds: m.Lag.BoundSeconds(), Bounded: m.Lag.IsBounded(), Stale: m.Lag.IsStale(),
+	}
 	if tenant == "" {
 		described.Redirects = int32(m.RedirectCount())
 	}
@@ -97,7 +100,7 @@ func describe(m *fsm.Mapping, tenant string, now time.Time) *mappingsv1.Mapping 
 	switch {
 	case now.Sub(time.UnixMilli(m.ReportedAt)) > maxSilence:
 		described.State = mappingsv1.MappingState_NOT_REPORTING
-	case report.Blocked || report.Bad > 0 || report.LagSeconds > maxLagSeconds && !isBusy:
+	case m.Lag.IsStale() || report.Blocked || report.Bad > 0 || report.LagSeconds > maxLagSeconds && !isBusy:
 		described.State = mappingsv1.MappingState_NEEDS_ATTENTION
 	case isBusy:
 		described.State = mappingsv1.MappingState_CATCHING_UP

@@ -17,18 +17,20 @@ import (
 // A Service stores mappings for their relays, and describes them for people.
 type Service struct {
 	*rpc.Writer
+	clock *rpc.Clock
 }
 
 var _ mappingsv1.MappingsServiceServer = (*Service)(nil)
 
 // New returns the service.
-func New(p *rpc.Pipeline) *Service { return &Service{Writer: p.Writer} }
+func New(p *rpc.Pipeline) *Service { return &Service{Writer: p.Writer, clock: p.Clock} }
 
 // Operations declares the methods of the service.
 func (s *Service) Operations() rpc.Operations {
 	return rpc.Operations{
 		"ListMappings":  {Needs: rpc.Project},
 		"SetMapping":    {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken},
+		"SetMaxLag":     {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken},
 		"DeleteMapping": {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken},
 		// A relay calls it twice a second, which the limit for management would hold back.
 		"FollowMapping": {Needs: rpc.ProjectWork, Class: func(any) ratelimit.Class { return ratelimit.Checks }},
@@ -53,8 +55,14 @@ func (s *Service) SetMapping(ctx context.Context, req *mappingsv1.SetMappingRequ
 		}
 		command.Owned = patterns.String()
 	}
-	_, token, err := s.Write(ctx, c, command)
-	return &mappingsv1.SetMappingResponse{Token: token}, err
+	resp := new(mappingsv1.SetMappingResponse)
+	if c.State.HasLagBounds() {
+		interval := progressInterval(v.Project.Mapping(command.Cursor))
+		command.ActiveUntil = s.activeUntil(ctx, req, interval)
+		resp.NextProgressMs = int32(interval.Milliseconds())
+	}
+	_, resp.Token, err = s.Write(ctx, c, command)
+	return resp, err
 }
 
 // validPatterns returns those of a request, unless they cannot be stored beside the project's other mappings.

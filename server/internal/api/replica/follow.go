@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -133,9 +134,23 @@ func (f *feed) update(ctx context.Context) error {
 		return err
 	}
 	f.told, f.sent = c.State.Revision, time.Now()
-	return f.send(&replicav1.FollowResponse{
+	resp := &replicav1.FollowResponse{
 		Data: last, Token: f.TokenOf(c.State), FreshUntilMs: (freshUntil - freshUntil/clockDrift).Milliseconds(), Actor: c.Caller.Actor(),
-	})
+	}
+	if p, exists := c.Caller.Organisation.Project(f.request.ProjectName); exists && p.HasStaleMapping() {
+		resp.HasStaleMapping = true
+		resp.ExemptMappings = exemptMappings(p)
+	}
+	return f.send(resp)
+}
+
+// exemptMappings returns the names of which one is enough for a check to pass the lag bounds.
+func exemptMappings(p *fsm.Project) []string {
+	names := []string{fsm.DefaultMappingName}
+	for m := range p.Mappings() {
+		names = append(names, m.Name())
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return p.StaleMapping([]string{name}) != nil })
 }
 
 func (f *feed) delta(ctx context.Context, c *rpc.Call) (*fsm.Delta, error) {

@@ -94,6 +94,20 @@ tests:
         eval_time: 20m
         exp_samples: []
 
+  - name: a stale mapping is one alert, which ends with the relay's progress
+    interval: 1m
+    input_series:
+      - {series: 'remit_stale_mappings{job="remit", instance="1"}', values: 1x15 0x15}
+      - {series: 'remit_stale_mappings{job="remit", instance="2"}', values: 1x15 0x15}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="RemitMappingIsStale", job="remit"}', value: 1}
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: []
+
   - name: a healthy relay is not a cluster without a leader
     interval: 1m
     input_series:

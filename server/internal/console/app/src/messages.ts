@@ -614,6 +614,8 @@ export interface Mapping {
   state: 'NOT_REPORTING' | 'FOLLOWING' | 'CATCHING_UP' | 'NEEDS_ATTENTION';
   report: MappingReport | null;
   reported_at: string | null;
+  max_lag_seconds: number;
+  stale: boolean;
 }
 
 /** A tenant's report has no relay, activity or problems. */

@@ -205,3 +205,15 @@ test('an offboarding removes what it can, and says what remains', async ({ page 
   await expect(page.getByRole('region', { name: 'Some access remains' })).toContainText(/\/ws\/1.*remit stop/);
   await expect(page.locator('table.access')).not.toContainText('/billing');
 });
+
+test('a stale mapping is shown, and a check says why it fails', async ({ page }) => {
+  allowError(/status of 503/);
+  const mappings = '/mappings-service/v1/mappings';
+  await node.call('PUT', `${mappings}/max-lag`, { project_name: project, max_lag_seconds: 5 });
+  await node.call('PUT', mappings, { project_name: project, progress: 'DELIVERING' });
+  await signIn(page, node);
+  await expect(page.locator('.mappings')).toContainText('No relay has made progress', { timeout: 30_000 });
+
+  await open(page, 'check?principal=user:finn&permission=issue.read&uri=/docs');
+  await expect(page.locator('main')).toContainText('revocations may be missing');
+});

@@ -68,6 +68,12 @@ function MappingCard({ mapping, tenant }: { mapping: Mapping; tenant?: string })
       <h3>
         {name ? <Name>{name}</Name> : 'Default mapping'} <span class={`tag ${tone}`}>{label}</span>
       </h3>
+      {mapping.stale && (
+        <p class="banner warn">
+          No relay has made progress for over {timeSpan(mapping.max_lag_seconds)}. Checks and lists in this project
+          fail, unless they come from an authorizer.
+        </p>
+      )}
       {report && reportedAt ? (
         <>
           {state === 'NOT_REPORTING' && (
