@@ -95,7 +95,11 @@ func interrupt(ctx context.Context, db *store.Database, project *remote.Project,
 			return err
 		}
 	}
-	return project.NewSender(m.Name, position.Term, cursor).Advance(ctx, position.Round)
+	sender := project.NewSender(m.Name, position.Term, cursor)
+	if err := sender.Advance(ctx, position.Round); err != nil {
+		return err
+	}
+	return reportHandover(ctx, sender, source != nil)
 }
 
 // stayHandedOver returns fencing.ErrHandedOver. The source still serves requests, also once it has failed over.

@@ -98,7 +98,9 @@ func (p *publisher) publishStop(ctx context.Context) {
 
 func (p *publisher) send(ctx context.Context, name string, report *mappingsv1.MappingReport) (isSent bool) {
 	project := p.relay.config.Project
-	_, err := project.Registry().SetMapping(ctx, &mappingsv1.SetMappingRequest{ProjectName: project.Name, Name: name, Report: report})
+	_, err := project.Registry().SetMapping(ctx, &mappingsv1.SetMappingRequest{
+		ProjectName: project.Name, Name: name, Report: report, Progress: mappingsv1.RelayProgress_UNCHANGED,
+	})
 	if err != nil { // the mapping then shows as not reporting
 		return false
 	}

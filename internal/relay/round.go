@@ -35,6 +35,9 @@ func (t *term) step(ctx context.Context) error {
 	if err := t.runRound(ctx, round); err != nil {
 		return err
 	}
+	if err := t.reportProgress(ctx); err != nil {
+		return err
+	}
 	if t.mapping.Previous() != nil && !t.progress.IsDeploying() { // the next term has only the new version
 		return fencing.ErrStale
 	}

@@ -90,7 +90,7 @@ func (s *Status) CompareWith(ctx context.Context, db *store.Database, project *r
 	case fencing.IsRestored(s.state.Acknowledged, p.cursor):
 		s.addBehind(restoredProblem)
 	}
-	return nil
+	return s.addStaleness(ctx, project)
 }
 
 // addBehind omits a problem that a relay has already reported.

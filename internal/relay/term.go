@@ -33,6 +33,8 @@ type term struct {
 	memory      *memory
 	// triggersDueAt is when it next looks for partitions that lack a trigger.
 	triggersDueAt time.Time
+	// progressDueAt is when it next reports its progress.
+	progressDueAt time.Time
 	// widenAt is when it tries again to store patterns that remit has rejected.
 	widenAt time.Time
 
@@ -51,6 +53,8 @@ type memory struct {
 	// evaluatedUntil is the latest watermark, which an idle relay rarely stores.
 	evaluatedUntil time.Time
 	journal        fencing.Journal
+	// progressInterval is the pause between two reports of progress, as the nodes have last asked for it.
+	progressInterval time.Duration
 }
 
 // beginTerm returns nil while another relay leads.

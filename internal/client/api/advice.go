@@ -34,6 +34,8 @@ func (c *Connection) adviseInCommands(explained *cli.Failure, request any) {
 		if c.projectFlag != nil && c.projectFlag.Changed && c.Project == "" {
 			explained.Message, explained.Hint = "--project must not be empty", "remit project list shows the existing ones"
 		}
+	case mappingStale:
+		explained.Hint = "an owner can add --allow-stale to check, filter, who, where and sync why; remit sync max-lag changes the bound"
 	case "INVALID_CURSOR":
 		explained.Message = fmt.Sprintf("--cursor %s is not valid for this command", cli.ShellWord(about["cursor"]))
 		explained.Hint = "a cursor works only with the command and flags that printed it; omit it to start over"

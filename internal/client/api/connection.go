@@ -85,6 +85,8 @@ type Connection struct {
 	UsedOn string
 	// TenantFlag is the flag that would limit the command to one tenant, if it has one that was not given.
 	TenantFlag string
+	// allowsStale is the value of --allow-stale.
+	allowsStale bool
 	// advised is the last error that got hints. A command that runs another sees its error again.
 	advised   *cli.Failure
 	argument  string // the role or group that the command is about, as the user wrote it
@@ -390,6 +392,9 @@ func (c *Connection) prepare(ctx context.Context) (context.Context, context.Canc
 	}
 	if bearer != "" {
 		ctx = metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+bearer)
+	}
+	if c.allowsStale {
+		ctx = metadata.AppendToOutgoingContext(ctx, "remit-allow-stale", "true")
 	}
 	return metadata.AppendToOutgoingContext(ctx, c.motive.headers()...), cancel, nil
 }

@@ -101,7 +101,7 @@ func (r *accessNotes) holdings(who cli.Holder, below string) []*accessv1.Holder 
 		Pagination: api.Page(notedResources), Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
 	}
 	answer, err := r.c.Access().ListResources(r.ctx, request)
-	if answer.GetDependsOnParents() {
+	if answer.GetDependsOnParents() || api.IsStale(err) {
 		request.Stored = true
 		answer, err = r.c.Access().ListResources(r.ctx, request)
 		r.partial = r.partial || err != nil

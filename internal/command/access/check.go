@@ -139,6 +139,7 @@ The exit code is 0 if the check is allowed, 1 if it is denied, and 2 on error.`,
 	cmd.Flags().BoolVar(&explain, "explain", false, "show the grants that allow the check, or the closest matches if it is denied")
 	cmd.Flags().Var(&expected, "expected", "`decision` of another system to compare with: allowed or denied")
 	fresh.AddFlags(cmd)
+	c.AddAllowStaleFlag(cmd)
 	return cmd
 }
 

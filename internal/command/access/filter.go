@@ -100,6 +100,7 @@ number. The other lines are still checked, and the exit code is 2.` + questionTe
 	c.AddFlags(cmd)
 	asked.addFlags(c, cmd, "filter for an anonymous user instead of PRINCIPAL")
 	fresh.AddFlags(cmd)
+	c.AddAllowStaleFlag(cmd)
 	return cmd
 }
 

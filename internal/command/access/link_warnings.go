@@ -28,6 +28,10 @@ func warnOfPublicParent(c *api.Connection, cmd *cobra.Command, child, parent str
 		cmd.PrintErrf("warning: cannot tell during a hold whether %s is public; if so, this link makes %s public too\n",
 			cli.Name(parent), cli.Name(child))
 	}
+	if api.IsStale(err) {
+		cmd.PrintErrf("warning: cannot tell while a mapping is stale whether %s is public; if so, this link makes %s public too\n",
+			cli.Name(parent), cli.Name(child))
+	}
 	if len(public.GetHolders()) == 0 || public.Holders[0].GetResourceUri() != parent {
 		return
 	}

@@ -117,5 +117,6 @@ supplies a link that remit does not store.` + listFilterText,
 	cmd.Flags().Var(&below, "below", "list only this resource and those below it")
 	known.addFlag(cmd, "closed_resources, which includes stopped resources")
 	list.AddFlags(cmd)
+	c.AddAllowStaleFlag(cmd)
 	return cmd
 }

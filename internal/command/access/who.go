@@ -126,6 +126,7 @@ Requires permission to read grants, which the viewer admin role has.` + parentTe
 	known.addFlag(cmd, "closed_resources and conditions")
 	cmd.Flags().BoolVar(&stops.inJSON, "stop-exceptions", false, "with -o json, accept holders that stops limit; your script must then handle their exceptions")
 	list.AddFlags(cmd)
+	c.AddAllowStaleFlag(cmd)
 	return cmd
 }
 

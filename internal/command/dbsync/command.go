@@ -55,7 +55,7 @@ The database URL can also be read from the file that REMIT_DATABASE_FILE names.`
 		Example: `  remit sync --database postgres://relay@localhost/app --metrics-addr 127.0.0.1:7605
   remit sync status --database postgres://relay@localhost/app`,
 	}, e.newSchemaCommand(), e.newInitCommand(), e.newStatusCommand(), e.newValidateCommand(), e.newDiffCommand(), e.newConfirmCommand(),
-		e.newHandoverCommand(), e.newListCommand(), e.newRemoveCommand(), e.newFixtureCommand(), e.newRedirectsCommand())
+		e.newHandoverCommand(), e.newListCommand(), e.newMaxLagCommand(), e.newRemoveCommand(), e.newFixtureCommand(), e.newRedirectsCommand())
 	cmd.RunE = e.withRemit(r.run)
 	c.AddFlags(cmd)
 	cmd.PersistentFlags().StringVar(&e.url, "database", "", "PostgreSQL `URL`; prefer the environment variable, because other users of this machine can see flags")

@@ -45,7 +45,7 @@ func describeMappings(all []*mappingsv1.Mapping) (lines []string) {
 		if m.Redirects > 0 {
 			line += ", " + cli.Count(int(m.Redirects), "redirect") + " to migrate"
 		}
-		lines = append(lines, line)
+		lines = append(lines, line, "  "+describeLagBound(m))
 		for _, problem := range m.Report.GetProblems() {
 			lines = append(lines, "  "+cli.Printable(problem))
 		}

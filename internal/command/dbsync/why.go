@@ -10,7 +10,7 @@ import (
 )
 
 func (e *endpoints) newWhyCommand() *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "why PRINCIPAL [PERMISSION RESOURCE]",
 		Short: "Show which rows give a principal access",
 		Long: `Traces a principal's access back to the mapped rows that give it, and prints each row's table and key.
@@ -32,6 +32,8 @@ restriction that denies it. Otherwise it lists the grants, memberships and stops
 			return e.withRemit(func(cmd *cobra.Command, t *target) error { return e.why(cmd, t, args) })(cmd, args)
 		},
 	}
+	e.AddAllowStaleFlag(cmd)
+	return cmd
 }
 
 func (e *endpoints) why(cmd *cobra.Command, t *target, args []string) error {

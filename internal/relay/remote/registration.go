@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -37,6 +38,14 @@ func (p *Project) Mappings(ctx context.Context) (names []string, err error) {
 		names = append(names, m.Name)
 	}
 	return names, err
+}
+
+// IsStale reports whether a mapping is beyond its lag bound.
+func (p *Project) IsStale(ctx context.Context, name string) (bool, error) {
+	listed, err := p.Registry().ListMappings(ctx, &mappingsv1.ListMappingsRequest{
+		ProjectName: p.Name, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
+	})
+	return slices.ContainsFunc(listed.GetMappings(), func(m *mappingsv1.Mapping) bool { return m.Name == name && m.Stale }), err
 }
 
 // A Registration is remit's record of a mapping.

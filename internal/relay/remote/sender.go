@@ -9,6 +9,7 @@ import (
 	"github.com/remit-io/remit/internal/relay/delivery"
 	"github.com/remit-io/remit/internal/relay/fencing"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	mappingsv1 "github.com/remit-io/remit/proto/mappings/v1"
 	"github.com/remit-io/remit/proto/reason"
 )
 
@@ -79,6 +80,18 @@ func (s *Sender) Send(ctx context.Context, round int64, transactions []*changesv
 func (s *Sender) Advance(ctx context.Context, round int64) error {
 	result, err := s.Send(ctx, round, []*changesv1.ApplyRequest{{}})
 	return cmp.Or(err, result.Rejection)
+}
+
+// ReportProgress tells the nodes how the relay is doing, for their lag bound. It returns when they expect to hear of its progress again.
+// Like a delivery, it fails with fencing.ErrStale once another term has begun, so a relay on an abandoned database keeps no checks alive.
+func (s *Sender) ReportProgress(ctx context.Context, progress mappingsv1.RelayProgress) (next time.Duration, err error) {
+	resp, err := s.project.Registry().SetMapping(ctx, &mappingsv1.SetMappingRequest{
+		ProjectName: s.project.Name, Name: s.mappingName, ExpectedCursor: s.cursor.Value, Progress: progress,
+	})
+	if reason.Of(err) == cursorMoved {
+		return 0, fencing.ErrStale
+	}
+	return time.Duration(resp.GetNextProgressMs()) * time.Millisecond, err
 }
 
 // Verify fails with fencing.ErrStale if somebody else has moved the cursor, or has restored remit.

@@ -379,6 +379,7 @@ func (r *writersRun) deleteGrantedRole() {
 // changeSettings runs the commands that write to a project, but must change none of these records.
 func (r *writersRun) changeSettings() {
 	r.do("history limits --max-age 90d --yes")
+	r.do("sync max-lag 1h")
 	r.do("login configure corp --cli-client-id app --issuer " + signintest.New(r.t).URL)
 	r.do("login scim corp")
 	r.do("login delete corp --yes")

@@ -1,0 +1,18 @@
+package api
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/remit-io/remit/proto/reason"
+)
+
+const mappingStale = "MAPPING_STALE"
+
+// IsStale reports whether a node has rejected a decision, because a mapping is beyond its lag bound.
+func IsStale(err error) bool { return reason.Of(err) == mappingStale }
+
+// AddAllowStaleFlag is for a command that shows decisions. The flag has no environment variable, so that no script inherits it.
+func (c *Connection) AddAllowStaleFlag(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&c.allowsStale, "allow-stale", false,
+		"respond even while a mapping is beyond its lag bound, although revocations may be missing; needs an owner's or cluster key")
+}
