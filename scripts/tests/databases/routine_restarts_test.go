@@ -20,12 +20,14 @@ func (r *routineRig) replaceRelay(endFirst func()) {
 	r.serve()
 }
 
-// stopRelayForMinute needs real time: heartbeats expire, and pending changes cease to be recent.
+// stopRelayForMinute needs real time: heartbeats expire, pending changes cease to be recent, and the lag bound is exceeded.
 func (r *routineRig) stopRelayForMinute() {
 	r.stopRelay()
 	for stopped := time.Now(); time.Since(stopped) < time.Minute; {
 		r.serve()
 	}
+	r.awaitTraffic(map[event]int{{plainChecks, beyondBound}: 1})
+	r.serve()
 	r.startRelay()
 }
 

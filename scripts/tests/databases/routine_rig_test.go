@@ -29,6 +29,7 @@ type routineRig struct {
 	limit      time.Duration // for anything that reads all rows
 	serial     int           // makes names unique
 	traffic    *routineTraffic
+	deliveries *deliveryWatch
 }
 
 const routinePrivileges = `
@@ -62,6 +63,8 @@ func newRoutineRig(t *testing.T, rows int) *routineRig {
 	r.migrate(routinePrivileges)
 	r.startRelay()
 	r.settle()
+	r.prints("", "sync max-lag "+routineMaxLag.String())
+	r.deliveries = watchDeliveries(r)
 	return r
 }
 
@@ -192,7 +195,7 @@ func (r *routineRig) serve() {
 // awaitEveryRevocation requires denials rather than errors, which shows that each trigger and the relay still work.
 func (r *routineRig) awaitEveryRevocation() {
 	r.t.Helper()
-	more := map[event]int{{otherTenant, correct}: 4, {sameTenant, correct}: 4}
+	more := map[event]int{{otherTenant, correct}: 4, {sameTenant, correct}: 4, {plainChecks, correct}: 4}
 	for _, kind := range routineRevocations {
 		more[event{kind.name, correct}] = 1
 	}

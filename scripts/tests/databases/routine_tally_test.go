@@ -13,6 +13,7 @@ const (
 	sameTenant   party = "the bystander in the same tenant"
 	editors      party = "editors"
 	boundedUsers party = "users with MaxStaleness"
+	plainChecks  party = "the bystanders' checks without an authorizer"
 	revokedUsers party = "revoked users"
 	ownSQL       party = "the application's own SQL"
 )
@@ -23,6 +24,7 @@ const (
 	attempted      verdict = "attempted" // the sum of the others
 	correct        verdict = "correct"
 	failed         verdict = "failed"
+	beyondBound    verdict = "rejected beyond the lag bound"
 	wronglyDenied  verdict = "wrongly denied"
 	wronglyAllowed verdict = "wrongly allowed"
 )

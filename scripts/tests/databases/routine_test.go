@@ -23,20 +23,21 @@ func TestRoutine(t *testing.T) {
 	began := time.Now()
 	r := newRoutineRig(t, rows)
 	fmt.Printf("Loaded %d rows in %.0f s.\n%s\n", rows, time.Since(began).Seconds(), routineLegend)
-	fmt.Printf(routineRow, "operation", "other", "same", "editors", "bounded", "revoked", "wait", "write", "time", "notes")
+	fmt.Printf(routineRow, "operation", "other", "same", "editors", "bounded", "plain", "revoked", "wait", "write", "time", "notes")
 	for _, o := range operations {
 		r.perform(o)
 	}
 }
 
 const (
-	routineRow    = "%-40s %8s %8s %8s %8s %8s %5s %5s %5s  %s\n"
+	routineRow    = "%-40s %8s %8s %8s %8s %8s %8s %5s %5s %5s  %s\n"
 	routineLegend = `
 Requests that failed or were wrongly denied, out of all:
   other    a bystander in tenant 2, which nothing changes
   same     a bystander in tenant 1, where the bulk changes and the revocations are
   editors  the users in tenant 1 whom bulk changes include
   bounded  all of those, with a MaxStaleness of 60 s
+  plain    both bystanders without an authorizer, unless no relay has delivered for the whole lag bound
 Requests that were wrongly allowed, out of all:
   revoked  users who have just lost access
 Seconds: the slowest request of a bystander, the slowest write, and the whole operation.
@@ -100,8 +101,11 @@ func (r *routineRig) report(o routineOperation, began time.Time) {
 	if o.promise == resumesSoon {
 		r.requireShortOutage(o)
 	}
+	if n := seen.count(event{plainChecks, beyondBound}); n > 0 {
+		r.traffic.note(fmt.Sprintf("%d plain checks were beyond the lag bound", n))
+	}
 	cells := []any{o.name}
-	for _, who := range []party{otherTenant, sameTenant, editors, boundedUsers} {
+	for _, who := range []party{otherTenant, sameTenant, editors, boundedUsers, plainChecks} {
 		cells = append(cells, outOfAll(hurt(who), who))
 	}
 	cells = append(cells,
@@ -136,7 +140,9 @@ func (o routineOperation) forbiddenEvents() (all []event) {
 			all = append(all, event{who, what})
 		}
 	}
-	forbid(wronglyAllowed, otherTenant, sameTenant, editors, boundedUsers, revokedUsers)
+	forbid(wronglyAllowed, otherTenant, sameTenant, editors, boundedUsers, plainChecks, revokedUsers)
+	forbid(failed, plainChecks)
+	forbid(wronglyDenied, plainChecks)
 	switch o.promise {
 	case servesBystanders:
 		forbid(failed, otherTenant, sameTenant, editors)

@@ -17,13 +17,15 @@ import (
 
 // routineTraffic is the application during one operation: its requests, its writes and its revocations.
 type routineTraffic struct {
-	ctx     context.Context
-	client  *sdk.Client
-	primary *sql.DB
-	unit    int
-	tally   *routineTally
-	notes   []string  // for the operation's row in the table
-	backAt  time.Time // when the latest primary got the address
+	ctx        context.Context
+	client     *sdk.Client
+	primary    *sql.DB
+	unit       int
+	tally      *routineTally
+	nodes      []*harness.Node
+	deliveries *deliveryWatch
+	notes      []string  // for the operation's row in the table
+	backAt     time.Time // when the latest primary got the address
 
 	standby          atomic.Pointer[sql.DB] // serves the requests if it is set
 	onlyTenantWrites atomic.Bool
@@ -41,7 +43,7 @@ const (
 var errUndecided = errors.New("the rows have changed during the request")
 
 func startTraffic(r *routineRig, promise routinePromise) *routineTraffic {
-	t := &routineTraffic{ctx: r.t.Context(), client: r.sdk, primary: r.app, unit: r.unit, tally: newRoutineTally()}
+	t := &routineTraffic{ctx: r.t.Context(), client: r.sdk, primary: r.app, unit: r.unit, tally: newRoutineTally(), nodes: r.nodes, deliveries: r.deliveries}
 	for who, checks := range map[party][]routineCheck{
 		otherTenant: bystanderChecks(otherTenantUser, "/ws/2"),
 		sameTenant:  bystanderChecks(sameTenantUser, "/ws/1"),
@@ -52,6 +54,7 @@ func startTraffic(r *routineRig, promise routinePromise) *routineTraffic {
 			t.keepChecking(boundedUsers, checks, sdk.AuthorizerConfig{MaxStaleness: time.Minute})
 		}
 	}
+	t.keepCheckingPlainly(slices.Concat(bystanderChecks(otherTenantUser, "/ws/2"), bystanderChecks(sameTenantUser, "/ws/1")))
 	t.repeat(writePause, t.write)
 	t.repeat(writePause, t.revoke)
 	return t
@@ -133,12 +136,6 @@ func (t *routineTraffic) authorize(a *sdk.Authorizer, c routineCheck, want bool)
 		seen.what = wronglyAllowed
 	}
 	return seen
-}
-
-// remitAllows checks without an authorizer.
-func (t *routineTraffic) remitAllows(c routineCheck) bool {
-	allowed, err := t.client.Check(t.ctx, c.subject(), c.permission, withUser(c.resource, c.user))
-	return err == nil && allowed
 }
 
 // beginWrite reports whether the operation lets a statement run now. If so, the caller releases the read lock.

@@ -1,0 +1,111 @@
+package databases
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/metadata"
+
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/scripts/framework/harness"
+)
+
+// routineMaxLag is below the default, so that an operation can exceed it, and above an idle relay's pause between moves of its cursor.
+const routineMaxLag = 40 * time.Second
+
+// A deliveryWatch knows when a relay has last delivered. It watches the mapping's cursor, which the lag bound does not depend on.
+type deliveryWatch struct {
+	mu      sync.Mutex
+	cursor  string
+	movedAt time.Time
+	// resumedAt is the first move after a pause that has exceeded the bound.
+	resumedAt time.Time
+}
+
+func watchDeliveries(r *routineRig) *deliveryWatch {
+	w := &deliveryWatch{movedAt: time.Now()}
+	var running sync.WaitGroup
+	r.t.Cleanup(running.Wait)
+	running.Go(func() {
+		for ctx := r.t.Context(); ctx.Err() == nil; time.Sleep(requestPause) {
+			w.look(ctx, r.nodes)
+		}
+	})
+	return w
+}
+
+func (w *deliveryWatch) look(ctx context.Context, nodes []*harness.Node) {
+	for _, n := range nodes { // one may be down
+		cursor, err := changesv1.NewChangesServiceClient(n).GetCursor(ctx, &changesv1.GetCursorRequest{ProjectName: n.Project, Name: "mapping"})
+		if err == nil {
+			w.note(cursor.Value)
+			return
+		}
+	}
+}
+
+func (w *deliveryWatch) note(cursor string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if cursor == w.cursor {
+		return
+	}
+	if w.isSilent() {
+		w.resumedAt = time.Now()
+	}
+	w.cursor = cursor
+	w.movedAt = time.Now()
+}
+
+// isSilent allows for the delay with which the watch sees a move.
+func (w *deliveryWatch) isSilent() bool { return time.Since(w.movedAt) > routineMaxLag-time.Second }
+
+// excusesFailure reports whether no relay has delivered for the whole bound, or one is just making its first round after that.
+func (w *deliveryWatch) excusesFailure() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.isSilent() || time.Since(w.resumedAt) < maxOutage
+}
+
+// keepCheckingPlainly takes checks whose truth is a constant.
+func (t *routineTraffic) keepCheckingPlainly(checks []routineCheck) {
+	t.repeat(requestPause, func(n int) error {
+		t.tally.add(plainChecks, t.checkPlainly(checks[n%len(checks)]))
+		return nil
+	})
+}
+
+func (t *routineTraffic) checkPlainly(c routineCheck) observation {
+	resource := withUser(c.resource, c.user)
+	allowed, err := t.client.Check(t.ctx, c.subject(), c.permission, resource)
+	seen := observation{what: correct, detail: fmt.Sprintf("user:%d %s %s: %t, %v", c.user, c.permission, resource, allowed, err)}
+	switch {
+	case isStaleError(err) && t.deliveries.excusesFailure():
+		seen.what = beyondBound
+	case err != nil:
+		seen.what = failed
+	case allowed && c.truth != "true":
+		seen.what = wronglyAllowed
+	case !allowed && c.truth == "true":
+		seen.what = wronglyDenied
+	}
+	return seen
+}
+
+// remitAllows checks as an operator, whom neither the relay nor the lag bound delays.
+func (t *routineTraffic) remitAllows(c routineCheck) bool {
+	ctx := metadata.AppendToOutgoingContext(t.ctx, "remit-allow-stale", "true")
+	for _, n := range t.nodes { // one may be down
+		resp, err := permissionsv1.NewPermissionsServiceClient(n).Check(ctx, &permissionsv1.CheckPermissionRequest{
+			ProjectName: n.Project, PrincipalId: fmt.Sprint("user:", c.user), Permissions: []string{c.permission},
+			ResourceUris: []string{withUser(c.resource, c.user)}, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
+		})
+		if err == nil {
+			return resp.Passed
+		}
+	}
+	return false
+}
