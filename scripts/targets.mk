@@ -148,13 +148,12 @@ DATABASES = CGO_ENABLED=1 $(GO) -C scripts/tests/databases test -tags libsqlite3
 test-databases: build ## test the SDKs' list filters and remit sync in real databases (needs postgresql, pgbouncer, mariadb-server, libsqlite3-dev, and MySQL or micromamba; SDKS=python RUN=TestProjects)
 	REMIT_TEST_SDKS="$(SDKS)" $(WITH_MYSQL) $(DATABASES) -vet=$(if $(REMIT_NIGHTLY),all,off) -timeout $(if $(REMIT_NIGHTLY)$(REMIT_TEST_KEEP)$(REMIT_TEST_PROJECTS),3h,22m) -run '$(RUN)' .
 
-test-sync-versions: build ## test remit sync on the oldest and newest PostgreSQL (needs libsqlite3-dev and micromamba)
-	for version in 13 18; do \
-		prefix=$(CURDIR)/bin/conda/postgresql-$$version; \
-		[ -d $$prefix/bin ] || micromamba create --quiet --yes --prefix $$prefix --override-channels --channel conda-forge postgresql=$$version; \
-		$$prefix/bin/postgres --version && PATH=$$prefix/bin:$$PATH \
-			$(DATABASES) -vet=off -timeout 30m -run TestMapping . || exit; \
-	done
+# It leaves out only the tests of list filters, so that a new test of the mapping runs whatever its name. Both versions run even if one fails.
+test-sync-versions: build ## test the mapping on the oldest and newest PostgreSQL (needs pgbouncer, libsqlite3-dev and micromamba; VERSIONS=18 RUN=TestDeploy)
+	status=0; for version in $(or $(VERSIONS),13 18); do \
+		scripts/tests/databases/with-postgres $$version env \
+			$(DATABASES) -vet=off -timeout 45m -run '$(RUN)' -skip '^Test(Filter|Histories|Plans|Projects)' . || status=1; \
+	done; exit $$status
 
 test-deploy: build ## deploy and roll back random pairs of policy and mapping under traffic (needs PostgreSQL; PAIRS=200)
 	REMIT_TEST_PAIRS=$(or $(PAIRS),200) $(DATABASES) -vet=off -timeout 60m -run TestDeployRandom .

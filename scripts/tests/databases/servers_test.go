@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -196,7 +197,17 @@ func newPostgres(t *testing.T, dir string, settings ...string) *postgresServer {
 	t.Cleanup(func() { p.End(syscall.SIGQUIT, harness.Timeout) })
 	p.db = open(t, "postgres", postgresSource(p.dir))
 	p.start(t)
+	// On another version, the tests that need this one would skip themselves.
+	if want := os.Getenv("REMIT_TEST_POSTGRES_VERSION"); want != "" && want != strconv.Itoa(p.majorVersion(t)) {
+		t.Fatalf("the tests have started PostgreSQL %d, but REMIT_TEST_POSTGRES_VERSION is %s", p.majorVersion(t), want)
+	}
 	return p
+}
+
+func (p *postgresServer) majorVersion(t *testing.T) (version int) {
+	t.Helper()
+	must(t, p.db.QueryRow(`SELECT current_setting('server_version_num')::int / 10000`).Scan(&version))
+	return version
 }
 
 func (p *postgresServer) start(t *testing.T) {
