@@ -103,7 +103,7 @@ func (s *Source) userIn(w *Watch) *template {
 			return nil
 		}
 		equal := s.equalColumn(w, c)
-		if equal == nil {
+		if !equal.isInTriggers() {
 			return nil
 		}
 		t.parts[i].name = equal.Name

@@ -28,7 +28,9 @@ type column struct {
 	IsNullable, IsEnum bool
 	// IsLoose means that different texts can be equal, as with citext.
 	IsLoose bool
-	Storage storage
+	// IsVirtual means that it is a virtual generated column, which a trigger cannot read.
+	IsVirtual bool
+	Storage   storage
 }
 
 func (c *column) isArray() bool { return strings.HasSuffix(c.Type, "[]") }
@@ -106,15 +108,14 @@ func (m *Mapping) CatalogSQL() string {
 			tables = append(tables, "("+Literal(written)+", "+Literal(schema)+", "+Literal(name)+")")
 		}
 	}
-	// A trigger cannot read a virtual generated column.
 	return `
 		SELECT coalesce(json_object_agg(w.written, json_build_object('Schema', w.schema, 'Name', w.name,
 			'Columns', (
 				SELECT json_object_agg(attname, json_build_object('Name', attname, 'Type', format_type(b.oid, -1), 'IsNullable', NOT attnotnull,
-					'Position', attnum, 'IsEnum', b.typtype = 'e', 'Storage', ` + storageSQL + `,
+					'Position', attnum, 'IsEnum', b.typtype = 'e', 'IsVirtual', attgenerated = 'v', 'Storage', ` + storageSQL + `,
 					'IsLoose', b.typname = 'citext' OR EXISTS (SELECT FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic)))
 				FROM pg_attribute JOIN pg_type t ON t.oid = atttypid JOIN pg_type b ON b.oid = coalesce(nullif(t.typbasetype, 0), t.oid)
-				WHERE attrelid = c.oid AND attnum > 0 AND attgenerated <> 'v'),
+				WHERE attrelid = c.oid AND attnum > 0),
 			'Keys', (
 				SELECT json_agg(k.names ORDER BY indisprimary DESC, k.names) FROM pg_index, LATERAL (
 					SELECT array_agg(attname ORDER BY n) AS names FROM unnest(indkey) WITH ORDINALITY u (number, n)

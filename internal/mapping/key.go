@@ -98,6 +98,9 @@ func (c keyColumn) in(row string) string { return row + "." + pgx.Identifier{c.N
 // newKeyColumn records the folding in a new file. In an installed one, it must be the one that the triggers use. lookup is empty for the
 // table's own key.
 func (s *Source) newKeyColumn(lookup, name string, c *column, folding Folding) (keyColumn, error) {
+	if c.IsVirtual {
+		return keyColumn{}, virtualKeyError(lookup, name)
+	}
 	id := lookup + "." + name
 	if folding.isLower() { // a lookup can compare the column itself too
 		id = "lower(" + id + ")"
@@ -170,7 +173,7 @@ func (s *Source) chooseKey() error {
 	byPosition := func(a, b *column) int { return cmp.Compare(a.Position, b.Position) } // which a join table's index usually follows
 	for _, c := range slices.SortedFunc(maps.Values(w.Relation.Columns), byPosition) {
 		isIdentifier := c.isOfExtension() || c.isPadded() || slices.Contains([]string{"integer", "uuid", "text"}, families[c.Type]) && !c.IsLoose
-		if isIdentifier && read.Has(c.Name) {
+		if isIdentifier && !c.IsVirtual && read.Has(c.Name) {
 			s.Key = append(s.Key, c.Name)
 		}
 	}

@@ -124,7 +124,7 @@ func (s *Source) tenantIn(w *Watch) *template {
 		}
 		equal := s.equalColumn(w, c)
 		isLookedUp := c.of.Lookup != ""
-		if equal == nil || isLookedUp && (c.of != w || s.Restricts()) { // a restriction whose lookup misses has no tenant
+		if !equal.isInTriggers() || isLookedUp && (c.of != w || s.Restricts()) { // a restriction whose lookup misses has no tenant
 			return nil
 		}
 		t.parts[i].name = equal.Name

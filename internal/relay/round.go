@@ -19,6 +19,9 @@ const maxIdle = 30 * time.Second
 // triggerInterval is the pause between two searches for partitions that lack a trigger. A new partition also begins a term, and so a search.
 const triggerInterval = time.Minute
 
+// urgentTriggerInterval replaces it while a trigger misses the changes of a virtual column.
+const urgentTriggerInterval = time.Second
+
 // step runs a round, if one is due.
 func (t *term) step(ctx context.Context) error {
 	hasMarkers, err := t.config.Database.AwaitMarkers(ctx, t.backlog, t.config.PollInterval, t.pacer.DueAt(t.progress.IsRepairing()))
@@ -178,6 +181,9 @@ func (t *term) updateTriggers(ctx context.Context, now time.Time) error {
 		return nil
 	}
 	t.triggersDueAt = now.Add(triggerInterval)
+	if t.hasUnwatchedColumns {
+		t.triggersDueAt = now.Add(urgentTriggerInterval)
+	}
 	hasChanged, err := t.config.Database.UpdateTriggers(ctx)
 	if hasChanged {
 		return fencing.ErrStale

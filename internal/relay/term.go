@@ -35,6 +35,8 @@ type term struct {
 	triggersDueAt time.Time
 	// progressDueAt is when it next reports its progress.
 	progressDueAt time.Time
+	// hasUnwatchedColumns is that of the term's fingerprint.
+	hasUnwatchedColumns bool
 	// widenAt is when it tries again to store patterns that remit has rejected.
 	widenAt time.Time
 
@@ -78,6 +80,7 @@ func beginTerm(ctx context.Context, c *Config, memory *memory) (*term, error) {
 		return nil, err
 	}
 	t.memory = memory
+	t.hasUnwatchedColumns = state.Fingerprint.HasUnwatchedColumns()
 	// A promoted standby may lack the rounds that have advanced the watermark.
 	if state.Fingerprint.Timeline != memory.journal.Timeline() {
 		memory.evaluatedUntil = time.Time{}

@@ -22,6 +22,8 @@ type Fingerprint struct {
 	Tables map[string]TableFingerprint `json:"tables"`
 	// Renames are those since the mapping was installed. Tables has the current names.
 	Renames mapping.Renames `json:"renames,omitempty"`
+	// Virtual are the mapped columns that are virtual. They are read separately, because the function of format 2 does not know them.
+	Virtual []VirtualColumn `json:"-"`
 	// Baseline is what the database will compare the catalog with, once a term has stored it. One that was recorded in format 1 has none.
 	Baseline json.RawMessage `json:"baseline,omitempty"`
 }
@@ -49,7 +51,7 @@ const (
 	NewVisibility Change = "visibility"
 	// Insertions is a new partition with rows.
 	Insertions Change = "insertions"
-	// NewColumns means that a mapped column was dropped, replaced or retyped.
+	// NewColumns means that a mapped column was dropped, replaced or retyped, or that a virtual one has a new expression.
 	NewColumns Change = "columns"
 	// NewRows is anything else.
 	NewRows Change = "rows"
@@ -77,14 +79,14 @@ func (f Fingerprint) NeedsRescan(recorded Fingerprint) bool {
 	return slices.ContainsFunc(tables, func(table string) bool { return f.ChangeSince(recorded, table) != Unchanged })
 }
 
-// TracksAll reports whether each mapped table exists, and has its trigger.
+// TracksAll reports whether each mapped table exists, and has a trigger that watches all its mapped columns.
 func (f Fingerprint) TracksAll() bool {
 	for _, table := range f.Tables {
 		if !table.IsTracked {
 			return false
 		}
 	}
-	return true
+	return !f.HasUnwatchedColumns()
 }
 
 // RequireTriggers fails if a change of a source could go unnoticed.
@@ -97,6 +99,9 @@ func (f Fingerprint) RequireTriggers(s *mapping.Source) error {
 		}
 		if table.IsDateless && w.MayHaveDates() {
 			return fmt.Errorf("a key of %s has changed to a type that its trigger cannot record", name)
+		}
+		if err := f.requireWatched(name, w.VirtualColumns()); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -129,6 +134,9 @@ func (p *Progress) rescanIfChanged(m *mapping.Mapping, s *Source, current Finger
 		change := current.ChangeSince(p.Fingerprint, relation)
 		if change != Unchanged {
 			p.Rescan(s.Table.Name, s.effectOf(change, i))
+		}
+		if s.mayMissRevocations(current, relation) {
+			p.Rescan(s.Table.Name, ledger.Effect{Revokes: true, Adds: true})
 		}
 	}
 }

@@ -122,10 +122,17 @@ func (d *Database) newInstallation(m *mapping.Mapping, sources []*mapping.Source
 	}
 	for _, t := range in.triggers {
 		values["Trigger"] = t
+		// The version omits what has no effect without arguments. Setting those locks the table anyway, and an upgrade of format 2 must not.
+		values["ReadsArguments"] = false
+		versioned, err := render("trigger_body.sql.tmpl", values)
+		if err != nil {
+			return nil, err
+		}
+		t.Version = ledger.Hash(versioned, fmt.Sprint(t.IsDateless)).String()
+		values["ReadsArguments"] = true
 		if t.Body, err = render("trigger_body.sql.tmpl", values); err != nil {
 			return nil, err
 		}
-		t.Version = ledger.Hash(t.Body, fmt.Sprint(t.IsDateless)).String()
 	}
 	values["LockTimeouts"] = gentleLocks
 	values["MayStartLoad"] = false
@@ -155,6 +162,8 @@ var parsedTemplates = sync.OnceValue(func() *template.Template {
 		"marks":         marksSQL,
 		"fallbacks":     fallbacksSQL,
 		"functionNames": functionNames,
+		"names":         namesSQL,
+		"isArgument":    isArgumentSQL,
 	}
 	return template.Must(template.New("").Funcs(functions).ParseFS(templates, "sql/*.tmpl"))
 })

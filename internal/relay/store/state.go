@@ -81,6 +81,9 @@ func (d *Database) ReadState(ctx context.Context) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.Fingerprint.Virtual, err = d.virtualColumns(ctx); err != nil {
+		return nil, err
+	}
 	return s, nil
 }
 

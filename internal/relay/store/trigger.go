@@ -94,7 +94,7 @@ func truncateTrigger(schema string) string {
 	return schema + suffix
 }
 
-// UpdateTriggers gives new partitions their trigger for TRUNCATE, unless they are in use.
+// UpdateTriggers gives new partitions their trigger for TRUNCATE, and tells triggers of virtual columns, unless the tables are in use.
 func (d *Database) UpdateTriggers(ctx context.Context) (hasChanged bool, err error) {
 	err = d.query(ctx, into(&hasChanged), `SELECT mapping_update_triggers()`)
 	return hasChanged, err
