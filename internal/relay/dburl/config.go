@@ -3,7 +3,9 @@ package dburl
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -26,7 +28,7 @@ func (u *URL) PoolConfig() (*pgxpool.Config, error) {
 	}
 	config, err := pgxpool.ParseConfig(joinKeywords(settings))
 	if err != nil {
-		return nil, fmt.Errorf("invalid database URL: %s: correct that parameter, or its PG variable", withoutSettings(err))
+		return nil, fmt.Errorf("invalid database URL: %s", explain(err, settings))
 	}
 	if config.ConnConfig.RuntimeParams["options"] == "" {
 		delete(config.ConnConfig.RuntimeParams, "options")
@@ -35,13 +37,20 @@ func (u *URL) PoolConfig() (*pgxpool.Config, error) {
 	return config, nil
 }
 
-// withoutSettings words an error of pgx, which quotes all settings, and hides the password only as well as it can.
-func withoutSettings(err error) string {
+// explain words an error of pgx, which quotes all settings, and hides the password only as well as it can.
+func explain(err error, settings map[string]string) string {
+	if unreadable, isOne := errors.AsType[*fs.PathError](err); isOne {
+		for _, name := range []string{"sslrootcert", "sslcert", "sslkey"} {
+			if filepath.Base(settings[name]) == filepath.Base(unreadable.Path) {
+				return fmt.Sprintf("cannot read the file in %s: %v", name, unreadable)
+			}
+		}
+	}
 	original, isOne := errors.AsType[*pgconn.ParseConfigError](err)
 	if !isOne {
 		return "a parameter has an invalid value"
 	}
 	bare := *original
 	bare.ConnString = ""
-	return strings.TrimPrefix(bare.Error(), "cannot parse ``: ")
+	return strings.TrimPrefix(bare.Error(), "cannot parse ``: ") + ": correct that parameter, or its PG variable"
 }

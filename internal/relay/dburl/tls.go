@@ -115,7 +115,8 @@ func (u *URL) limitVersions(config *pgconn.Config) {
 // which is useless without a key.
 func translatePrismaCA(settings map[string]string) error {
 	file := settings["sslcert"]
-	if file == "" || settings["sslrootcert"] != "" || hasClientKey(settings) {
+	hasOtherCA := settings["sslrootcert"] != "" && settings["sslrootcert"] != file
+	if file == "" || hasOtherCA || hasClientKey(settings) {
 		return nil
 	}
 	delete(settings, "sslcert")

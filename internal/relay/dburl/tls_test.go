@@ -77,6 +77,7 @@ func TestTLS(t *testing.T) {
 		"postgres://h?sslaccept=strict":                                                  "system CA and name",
 		"postgres://h?sslaccept=strict&sslmode=disable":                                  "none",
 		"postgres://h?sslaccept=strict&sslmode=require&sslcert=ca.pem":                   "own CA and name",
+		"postgres://h?sslmode=require&sslcert=client.pem&sslrootcert=client.pem":         "own CA",
 		"postgres://h?sslmode=require&sslcert=../client.pem":                             "own CA",
 		"postgres://h?sslmode=require&sslcert=ca.pem&sslaccept=accept_invalid_certs":     "encrypted",
 		"postgres://h?sslmode=verify-full&sslcert=ca.pem&sslaccept=accept_invalid_certs": "own CA and name",

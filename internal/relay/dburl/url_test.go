@@ -111,7 +111,7 @@ var rejected = map[string]string{
 	"postgres://h?schema=a&schema=b":                      "the parameter schema has two values",
 	"postgres://h?unix_sock=/run/pg":                      "the parameter unix_sock must be",
 	"postgres://u:hunter2@h?connect_timeout=soon":         "invalid connect_timeout",
-	"postgres://u:a'%20hunter2@h?sslrootcert=missing.pem": "unable to read CA file",
+	"postgres://u:a'%20hunter2@h?sslrootcert=missing.pem": "cannot read the file in sslrootcert",
 	"postgres://u:hunter2@h?sslcert=missing.pem":          "the file in sslcert",
 }
 
