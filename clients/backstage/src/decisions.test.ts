@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { BackstageCredentials } from '@backstage/backend-plugin-api';
 import { AuthorizeResult, createPermission } from '@backstage/plugin-permission-common';
 import { Decisions } from './decisions';
-import type { Principal } from './remit';
+import { StaleMappingError, type Principal } from './remit';
 import { Resources } from './resources';
 
 const type = '/backstage/catalog-entity';
@@ -43,6 +43,16 @@ function decisionsWith(
   });
   return { decisions, log, asked };
 }
+
+test('a stale mapping fails the request, and is no denial', async () => {
+  const { decisions, log } = decisionsWith(new StaleMappingError('no relay has made progress'));
+  const unavailable = { name: 'ServiceUnavailableError' };
+  await assert.rejects(decisions.decide(create, ann), unavailable);
+  await assert.rejects(decisions.decide(read, ann), unavailable);
+  const refs = ['invalid', 'component:default/web'];
+  await assert.rejects(decisions.decideResources(read, refs, ann, {} as BackstageCredentials), unavailable);
+  assert.deepEqual(log, ['Failed catalog.entity.create, since it cannot be decided: no relay has made progress']);
+});
 
 test('a basic permission is checked on all of Backstage', async () => {
   const { decisions, asked } = decisionsWith(['/backstage']);

@@ -1,5 +1,6 @@
 import { coreServices, type BackstageCredentials, type BackstageUserInfo } from '@backstage/backend-plugin-api';
 import type { Config } from '@backstage/config';
+import { ServiceUnavailableError } from '@backstage/errors';
 import {
   AuthorizeResult,
   isResourcePermission,
@@ -11,7 +12,7 @@ import {
 } from '@backstage/plugin-permission-common';
 import { conditionFor } from './condition';
 import { InstalledPlugins } from './installed';
-import { RemitClient, type Principal } from './remit';
+import { RemitClient, StaleMappingError, type Principal } from './remit';
 import { lowerCase, Resources } from './resources';
 import { ruleName } from './rule';
 
@@ -37,7 +38,7 @@ export const decisionServices = {
 
 type Services = { [name in keyof typeof decisionServices]: (typeof decisionServices)[name]['T'] };
 
-/** Decides with remit. Whatever goes wrong, the answer is DENY, and the log says why. */
+/** Decides with remit. A stale mapping fails the request. After any other error, it denies. The log says why. */
 export class Decisions {
   private readonly logged = new WeakSet<object>();
 
@@ -102,7 +103,8 @@ export class Decisions {
       }
     };
     const results = await Promise.all(refs.map(decide));
-    if (failures.length > 0) this.denied(permission, failures[0]); // one line is enough
+    const failure = failures.find(error => error instanceof StaleMappingError) ?? failures[0];
+    if (failures.length > 0) this.denied(permission, failure); // one line is enough
     return results;
   }
 
@@ -120,12 +122,15 @@ export class Decisions {
     return conditional(permission, pluginId, { rule: own.rule, resourceType, params: { ...own.params, ...refs } });
   }
 
-  /** Denies, and logs why. An error that many decisions share is logged once. */
+  /** Denies or fails, and logs why. An error that many decisions share is logged once. */
   private denied(permission: Permission, error: unknown): { result: AuthorizeResult.DENY } {
+    const isStale = error instanceof StaleMappingError;
     if (!this.logged.has(error as object)) {
       this.logged.add(error as object);
-      this.parts.logger.error(`Denied ${permission.name}, since it cannot be decided: ${(error as Error).message}`);
+      const outcome = `${isStale ? 'Failed' : 'Denied'} ${permission.name}`;
+      this.parts.logger.error(`${outcome}, since it cannot be decided: ${(error as Error).message}`);
     }
+    if (isStale) throw new ServiceUnavailableError('Permissions cannot be checked at the moment');
     return { result: AuthorizeResult.DENY };
   }
 

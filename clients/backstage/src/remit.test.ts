@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { ConfigReader } from '@backstage/config';
-import { RemitClient } from './remit';
+import { RemitClient, StaleMappingError } from './remit';
 
 const ann = { id: 'user:default/ann', groups: ['group:default/a', 'group:default/b'] };
 
@@ -41,6 +41,20 @@ test('questions asked at the same time share calls', async t => {
   const answers = await Promise.all(Array.from({ length: 150 }, (_, i) => ask(i % 120)));
   assert.deepEqual(answers.flatMap((allowed, i) => (allowed ? [i] : [])), [7, 127]);
   assert.deepEqual(sizes.sort(), [100, 20]);
+});
+
+test('a stale mapping is neither retried nor kept, whatever its status', async t => {
+  for (const status of [400, 503]) {
+    let count = 0;
+    const answer = (_: IncomingMessage, response: ServerResponse) => {
+      count++;
+      send(response, { error: { reason: 'MAPPING_STALE', message: 'no relay has made progress' } }, status);
+    };
+    const remit = await clientOf(t, answer, { keepAnswers: '1h' });
+    await assert.rejects(remit.check(ann, 'read', '/'), StaleMappingError);
+    await assert.rejects(remit.check(ann, 'read', '/'), StaleMappingError);
+    assert.equal(count, 2);
+  }
 });
 
 test('answers are kept only if configured', async t => {

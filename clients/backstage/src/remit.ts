@@ -33,6 +33,11 @@ export class RemitError extends Error {
   }
 }
 
+/** No relay of a mapping has made progress within its lag bound. Every node says the same, so no other is asked. */
+export class StaleMappingError extends Error {
+  override name = 'StaleMappingError';
+}
+
 // remit takes 1,000 questions in a call. But a call with more than 100 has a much lower rate limit.
 const questionsInCall = 100;
 // remit takes 20,000 texts in a call, names of members included. Each question repeats its groups.
@@ -185,8 +190,10 @@ export class RemitClient {
           if (response.ok) return await response.json();
           const answer: any = await response.json().catch(() => undefined);
           const reason = messageOf(answer?.error) ?? 'this does not seem to be the REST address of remit';
+          if (answer?.error?.reason === 'MAPPING_STALE') throw new StaleMappingError(reason);
           failure = new RemitError(`remit at ${node} answered ${response.status}: ${reason}`, response.status);
         } catch (error: any) {
+          if (error instanceof StaleMappingError) throw error;
           const late = error.name === 'TimeoutError';
           const why = late ? `nothing came within ${Math.min(patience, timeout)} ms` : (error.cause ?? error).message;
           failure = new RemitError(`remit at ${node} gave no answer: ${why}`);
