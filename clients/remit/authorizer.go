@@ -16,7 +16,7 @@ import (
 // exceptions, such as options that accept stale data and an undo that brings a record back. It remembers its decisions
 // until [Authorizer.Refresh], and is safe for concurrent use. For generated types, see [ResourceType.For].
 //
-// Its methods take the options of the client's, except for [AtLeast] and [Consistent].
+// Its methods take the options of the client's, except for [AtLeast], [Consistent] and [FreshMapping].
 type Authorizer struct {
 	client *Client
 	db     Database
@@ -36,6 +36,7 @@ type authorizerState struct {
 	token     string
 	scopes    []coveredScope
 	rows      string // with a fixture, instead of the two above
+	mapping   string // of the last accepted result
 	failure   error  // of Prepare, for the tenant
 	horizon   map[string]any
 	waited    time.Duration
@@ -133,6 +134,16 @@ func (a *Authorizer) Token(ctx context.Context) (token string, err error) {
 		return a.client.Token(), a.mark(err)
 	}
 	return a.token, a.mark(err)
+}
+
+// FreshMapping returns the name for the option [FreshMapping] in the reads that get [Authorizer.Token], and waits like
+// that method. It is empty if the authorizer makes no freshness query. Do not store it.
+func (a *Authorizer) FreshMapping(ctx context.Context) (string, error) {
+	point, err := a.pointFor(ctx, []string{a.config.Tenant}, allChanges)
+	if err != nil {
+		return "", a.mark(err)
+	}
+	return point.mapping, nil
 }
 
 // Refresh forgets all decisions, and reads the database now. It reports whether remit has all of the tenant's
@@ -326,7 +337,7 @@ func (a *Authorizer) retryDenied(ctx context.Context, first readPoint, questions
 
 func (a *Authorizer) send(ctx context.Context, point readPoint, questions []Question, expected []bool) ([]bool, error) {
 	return readAt(ctx, a, point, func(ctx context.Context) ([]bool, error) {
-		return a.client.checkMany(ctx, questions, &questionOptions{token: point.token, expected: expected})
+		return a.client.checkMany(ctx, questions, &questionOptions{token: point.token, freshMapping: point.mapping, expected: expected})
 	})
 }
 
@@ -348,7 +359,7 @@ func listWith[T any](ctx context.Context, a *Authorizer, table Table, options []
 		return result, a.mark(err)
 	}
 	result, err = readAt(ctx, a, point, func(ctx context.Context) (T, error) {
-		return list(ctx, append(options, Below(below), AtLeast(point.token)))
+		return list(ctx, append(options, Below(below), AtLeast(point.token), FreshMapping(point.mapping)))
 	})
 	return result, a.mark(err)
 }

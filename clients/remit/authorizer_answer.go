@@ -18,6 +18,7 @@ type freshnessAnswer struct {
 	pending, revoking, recent bool
 	staleSeconds              float64 // the highest possible age of a missing revocation
 	coversAllUsers            bool
+	mapping                   string // its value for FreshMapping
 }
 
 // unbounded is the staleSeconds of a result that states none.
@@ -59,6 +60,14 @@ func parseFreshness(result string) (freshnessAnswer, error) {
 	_, isPartial := f.horizon["partial"]
 	f.coversAllUsers = f.horizon != nil && !isPartial
 	delete(f.horizon, "partial")
+	f.mapping = unnamedMapping
+	if name, isNamed := f.horizon["mapping"]; isNamed {
+		f.mapping, _ = name.(string)
+		if !mappingName.MatchString(f.mapping) {
+			return freshnessAnswer{}, invalidFreshness("mapping", result)
+		}
+		delete(f.horizon, "mapping") // which the function of a mapping without a name would echo
+	}
 	seconds, isNumber := f.horizon["stale_seconds"].(float64)
 	hasAge := isNumber && seconds >= 0
 	if hasAge && revoking && token != "" {

@@ -1,6 +1,7 @@
 package remit
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -15,8 +16,8 @@ import (
 )
 
 type freshnessVector struct {
-	Name, Outcome, Invalid string
-	Result                 json.RawMessage
+	Name, Outcome, Invalid, Mapping string
+	Result                          json.RawMessage
 }
 
 func (v freshnessVector) text() string {
@@ -90,15 +91,19 @@ func (v freshnessVector) assertOutcome(t *testing.T, a *Authorizer) {
 	allowed, checkErr := a.Check(t.Context(), "read", "/ws/1/doc/1")
 	_, listErr := a.ListFilter(t.Context(), "read", Table{Resource: "/ws/{ws}/doc/{id}"})
 	token, tokenErr := a.Token(t.Context())
+	mapping, mappingErr := a.FreshMapping(t.Context())
 	isCurrent, refreshErr := a.Refresh(t.Context())
 
-	for call, err := range map[string]error{"Check": checkErr, "ListFilter": listErr, "Token": tokenErr, "Refresh": refreshErr} {
+	for call, err := range map[string]error{"Check": checkErr, "ListFilter": listErr, "Token": tokenErr, "FreshMapping": mappingErr, "Refresh": refreshErr} {
 		if Reason(err) != reason || reason == "" && err != nil {
 			t.Fatalf("%+v: %s returned %v, want reason %q", a.config, call, err, reason)
 		}
 	}
 	if allowed != (reason == "") || token != wantToken || isCurrent != (v.Outcome == "current") {
 		t.Errorf("%+v: Check returned %t, Token %q and Refresh %t", a.config, allowed, token, isCurrent)
+	}
+	if reason == "" && mapping != cmp.Or(v.Mapping, ".") {
+		t.Errorf("%+v: FreshMapping returned %q", a.config, mapping)
 	}
 	if v.Invalid == "" {
 		return

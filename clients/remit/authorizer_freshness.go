@@ -64,8 +64,9 @@ func (s coveredScope) covers(path string, needed coverage) bool {
 
 // A readPoint is the state that a call must see.
 type readPoint struct {
-	token string
-	rows  string // with a fixture, instead of the token
+	token   string
+	rows    string // with a fixture, instead of the token
+	mapping string // empty unless a result of the freshness query was accepted
 }
 
 // Prepare makes the tenant's freshness query now, so that checks in a later transaction normally need no second
@@ -110,7 +111,7 @@ func (a *Authorizer) pointFor(ctx context.Context, paths []string, needed covera
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	err := a.cover(ctx, paths, needed)
-	return readPoint{token: a.token, rows: a.rows}, err
+	return readPoint{token: a.token, rows: a.rows, mapping: a.mapping}, err
 }
 
 // readAt makes a call that sends the point's token, and rejects its result if remit has been restored since then.
@@ -249,6 +250,7 @@ func (a *Authorizer) conclude(ctx context.Context, f freshnessAnswer, reached co
 	if found == nil || !token.Parse(a.token).Includes(found) {
 		a.token = f.token
 	}
+	a.mapping = f.mapping
 	a.scopes = append(a.scopes, coveredScope{f.scope, reached})
 	a.isPending = a.isPending || f.pending
 	return nil

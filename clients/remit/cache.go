@@ -41,7 +41,7 @@ func (c *cache) get(r *reading, q *Question) (allowed, known bool) {
 		return false, false
 	}
 	var space [256]byte
-	key := q.appendKey(space[:0])
+	key := r.appendKey(space[:0], q)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.isUsed = true; !c.isFollowed {
@@ -65,11 +65,11 @@ func (c *cache) get(r *reading, q *Question) (allowed, known bool) {
 }
 
 // put keeps an answer, unless the cache has heard of changes that it may miss.
-func (c *cache) put(q *Question, allowed bool, answerToken string) {
+func (c *cache) put(r *reading, q *Question, allowed bool, answerToken string) {
 	if c == nil || len(q.Parents) > maxKeyParents {
 		return
 	}
-	key, answered := q.appendKey(nil), token.Parse(answerToken)
+	key, answered := r.appendKey(nil, q), token.Parse(answerToken)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(key) <= maxKeyBytes && c.place != nil && answered.Includes(c.place) {
@@ -121,6 +121,12 @@ func (c *cache) goOn() (after string, needed bool) {
 		after = c.place.Text
 	}
 	return after, c.isFollowed
+}
+
+// appendKey writes a question's key in the cache. A decision that was exempt from a lag bound must not serve a call that is not.
+func (r *reading) appendKey(key []byte, q *Question) []byte {
+	key = binary.AppendUvarint(key, uint64(len(r.freshMapping)))
+	return q.appendKey(append(key, r.freshMapping...))
 }
 
 // appendKey writes all that the answer depends on. No two questions have the same key.

@@ -32,6 +32,7 @@ type call struct {
 	deadline        time.Time
 	slow            time.Duration // what a healthy node may need beyond patience
 	requestID       string        // of a write
+	freshMapping    string        // of a read
 	options         []grpc.CallOption
 	failsFast       bool // in a confirmed outage
 	isProbe         bool // so it tries each node once, even then
@@ -50,6 +51,12 @@ func (c *Client) invoke(ctx context.Context, call *call) *Error {
 	headers := c.headers
 	if call.requestID != "" {
 		headers = metadata.Join(headers, metadata.Pairs("remit-request-id", call.requestID))
+	}
+	if call.freshMapping != "" {
+		if err := validateFreshMapping(call.freshMapping); err != nil {
+			return err
+		}
+		headers = metadata.Join(headers, metadata.Pairs(freshMappingHeader, call.freshMapping))
 	}
 	ctx = metadata.NewOutgoingContext(ctx, headers) // without what the program sends to other services
 	if deadline, ok := ctx.Deadline(); ok && deadline.Before(call.deadline) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc"
@@ -26,7 +27,8 @@ import (
 //
 // Unary calls have the client's API key, failover, revision tokens and [Error] type. A write gets a request ID,
 // unless the context's outgoing metadata has a remit-request-id. In the permissions, access, changes and history
-// services, an empty project_name is the client's project.
+// services, an empty project_name is the client's project. A read sends that metadata's remit-fresh-mapping: see
+// [FreshMapping].
 //
 // A stream has only the API key: it goes to one node, and is not retried.
 func (c *Client) Conn() grpc.ClientConnInterface { return rawConn{c} }
@@ -52,12 +54,14 @@ func (c rawConn) Invoke(ctx context.Context, method string, args, reply any, opt
 	if r, ok := request.(interface{ GetProjectName() string }); ok && r.GetProjectName() == "" && projectMethods.MatchString(method) {
 		setField(request, "project_name", c.project)
 	}
+	headers, _ := metadata.FromOutgoingContext(ctx)
 	result, returnsToken := response.(answer)
 	given, takesToken := request.(answer)
 	if field := fieldOf(request, "consistency"); field != nil && takesToken && returnsToken {
 		consistent := request.ProtoReflect().Get(field).Enum() == permissionsv1.Consistency_FULLY_CONSISTENT.Number()
 		r := c.reading(&questionOptions{token: given.GetToken(), consistent: consistent})
 		r.options = options
+		r.freshMapping = strings.Join(headers.Get(freshMappingHeader), ",")
 		return asError(r.read(ctx, method, request, result))
 	}
 	slow := expectedDelay(request)
@@ -65,7 +69,6 @@ func (c rawConn) Invoke(ctx context.Context, method string, args, reply any, opt
 	if r, ok := request.(interface{ GetDryRun() bool }); ok && r.GetDryRun() || readMethods.MatchString(method) {
 		return asError(c.invoke(ctx, &call))
 	}
-	headers, _ := metadata.FromOutgoingContext(ctx)
 	call.requestID = cmp.Or(cmp.Or(headers.Get("remit-request-id")...), newRequestID())
 	if err := c.invoke(ctx, &call); err != nil || !returnsToken || result.GetToken() == "" {
 		return asError(err)

@@ -43,10 +43,12 @@ type reading struct {
 	consistent bool
 	isCompared bool // so a node must see it
 	options    []grpc.CallOption
+
+	freshMapping string
 }
 
 func (c *Client) reading(o *questionOptions) reading {
-	r := reading{client: c, token: c.newest.Load(), consistent: o.consistent}
+	r := reading{client: c, token: c.newest.Load(), consistent: o.consistent, freshMapping: o.freshMapping}
 	if o.token == "" {
 		return r
 	}
@@ -92,7 +94,7 @@ func (r *reading) send(ctx context.Context, method string, request proto.Message
 	if r.deadline.IsZero() {
 		r.deadline = time.Now().Add(r.client.timeout)
 	}
-	call := call{method: method, request: request, answer: answer, deadline: r.deadline, options: r.options}
+	call := call{method: method, request: request, answer: answer, deadline: r.deadline, options: r.options, freshMapping: r.freshMapping}
 	if !r.consistent {
 		if r.token != nil {
 			setFreshness(permissionsv1.Consistency_CONSISTENCY_UNSPECIFIED, r.token.Text)

@@ -59,7 +59,7 @@ func ListPage[R any](
 	if invalid != nil {
 		return nil, invalid
 	}
-	p := pager[R]{Page: page, rows: []R{}, question: func(row R) (Question, *Error) {
+	p := pager[R]{Page: page, freshMapping: o.freshMapping, rows: []R{}, question: func(row R) (Question, *Error) {
 		q, err := binder.bind(columns(row), o.values)
 		q.Subject, q.Permission = who, permission
 		return q, err
@@ -100,7 +100,8 @@ type pager[R any] struct {
 	first    []R // the first row that it has read
 	hidden   int // how many rows it has left out
 	// hasNoCursor means that the query ignores After, as one with an offset does. Only an exact filter gives it the right rows.
-	hasNoCursor bool
+	hasNoCursor  bool
+	freshMapping string
 }
 
 // scan checks rows until the page is complete, or has left out so many. It checks those of an exact filter too, in case the query misapplies it.
@@ -132,7 +133,7 @@ func (p *pager[R]) scan(ctx context.Context, c *Client, filter ListFilter, isCan
 				questions, asked = append(questions, q), append(asked, row)
 			}
 		}
-		allowed, err := c.CheckMany(ctx, questions, AtLeast(filter.Token))
+		allowed, err := c.CheckMany(ctx, questions, AtLeast(filter.Token), FreshMapping(p.freshMapping))
 		if err != nil {
 			return false, err
 		}

@@ -60,6 +60,7 @@ type QuestionOption func(*questionOptions)
 type questionOptions struct {
 	token        string
 	consistent   bool
+	freshMapping string
 	values       map[string]string
 	parents      []Link
 	below        string
@@ -126,7 +127,7 @@ func (c *Client) Check(ctx context.Context, who Subject, permission, resource st
 	if err := r.ask(ctx, permissionsv1.PermissionsService_Check_FullMethodName, request, &request.Consistency, &request.Token, answer); err != nil {
 		return false, err
 	}
-	c.cache.put(&q, answer.Passed, answer.Token)
+	c.cache.put(&r, &q, answer.Passed, answer.Token)
 	return answer.Passed, nil
 }
 
@@ -265,7 +266,7 @@ func (c *Client) decide(
 		for i, place := range open[:len(allowed)] {
 			q := question(place)
 			all[place] = allowed[i]
-			c.cache.put(&q, allowed[i], token)
+			c.cache.put(r, &q, allowed[i], token)
 		}
 		open = open[len(allowed):]
 	}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,7 +21,7 @@ import (
 
 // ReplicaStatus describes the local replica of a client. See [Config.LocalReplica].
 type ReplicaStatus struct {
-	// Ready is true if the replica is loaded and within the staleness bound.
+	// Ready is true if the replica is loaded and within the staleness bound, even while a mapping is stale.
 	Ready bool
 	// Token is the replica's revision token. It is empty until the project is loaded.
 	Token string
@@ -50,6 +52,9 @@ type replicaState struct {
 	err        *Error
 	isRejected bool // by a node, and no other one has accepted it
 	replaced   chan struct{}
+
+	hasStaleMapping bool
+	exemptMappings  []string // of which any one exempts a check
 }
 
 // replicaOf returns a client's replica, or nil. No field or method of Client may name that type: each package that uses a client would
@@ -98,6 +103,19 @@ func (r *replica) close() (err *Error) {
 func (s *replicaState) serves(atLeast *token.Token) bool {
 	now := time.Now()
 	return s.data != nil && s.token.Includes(atLeast) && now.Before(s.freshUntil) && now.Round(0).Before(s.freshUntil)
+}
+
+// meetsLagBounds reports whether a node would answer a call with this header, or must word the error.
+func (s *replicaState) meetsLagBounds(freshMapping string) bool {
+	if !s.hasStaleMapping {
+		return true
+	}
+	for name := range strings.SplitSeq(freshMapping, ",") {
+		if name != "" && slices.Contains(s.exemptMappings, name) {
+			return true
+		}
+	}
+	return false
 }
 
 // ReplicaStatus returns the status of the local replica, or the zero value if the client has none.
@@ -159,7 +177,7 @@ func (r *replica) decide(ctx context.Context, read *reading, call checkCall, all
 	defer budgets.Put(budget)
 	var links requestLinks
 	types := typeErrors{call: call}
-	ok = !read.consistent && !read.isCompared && s.serves(read.token)
+	ok = !read.consistent && !read.isCompared && s.serves(read.token) && s.meetsLagBounds(read.freshMapping)
 	for i := 0; ok && i < len(allowed); i++ {
 		q := question(i)
 		who, isValid := s.subject(&q)

@@ -130,6 +130,8 @@ func (r *replica) stream(ctx context.Context, node *node) *Error {
 			state.freshUntil = until
 		}
 		state.actor, state.err, state.isRejected, update = resp.Actor, nil, false, state.data.Update()
+		state.hasStaleMapping = resp.HasStaleMapping
+		state.exemptMappings = resp.ExemptMappings
 		r.used.Renew(time.Now(), state.data.Grants())
 		r.publish(state)
 		watchdog.Reset(maxSilence)

@@ -12,6 +12,8 @@ from collections.abc import Callable, Iterable
 from datetime import datetime
 from typing import Any
 
+import psycopg
+
 import remit_client as rc
 
 Json = dict[str, Any]
@@ -123,15 +125,38 @@ class Puppet:
 
         return self.client.list_page(*arguments, query, columns_of=rows.__getitem__, **options)
 
+    def authorize(self, settings: Json, asked: rc.Question) -> Any:
+        connection: Any = psycopg.AsyncConnection if self.is_async else psycopg.Connection
+        kind: Any = rc.AsyncAuthorizer if self.is_async else rc.Authorizer
+        db = self.wait(connection.connect(settings["database"])) if "database" in settings else rc.NO_MAPPING
+        authz = kind(self.client, db, asked.subject, wait=0, **pick(settings, "schema", "allow_stale"))
+
+        def query(*_: object) -> Any:
+            return asyncio.sleep(0, [{"id": "1"}]) if self.is_async else [{"id": "1"}]
+
+        try:
+            if settings["call"] == "check":
+                return self.wait(authz.check_path(asked.permission, asked.resource))
+            if settings["call"] == "list_page":
+                table = rc.TableDescription(asked.resource + "/{id}")
+                return bool(self.wait(authz.list_page(table, asked.permission, query, size=1)))
+            fresh = {"token": self.wait(authz.token()), "fresh_mapping": self.wait(authz.fresh_mapping())}
+            return bool(self.wait(self.client.who(asked.resource, asked.permission, **fresh)))
+        finally:
+            if db is not rc.NO_MAPPING:
+                self.wait(db.close())
+
     def call(self, command: Json) -> Any:
         client, asked, resources = self.client, question(command), command.get("resources", [])
         changes = [change(fields) for fields in command.get("changes", ())]
-        fresh = pick(command, "token", "consistent")
+        fresh = pick(command, "token", "consistent", "fresh_mapping")
         options = {"values": asked.values, "parents": asked.parents, **fresh}
         origin = pick(command, "reason", "on_behalf_of", "request_id", "everywhere")
         match command["op"]:
             case "open":
                 return self.open(command["settings"])
+            case "authorize":
+                return self.authorize(command["authorizer"], asked)
             case "check":
                 return client.check(asked.subject, asked.permission, asked.resource, **options)
             case "check_many":

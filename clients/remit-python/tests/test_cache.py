@@ -54,6 +54,16 @@ def test_what_empties_it(world, reply):
     assert not is_cached(world)
 
 
+def test_a_decision_serves_only_calls_with_the_same_exemption(world):
+    assert not is_cached(world, fresh_mapping="billing")
+    world.script(YES)
+    world.check("/b", fresh_mapping="billing")
+    assert world.sent[0].headers["remit-fresh-mapping"] == "billing"
+    assert is_cached(world, "/b", fresh_mapping="billing")
+    assert not is_cached(world, "/b")
+    assert not is_cached(world, "/b", fresh_mapping=".")
+
+
 def test_an_outage_only_suspends_it(world):
     follow(world, HANG)
     assert not is_cached(world)

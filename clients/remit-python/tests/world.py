@@ -55,8 +55,8 @@ class World:
         self.sent.clear()
         self.answer = lambda _: left.pop(0) if len(left) > 1 else left[0]
 
-    def check(self, resource="/a", token=None, consistent=False, timeout=None):
-        return self.run(self.core.check(Question("anna", "read", resource), token, consistent, timeout))
+    def check(self, resource="/a", token=None, consistent=False, timeout=None, fresh_mapping=None):
+        return self.run(self.core.check(Question("anna", "read", resource), token, consistent, timeout, fresh_mapping))
 
     def run(self, steps):
         outcome = None

@@ -5,7 +5,7 @@ import { parentsField } from './links.js';
 import type { ListFilter, TableDescription } from './list-filter.js';
 import type { ListPageOptions } from './list-page.js';
 import type { ExpectedOption, ListFilterOptions, ReadOptions } from './options.js';
-import { Coverage, type RelaySettings, RelayState, scopeOf } from './relay-state.js';
+import { Coverage, type ReadPoint, type RelaySettings, RelayState, scopeOf } from './relay-state.js';
 import { AccessDeniedError, type Binder, byPermission, type RowCheckOptions } from './resource-type.js';
 import { callerKey, type CallerOptions, compare, sessionOf } from './session.js';
 import { atLeast, isSet } from './settings.js';
@@ -217,8 +217,13 @@ export class Authorizer {
   }
 
   /** Returns a revision token for other reads about the tenant, such as `who`. It waits for all users' changes. */
-  token(): Promise<string | undefined> {
-    return this.#translating(() => this.#memory.relay.cover(this.#db, [this.#tenant], Coverage.allChanges));
+  async token(): Promise<string | undefined> {
+    return (await this.#coverTenant()).token;
+  }
+
+  /** Returns the option `freshMapping` for the reads that get `token`, and waits like that method. Do not store it. */
+  async freshMapping(): Promise<string | undefined> {
+    return (await this.#coverTenant()).freshMapping;
   }
 
   /**
@@ -230,6 +235,10 @@ export class Authorizer {
     this.#memory.decisions = new Map();
     if (!this.#settings.session.shadow) await this.token();
     return !this.#memory.relay.isPending;
+  }
+
+  #coverTenant(): Promise<ReadPoint> {
+    return this.#translating(() => this.#memory.relay.cover(this.#db, [this.#tenant], Coverage.allChanges));
   }
 
   #fail(error: unknown): never {
@@ -280,9 +289,9 @@ export class Authorizer {
         binder?.requestValues({ values: this.#valuesFor(binder.requestKinds) }) ?? this.#valuesFor(untypedKinds);
       const { relay } = this.#memory;
       this.#requireAvailable();
-      const token = await relay.cover(this.#db, [scopeOf(table, this.#tenant)], Coverage.ownChanges);
-      return this.#readAt(relay, token, () =>
-        call(table, { below: this.#tenant, values, token, ...this.#callOptions }),
+      const point = await relay.cover(this.#db, [scopeOf(table, this.#tenant)], Coverage.ownChanges);
+      return this.#readAt(relay, point.token, () =>
+        call(table, { below: this.#tenant, values, ...point, ...this.#callOptions }),
       );
     });
   }
@@ -340,25 +349,27 @@ export class Authorizer {
   async #ask(questions: Question[], isShadow: boolean): Promise<boolean[]> {
     const { relay } = this.#memory;
     const timeoutMs = isShadow ? shadowTimeoutMs : undefined;
-    const send = (batch: Question[], token?: string): Promise<boolean[]> =>
-      this.#readAt(relay, token, () => this.#remit.checkMany(batch, { token, timeoutMs, ...this.#callOptions }));
+    const send = (batch: Question[], point?: ReadPoint): Promise<boolean[]> =>
+      this.#readAt(relay, point?.token, () =>
+        this.#remit.checkMany(batch, { ...point, timeoutMs, ...this.#callOptions }),
+      );
     if (isShadow && !this.#settings.session.follow) return send(questions); // shadow mode leaves the database alone
 
     this.#requireAvailable();
     // A node would record a provisional denial as a mismatch.
     const isCompared = questions.some((question) => 'expected' in question);
-    const token = await relay.cover(
+    const point = await relay.cover(
       this.#db,
       pathsOf(questions),
       isCompared ? Coverage.ownChanges : Coverage.ownRevocations,
     );
-    const results = await send(questions, token);
+    const results = await send(questions, point);
     const denied = questions.filter((_, i) => !results[i]);
     if (isCompared || denied.length === 0 || !this.#db) return results;
 
-    const laterToken = await relay.cover(this.#db, pathsOf(denied), Coverage.ownChanges);
-    if (laterToken === token) return results;
-    const retried = await send(denied, laterToken);
+    const later = await relay.cover(this.#db, pathsOf(denied), Coverage.ownChanges);
+    if (later.token === point.token) return results;
+    const retried = await send(denied, later);
     const allowedLater = new Set(denied.filter((_, i) => retried[i]));
     return questions.map((question, i) => results[i] === true || allowedLater.has(question));
   }

@@ -1,6 +1,7 @@
 // Validates the result of the SQL function `freshness`.
 import { type Answer, isBoolean, isString, parseAnswer } from './answer.js';
 import { RemitError } from './errors.js';
+import { isMappingName, unnamedMapping } from './fresh-mapping.js';
 
 export interface FreshnessAnswer {
   /** Undefined only while revoking, as before the first load. */
@@ -13,6 +14,8 @@ export interface FreshnessAnswer {
   /** The highest possible age of a missing revocation. It is infinite if the result states none. */
   readonly staleMs: number;
   readonly coversAllUsers: boolean;
+  /** Its value in the header Remit-Fresh-Mapping. */
+  readonly mapping: string;
 }
 
 /** Accepts only an explicit answer. The function of mapping format 1 returns NULLs if its tables are empty. */
@@ -30,7 +33,9 @@ export function parseFreshness(result: string): FreshnessAnswer {
   if (!hasToken && !awaitsFirstLoad) throw invalidFreshness('token', result);
   // After a malformed horizon, the next query takes a later snapshot, which covers more.
   const parsed = parseAnswer(horizon);
-  const { partial, ...members } = parsed ?? {};
+  // The name is not sent back, because the function of a mapping without a name would echo it.
+  const { partial, mapping, ...members } = parsed ?? {};
+  if (mapping !== undefined && !isMappingName(mapping)) throw invalidFreshness('mapping', result);
   const coversAllUsers = parsed !== undefined && partial === undefined;
   const staleMs = revoking && hasToken ? staleMsOf(members) : Infinity;
   return {
@@ -42,6 +47,7 @@ export function parseFreshness(result: string): FreshnessAnswer {
     recent,
     staleMs,
     coversAllUsers,
+    mapping: mapping ?? unnamedMapping,
   };
 }
 

@@ -13,6 +13,11 @@ export interface ReadOptions extends CallOptions {
   token?: string | undefined;
   /** Makes the read fully consistent, so that it reflects every previously acknowledged write by any client. */
   consistent?: boolean | undefined;
+  /**
+   * The name of the mapping whose freshness query you have just run, or `.` if it has none. The read then does not fail
+   * with `MAPPING_STALE` for that mapping. See `Authorizer.freshMapping`.
+   */
+  freshMapping?: string | undefined;
 }
 
 export interface QuestionOptions extends ReadOptions {

@@ -2,6 +2,7 @@
 import { type Answer, isString } from './answer.js';
 import type { Call, Limits } from './attempts.js';
 import { invalid } from './errors.js';
+import { freshMappingHeaders } from './fresh-mapping.js';
 import { type Freshness, freshnessFields, freshnessOf, isOutdated } from './freshness.js';
 import type { ReadOptions, WriteOptions } from './options.js';
 import { extraMsOf, requestIdOf, type Session } from './session.js';
@@ -58,10 +59,11 @@ export async function rawRequest(
     ...(method === 'POST' || method === 'PUT' ? { path, body: fields } : { path: withQuery(path, fields) }),
     extraMs: waitMs + extraMsOf(Array.isArray(given.changes) ? given.changes.length : 0, everywhere),
   };
-  const { signal, deadline } = session.begin({ ...options, everywhere });
+  const { signal, deadline, freshMapping } = session.begin({ ...options, everywhere });
   const limits = { signal, deadline: deadline + waitMs };
   if (method === 'GET' || (method === 'POST' && postedReads.has(path)) || given.dry_run === true) {
-    return read(session, call, freshnessOf(options, session.token), limits);
+    const headers = freshMappingHeaders(freshMapping);
+    return read(session, { ...call, headers }, freshnessOf(options, session.token), limits);
   }
   return keepToken(session, await session.sendRaw({ ...call, requestId: requestIdOf(options) }, limits));
 }
@@ -70,6 +72,7 @@ export async function rawRequest(
 async function read(session: Session, call: Call, freshness: Freshness, limits: Limits): Promise<Answer> {
   const { consistency, token } = freshnessFields(freshness);
   const headers = {
+    ...call.headers,
     ...(consistency && { 'remit-consistency': consistency }),
     // A malformed token must reach the node, which rejects it, instead of failing in the transport.
     ...(token && { 'remit-token': token.replaceAll(/[^!-~]/g, '?') }),

@@ -40,6 +40,12 @@ export const Coverage = {
 } as const;
 export type Coverage = (typeof Coverage)[keyof typeof Coverage];
 
+/** The options with which a call shows that it is fresh. Only an accepted result of the query supplies a mapping. */
+export interface ReadPoint {
+  readonly token: string | undefined;
+  readonly freshMapping: string | undefined;
+}
+
 interface CoveredScope {
   readonly scope: string;
   reached: Coverage;
@@ -66,6 +72,7 @@ export class RelayState {
   /** The paths for which the request has finished waiting. */
   readonly #scopes: CoveredScope[] = [];
   #token: string | undefined;
+  #mapping: string | undefined;
   #horizon: Answer = {};
   #waitedMs = 0;
   #previous: Promise<unknown> = Promise.resolve();
@@ -84,18 +91,21 @@ export class RelayState {
     return result;
   }
 
-  /** Waits for the tenants that it has not yet waited for, and returns the token. Concurrent calls share a query. */
-  cover(db: Driver | undefined, paths: readonly string[], needed: Coverage): Promise<string | undefined> {
+  /** Waits for the tenants that it has not yet waited for. Concurrent calls share a query. */
+  cover(db: Driver | undefined, paths: readonly string[], needed: Coverage): Promise<ReadPoint> {
     const { session, allowStandby, isOwned } = this.#settings;
     const covered = this.#previous.then(async () => {
       if (!db && session.follow) throw mappingInFixture();
-      if (!db) return session.token?.text;
-      if (session.follow) return (this.#token ??= await session.follow(db, { allowStandby, isStrict: isOwned }));
+      if (!db) return { token: session.token?.text, freshMapping: undefined };
+      if (session.follow) {
+        this.#token ??= await session.follow(db, { allowStandby, isStrict: isOwned });
+        return { token: this.#token, freshMapping: undefined };
+      }
       for (const path of paths) {
         if (this.#covering(path, needed)) continue;
         await this.#extend(db, valid(path, 'pattern'), needed); // the function's error would abort the application's transaction
       }
-      return this.#token;
+      return { token: this.#token, freshMapping: this.#mapping };
     });
     this.#previous = covered.catch(ignore);
     return covered;
@@ -164,6 +174,7 @@ export class RelayState {
     const known = parseToken(this.#token ?? '');
     const offered = parseToken(found.token ?? '');
     if (!(known && offered && isAtLeast(known, offered))) this.#token = found.token;
+    this.#mapping = found.mapping;
     const isDenialFinal = this.#waitedMs >= this.#waitLimitMs(found, Coverage.ownChanges);
     const widest = found.coversAllUsers ? Coverage.allChanges : Coverage.ownChanges;
     const reached = isDenialFinal && needed !== Coverage.allChanges ? widest : needed;

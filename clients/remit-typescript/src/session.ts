@@ -8,8 +8,9 @@ import type { ChangeFields } from './changes.js';
 import type { Driver } from './database.js';
 import { explainUnknown, hasReason, invalid } from './errors.js';
 import { fetchTransport } from './fetch-transport.js';
+import { freshMappingHeaders, validFreshMapping } from './fresh-mapping.js';
 import { type Freshness, freshnessFields, freshnessOf, isOutdated, raised } from './freshness.js';
-import type { CallOptions, ReadOptions, WriteOptions } from './options.js';
+import type { ReadOptions, WriteOptions } from './options.js';
 import { type Asked, batchCheck, check, filter, inParts, type Method, type QuestionFields } from './questions.js';
 import { atLeast, isSet, type RemitOptions, settingsOf } from './settings.js';
 import { Shadow } from './shadow.js';
@@ -40,6 +41,7 @@ export interface CallerOptions {
 
 export interface SessionLimits extends Limits {
   readonly assumesNoMapping?: boolean;
+  readonly freshMapping?: string;
 }
 
 export interface FollowOptions {
@@ -104,11 +106,12 @@ export class Session {
   }
 
   /** The limits of a call that begins now. All its requests share them. */
-  begin(options: CallOptions & CallerOptions & { everywhere?: boolean | undefined }): SessionLimits {
+  begin(options: ReadOptions & CallerOptions & { everywhere?: boolean | undefined }): SessionLimits {
     const { signal, timeoutMs = this.#timeoutMs, everywhere } = options;
     signal?.throwIfAborted();
     const ms = atLeast(1, 'timeoutMs', timeoutMs) + (everywhere ? everywhereCallMs : 0);
-    return { signal, deadline: performance.now() + ms, ...options[callerKey] };
+    const freshMapping = validFreshMapping(options.freshMapping);
+    return { signal, deadline: performance.now() + ms, freshMapping, ...options[callerKey] };
   }
 
   /** Throws if a check would fail at once, because of an outage. */
@@ -123,9 +126,11 @@ export class Session {
     const isLarge = questions.some(({ parents = [] }) => parents.length > maxCachedParents);
     const isCompared = questions.some(({ expected }) => expected !== undefined); // so a node must see it
     const cache = freshness.kind === 'consistent' || isLarge || isCompared ? undefined : this.#cache;
+    // A decision that was exempt from a lag bound must not serve a call that is not.
+    const keyOf = (fields: QuestionFields) => `${limits.freshMapping}${JSON.stringify(fields)}`;
     const open: Asked[] = [];
     const results = questions.map((fields, place) => {
-      const kept = cache?.get(JSON.stringify(fields), freshness);
+      const kept = cache?.get(keyOf(fields), freshness);
       if (kept === undefined) open.push({ place, fields });
       return kept ?? false;
     });
@@ -135,7 +140,7 @@ export class Session {
       const token = tokenOf(answer);
       for (const [i, { place, fields }] of part.entries()) {
         results[place] = allowed[i] === true;
-        cache?.set(JSON.stringify(fields), results[place], token);
+        cache?.set(keyOf(fields), results[place], token);
       }
     }
     return results;
@@ -243,10 +248,11 @@ export class Session {
     method = 'POST',
   ): Promise<Answer> {
     const body = { project_name: this.project, ...question, ...freshnessFields(freshness) };
+    const headers = freshMappingHeaders(limits.freshMapping);
     const call =
       method === 'GET'
-        ? { path: `${path}?${new URLSearchParams(body).toString()}` }
-        : { path, body, isCheck: checkPaths.has(path) };
+        ? { path: `${path}?${new URLSearchParams(body).toString()}`, headers }
+        : { path, body, headers, isCheck: checkPaths.has(path) };
     try {
       const { answer } = await this.#attempts.call(call, limits);
       if (limits.assumesNoMapping && answer.has_mapping === true) this.#reportMapping();

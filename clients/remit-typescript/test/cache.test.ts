@@ -56,6 +56,15 @@ async function cached(t: TestContext, maxEntries?: number) {
   return { remit, clock, cluster, posts, follows, keepAsking };
 }
 
+test('a decision serves only calls with the same exemption', async (t) => {
+  const { remit, clock, posts } = await cached(t);
+  for (const freshMapping of ['billing', 'billing', undefined, '.', undefined, 'billing']) {
+    await clock.run(remit.check('anna', 'read', '/b', { freshMapping }));
+  }
+  const sent = posts().map(({ headers }) => headers.get('remit-fresh-mapping'));
+  assert.deepEqual(sent, ['billing', null, '.']);
+});
+
 test('questions that come again cost one call in each third of the bound', async (t) => {
   const { keepAsking, posts, follows } = await cached(t);
   assert.ok((await keepAsking(10_000)).every(Boolean));

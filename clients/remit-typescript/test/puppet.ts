@@ -2,10 +2,12 @@
 import { createInterface } from 'node:readline';
 
 import {
+  Authorizer,
   type Change,
   everyone,
   type Expression,
   type Link,
+  noMapping,
   type Principal,
   Remit,
   RemitError,
@@ -15,6 +17,7 @@ import {
   scopedName,
   type TenantEvent,
 } from '@remit-io/client';
+import { Pool } from 'pg';
 
 const codes = [
   'OK',
@@ -87,7 +90,16 @@ interface Settings {
   cache_ms?: number;
 }
 
+interface AuthorizerSettings {
+  call: 'check' | 'list_page' | 'who';
+  database?: string;
+  schema?: string;
+  allow_stale?: boolean;
+}
+
 interface Command extends Asked {
+  authorizer: AuthorizerSettings;
+  fresh_mapping?: string;
   op: string;
   settings: Settings;
   questions?: Asked[];
@@ -175,10 +187,30 @@ function replace(next: Remit): void {
   remit = next;
 }
 
+async function authorize({ call, database, schema, allow_stale }: AuthorizerSettings, asked: Asked): Promise<boolean> {
+  const { subject, permission, resource: uri } = questionOf(asked);
+  const pool = database ? new Pool({ connectionString: database }) : undefined;
+  const authz = new Authorizer(remit, pool ?? noMapping, subject, { waitMs: 0, schema, allowStale: allow_stale });
+  try {
+    if (call === 'check') return await authz.checkPath(permission, uri);
+    if (call === 'list_page') {
+      const rows = await authz.listPage({ resource: `${uri}/{id}` }, permission, {
+        size: 1,
+        query: () => [{ id: '1' }],
+      });
+      return rows.length > 0;
+    }
+    const fresh = { token: await authz.token(), freshMapping: await authz.freshMapping() };
+    return (await remit.who(uri, permission, fresh)).items.length > 0;
+  } finally {
+    await pool?.end();
+  }
+}
+
 async function run(command: Command): Promise<unknown> {
   const { token, consistent, below, resources = [], scope = '', reason, everywhere } = command;
   const { subject, permission, resource: uri, values, parents } = questionOf(command);
-  const asked = { values, parents, token, consistent };
+  const asked = { values, parents, token, consistent, freshMapping: command.fresh_mapping };
   const listed = { below, fixed: command.fixed, maxValues: command.max_values };
   const origin = { reason, everywhere, onBehalfOf: command.on_behalf_of, requestId: command.request_id };
   const changes = (command.changes ?? []).map(changeOf);
@@ -201,6 +233,8 @@ async function run(command: Command): Promise<unknown> {
   switch (command.op) {
     case 'open':
       return replace(open(command.settings));
+    case 'authorize':
+      return authorize(command.authorizer, command);
     case 'check':
       return remit.check(subject, permission, uri, asked);
     case 'check_many':

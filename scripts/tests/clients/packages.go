@@ -15,7 +15,7 @@ var parts = []string{"own", "slow", "cases", "faults", "scaling", "readme"}
 
 // puppets are those of each package. Go's is built by goPuppet.
 var puppets = map[string][]kind{
-	"remit": {{name: "go", command: []string{goPuppet}, hasFake: true}},
+	"remit": {{name: "go", command: []string{goPuppet}, hasFake: true, hasReplica: true}},
 	"remit-python": {
 		{name: "python", folder: "clients/remit-python", command: []string{".venv/bin/python", "tests/puppet.py"}},
 		{name: "python-async", folder: "clients/remit-python", command: []string{".venv/bin/python", "tests/puppet.py", "--async"}},
@@ -59,6 +59,9 @@ func (t trial) run(ctx context.Context, dir string) error {
 		}
 	}
 	if slices.Contains(t.parts, "faults") {
+		if err := n.loseRelays(ctx, dir, kinds); err != nil {
+			return fmt.Errorf("relays that are down: %w", err)
+		}
 		if err := n.haveOneName(ctx, dir, kinds); err != nil {
 			return fmt.Errorf("one name with several addresses: %w", err)
 		}

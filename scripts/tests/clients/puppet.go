@@ -25,6 +25,7 @@ type command struct {
 	//	open                            replaces the client, by Settings: nothing
 	//	fake                            replaces it with a fake that starts with Changes, if the kind has one: nothing
 	//	check                           question: true or false
+	//	authorize                       question, Authorizer: true or false, from a new authorizer that does not wait
 	//	check_many                      Questions: true or false for each
 	//	filter                          question, Resources: those that are allowed
 	//	where                           question, Below, Resources: those that the list covers
@@ -51,6 +52,7 @@ type command struct {
 	//	                                action, type, principal, name, resource and parent
 	//	watch_tenant_history            Scope (a tenant or a pattern), Token (none: from the oldest): those lines for the first batch
 	//	token                           the client's token, or ""
+	//	replica_fallbacks               how many calls the local replica has left to a node, if the kind has one
 	//	resource                        Names: the resource that has them as its segments
 	//	scoped_name                     Name, Scope: the full name
 	Op string `json:"op"`
@@ -63,6 +65,9 @@ type command struct {
 	Below      string     `json:"below,omitempty"`
 	Token      string     `json:"token,omitempty"`
 	Consistent bool       `json:"consistent,omitempty"`
+
+	FreshMapping string      `json:"fresh_mapping,omitempty"` // of a check
+	Authorizer   *authorizer `json:"authorizer,omitempty"`
 
 	list
 
@@ -82,13 +87,26 @@ type command struct {
 type record = map[string]any
 
 type settings struct {
-	URLs      []string `json:"urls"`      // for REST
-	Addresses []string `json:"addresses"` // for gRPC
-	Key       string   `json:"key"`
-	Project   string   `json:"project,omitempty"`
-	CA        string   `json:"ca,omitempty"` // a file
-	TimeoutMs int64    `json:"timeout_ms,omitempty"`
-	CacheMs   int64    `json:"cache_ms,omitempty"` // the bound of the cache; none if 0
+	URLs         []string `json:"urls"`      // for REST
+	Addresses    []string `json:"addresses"` // for gRPC
+	Key          string   `json:"key"`
+	Project      string   `json:"project,omitempty"`
+	CA           string   `json:"ca,omitempty"` // a file
+	TimeoutMs    int64    `json:"timeout_ms,omitempty"`
+	CacheMs      int64    `json:"cache_ms,omitempty"`      // the bound of the cache; none if 0
+	LocalReplica bool     `json:"local_replica,omitempty"` // if the kind has one; open waits until it is ready
+}
+
+type authorizer struct {
+	// Call is one of these.
+	//
+	//	check      whether the question is allowed
+	//	list_page  whether a page has the row 1, below the question's resource
+	//	who        whether the client's list has a holder, with the authorizer's token and fresh mapping
+	Call       string `json:"call"`
+	Database   string `json:"database,omitempty"` // a URL; without it, there is no mapping
+	Schema     string `json:"schema,omitempty"`
+	AllowStale bool   `json:"allow_stale,omitempty"`
 }
 
 type question struct {
@@ -206,12 +224,13 @@ func asJSON(v any) string {
 
 // A kind of puppet drives one variant of a package's client.
 type kind struct {
-	name    string
-	folder  string
-	command []string
-	plain   bool // it takes neither an authority for TLS, nor all addresses of a name
-	small   bool // it has no cache, and leaves some commands to the generated stubs
-	hasFake bool // its fake needs no node, and so must be compared with one
+	name       string
+	folder     string
+	command    []string
+	plain      bool // it takes neither an authority for TLS, nor all addresses of a name
+	small      bool // it has no cache, and leaves some commands to the generated stubs
+	hasReplica bool
+	hasFake    bool // its fake needs no node, and so must be compared with one
 }
 
 // A puppet is a process. Its first error stays, and ends all further commands: so a script can look at it in the end.

@@ -16,7 +16,7 @@ from ._caller import Caller
 from ._connections import async_read_committed, async_read_own_rows
 from ._core import batch_fields
 from ._errors import UnavailableError
-from ._freshness import Coverage, RelayState, freshness_unknown, paths_of, scope_of, with_plain_addresses
+from ._freshness import Coverage, ReadPoint, RelayState, freshness_unknown, paths_of, scope_of, with_plain_addresses
 from ._links import Parents
 from ._list_filter import Fixed, ListFilter, TableDescription
 from ._list_page import AsyncPageQuery
@@ -183,10 +183,16 @@ class AsyncAuthorizer:
     async def token(self) -> str | None:
         """Return a revision token for other reads about the tenant, such as `who`. It waits for all users' changes."""
         with self._caller.calling():
-            token = await self._cover([self._tenant], Coverage.ALL_CHANGES)
+            point = await self._cover([self._tenant], Coverage.ALL_CHANGES)
         if self._db is NO_MAPPING:
             return self._client.token or None
-        return token
+        return point.token
+
+    async def fresh_mapping(self) -> str | None:
+        """Return the `fresh_mapping` for the reads that get `token`, and wait like that method. Do not store it."""
+        with self._caller.calling():
+            point = await self._cover([self._tenant], Coverage.ALL_CHANGES)
+        return point.mapping
 
     async def refresh(self) -> bool:
         """Forget all decisions, read the database now, and return whether remit has all of the tenant's changes.
@@ -216,8 +222,8 @@ class AsyncAuthorizer:
             kind._declared(permission)
             table, values = kind.table, kind._request_values(self._values_for(kind))
         self._client._core.reject_in_outage()
-        token = await self._cover([scope_of(table, self._tenant)], Coverage.OWN_CHANGES)
-        return table, {"below": self._tenant, "values": values, "token": token}
+        point = await self._cover([scope_of(table, self._tenant)], Coverage.OWN_CHANGES)
+        return table, {"below": self._tenant, "values": values, "token": point.token, "fresh_mapping": point.mapping}
 
     async def _check(self, bind: Callable[[], list[Question]], given: object) -> bool:
         expected = decision_of(given)
@@ -262,26 +268,29 @@ class AsyncAuthorizer:
         """Send checks, and wait for new access only if remit denies one."""
         self._client._core.reject_in_outage()  # before the freshness query takes a connection
         if is_shadow and not self._client._fixture:  # shadow mode leaves the database alone
-            return await self._ask_at(None, questions, is_shadow)
+            return await self._ask_at(ReadPoint(), questions, is_shadow)
         if is_shadow or any(q.expected is not None for q in questions):
             # A node would record a provisional denial as a mismatch.
-            token = await self._cover(paths_of(questions), Coverage.OWN_CHANGES)
-            return await self._ask_at(token, questions, is_shadow)
+            point = await self._cover(paths_of(questions), Coverage.OWN_CHANGES)
+            return await self._ask_at(point, questions, is_shadow)
 
-        token = await self._cover(paths_of(questions), Coverage.OWN_REVOCATIONS)
-        results = await self._ask_at(token, questions)
+        point = await self._cover(paths_of(questions), Coverage.OWN_REVOCATIONS)
+        results = await self._ask_at(point, questions)
         denied = [q for q, allowed in zip(questions, results, strict=True) if not allowed]
         if not denied:
             return results
-        later_token = await self._cover(paths_of(denied), Coverage.OWN_CHANGES)
-        if later_token == token:
+        later = await self._cover(paths_of(denied), Coverage.OWN_CHANGES)
+        if later.token == point.token:
             return results
-        retried = iter(await self._ask_at(later_token, denied))
+        retried = iter(await self._ask_at(later, denied))
         return [allowed or next(retried) for allowed in results]
 
-    async def _ask_at(self, token: str | None, questions: list[Question], is_shadow: bool = False) -> list[bool]:
-        results = await self._client.check_many(questions, token=token, timeout=SHADOW_TIMEOUT if is_shadow else None)
-        self._review_response(token)
+    async def _ask_at(self, point: ReadPoint, questions: list[Question], is_shadow: bool = False) -> list[bool]:
+        timeout = SHADOW_TIMEOUT if is_shadow else None
+        results = await self._client.check_many(
+            questions, token=point.token, fresh_mapping=point.mapping, timeout=timeout
+        )
+        self._review_response(point.token)
         return results
 
     def _review_response(self, sent_token: str | None) -> None:
@@ -289,12 +298,12 @@ class AsyncAuthorizer:
         if self._db is NO_MAPPING and self._client._core.has_mapping:
             self._client._ignored_mapping_log.report()  # failing would make installing a mapping an outage
 
-    async def _cover(self, paths: Iterable[str], needed: Coverage) -> str | None:
-        """Wait for the tenants that it has not yet waited for, and return the token."""
+    async def _cover(self, paths: Iterable[str], needed: Coverage) -> ReadPoint:
+        """Wait for the tenants that it has not yet waited for."""
         if self._db is NO_MAPPING:
             if self._client._fixture:
                 raise mapping_ignored()
-            return None
+            return ReadPoint()
         async with self._lock:
             state = self._state
             if self._client._fixture and not state.token:
@@ -307,7 +316,7 @@ class AsyncAuthorizer:
                     await self._wait(state, path, needed)
                 except UnavailableError as error:
                     state.recover(error, path, needed)
-            return state.token
+            return ReadPoint(state.token, state.mapping)
 
     async def _follow_rows(self, follower: Follower) -> str:
         """Make the fixture's node follow the rows that the connection sees, and return the token."""

@@ -106,14 +106,17 @@ class AsyncRemit:
         expected: object = NOT_GIVEN,
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> bool:
         """Return whether a subject has a permission on a resource."""
         old = decision_of(expected)
         question = partial(Question, subject, permission, resource, values=values, parents=parents, expected=old)
         if old is not None:
-            return await self._compare(old, question, token=token, consistent=consistent, timeout=timeout)
-        return await self._run(self._core.check(question(), token, consistent, timeout))
+            return await self._compare(
+                old, question, token=token, consistent=consistent, fresh_mapping=fresh_mapping, timeout=timeout
+            )
+        return await self._run(self._core.check(question(), token, consistent, timeout, fresh_mapping))
 
     async def check_many(
         self,
@@ -121,18 +124,21 @@ class AsyncRemit:
         *,
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> list[bool]:
         """Evaluate a batch of checks. If one is invalid, the error's metadata has its 0-based index as `question`."""
         if not self._shadow:
-            return await self._run(self._core.check_many(questions, token, consistent, timeout))
+            return await self._run(self._core.check_many(questions, token, consistent, timeout, fresh_mapping))
         questions = list(questions)
         compared = [q for q in questions if q.expected is not None]
         if not self._shadow.is_paused:
             with self._shadow.logging_errors():
-                await self._run(self._core.check_many(compared, token, consistent, SHADOW_TIMEOUT))
+                await self._run(self._core.check_many(compared, token, consistent, SHADOW_TIMEOUT, fresh_mapping))
         others = [q for q in questions if q.expected is None]
-        enforced = iter(await self._run(self._core.check_many(others, token, consistent, timeout)) if others else ())
+        enforced = iter(
+            await self._run(self._core.check_many(others, token, consistent, timeout, fresh_mapping)) if others else ()
+        )
         return [next(enforced) if q.expected is None else q.expected for q in questions]
 
     @overload
@@ -146,6 +152,7 @@ class AsyncRemit:
         parents: Parents | Callable[[str], Parents] = (),
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> list[str]: ...
 
@@ -161,6 +168,7 @@ class AsyncRemit:
         parents: Parents | Callable[[T], Parents] = (),
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> list[T]: ...
 
@@ -175,6 +183,7 @@ class AsyncRemit:
         parents: Parents | Callable[[Any], Parents] = (),
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> list[Any]:
         """Return the allowed resources in order. To filter other objects, pass a `key` that returns their resource.
@@ -182,7 +191,9 @@ class AsyncRemit:
         `parents` can also be a function that returns the parents of each item.
         """
         return await self._run(
-            self._core.filter(subject, permission, resources, key, values, token, consistent, timeout, parents)
+            self._core.filter(
+                subject, permission, resources, key, values, token, consistent, timeout, fresh_mapping, parents
+            )
         )
 
     async def list_filter(
@@ -197,11 +208,12 @@ class AsyncRemit:
         max_values: int | None = None,
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> ListFilter:
         """Return a filter that selects the rows of a table on which a subject has a permission."""
         request = FilterRequest(
-            subject, permission, table, below, values, fixed, max_values, token, consistent, timeout
+            subject, permission, table, below, values, fixed, max_values, token, consistent, timeout, fresh_mapping
         )
         return await self._run(self._core.list_filter(request))
 
@@ -221,11 +233,12 @@ class AsyncRemit:
         max_values: int | None = None,
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> list[T]:
         """Return the next rows on which a subject has a permission. A page with fewer than `size` rows is the last."""
         request = FilterRequest(
-            subject, permission, table, below, values, fixed, max_values, token, consistent, timeout
+            subject, permission, table, below, values, fixed, max_values, token, consistent, timeout, fresh_mapping
         )
         return await self._run(Pager(self._core, request, query, size, after, columns_of).fill())
 
@@ -239,6 +252,7 @@ class AsyncRemit:
         parents: Iterable[Link] = (),
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> Where:
         """Return the resources on which a subject has a permission.
@@ -246,7 +260,7 @@ class AsyncRemit:
         The API key must be allowed to read grants, for example through the admin role viewer.
         """
         return await self._run(
-            self._core.where(subject, permission, below, values, token, consistent, timeout, parents)
+            self._core.where(subject, permission, below, values, token, consistent, timeout, fresh_mapping, parents)
         )
 
     async def describe_resources(
@@ -255,10 +269,11 @@ class AsyncRemit:
         *,
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> list[ResourceDescription]:
         """Return the display names and stored parents of resources, except those whose grants the key cannot read."""
-        return await self._run(self._core.describe_resources(resources, token, consistent, timeout))
+        return await self._run(self._core.describe_resources(resources, token, consistent, timeout, fresh_mapping))
 
     async def describe_principals(
         self,
@@ -266,10 +281,11 @@ class AsyncRemit:
         *,
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> list[PrincipalDescription]:
         """Return those of some principals that have a display name, in order."""
-        return await self._run(self._core.describe_principals(principals, token, consistent, timeout))
+        return await self._run(self._core.describe_principals(principals, token, consistent, timeout, fresh_mapping))
 
     who = _method(_queries.who)
     explain = _method(_queries.explain)

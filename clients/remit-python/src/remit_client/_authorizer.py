@@ -15,7 +15,7 @@ from ._client import Remit
 from ._connections import read_committed, read_own_rows
 from ._core import batch_fields
 from ._errors import UnavailableError
-from ._freshness import Coverage, RelayState, freshness_unknown, paths_of, scope_of, with_plain_addresses
+from ._freshness import Coverage, ReadPoint, RelayState, freshness_unknown, paths_of, scope_of, with_plain_addresses
 from ._links import Parents
 from ._list_filter import Fixed, ListFilter, TableDescription
 from ._list_page import PageQuery
@@ -197,10 +197,16 @@ class Authorizer:
     def token(self) -> str | None:
         """Return a revision token for other reads about the tenant, such as `who`. It waits for all users' changes."""
         with self._caller.calling():
-            token = self._cover([self._tenant], Coverage.ALL_CHANGES)
+            point = self._cover([self._tenant], Coverage.ALL_CHANGES)
         if self._db is NO_MAPPING:
             return self._client.token or None
-        return token
+        return point.token
+
+    def fresh_mapping(self) -> str | None:
+        """Return the `fresh_mapping` for the reads that get `token`, and wait like that method. Do not store it."""
+        with self._caller.calling():
+            point = self._cover([self._tenant], Coverage.ALL_CHANGES)
+        return point.mapping
 
     def refresh(self) -> bool:
         """Forget all decisions, read the database now, and return whether remit has all of the tenant's changes.
@@ -230,8 +236,8 @@ class Authorizer:
             kind._declared(permission)
             table, values = kind.table, kind._request_values(self._values_for(kind))
         self._client._core.reject_in_outage()
-        token = self._cover([scope_of(table, self._tenant)], Coverage.OWN_CHANGES)
-        return table, {"below": self._tenant, "values": values, "token": token}
+        point = self._cover([scope_of(table, self._tenant)], Coverage.OWN_CHANGES)
+        return table, {"below": self._tenant, "values": values, "token": point.token, "fresh_mapping": point.mapping}
 
     def _check(self, bind: Callable[[], list[Question]], given: object) -> bool:
         expected = decision_of(given)
@@ -274,26 +280,27 @@ class Authorizer:
         """Send checks, and wait for new access only if remit denies one."""
         self._client._core.reject_in_outage()  # before the freshness query takes a connection
         if is_shadow and not self._client._fixture:  # shadow mode leaves the database alone
-            return self._ask_at(None, questions, is_shadow)
+            return self._ask_at(ReadPoint(), questions, is_shadow)
         if is_shadow or any(q.expected is not None for q in questions):
             # A node would record a provisional denial as a mismatch.
-            token = self._cover(paths_of(questions), Coverage.OWN_CHANGES)
-            return self._ask_at(token, questions, is_shadow)
+            point = self._cover(paths_of(questions), Coverage.OWN_CHANGES)
+            return self._ask_at(point, questions, is_shadow)
 
-        token = self._cover(paths_of(questions), Coverage.OWN_REVOCATIONS)
-        results = self._ask_at(token, questions)
+        point = self._cover(paths_of(questions), Coverage.OWN_REVOCATIONS)
+        results = self._ask_at(point, questions)
         denied = [q for q, allowed in zip(questions, results, strict=True) if not allowed]
         if not denied:
             return results
-        later_token = self._cover(paths_of(denied), Coverage.OWN_CHANGES)
-        if later_token == token:
+        later = self._cover(paths_of(denied), Coverage.OWN_CHANGES)
+        if later.token == point.token:
             return results
-        retried = iter(self._ask_at(later_token, denied))
+        retried = iter(self._ask_at(later, denied))
         return [allowed or next(retried) for allowed in results]
 
-    def _ask_at(self, token: str | None, questions: list[Question], is_shadow: bool = False) -> list[bool]:
-        results = self._client.check_many(questions, token=token, timeout=SHADOW_TIMEOUT if is_shadow else None)
-        self._review_response(token)
+    def _ask_at(self, point: ReadPoint, questions: list[Question], is_shadow: bool = False) -> list[bool]:
+        timeout = SHADOW_TIMEOUT if is_shadow else None
+        results = self._client.check_many(questions, token=point.token, fresh_mapping=point.mapping, timeout=timeout)
+        self._review_response(point.token)
         return results
 
     def _review_response(self, sent_token: str | None) -> None:
@@ -301,12 +308,12 @@ class Authorizer:
         if self._db is NO_MAPPING and self._client._core.has_mapping:
             self._client._ignored_mapping_log.report()  # failing would make installing a mapping an outage
 
-    def _cover(self, paths: Iterable[str], needed: Coverage) -> str | None:
-        """Wait for the tenants that it has not yet waited for, and return the token."""
+    def _cover(self, paths: Iterable[str], needed: Coverage) -> ReadPoint:
+        """Wait for the tenants that it has not yet waited for."""
         if self._db is NO_MAPPING:
             if self._client._fixture:
                 raise mapping_ignored()
-            return None
+            return ReadPoint()
         with self._lock:
             state = self._state
             if self._client._fixture and not state.token:
@@ -319,7 +326,7 @@ class Authorizer:
                     self._wait(state, path, needed)
                 except UnavailableError as error:
                     state.recover(error, path, needed)
-            return state.token
+            return ReadPoint(state.token, state.mapping)
 
     def _follow_rows(self, follower: Follower) -> str:
         """Make the fixture's node follow the rows that the connection sees, and return the token."""

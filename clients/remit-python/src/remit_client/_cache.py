@@ -40,7 +40,7 @@ class Cache:
 
 
 class CachedAnswers:
-    """Answers by the JSON of their questions. All hold at the follower's place, the token of its last answer."""
+    """Answers by the keys of their questions. All hold at the follower's place, the token of its last answer."""
 
     def __init__(self, settings: Cache, attempts: Attempts, clock: Callable[[], float]) -> None:
         self._settings = settings
@@ -58,8 +58,9 @@ class CachedAnswers:
             self._was_asked = True
             if self._place is None or not freshness.is_met_by(self._place):
                 return [None] * len(questions), freshness
+            at_place = Freshness(self._place, mapping=freshness.mapping)
             is_fresh = self._clock() - self._confirmed_at < self._settings.max_age
-            return [self._answers.get(q) if is_fresh else None for q in questions], Freshness(self._place)
+            return [self._answers.get(q) if is_fresh else None for q in questions], at_place
 
     def put(self, question: str, allowed: bool, token: Token) -> None:
         with self._lock:

@@ -119,6 +119,7 @@ class Remit:
         expected: object = NOT_GIVEN,
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> bool:
         """Return whether a subject has a permission on a resource.
@@ -132,13 +133,17 @@ class Remit:
             expected: Only for checks, the decision of your previous system. `remit mismatches` shows the differences.
             token: A revision token. The data read is at least as fresh.
             consistent: Reflect every previously acknowledged write by any client.
+            fresh_mapping: The name of the mapping whose freshness query you have just run, or "." if it has none. The
+                read then does not fail with `MAPPING_STALE` for that mapping. See `Authorizer.fresh_mapping`.
             timeout: The timeout of this call in seconds.
         """
         old = decision_of(expected)
         question = partial(Question, subject, permission, resource, values=values, parents=parents, expected=old)
         if old is not None:
-            return self._compare(old, question, token=token, consistent=consistent, timeout=timeout)
-        return self._run(self._core.check(question(), token, consistent, timeout))
+            return self._compare(
+                old, question, token=token, consistent=consistent, fresh_mapping=fresh_mapping, timeout=timeout
+            )
+        return self._run(self._core.check(question(), token, consistent, timeout, fresh_mapping))
 
     def check_many(
         self,
@@ -146,18 +151,21 @@ class Remit:
         *,
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> list[bool]:
         """Evaluate a batch of checks. If one is invalid, the error's metadata has its 0-based index as `question`."""
         if not self._shadow:
-            return self._run(self._core.check_many(questions, token, consistent, timeout))
+            return self._run(self._core.check_many(questions, token, consistent, timeout, fresh_mapping))
         questions = list(questions)
         compared = [q for q in questions if q.expected is not None]
         if not self._shadow.is_paused:
             with self._shadow.logging_errors():
-                self._run(self._core.check_many(compared, token, consistent, SHADOW_TIMEOUT))
+                self._run(self._core.check_many(compared, token, consistent, SHADOW_TIMEOUT, fresh_mapping))
         others = [q for q in questions if q.expected is None]
-        enforced = iter(self._run(self._core.check_many(others, token, consistent, timeout)) if others else ())
+        enforced = iter(
+            self._run(self._core.check_many(others, token, consistent, timeout, fresh_mapping)) if others else ()
+        )
         return [next(enforced) if q.expected is None else q.expected for q in questions]
 
     @overload
@@ -171,6 +179,7 @@ class Remit:
         parents: Parents | Callable[[str], Parents] = (),
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> list[str]: ...
 
@@ -186,6 +195,7 @@ class Remit:
         parents: Parents | Callable[[T], Parents] = (),
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> list[T]: ...
 
@@ -200,6 +210,7 @@ class Remit:
         parents: Parents | Callable[[Any], Parents] = (),
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> list[Any]:
         """Return the allowed resources in order. To filter other objects, pass a `key` that returns their resource.
@@ -207,7 +218,9 @@ class Remit:
         `parents` can also be a function that returns the parents of each item.
         """
         return self._run(
-            self._core.filter(subject, permission, resources, key, values, token, consistent, timeout, parents)
+            self._core.filter(
+                subject, permission, resources, key, values, token, consistent, timeout, fresh_mapping, parents
+            )
         )
 
     def list_filter(
@@ -222,6 +235,7 @@ class Remit:
         max_values: int | None = None,
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> ListFilter:
         """Return a filter that selects the rows of a table on which a subject has a permission.
@@ -236,7 +250,7 @@ class Remit:
             max_values: Fail quickly with `FILTER_TOO_LARGE` if the filter would have more values.
         """
         request = FilterRequest(
-            subject, permission, table, below, values, fixed, max_values, token, consistent, timeout
+            subject, permission, table, below, values, fixed, max_values, token, consistent, timeout, fresh_mapping
         )
         return self._run(self._core.list_filter(request))
 
@@ -256,6 +270,7 @@ class Remit:
         max_values: int | None = None,
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> list[T]:
         """Return the next rows on which a subject has a permission. A page with fewer than `size` rows is the last.
@@ -274,7 +289,7 @@ class Remit:
             timeout: The timeout of each call to remit.
         """
         request = FilterRequest(
-            subject, permission, table, below, values, fixed, max_values, token, consistent, timeout
+            subject, permission, table, below, values, fixed, max_values, token, consistent, timeout, fresh_mapping
         )
         return self._run(Pager(self._core, request, query, size, after, columns_of).fill())
 
@@ -288,13 +303,16 @@ class Remit:
         parents: Iterable[Link] = (),
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> Where:
         """Return the resources on which a subject has a permission.
 
         The API key must be allowed to read grants, for example through the admin role viewer.
         """
-        return self._run(self._core.where(subject, permission, below, values, token, consistent, timeout, parents))
+        return self._run(
+            self._core.where(subject, permission, below, values, token, consistent, timeout, fresh_mapping, parents)
+        )
 
     def describe_resources(
         self,
@@ -302,10 +320,11 @@ class Remit:
         *,
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> list[ResourceDescription]:
         """Return the display names and stored parents of resources, except those whose grants the key cannot read."""
-        return self._run(self._core.describe_resources(resources, token, consistent, timeout))
+        return self._run(self._core.describe_resources(resources, token, consistent, timeout, fresh_mapping))
 
     def describe_principals(
         self,
@@ -313,10 +332,11 @@ class Remit:
         *,
         token: str | None = None,
         consistent: bool = False,
+        fresh_mapping: str | None = None,
         timeout: float | None = None,
     ) -> list[PrincipalDescription]:
         """Return those of some principals that have a display name, in order."""
-        return self._run(self._core.describe_principals(principals, token, consistent, timeout))
+        return self._run(self._core.describe_principals(principals, token, consistent, timeout, fresh_mapping))
 
     who = _method(_queries.who)
     explain = _method(_queries.explain)

@@ -32,7 +32,7 @@ from ._errors import (
 )
 from ._links import Parents, ResourceDescription, parents_field
 from ._list_filter import FilterRequest, ListFilter, node_in
-from ._options import ReadOptions, WriteOptions, reject_unknown, valid_request_id
+from ._options import ReadOptions, WriteOptions, reject_unknown, valid_fresh_mapping, valid_request_id
 from ._process import PerProcess
 from ._questions import Json, Question, Values, Who, as_names, principal_fields, subject_fields
 from ._records import PrincipalDescription
@@ -100,7 +100,9 @@ class Core:
     def token(self) -> str:
         return str(self._own.value or "")
 
-    def check(self, question: Question, token: str | None, consistent: bool, timeout: float | None) -> Steps[bool]:
+    def check(
+        self, question: Question, token: str | None, consistent: bool, timeout: float | None, mapping: str | None = None
+    ) -> Steps[bool]:
         deadline = self.deadline(timeout)
         about = subject_fields(question.subject, question.values) | parents_field(question.parents)
 
@@ -109,7 +111,7 @@ class Core:
             message = yield from self._read(CHECK, fields, freshness, deadline)
             return [field(message, "passed", bool)], token_in(message)
 
-        freshness = self._own.freshness(token, consistent)
+        freshness = self._freshness(token, consistent, mapping)
         if self._cache:
             asked = _question_fields(about, question.permission, question.resource)
             [allowed] = yield from self._decide([asked], freshness, ask)
@@ -118,7 +120,12 @@ class Core:
         return allowed
 
     def check_many(
-        self, questions: Iterable[Question], token: str | None, consistent: bool, timeout: float | None
+        self,
+        questions: Iterable[Question],
+        token: str | None,
+        consistent: bool,
+        timeout: float | None,
+        mapping: str | None = None,
     ) -> Steps[list[bool]]:
         deadline = self.deadline(timeout)
         asked = list(map(batch_fields, questions))
@@ -130,7 +137,7 @@ class Core:
                 raise unexpected(f"got {len(results)} results for {len(places)} checks")
             return list(map(_allowed_in, results, places)), token_in(message)
 
-        return (yield from self._decide(asked, self._own.freshness(token, consistent), ask, lambda i: asked[i]))
+        return (yield from self._decide(asked, self._freshness(token, consistent, mapping), ask, lambda i: asked[i]))
 
     def filter(
         self,
@@ -142,6 +149,7 @@ class Core:
         token: str | None,
         consistent: bool,
         timeout: float | None,
+        mapping: str | None = None,
         parents: Parents | Callable[[T], Parents] = (),
     ) -> Steps[list[T]]:
         deadline = self.deadline(timeout)
@@ -153,7 +161,8 @@ class Core:
                 Question(subject, permission, uri, values=values, parents=parents(item))
                 for item, uri in zip(given, uris, strict=True)
             ]
-            return list(compress(given, (yield from self.check_many(questions, token, consistent, timeout))))
+            answers = yield from self.check_many(questions, token, consistent, timeout, mapping)
+            return list(compress(given, answers))
         links = parents_field(parents)  # every part needs all of them, so they do not count towards its size
 
         def ask(places: list[int], freshness: Freshness) -> Steps[tuple[list[bool], Token]]:
@@ -167,7 +176,9 @@ class Core:
             return [uri in allowed for uri in part], token_in(message)
 
         asked = [_question_fields(about | links, permission, uri) for uri in uris]
-        answers = yield from self._decide(asked, self._own.freshness(token, consistent), ask, lambda i: uris[i], about)
+        answers = yield from self._decide(
+            asked, self._freshness(token, consistent, mapping), ask, lambda i: uris[i], about
+        )
         return [item for item, allowed in zip(given, answers, strict=True) if allowed]
 
     def where(
@@ -179,6 +190,7 @@ class Core:
         token: str | None,
         consistent: bool,
         timeout: float | None,
+        mapping: str | None = None,
         parents: Parents = (),
     ) -> Steps[Where]:
         if not permission:  # to a node, that would mean any permission
@@ -187,7 +199,7 @@ class Core:
         fields = subject_fields(subject, values) | parents_field(parents)
         fields |= {"permission": permission, "below": below}
         fields |= {"accept_closed_resources": True, "accept_paged_closed_resources": True}
-        freshness = self._own.freshness(token, consistent)
+        freshness = self._freshness(token, consistent, mapping)
         return _where_in((yield from self._read_pages("POST", LIST_RESOURCES, fields, freshness, deadline)))
 
     def list_filter(self, request: FilterRequest) -> Steps[ListFilter]:
@@ -200,7 +212,8 @@ class Core:
 
     def filter_or_candidates(self, request: FilterRequest) -> Steps[tuple[ListFilter, bool]]:
         """Return the candidates and True in place of a filter that is too large. Not all of them are allowed."""
-        freshness, deadline = self._own.freshness(request.token, request.consistent), self.deadline(request.timeout)
+        freshness = self._freshness(request.token, request.consistent, request.fresh_mapping)
+        deadline = self.deadline(request.timeout)
         message = yield from self._read(LIST_FILTER, request.fields(), freshness, deadline)
         is_candidates = message.get("too_large") is True
         tree = node_in(field(message, "candidates" if is_candidates else "filter", dict))
@@ -209,9 +222,14 @@ class Core:
         return ListFilter(request.table, tree, str(token_in(message))), is_candidates
 
     def describe_resources(
-        self, resources: Iterable[str], token: str | None, consistent: bool, timeout: float | None
+        self,
+        resources: Iterable[str],
+        token: str | None,
+        consistent: bool,
+        timeout: float | None,
+        mapping: str | None = None,
     ) -> Steps[list[ResourceDescription]]:
-        freshness, deadline = self._own.freshness(token, consistent), self.deadline(timeout)
+        freshness, deadline = self._freshness(token, consistent, mapping), self.deadline(timeout)
         uris = as_names(resources)
         described: list[ResourceDescription] = []
         for start in range(0, len(uris), PAGE_SIZE):
@@ -221,9 +239,14 @@ class Core:
         return described
 
     def describe_principals(
-        self, principals: Iterable[str], token: str | None, consistent: bool, timeout: float | None
+        self,
+        principals: Iterable[str],
+        token: str | None,
+        consistent: bool,
+        timeout: float | None,
+        mapping: str | None = None,
     ) -> Steps[list[PrincipalDescription]]:
-        freshness, deadline = self._own.freshness(token, consistent), self.deadline(timeout)
+        freshness, deadline = self._freshness(token, consistent, mapping), self.deadline(timeout)
         ids = as_names(principals)
         described: list[PrincipalDescription] = []
         for start in range(0, len(ids), MAX_DESCRIBED_PRINCIPALS):
@@ -250,13 +273,15 @@ class Core:
         if call.method != "GET":
             call = replace(call, request_id=valid_request_id(request_id))
         refused = None
+        exemption = freshness.mapping_headers()
         try:
-            answer = yield from self._attempts.make(replace(call, headers=freshness.headers()), deadline)
+            answer = yield from self._attempts.make(replace(call, headers=freshness.headers() + exemption), deadline)
         except RemitError as error:
             if not freshness.is_outdated(error.reason):
                 raise
             refused = freshness.token
-            answer = yield from self._attempts.make(replace(call, headers=FULLY_CONSISTENT.headers()), deadline)
+            call = replace(call, headers=FULLY_CONSISTENT.headers() + exemption)
+            answer = yield from self._attempts.make(call, deadline)
         message = answer.message
         if (call.request_id or freshness.consistent or refused) and (token := parse_token(str(message.get("token")))):
             self._own.keep(token, refused=refused)
@@ -337,7 +362,8 @@ class Core:
         is_cached = is_cached and all(len(q.get("parents", ())) <= MAX_CACHED_PARENTS for q in questions)
         is_cached = is_cached and not any("expected" in q for q in questions)  # a node must see those
         cache = self._cache.get() if self._cache and is_cached else None
-        keys = [encode(question) for question in questions] if cache else []
+        # A decision that was exempt from a lag bound must not serve a call that is not.
+        keys = [freshness.mapping + encode(question) for question in questions] if cache else []
         if cache:
             answers, freshness = cache.get(keys, freshness)
             yield Follow(cache.follow)
@@ -352,7 +378,9 @@ class Core:
     def _read(
         self, path: str, fields: Json, freshness: Freshness, deadline: float, method: str = "POST"
     ) -> Steps[Json]:
-        call = Call(path, fields | freshness.fields(), method, is_check=path in CHECKS)
+        call = Call(
+            path, fields | freshness.fields(), method, headers=freshness.mapping_headers(), is_check=path in CHECKS
+        )
         try:
             message = yield from self.send(call, deadline)
         except RemitError as error:
@@ -372,7 +400,7 @@ class Core:
         while not pages or next_cursor(pages[-1]):
             page = {"limit": PAGE_SIZE, **({"cursor": next_cursor(pages[-1])} if pages else {})}
             paged = fields | (page if method == "GET" else {"pagination": page})
-            freshness = Freshness(token_in(pages[0])) if pages else first
+            freshness = Freshness(token_in(pages[0]), mapping=first.mapping) if pages else first
             try:
                 pages.append((yield from self._read(path, paged, freshness, deadline, method)))
             except RemitError as error:
@@ -382,9 +410,15 @@ class Core:
                 yield Sleep(FIRST_PAUSE)
         return pages
 
+    def _freshness(self, token: str | None, consistent: bool, mapping: str | None) -> Freshness:
+        freshness = self._own.freshness(token, consistent)
+        return replace(freshness, mapping=valid_fresh_mapping(mapping)) if mapping else freshness
+
     def _begin_read(self, options: ReadOptions) -> tuple[Freshness, float]:
         reject_unknown(options, ReadOptions, "reads")
-        freshness = self._own.freshness(options.get("token"), options.get("consistent", False))
+        freshness = self._freshness(
+            options.get("token"), options.get("consistent", False), options.get("fresh_mapping")
+        )
         return freshness, self.deadline(options.get("timeout"))
 
     def _begin_write(self, options: WriteOptions) -> tuple[str, float]:

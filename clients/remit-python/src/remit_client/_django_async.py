@@ -46,4 +46,5 @@ class AsyncViewAuthorizer:
     list_filter = _in_thread(Authorizer.list_filter)
     list_page = _in_thread(Authorizer.list_page)
     token = _in_thread(Authorizer.token)
+    fresh_mapping = _in_thread(Authorizer.fresh_mapping)
     refresh = _in_thread(Authorizer.refresh)

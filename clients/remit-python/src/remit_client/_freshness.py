@@ -41,6 +41,14 @@ class Coverage(IntEnum):
     ALL_CHANGES = 2  # of all users: for token and refresh
 
 
+@dataclass(frozen=True)
+class ReadPoint:
+    """What a call sends to show that it is fresh. Only an accepted result of the freshness query supplies a mapping."""
+
+    token: str | None = None
+    mapping: str | None = None
+
+
 class StaleLog:
     """A client's warnings are rate-limited, because a relay that is down can affect every request."""
 
@@ -67,6 +75,7 @@ class RelayState:
     stale_log: StaleLog
 
     token: str | None = field(init=False, default=None)
+    mapping: str | None = field(init=False, default=None)
     scopes: list[tuple[str, Coverage]] = field(init=False, default_factory=list)
     """The paths for which the request has finished waiting."""
     horizon: dict[str, Any] = field(init=False, default_factory=dict)
@@ -158,6 +167,7 @@ class RelayState:
         offered = parse_token(found.token or "")
         if not (known and offered and known.includes(offered)):
             self.token = found.token
+        self.mapping = found.mapping
         self.is_pending = self.is_pending or found.pending
         self.scopes.append((found.scope, reached))
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ._errors import UnavailableError
+from ._options import MAPPING_NAME, UNNAMED_MAPPING
 
 
 @dataclass(frozen=True)
@@ -21,6 +22,8 @@ class FreshnessAnswer:
     stale_seconds: float
     """The highest possible age of a missing revocation. It is infinite if the result states none."""
     covers_all_users: bool
+    mapping: str
+    """Its value in the header Remit-Fresh-Mapping."""
 
 
 def parse_freshness(result: str) -> FreshnessAnswer:
@@ -46,10 +49,11 @@ def parse_freshness(result: str) -> FreshnessAnswer:
     if not has_token and not awaits_first_load:
         raise _invalid("token", result)
     members, covers_all_users = _parse_horizon(horizon)
+    mapping = _take_mapping(members, result)
     is_bounded = row["revoking"] and has_token and is_seconds(members.get("stale_seconds"))
     stale_seconds = float(members["stale_seconds"]) if is_bounded else math.inf
     return FreshnessAnswer(
-        token, scope, members, row["pending"], row["revoking"], row["recent"], stale_seconds, covers_all_users
+        token, scope, members, row["pending"], row["revoking"], row["recent"], stale_seconds, covers_all_users, mapping
     )
 
 
@@ -67,6 +71,16 @@ def _parse_horizon(horizon: str) -> tuple[dict[str, Any], bool]:
     covers_all_users = "partial" not in members
     members.pop("partial", None)
     return members, covers_all_users
+
+
+def _take_mapping(horizon: dict[str, Any], result: str) -> str:
+    """Remove the name from the horizon, because the function of a mapping without a name would echo it."""
+    if "mapping" not in horizon:
+        return UNNAMED_MAPPING
+    name = horizon.pop("mapping")
+    if not isinstance(name, str) or not MAPPING_NAME.fullmatch(name):
+        raise _invalid("mapping", result)
+    return name
 
 
 def is_seconds(value: object) -> bool:

@@ -95,6 +95,7 @@ class FilterRequest:
     token: str | None = None
     consistent: bool = False
     timeout: float | None = None
+    fresh_mapping: str | None = None
 
     def __post_init__(self) -> None:
         table_fields(self.table)

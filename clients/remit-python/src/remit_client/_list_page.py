@@ -82,7 +82,10 @@ class Pager(Generic[R]):
             self._advance(rows)
             questions = list(map(self._question, rows))
             asked = filter(None, questions)
-            results = yield from self._core.check_many(asked, where.token, False, self._request.timeout)
+            request = self._request
+            results = yield from self._core.check_many(
+                asked, where.token, False, request.timeout, request.fresh_mapping
+            )
             allowed = list(compress(compress(rows, questions), results))
             self._rows += allowed[:missing]
             self._hidden += len(rows) - len(allowed)

@@ -8,6 +8,8 @@ from typing import TypedDict
 from ._errors import InvalidArgumentError
 
 _REQUEST_ID = re.compile("[0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
+MAPPING_NAME = re.compile("[a-z0-9_-]{1,63}")
+UNNAMED_MAPPING = "."
 
 
 class ReadOptions(TypedDict, total=False):
@@ -15,6 +17,7 @@ class ReadOptions(TypedDict, total=False):
 
     token: str | None
     consistent: bool
+    fresh_mapping: str | None
     timeout: float | None
 
 
@@ -32,6 +35,13 @@ def reject_unknown(options: Mapping[str, object], kind: type, calls: str) -> Non
     if unknown := options.keys() - kind.__annotations__.keys():
         known = ", ".join(kind.__annotations__)
         raise TypeError(f"unexpected keyword argument {min(unknown)!r}: {calls} accept {known}")
+
+
+def valid_fresh_mapping(given: str) -> str:
+    if isinstance(given, str) and all(n == UNNAMED_MAPPING or MAPPING_NAME.fullmatch(n) for n in given.split(",")):
+        return given
+    expected = "a mapping's name, '.' for the mapping without one, or several of these with commas"
+    raise ValueError(f"invalid fresh_mapping {given!r}: expected {expected}")
 
 
 def valid_request_id(given: str | uuid.UUID | None) -> str:

@@ -49,6 +49,8 @@ class Freshness:
     token: Token | str | None = None  # a text is one that cannot be read, for the node to judge
     of_caller: bool = False
     consistent: bool = False
+    mapping: str = ""
+    """The mappings whose freshness query the caller has run, which exempts the call from their lag bounds."""
 
     def fields(self) -> Json:
         if self.consistent:
@@ -59,6 +61,9 @@ class Freshness:
         if self.consistent:
             return (("Remit-Consistency", "fully_consistent"),)
         return (("Remit-Token", quote(str(self.token))),) if self.token else ()
+
+    def mapping_headers(self) -> tuple[tuple[str, str], ...]:
+        return (("Remit-Fresh-Mapping", self.mapping),) if self.mapping else ()
 
     def is_outdated(self, reason: str) -> bool:
         """Say whether an error means that the token's data was replaced, as by a restore."""

@@ -33,6 +33,7 @@ async def assert_outcome(authz: Any, vector: dict[str, Any], token: str, allow_s
         lambda: authz.check_path("read", "/ws/1/doc/1"),
         lambda: authz.list_filter(DOCS, "read"),
         authz.token,
+        authz.fresh_mapping,
         authz.refresh,
     ]
     if vector["outcome"] == "unknown":
@@ -49,6 +50,7 @@ async def assert_outcome(authz: Any, vector: dict[str, Any], token: str, allow_s
         for call in calls:
             await result_of(call)
         assert await result_of(authz.token) == (token if vector["result"]["token"] else None)
+        assert await result_of(authz.fresh_mapping) == vector.get("mapping", ".")
         assert await result_of(authz.refresh) is (vector["outcome"] == "current")
 
 

@@ -149,6 +149,7 @@ interface FreshnessVector {
   name: string;
   outcome: 'current' | 'pending' | 'behind' | 'unknown';
   invalid?: string;
+  mapping?: string;
   result: unknown;
 }
 
@@ -161,6 +162,7 @@ async function assertOutcome(vector: FreshnessVector, token: string, allowStale:
     () => authz.listFilter(issueType, 'issue.read'),
     () => authz.listPage(issueType, 'issue.read', { size: 1, query: () => [] }),
     () => authz.token(),
+    () => authz.freshMapping(),
     () => authz.refresh(),
   ];
   if (vector.outcome === 'unknown') {
@@ -171,6 +173,7 @@ async function assertOutcome(vector: FreshnessVector, token: string, allowStale:
   } else {
     for (const call of calls) await call();
     assert.equal(await authz.token(), result.includes(token) ? token : undefined);
+    assert.equal(await authz.freshMapping(), vector.mapping ?? '.');
     assert.equal(await authz.refresh(), vector.outcome === 'current');
   }
 }

@@ -25,7 +25,10 @@ type fields struct {
 		Key, Project, CA string
 		TimeoutMs        int64 `json:"timeout_ms"`
 		CacheMs          int64 `json:"cache_ms"`
+		LocalReplica     bool  `json:"local_replica"`
 	}
+	Authorizer         authorizerFields
+	FreshMapping       string `json:"fresh_mapping"`
 	Questions, Changes []fields
 
 	Principal, Actor, Permission, Resource, Below, To, Name, Token, Reason string
@@ -89,10 +92,14 @@ func (c *fields) open() (*remit.Client, error) {
 	}
 	s := c.Settings
 	os.Setenv("REMIT_TLS_CA", s.CA)
-	return remit.New(remit.Config{
-		Addresses: s.Addresses, Key: s.Key, Project: s.Project,
+	client, err := remit.New(remit.Config{
+		Addresses: s.Addresses, Key: s.Key, Project: s.Project, LocalReplica: s.LocalReplica,
 		Timeout: time.Duration(s.TimeoutMs) * time.Millisecond, CacheMaxAge: time.Duration(s.CacheMs) * time.Millisecond,
 	})
+	if err != nil || !s.LocalReplica {
+		return client, err
+	}
+	return client, client.WaitForReplica(context.Background(), "")
 }
 
 func (c *fields) subject() remit.Subject {
@@ -129,6 +136,7 @@ func valuesIn(e *accessv1.Expression) []string {
 
 func (c *fields) do(ctx context.Context, client *remit.Client) (any, error) {
 	asking := []remit.QuestionOption{remit.AtLeast(c.Token), remit.Values(c.Values), remit.Below(c.Below), remit.Parents(c.Parents...), remit.Links(c.Links...)}
+	asking = append(asking, remit.FreshMapping(c.FreshMapping))
 	if c.Consistent {
 		asking = append(asking, remit.Consistent())
 	}
@@ -140,6 +148,10 @@ func (c *fields) do(ctx context.Context, client *remit.Client) (any, error) {
 		writing = append(writing, remit.RemoveStops())
 	}
 	switch c.Op {
+	case "authorize":
+		return c.authorize(ctx, client)
+	case "replica_fallbacks":
+		return client.ReplicaStatus().Fallbacks, nil
 	case "check":
 		return client.Check(ctx, c.subject(), c.Permission, c.Resource, asking...)
 	case "check_many":

@@ -36,7 +36,9 @@ RoleChoice = Annotated[str, Form(pattern=f"^({'|'.join(STANDARD_ROLES)}|[0-9]{{1
 @router.get("/share")
 def show_dialog(request: Request, tenant: CurrentTenant, folder: Managed) -> Response:
     # Only empty teams have exceptions for stops, because the others are expanded.
-    holders = FOLDER.who(authz.remit, "doc.read", folder, accept_stops=True, token=tenant.access.token())
+    token = tenant.access.token()
+    mapping = tenant.access.fresh_mapping()
+    holders = FOLDER.who(authz.remit, "doc.read", folder, accept_stops=True, token=token, fresh_mapping=mapping)
     dialog = {
         "holders": holders,
         "labels": labels(tenant),

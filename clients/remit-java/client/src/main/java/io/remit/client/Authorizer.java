@@ -38,6 +38,14 @@ public interface Authorizer {
   /** Returns a revision token for other reads about a tenant, such as {@link Remit#who}. It waits for the changes of all users. */
   String token(String tenant);
 
+  /**
+   * Returns the value for {@link Remit#withFreshMapping} in the reads that get a {@link #token}, and waits like that method. It is empty
+   * if the authorizer makes no freshness query. Do not store it.
+   */
+  default String freshMapping(String tenant) {
+    return "";
+  }
+
   /** Forgets all decisions, so that its next use asks the database again. Call it after you commit a change of access. */
   void refresh();
 

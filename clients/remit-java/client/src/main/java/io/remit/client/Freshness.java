@@ -68,12 +68,14 @@ final class Freshness {
   private JsonObject horizon = new JsonObject();
   private Duration waited = Duration.ZERO;
   private volatile String fixtureRows = "";
+  /** Only an accepted result of the query supplies it. */
+  private volatile String mapping = "";
   volatile boolean isPending;
   volatile Duration staleness = Duration.ZERO;
 
   Freshness(Options options) {
     this.options = options;
-    this.remit = options.remit;
+    this.remit = options.remit.withFreshMapping(""); // only its own query exempts an authorizer from a lag bound
   }
 
   /** Calls remit with a token that is fresh for some paths. In shadow mode, it leaves the application's database alone. */
@@ -101,7 +103,7 @@ final class Freshness {
   /** Calls remit with a token, and rejects the result if remit has been restored since that token. */
   <T> T readAt(String fresh, Function<Remit, T> call) {
     Token sent = Token.parse(fresh);
-    T result = call.apply(remit.atLeast(fresh));
+    T result = call.apply(remit.atLeast(fresh).withFreshMapping(mapping));
     // After a restore, the client has replaced the token with a consistent read, and has kept the token of that.
     Token own = remit.transport.latest.get();
     if (sent != null && own != null && !sent.isComparableTo(own) && !options.allowStale) {
@@ -113,6 +115,13 @@ final class Freshness {
   /** Makes no call, so it cannot notice a restore. */
   String tokenFor(String tenant) {
     return hasRelay() ? cover(List.of(tenant), Coverage.ALL_CHANGES) : read(List.of(), false, fresh -> fresh.atLeast);
+  }
+
+  String mappingFor(String tenant) {
+    if (hasRelay()) {
+      cover(List.of(tenant), Coverage.ALL_CHANGES);
+    }
+    return mapping;
   }
 
   boolean hasRelay() {
@@ -212,6 +221,7 @@ final class Freshness {
     if (known == null || offered == null || !known.includes(offered)) {
       token = found.token();
     }
+    mapping = found.mapping();
     boolean isDenialFinal = waited.compareTo(waitLimit(found, Coverage.OWN_CHANGES)) >= 0;
     Coverage widest = found.coversAllUsers() ? Coverage.ALL_CHANGES : Coverage.OWN_CHANGES;
     Coverage reached = isDenialFinal && needed != Coverage.ALL_CHANGES ? widest : needed;

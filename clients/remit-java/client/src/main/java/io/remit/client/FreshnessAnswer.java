@@ -11,10 +11,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A validated row of the SQL function {@code freshness}. The token is empty only while revoking, as before the first load. The staleness is
- * the highest possible age of a missing revocation, or null if the result states none.
+ * the highest possible age of a missing revocation, or null if the result states none. The mapping is its value in the header
+ * Remit-Fresh-Mapping.
  */
 record FreshnessAnswer(String token, String scope, JsonObject horizon, boolean pending, boolean revoking, boolean recent,
-    @Nullable Duration staleness, boolean coversAllUsers) {
+    @Nullable Duration staleness, boolean coversAllUsers, String mapping) {
   /** Accepts only an explicit answer. The function of mapping format 1 returns NULLs if its tables are empty. */
   static FreshnessAnswer parse(String result) {
     JsonObject row = rowOf(result);
@@ -35,7 +36,21 @@ record FreshnessAnswer(String token, String scope, JsonObject horizon, boolean p
       throw invalid("token", result);
     }
     Duration staleness = revoking && !token.isEmpty() ? stalenessOf(horizon) : null;
-    return new FreshnessAnswer(token, scope, horizon, pending, revoking, recent, staleness, coversAllUsers);
+    String mapping = takeMapping(horizon, result);
+    return new FreshnessAnswer(token, scope, horizon, pending, revoking, recent, staleness, coversAllUsers, mapping);
+  }
+
+  /** Removes the name from the horizon, because the function of a mapping without a name would echo it. */
+  private static String takeMapping(JsonObject horizon, String result) {
+    if (!horizon.has("mapping")) {
+      return FreshMapping.UNNAMED;
+    }
+    String name = text(horizon, "mapping", result);
+    if (!FreshMapping.isName(name)) {
+      throw invalid("mapping", result);
+    }
+    horizon.remove("mapping");
+    return name;
   }
 
   /** Returns null for a malformed horizon. The next query then takes a later snapshot, which covers more. */

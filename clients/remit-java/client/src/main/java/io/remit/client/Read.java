@@ -26,13 +26,15 @@ final class Read {
 
   private final Transport transport;
   private final Deadline deadline;
+  private final String freshMapping;
   private String token;
   private boolean isCallersToken;
   private boolean isConsistent;
 
-  Read(Transport transport, String atLeast, boolean isConsistent, Deadline deadline) {
+  Read(Transport transport, String atLeast, boolean isConsistent, String freshMapping, Deadline deadline) {
     this.transport = transport;
     this.deadline = deadline;
+    this.freshMapping = freshMapping;
     Token own = transport.latest.get();
     Token given = Token.parse(atLeast);
     boolean isSameCluster = own != null && given != null && own.cluster().equals(given.cluster());
@@ -47,6 +49,9 @@ final class Read {
   }
 
   <Q extends Message, A extends Message> A send(MethodDescriptor<Q, A> method, Q request, Metadata headers) {
+    if (!freshMapping.isEmpty() && !headers.containsKey(FreshMapping.HEADER)) {
+      headers.put(FreshMapping.HEADER, freshMapping);
+    }
     Function<Q, A> call = fresh -> {
       A response = new Call(transport, deadline, headers).run(method, fresh, Duration.ZERO);
       transport.mappingReporter.note(fresh, response);

@@ -38,9 +38,10 @@ public final class Remit implements AutoCloseable {
   final Duration timeout;
   final String atLeast;
   final boolean isConsistent;
+  final String freshMapping;
   private final boolean isView;
 
-  Remit(Transport transport, Duration timeout, String atLeast, boolean isConsistent, boolean isView) {
+  Remit(Transport transport, Duration timeout, String atLeast, boolean isConsistent, String freshMapping, boolean isView) {
     if (timeout.isNegative() || timeout.isZero()) {
       throw new IllegalArgumentException("invalid timeout " + timeout + ": expected a positive duration");
     }
@@ -48,6 +49,7 @@ public final class Remit implements AutoCloseable {
     this.timeout = timeout;
     this.atLeast = requireNonNull(atLeast, "token");
     this.isConsistent = isConsistent;
+    this.freshMapping = freshMapping;
     this.isView = isView;
   }
 
@@ -69,6 +71,15 @@ public final class Remit implements AutoCloseable {
   /** Returns a view whose reads reflect every write that was acknowledged to any client. */
   public Remit consistent() {
     return view(timeout, atLeast, true);
+  }
+
+  /**
+   * Returns a view for reads that follow a mapping's freshness query, which do not fail with {@code MAPPING_STALE} for that mapping. Pass
+   * its name, "." if it has none, or {@link Authorizer#freshMapping}. With the empty string, the view has no exemption. Keep the view
+   * only for one request.
+   */
+  public Remit withFreshMapping(String name) {
+    return new Remit(transport, timeout, atLeast, isConsistent, FreshMapping.requireValid(name), true);
   }
 
   /** Returns a view with another limit for each call, including its retries. */
@@ -202,7 +213,7 @@ public final class Remit implements AutoCloseable {
   }
 
   private Remit view(Duration timeout, String atLeast, boolean isConsistent) {
-    return new Remit(transport, timeout, atLeast, isConsistent, true);
+    return new Remit(transport, timeout, atLeast, isConsistent, freshMapping, true);
   }
 
   String project() {
@@ -210,7 +221,7 @@ public final class Remit implements AutoCloseable {
   }
 
   Read read() {
-    return new Read(transport, atLeast, isConsistent, Call.after(timeout));
+    return new Read(transport, atLeast, isConsistent, freshMapping, Call.after(timeout));
   }
 
   /** Returns the view for the calls after a response, which is already as fresh as this view. */

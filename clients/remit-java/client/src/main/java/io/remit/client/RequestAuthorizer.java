@@ -226,6 +226,11 @@ final class RequestAuthorizer implements Authorizer {
   }
 
   @Override
+  public String freshMapping(String tenant) {
+    return state.freshness.mappingFor(tenant);
+  }
+
+  @Override
   public void refresh() {
     state = new State(new Freshness(options), new RowChecks(), new ConcurrentHashMap<>());
   }

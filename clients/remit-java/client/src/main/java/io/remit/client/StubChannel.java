@@ -95,7 +95,7 @@ final class StubChannel extends Channel {
     Deadline deadline = requireNonNullElse(options.getDeadline(), Call.after(remit.timeout.plus(delay.multipliedBy(2))));
     if (Fields.get(request, "consistency") instanceof EnumValueDescriptor level && Fields.get(request, "token") instanceof String token) {
       boolean isConsistent = remit.isConsistent || level.getNumber() == Consistency.FULLY_CONSISTENT_VALUE;
-      return new Read(remit.transport, token.isEmpty() ? remit.atLeast : token, isConsistent, deadline)
+      return new Read(remit.transport, token.isEmpty() ? remit.atLeast : token, isConsistent, remit.freshMapping, deadline)
           .send(method, Fields.with(request, "consistency", Consistency.CONSISTENCY_UNSPECIFIED), headers);
     }
     boolean isWrite = !Objects.equals(Fields.get(request, "dry_run"), true) && !READ_METHOD.matcher(method.getFullMethodName()).matches();

@@ -69,6 +69,11 @@ record FailedAuthorizer(RuntimeException failure, boolean isShadow) implements A
   }
 
   @Override
+  public String freshMapping(String tenant) {
+    throw failure;
+  }
+
+  @Override
   public void refresh() {}
 
   @Override

@@ -136,7 +136,7 @@ class AuthorizerTest {
     assertThat(logOfACheck.get()).isEmpty();
   }
 
-  record FreshnessVector(String name, String outcome, String invalid, JsonElement result) {}
+  record FreshnessVector(String name, String outcome, String invalid, String mapping, JsonElement result) {}
 
   @TestFactory
   Stream<DynamicTest> onlyAnExplicitAnswerIsFresh() throws IOException {
@@ -155,13 +155,16 @@ class AuthorizerTest {
         reasonOf(() -> authorizer.check(READ)),
         reasonOf(() -> authorizer.listFilter(ISSUE_READ.below("/ws/1")).tree().getOperator()),
         reasonOf(() -> authorizer.token("/ws/1")),
+        reasonOf(() -> authorizer.freshMapping("/ws/1")),
         reasonOf(() -> authorizer.refresh("/ws/1")));
     if (vector.outcome().equals("unknown")) {
       assertThat(outcomes).containsOnly("FRESHNESS_UNKNOWN");
     } else if (vector.outcome().equals("behind") && !allowStale) {
       assertThat(outcomes).containsOnly("RELAY_BEHIND");
     } else {
-      assertThat(outcomes).containsExactly(true, Operator.AND, result.contains(token) ? token : "", vector.outcome().equals("current"));
+      String mapping = vector.mapping() == null ? "." : vector.mapping();
+      assertThat(outcomes)
+          .containsExactly(true, Operator.AND, result.contains(token) ? token : "", mapping, vector.outcome().equals("current"));
     }
     if (vector.invalid() != null) {
       assertThatThrownBy(() -> authorizer.check(READ))

@@ -5,6 +5,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import access.v1.AccessServiceOuterClass.GetListFilterRequest;
 import changes.v1.ChangesServiceOuterClass.Change;
 import io.grpc.StatusRuntimeException;
+import io.remit.client.Authorizer;
+import io.remit.client.AuthorizerBuilder;
+import io.remit.client.Check;
+import io.remit.client.Database;
 import io.remit.client.KeysetPage;
 import io.remit.client.Listing;
 import io.remit.client.Names;
@@ -22,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.postgresql.ds.PGSimpleDataSource;
 
 /** Lets scripts/tests/clients drive the client. */
 public final class Puppet {
@@ -43,7 +48,8 @@ public final class Puppet {
         open(new Command(c.map("settings")));
         return Map.of();
       }
-      return Map.of("result", run((c.has("consistent") ? client.consistent() : client).atLeast(c.text("token")), c));
+      Remit view = (c.has("consistent") ? client.consistent() : client).atLeast(c.text("token"));
+      return Map.of("result", run(view.withFreshMapping(c.text("fresh_mapping")), c));
     } catch (RemitException e) {
       error = e;
     } catch (StatusRuntimeException e) {
@@ -66,6 +72,7 @@ public final class Puppet {
     String op = c.text("op");
     List<String> resources = c.list("resources");
     return switch (op) {
+      case "authorize" -> authorize(new Command(c.map("authorizer")), c);
       case "check" -> remit.check(c.subject(), c.check(c.text("resource")));
       case "check_many" ->
           remit.checkMany(c.each("questions").stream().map(q -> new Question(q.subject(), q.check(q.text("resource")))).toList());
@@ -88,6 +95,27 @@ public final class Puppet {
       case "resource" -> Names.path(c.list("names").toArray());
       case "scoped_name" -> Names.scoped(c.text("name"), c.text("scope"));
       default -> new StubCommands(remit.channel(), c).run();
+    };
+  }
+
+  private static boolean authorize(Command settings, Command c) {
+    AuthorizerBuilder builder = client.authorizerWithoutFreshness(c.subject());
+    if (settings.has("database")) {
+      var source = new PGSimpleDataSource();
+      source.setUrl("jdbc:" + settings.text("database"));
+      builder = client.authorizer(c.subject(), Database.of(source)).schema(settings.text("schema"));
+    }
+    Authorizer authorizer = builder.maxWait(Duration.ZERO).allowStale(settings.has("allow_stale")).build();
+    Check check = c.check(c.text("resource"));
+    return switch (settings.text("call")) {
+      case "check" -> authorizer.check(check);
+      case "list_page" -> {
+        var request = GetListFilterRequest.newBuilder().setPermission(c.text("permission"));
+        var listing = Support.listing(request.setResourceTemplate(c.text("resource") + "/{id}").build(), List.of("id"));
+        List<Map<String, Object>> rows = List.of(Map.of("id", "1"));
+        yield !authorizer.listPage(listing, new KeysetPage<>(1, -1, rows::indexOf, (filter, after, limit) -> rows)).isEmpty();
+      }
+      default -> client.atLeast(authorizer.token("/")).withFreshMapping(authorizer.freshMapping("/")).who(check).getHoldersCount() > 0;
     };
   }
 
