@@ -394,7 +394,7 @@ func (c *Connection) prepare(ctx context.Context) (context.Context, context.Canc
 		ctx = metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+bearer)
 	}
 	if c.allowsStale {
-		ctx = metadata.AppendToOutgoingContext(ctx, "remit-allow-stale", "true")
+		ctx = allowingStale(ctx)
 	}
 	return metadata.AppendToOutgoingContext(ctx, c.motive.headers()...), cancel, nil
 }

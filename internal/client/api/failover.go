@@ -28,6 +28,9 @@ func (c *Connection) WithFailover(options ...grpc.DialOption) (*remit.Client, er
 	if err != nil {
 		return nil, err
 	}
+	if c.allowsStale {
+		options = append(options, grpc.WithChainUnaryInterceptor(interceptAllowingStale))
+	}
 	config := remit.Config{Addresses: nodes, Key: cli.Unquoted(c.Key), Project: c.Project, Insecure: true, Timeout: c.Timeout, DialOptions: options}
 	if c.encrypted() {
 		// The dial option takes precedence. TLS only keeps the SDK from reading REMIT_TLS_CA, which a flag may have overridden.

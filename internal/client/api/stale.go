@@ -1,7 +1,11 @@
 package api
 
 import (
+	"context"
+
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/remit-io/remit/proto/reason"
 )
@@ -15,4 +19,13 @@ func IsStale(err error) bool { return reason.Of(err) == mappingStale }
 func (c *Connection) AddAllowStaleFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&c.allowsStale, "allow-stale", false,
 		"respond even while a mapping is beyond its lag bound, although revocations may be missing; needs an owner's or cluster key")
+}
+
+func allowingStale(ctx context.Context) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, "remit-allow-stale", "true")
+}
+
+// interceptAllowingStale is for the SDK's connections, which drop the metadata of their caller's context.
+func interceptAllowingStale(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	return invoke(allowingStale(ctx), method, req, reply, conn, options...)
 }
