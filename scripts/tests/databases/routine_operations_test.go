@@ -43,6 +43,7 @@ func routineOperations() []routineOperation {
 		{name: "old-clone", run: (*routineRig).meetOldClone, promise: onlyFailsClosed, disconnects: true},
 		{name: "upgrade-dump", run: (*routineRig).moveByDump, promise: resumesSoon, disconnects: true},
 		{name: "upgrade-logical", run: (*routineRig).moveAllTables, promise: resumesSoon, disconnects: true},
+		{name: "switch-to-clone", run: (*routineRig).moveToClone, promise: resumesSoon, disconnects: true},
 		{name: "upgrade-in-place", run: (*routineRig).upgradeInPlace, promise: resumesSoon, disconnects: true},
 		{name: "upgrade-logical-own-tables", run: (*routineRig).moveOwnTables, promise: onlyFailsClosed, disconnects: true},
 
