@@ -78,7 +78,7 @@ func (p *mappingPlan) changes() []mapping.SourceChange {
 	return p.transition.Mapping().Changes()
 }
 
-func (d *Deployer) planMapping(ctx context.Context, peers policy.Deployments) (*mappingPlan, error) {
+func (d *Deployer) planMapping(ctx context.Context, peers policy.Deployments, purpose Purpose) (*mappingPlan, error) {
 	m, err := d.Files.ParseMapping()
 	if err != nil {
 		return nil, err
@@ -100,9 +100,9 @@ func (d *Deployer) planMapping(ctx context.Context, peers policy.Deployments) (*
 		}
 		return nil, inFile(d.Files.Mapping, err)
 	}
-	warnings, err := m.CheckRules(p.target.Catalog, policies)
+	warnings, err := d.admitRules(ctx, p, policies, purpose)
 	if err != nil {
-		return nil, inFile(d.Files.Mapping, err)
+		return nil, err
 	}
 	if err := d.readRecorded(ctx, p); err != nil {
 		return nil, err

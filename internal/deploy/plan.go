@@ -137,7 +137,7 @@ func (d *Deployer) Plan(ctx context.Context, purpose Purpose) (_ *Plan, err erro
 		return nil, err
 	}
 	if d.Database != nil {
-		if p.mapping, err = d.planMapping(ctx, p.peers); err != nil {
+		if p.mapping, err = d.planMapping(ctx, p.peers, purpose); err != nil {
 			return nil, err
 		}
 	}

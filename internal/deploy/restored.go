@@ -7,6 +7,7 @@ import (
 	"github.com/remit-io/remit/internal/relay/fencing"
 	"github.com/remit-io/remit/internal/relay/schedule"
 	"github.com/remit-io/remit/internal/relay/store"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
 // A restore of either side can pair one version's policy with another's mapping. A cursor therefore has the digest of the mapping for
@@ -72,12 +73,27 @@ func (r *run) markDeployed(ctx context.Context) error {
 	if !p.isUnmarked() {
 		return nil
 	}
-	change := delivery.SetCursor(fencing.DeployedCursorName(p.name()), p.deployed, p.target.Digest)
-	if err := apply(ctx, r.project(), r.lock.guard(), change); err != nil {
+	former, err := r.project().FormerDigests(ctx, p.name())
+	if err != nil {
+		return err
+	}
+	changes := []*changesv1.Change{r.lock.guard(), delivery.SetCursor(fencing.DeployedCursorName(p.name()), p.deployed, p.target.Digest)}
+	if next := former.With(p.deployed, p.replacedDigest()); next != former {
+		changes = append(changes, delivery.SetCursor(fencing.FormerCursorName(p.name()), string(former), string(next)))
+	}
+	if err := apply(ctx, r.project(), changes...); err != nil {
 		return err
 	}
 	p.deployed = p.target.Digest
 	return nil
+}
+
+// replacedDigest is that of the installed mapping, which an earlier release or a migration has installed without a cursor.
+func (p *mappingPlan) replacedDigest() string {
+	if p.state == nil || p.state.Fingerprint.File == p.target.Digest {
+		return ""
+	}
+	return p.state.Fingerprint.File
 }
 
 // isUnmarked reports whether the cursor is missing or stale.

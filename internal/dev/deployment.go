@@ -12,6 +12,7 @@ import (
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/deploy"
+	"github.com/remit-io/remit/internal/mapping"
 	"github.com/remit-io/remit/internal/relay"
 	"github.com/remit-io/remit/internal/relay/fencing"
 	"github.com/remit-io/remit/internal/relay/store"
@@ -137,6 +138,11 @@ func (s *session) startOverIfReplaced(cmd *cobra.Command, files *deploy.Files, d
 	case isEmpty:
 		in, err := db.Prepare(ctx, m)
 		if err != nil {
+			return err
+		}
+		policies := files.Policy.WithDependencies()
+		search := store.Search{Depth: store.SomeRows, Types: mapping.TypesOf(policies), HasTypes: true}
+		if _, err := db.Admit(ctx, in, search, mapping.Broken); err != nil { // the deployment would take the rules for deployed
 			return err
 		}
 		return db.Install(ctx, in)

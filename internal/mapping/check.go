@@ -2,40 +2,12 @@ package mapping
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/policy"
 )
-
-// CheckRules fails if no row can make a rule work, or remit cannot record the mapping. It warns of a rule that fails for some kinds of rows
-// or in some projects, and of a restriction that lists can miss. The policies are optional.
-//
-// It is only for a mapping that is read from a file. A relay must follow what an earlier release has installed, so New and Bind accept such
-// rules.
-func (m *Mapping) CheckRules(catalog Catalog, policies []*policy.Policy) (warnings []string, _ error) {
-	if _, err := m.RecordablePatterns(); err != nil {
-		return nil, err
-	}
-	var all []error
-	for _, t := range m.Tables {
-		source, err := m.Bind(t, catalog)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", t.Name, err)
-		}
-		for _, r := range source.rules {
-			c := ruleCheck{source: source, rule: r, policies: policies}
-			found, err := c.run()
-			all = append(all, at(r.line, err))
-			for _, warning := range found {
-				warnings = append(warnings, fmt.Sprintf("line %d: %s", r.line, warning))
-			}
-		}
-	}
-	return warnings, errors.Join(all...)
-}
 
 // RecordablePatterns is Patterns, but fails unless remit can store them. A relay delivers nothing without that.
 func (m *Mapping) RecordablePatterns() (fsm.OwnedPatterns, error) {
@@ -64,8 +36,54 @@ type choice struct {
 // A form is the templates that one row uses, by slot.
 type form [slotCount]*template
 
-func (c ruleCheck) run() (warnings []string, _ error) {
-	subject := fmt.Sprintf("the %s rule of %s", c.rule.Kind, c.source.Name)
+// run returns the findings that need no other rule's columns.
+func (c ruleCheck) run() Findings {
+	withoutPolicies := ruleCheck{source: c.source, rule: c.rule}
+	if _, err := withoutPolicies.checkAllForms(); err != nil {
+		severity := Broken
+		if c.rule.restricts() {
+			severity = Unsafe
+		}
+		return Findings{c.finding(severity, "no row works", "cannot work for any row: "+err.Error())}
+	}
+	all, err := c.checkAllForms()
+	if err != nil {
+		return Findings{c.finding(Misfit, "no row fits the policy", "cannot work for any row: "+err.Error())}
+	}
+	all = append(all, c.misspelledStops()...)
+	for _, problem := range c.doubtfulBits() {
+		all = append(all, c.finding(c.severityOfFailure(), "undefined bit", problem))
+	}
+	for _, problem := range c.doubtfulArrays() {
+		all = append(all, c.finding(Unsafe, "condition for each element", problem))
+	}
+	if problem := c.listRace(); problem != "" {
+		all = append(all, c.finding(Unsafe, "list race", problem))
+	}
+	if problem := c.bypassedLink(); problem != "" {
+		all = append(all, c.finding(Unsafe, "bypassed link", problem))
+	}
+	return all
+}
+
+// finding takes a problem that continues "the stop rule of bans", and ends with its remedy.
+func (c ruleCheck) finding(severity Severity, cause, problem string) Finding {
+	problem = fmt.Sprintf("the %s rule of %s %s", c.rule.Kind, c.source.Name, problem)
+	return Finding{
+		Severity: severity, cause: cause, problem: problem, line: c.rule.line, topic: fmt.Sprint(c.rule.line, problem),
+		rules: []ruleID{c.source.mapping.idOf(c.source.Table, c.rule)},
+	}
+}
+
+// severityOfFailure is that of a record that some rows fail to yield. A role that lacks a condition gives nothing.
+func (c ruleCheck) severityOfFailure() Severity {
+	if c.rule.kind.IsRestriction() {
+		return Unsafe
+	}
+	return Doubtful
+}
+
+func (c ruleCheck) checkAllForms() (all Findings, _ error) {
 	identifiers, details := c.choices()
 	// Details do not depend on each other, so it is enough to combine one at a time with the identifiers.
 	combinations := [][]choice{identifiers}
@@ -73,27 +91,17 @@ func (c ruleCheck) run() (warnings []string, _ error) {
 		combinations = append(combinations, append(slices.Clone(identifiers), detail))
 	}
 	for _, choices := range combinations {
-		problems, err := c.checkForms(c.forms(choices))
+		found, err := c.checkForms(c.forms(choices))
 		if err != nil {
-			return nil, fmt.Errorf("%s cannot work for any row: %w", subject, err)
+			return nil, err
 		}
-		for _, problem := range problems {
-			if warning := subject + " " + problem; !slices.Contains(warnings, warning) {
-				warnings = append(warnings, warning)
-			}
-		}
+		all = append(all, found...)
 	}
-	for _, problem := range slices.Concat(c.doubtfulBits(), c.doubtfulArrays()) {
-		warnings = append(warnings, subject+" "+problem)
-	}
-	if leak := cmp.Or(c.listRace(), c.bypassedLink()); leak != "" {
-		warnings = append(warnings, subject+" "+leak)
-	}
-	return warnings, nil
+	return all, nil
 }
 
-// checkForms fails if all forms are rejected. Otherwise it describes the doubtful forms, and the templates that work in none.
-func (c ruleCheck) checkForms(forms []form) (problems []string, _ error) {
+// checkForms fails if all forms are rejected. Otherwise it finds the doubtful forms, and the templates that work in none.
+func (c ruleCheck) checkForms(forms []form) (all Findings, _ error) {
 	rejections := make([]error, len(forms))
 	works := map[*template]bool{}
 	for i, f := range forms {
@@ -104,8 +112,11 @@ func (c ruleCheck) checkForms(forms []form) (problems []string, _ error) {
 		for _, t := range f {
 			works[t] = true
 		}
-		if doubt := c.doubt(f); doubt != nil {
-			problems = append(problems, fmt.Sprintf("may not work: %v", doubt))
+		if doubt := c.doubtUnderPolicies(f); doubt != nil {
+			all = append(all, c.finding(c.severityOfFailure(), "policy", "may not work: "+doubt.Error()))
+		}
+		if doubt := c.doubtOfFragments(f); doubt != nil {
+			all = append(all, c.finding(Doubtful, "fragment", "may not work: "+doubt.Error()))
 		}
 	}
 	if !slices.Contains(rejections, nil) {
@@ -113,12 +124,17 @@ func (c ruleCheck) checkForms(forms []form) (problems []string, _ error) {
 	}
 	for i, f := range forms {
 		for _, t := range f {
-			if t != nil && !works[t] {
-				problems = append(problems, fmt.Sprintf("fails for every row that uses %s: %v", t.text, rejections[i]))
+			if t == nil || works[t] {
+				continue
 			}
+			severity := c.severityOfFailure()
+			if t.slot == untilSlot { // without which a restriction stays
+				severity = Doubtful
+			}
+			all = append(all, c.finding(severity, "alternative", fmt.Sprintf("fails for every row that uses %s: %v", t.text, rejections[i])))
 		}
 	}
-	return problems, nil
+	return all, nil
 }
 
 // rejection returns why every row of a form is bad, or has its record rejected by a node. If that is not certain, it returns nil.
@@ -140,8 +156,8 @@ func (c ruleCheck) rejection(f form) error {
 	return err
 }
 
-// doubt returns why a form works only with unusual values, or only if the project differs from its policy files.
-func (c ruleCheck) doubt(f form) error {
+// doubtOfFragments returns why a condition or an expiry works only with unusual values.
+func (c ruleCheck) doubtOfFragments(f form) error {
 	for _, t := range f {
 		if t != nil && t.hasFragment() {
 			if err := c.checkTemplate(t); err != nil {
@@ -149,6 +165,11 @@ func (c ruleCheck) doubt(f form) error {
 			}
 		}
 	}
+	return nil
+}
+
+// doubtUnderPolicies returns why a form works only if the project differs from its policy files.
+func (c ruleCheck) doubtUnderPolicies(f form) error {
 	for _, p := range c.policies {
 		if err := c.checkResourceTypes(f, p); err != nil {
 			return fmt.Errorf("%w (remit rejects this if the project enforces its types)", err)

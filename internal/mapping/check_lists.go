@@ -2,6 +2,7 @@ package mapping
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,7 +15,7 @@ import (
 // filter was made, the query selects it. No wait can prevent that.
 func (c ruleCheck) listRace() string {
 	i := slices.IndexFunc(c.rule.templates[resourceSlot], c.restrictsRows)
-	if i < 0 {
+	if i < 0 || c.rule.IsSafeInLists {
 		return ""
 	}
 	remedy := "grant on a separate parent and link only the other rows to it (if: not private), " +
@@ -24,13 +25,17 @@ func (c ruleCheck) listRace() string {
 			"or grant on each row only to those who may see it"
 	}
 	return fmt.Sprintf("comes too late for lists: a new %s is listed despite it if the row is committed between the filter and the query. "+
-		"If rows can be restricted from their first commit, replace the rule: %s", c.rule.templates[resourceSlot][i].text, remedy)
+		"Replace the rule: %s. If its rows are never listed, or never restricted from their first commit, add safe_in_lists: true to it instead",
+		c.rule.templates[resourceSlot][i].text, remedy)
 }
+
+// testsPresence matches a condition that only skips the rows without a parent.
+var testsPresence = regexp.MustCompile(`(?i)^\s*[\w."]+_?id"?\s+is\s+not\s+null\s*$`)
 
 // bypassedLink describes a conditional link that hides no row, or returns "". That is what replacing a close leaves if the grants stay above
 // the rows.
 func (c ruleCheck) bypassedLink() string {
-	if c.rule.kind != planner.Link || c.rule.If == "" {
+	if c.rule.kind != planner.Link || c.rule.If == "" || testsPresence.MatchString(c.rule.If) {
 		return ""
 	}
 	child := c.rule.templates[resourceSlot][0]
@@ -47,7 +52,8 @@ func (c ruleCheck) bypassedLink() string {
 	if above < 0 || slices.ContainsFunc(slices.Concat(grants, links), isParent) {
 		return ""
 	}
-	return fmt.Sprintf("hides nothing, because the grants on %s reach every %s, linked or not: to keep rows private, grant on %s instead",
+	return fmt.Sprintf("hides nothing, because the grants on %s reach every %s, linked or not: to keep rows private, grant on %s instead. "+
+		"If the link is not meant to hide rows, replace its if by an expression under let that is NULL for the rows without a link",
 		grants[above].text, child.text, parent.text)
 }
 

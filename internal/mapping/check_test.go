@@ -20,7 +20,8 @@ var checkedCatalog = Catalog{"t": {Schema: "public", Name: "t", Keys: [][]string
 
 const withTenant = "tenant: /ws/{ws}"
 
-// expectFinding runs CheckRules. want is "" for no finding, or "error: " or "warning: " followed by a part of the message.
+// expectFinding examines new rules. want is "" for no finding, or "error: ", "unsafe: " or "warning: " followed by a part of the message.
+// An unsafe rule is an error too.
 func expectFinding(t *testing.T, header, rules, want string, policies ...*policy.Policy) {
 	t.Helper()
 	m, err := Parse(header + "\ntables: {t: [" + rules + "]}")
@@ -30,9 +31,13 @@ func expectFinding(t *testing.T, header, rules, want string, policies ...*policy
 	if _, err := m.Bind(m.Tables[0], checkedCatalog); err != nil {
 		t.Fatalf("a relay cannot follow %s: %v", rules, err)
 	}
-	warnings, err := m.CheckRules(checkedCatalog, policies)
+	findings := m.Examine(Examination{Catalog: checkedCatalog, Policies: policies})
+	warnings, err := findings.Verdict(Broken)
+	unsafe, _ := findings.Messages()
 	severity, message := "", ""
-	if err != nil {
+	if len(unsafe) > 0 && !strings.HasPrefix(want, "error") {
+		severity, message = "unsafe", err.Error()
+	} else if err != nil {
 		severity, message = "error", err.Error()
 	} else if len(warnings) > 0 {
 		severity, message = "warning", strings.Join(warnings, "\n")
@@ -72,8 +77,8 @@ func TestCheckRules(t *testing.T) {
 		{`role: {name: "role:{id}", permissions: "doc.*", patterns: true}`, ""},
 		{`role: {name: "role:{id}", permissions: "doc.*"}`, "error: needs patterns: true"},
 
-		{`stop: {who: {first: ["user:{maybe}", "group:{id}"]}}`, "warning: fails for every row that uses group:{id}"},
-		{`stop: {who: {first: ["group:{maybe}", "user:{id}"]}}`, "warning: fails for every row that uses group:{maybe}"},
+		{`stop: {who: {first: ["user:{maybe}", "group:{id}"]}}`, "unsafe: fails for every row that uses group:{id}"},
+		{`stop: {who: {first: ["group:{maybe}", "user:{id}"]}}`, "unsafe: fails for every row that uses group:{maybe}"},
 		{`stop: {who: {first: ["group:{id}", "user:{maybe}"]}}`, "error: cannot be stopped"},
 		{`stop: {who: {first: ["group:{maybe}", "user:{maybe}"]}}`, "error: cannot be stopped"},
 		{`grant: {to: {first: ["group:a@/x/{maybe}", "group:a@."]}, role: r, on: {first: ["/x/{maybe}", .]}}`, ""},
@@ -167,7 +172,7 @@ func TestCheckWithPolicy(t *testing.T) {
 		{`role: {name: "role:{id}@."}, grant: {to: a, role: "role:{a}@.", on: .}`, ""},
 		{`role: {name: "role:{id}@."}, grant: {to: a, role: "role:{a}", on: .}`, "warning: defines a role"},
 		{`grant: {to: a, role: "{id}", on: .}`, "warning: defines a role"},
-		{`stop: {who: a, permission: "doc.{a}", on: .}`, "warning: defines a permission"},
+		{`stop: {who: a, permission: "doc.{a}", on: .}`, "unsafe: defines a permission"},
 		{`group: {name: "group:{id}@."}, member: {who: a, of: "group:{id}"}`, "warning: defines a group"},
 	} {
 		expectFinding(t, withTenant, c.rule, c.want, p)
@@ -176,14 +181,16 @@ func TestCheckWithPolicy(t *testing.T) {
 
 func TestListRace(t *testing.T) {
 	const (
-		useLink      = "warning: link only the other rows"
-		useCondition = "warning: is not principal"
+		useLink      = "unsafe: link only the other rows"
+		useCondition = "unsafe: is not principal"
 		member       = `grant: {to: "{a}", role: r, on: "/ws/{ws}/root"}, `
 	)
 	for _, c := range []struct{ header, rules, want string }{
 		{withTenant, `close: {on: "./page/{id}"}`, useLink},
 		{withTenant, `close: {on: "./page/{a}/notes"}`, useLink},
 		{withTenant, `close: {on: .}`, useLink},
+		{withTenant, `close: {on: "./page/{id}", safe_in_lists: true}, stop: {who: "{a}", on: "./page/{id}", safe_in_lists: true}`, ""},
+		{withTenant, `close: {on: "./page/{id}", safe_in_lists: false}`, useLink},
 		{withTenant, `stop: {everyone: true, permission: read, on: "/ws/{a:path}"}`, useLink},
 		{withTenant, `stop: {who: "{a}", on: {first: ["./page/{maybe}", .]}}`, useCondition},
 		{withTenant, `stop: {who: "{a}", on: "/page/{b}"}`, useCondition},
@@ -208,7 +215,8 @@ func TestBypassedLink(t *testing.T) {
 		onRoot   = `grant: {to: "{a}", role: r, on: ./root}, `
 	)
 	for rules, want := range map[string]string{
-		onTenant + link:          "warning: grant on /ws/{ws}/root instead",
+		onTenant + link: "unsafe: grant on /ws/{ws}/root instead",
+		onTenant + `link: {from: "./page/{id}", to: "./folder/{uid}", if: uid is not null}`: "",
 		onRoot + link:            "",
 		onTenant + onRoot + link: "", // as for admins and members
 		onTenant + `link: {from: "./page/{id}", to: ./root}`: "",
@@ -238,7 +246,7 @@ func TestOverlaps(t *testing.T) {
 	}
 }
 
-func TestCheckRulesRejectsOversizedPatterns(t *testing.T) {
+func TestOversizedPatterns(t *testing.T) {
 	text := "tables:\n  t:\n"
 	for i := range 50 {
 		text += fmt.Sprintf("    - grant: {to: \"user:{id}\", role: viewer, on: /%d%s}\n", i, strings.Repeat("/section", 100))
@@ -247,7 +255,7 @@ func TestCheckRulesRejectsOversizedPatterns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := m.CheckRules(sampleCatalog, nil); !strings.Contains(fmt.Sprint(err), "remit stores at most 32768") {
+	if _, err := m.RecordablePatterns(); !strings.Contains(fmt.Sprint(err), "remit stores at most 32768") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -17,6 +17,30 @@ type doubt struct {
 	problem, remedy string
 	// evidence is an SQL condition. If it is set, the doubt is reported only if a row meets it.
 	evidence string
+	// cause is that of its Finding.
+	cause string
+	reach reach
+}
+
+// A reach says in which rules a doubt lets a name escape a restriction.
+type reach int
+
+const (
+	// unknownReach is for a doubt that the resource types may dispel.
+	unknownReach reach = iota
+	// restrictingRule is for a name that checks do not use. Access under such a name gives nothing.
+	restrictingRule
+	// anyRule is for two names that checks can both use, so that access under one escapes a restriction of the other.
+	anyRule
+)
+
+// classified sets the cause and the reach of doubts.
+func classified(cause string, r reach, doubts ...doubt) []doubt {
+	for i := range doubts {
+		doubts[i].cause = cause
+		doubts[i].reach = r
+	}
+	return doubts
 }
 
 // These regular expressions are for PostgreSQL.
@@ -97,17 +121,17 @@ func (in input) retype(sqlType string) string {
 func (u use) doubts(all []use, conflicts []Declaration) (doubts []doubt) {
 	peers := u.peers(all)
 	for _, in := range u.inputs {
-		doubts = append(doubts, u.doubtsAbout(in, peers)...)
+		doubts = append(doubts, classified("equal values", anyRule, u.doubtsAbout(in, peers)...)...)
 	}
 	for _, d := range conflicts {
 		if d.isAbout(u) {
-			doubts = append(doubts, u.doubtsUnder(d)...)
+			doubts = append(doubts, classified("resource type", restrictingRule, u.doubtsUnder(d)...)...)
 		}
 	}
 	// Text that refers to rows of several tables is common, and a grant that misses gives nothing.
 	mayBeText := slices.ContainsFunc(peers, func(peer use) bool { return peer.isFree() && !peer.rule.restricts() })
 	for _, peer := range peers {
-		doubts = append(doubts, u.doubtsBeside(peer, mayBeText)...)
+		doubts = append(doubts, classified("text beside a stricter type", anyRule, u.doubtsBeside(peer, mayBeText)...)...)
 		doubts = append(doubts, u.doubtsOfCase(peer)...)
 	}
 	if conflicts == nil {
@@ -277,7 +301,7 @@ func (u use) doubtsOfCase(peer use) (all []doubt) {
 	}
 	if fold := peer.fold(); fold != "" && fold != u.fold() {
 		text := "(" + u.value.sql + `::text COLLATE "default")`
-		all = append(all, doubt{
+		all = classified("case", anyRule, doubt{
 			topic:    u.String(),
 			problem:  fmt.Sprintf("%s is in %scase, but %s is not, so a stop misses that user", peer, fold, u),
 			remedy:   u.let(fold+"(", "::text)") + ", and use " + fold + "case in checks",
@@ -287,7 +311,7 @@ func (u use) doubtsOfCase(peer use) (all []doubt) {
 	if u.fold() == "" {
 		d := u.textFor(strictKinds[fsm.ColumnUUID], "the SDKs write UUIDs in lowercase")
 		d.evidence = u.matches(uppercaseUUID)
-		all = append(all, d)
+		all = append(all, classified("uppercase UUID", restrictingRule, d)...)
 	}
 	return all
 }

@@ -89,7 +89,39 @@ type Rule struct {
 	// Patterns lets a role's permissions have a *. Except are permissions that the rule never puts into its role.
 	Patterns bool     `json:"patterns,omitempty"`
 	Except   []string `json:"except,omitempty"`
-	line     int
+	// IsSafeInLists states that the rows of a stop or close are never listed, or never restricted from their first commit.
+	IsSafeInLists bool `json:"safe_in_lists,omitempty"`
+	line          int
+}
+
+// withoutStatements returns a copy that lacks what only validation reads.
+func (t *Table) withoutStatements() *Table {
+	plain := *t
+	plain.Rules = nil
+	for _, r := range t.Rules {
+		rule := *r
+		rule.IsSafeInLists = false
+		plain.Rules = append(plain.Rules, &rule)
+	}
+	return &plain
+}
+
+// WithoutStatements returns a copy that lacks what changes no record: authorizers_wait and safe_in_lists.
+func (f File) WithoutStatements() File {
+	tables := f.Tables
+	f.IsNotAwaited = false
+	f.Tables = nil
+	for _, t := range tables {
+		f.Tables = append(f.Tables, t.withoutStatements())
+	}
+	return f
+}
+
+// HasSameStatements compares what WithoutStatements omits from two files that are otherwise equal.
+func (f File) HasSameStatements(other *File) bool {
+	sameInRule := func(a, b *Rule) bool { return a.IsSafeInLists == b.IsSafeInLists }
+	sameInTable := func(a, b *Table) bool { return slices.EqualFunc(a.Rules, b.Rules, sameInRule) }
+	return f.IsNotAwaited == other.IsNotAwaited && slices.EqualFunc(f.Tables, other.Tables, sameInTable)
 }
 
 // hasContent finds a line that is neither blank nor a comment.
@@ -299,11 +331,14 @@ func (p *parser) rule(key, n *yaml.Node) *Rule {
 	if key.Value == "role" {
 		options = append(options, "patterns", "except")
 	}
+	if key.Value == "stop" || key.Value == "close" {
+		options = append(options, "safe_in_lists")
+	}
 	fields := p.fields(n, slices.Concat(names, options)...)
 	r := &Rule{
 		Kind: key.Value, Fields: map[string][]string{}, If: p.text(fields["if"]),
 		Everyone: p.truth(fields["everyone"]), Optional: p.truth(fields["optional"]), line: key.Line,
-		Patterns: p.truth(fields["patterns"]), Except: p.texts(fields["except"]),
+		Patterns: p.truth(fields["patterns"]), Except: p.texts(fields["except"]), IsSafeInLists: p.truth(fields["safe_in_lists"]),
 	}
 	for _, name := range names {
 		switch value := fields[name]; {

@@ -14,6 +14,7 @@ import (
 type use struct {
 	source   *Source
 	rule     *rule
+	ruleID   ruleID
 	template *template
 	part     part
 	value    expression
@@ -31,7 +32,7 @@ func usesOf(sources []*Source) (all []use) {
 	for _, s := range sources {
 		for _, r := range s.rules {
 			for _, t := range slices.Concat(r.templates[:]...) {
-				if !r.kind.IsName() && t.identifies() {
+				if !r.kind.IsName() && t.identifies(r) {
 					all = append(all, s.usesIn(r, t)...)
 				}
 			}
@@ -41,11 +42,13 @@ func usesOf(sources []*Source) (all []use) {
 }
 
 // identifies is false for permissions and the policy's roles, of which remit rejects any other spelling.
-func (t *template) identifies() bool {
+func (t *template) identifies(r *rule) bool {
 	switch t.slot {
 	case principalSlot, resourceSlot, parentSlot, groupSlot:
 		return true
-	case roleSlot, includesSlot:
+	case roleSlot:
+		return r.kind == planner.Role || strings.Contains(t.text, "@")
+	case includesSlot:
 		return strings.Contains(t.text, "@")
 	}
 	return false
@@ -57,11 +60,12 @@ func (s *Source) usesIn(r *rule, t *template) (all []use) {
 	if t.isScopable {
 		pathStart = strings.Index(whole, "@/") + 1
 	}
+	id := s.mapping.idOf(s.Table, r)
 	at := 0
 	for _, p := range t.parts {
 		at += len(p.before)
 		value := s.outputs[s.placeholders[p.name]]
-		u := use{source: s, rule: r, template: t, part: p, value: value, inputs: value.inputs(), place: whole[:at]}
+		u := use{source: s, rule: r, ruleID: id, template: t, part: p, value: value, inputs: value.inputs(), place: whole[:at]}
 		if p.isSegment {
 			u.path = whole[pathStart:]
 			u.place = whole[pathStart:at]
@@ -77,9 +81,11 @@ func (u use) isUser() bool { return u.template.slot == principalSlot && !u.templ
 
 // peers returns the uses that name the same things.
 func (u use) peers(all []use) []use {
-	return slices.DeleteFunc(slices.Clone(all), func(other use) bool {
-		return other.place != u.place || other.isUser() != u.isUser() || other.part.isPath != u.part.isPath
-	})
+	return slices.DeleteFunc(slices.Clone(all), func(other use) bool { return !u.isPeer(other) })
+}
+
+func (u use) isPeer(other use) bool {
+	return other.place == u.place && other.isUser() == u.isUser() && other.part.isPath == u.part.isPath
 }
 
 // A Declaration says how resource types write a path segment that the mapping writes too.

@@ -7,6 +7,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/internal/planner"
 )
 
 // Sources binds the tables that fit the catalog, and omits the others.
@@ -19,44 +22,55 @@ func (m *Mapping) Sources(catalog Catalog) (all []*Source) {
 	return all
 }
 
-// IdentityWarnings reports where the database, the mapping and the SDKs can have different names for one row or user. The conflicts are nil
-// if the resource types are unknown. It examines up to maxRows of each table. The transaction needs Settings.
-func IdentityWarnings(ctx context.Context, tx pgx.Tx, sources []*Source, conflicts []Declaration, maxRows int64) ([]string, error) {
-	examples := map[string]string{} // by query, because rules repeat their placeholders
-	return identityWarnings(sources, conflicts, func(sql string) (string, error) {
-		if example, isKnown := examples[sql]; isKnown {
-			return example, nil
-		}
-		example, err := findExample(ctx, tx, sql, maxRows)
-		examples[sql] = example
-		return example, err
-	})
-}
-
-// identityWarnings words the doubts that need no evidence, or for which find returns a value. An error does not hide the others.
-func identityWarnings(sources []*Source, conflicts []Declaration, find func(sql string) (string, error)) (warnings []string, failure error) {
+// identityFindings says where the database, the mapping and the SDKs can have different names for one row or user. The conflicts are nil if
+// the resource types are unknown.
+func identityFindings(sources []*Source, conflicts []Declaration) (all Findings) {
 	uses := usesOf(sources)
-	reported := map[string]bool{}
 	for _, u := range uses {
 		for _, d := range u.doubts(uses, conflicts) {
-			if reported[d.topic] {
-				continue
-			}
+			f := Finding{problem: d.problem, remedy: d.remedy, line: u.rule.line, cause: d.cause, topic: d.topic, rules: []ruleID{u.ruleID}}
 			if d.evidence != "" {
-				example, err := find(u.exampleSQL(d.evidence))
-				if err != nil && failure == nil {
-					failure = fmt.Errorf("reading %s: %w", u, err)
-				}
-				if example == "" {
-					continue
-				}
-				d.problem += fmt.Sprintf(" (a row yields %.100q)", example)
+				f.evidence = u.exampleSQL(d.evidence)
 			}
-			reported[d.topic] = true
-			warnings = append(warnings, d.problem+": "+d.remedy)
+			all = append(all, u.weigh(f, d.reach, uses)...)
 		}
 	}
-	return warnings, failure
+	return all
+}
+
+// weigh makes a finding unsafe once for each restriction that the other name escapes.
+func (u use) weigh(f Finding, r reach, uses []use) (all Findings) {
+	if r != unknownReach && u.isRestricted(u) {
+		f.Severity = Unsafe
+		return Findings{f}
+	}
+	for _, other := range uses {
+		if r == anyRule && u.isRestricted(other) {
+			escape := f
+			escape.Severity = Unsafe
+			escape.rules = []ruleID{u.ruleID, other.ruleID}
+			escape.problem += fmt.Sprintf(", and such a name escapes the %s rule of %s", other.rule.Kind, other.source.Name)
+			all = append(all, escape)
+		}
+	}
+	return append(all, f)
+}
+
+// isRestricted reports whether another use, or this one, says what a restriction applies to, and can name the same thing.
+func (u use) isRestricted(by use) bool {
+	switch {
+	case !by.rule.restricts():
+		return false
+	case by.rule.kind == planner.Role: // a grant or an inclusion of another spelling names no role at all
+		return u.rule.kind == planner.Role && u.template.slot == roleSlot && by.template.slot == roleSlot && u.mayEqual(by)
+	case u.isUser():
+		return by.isUser() && u.mayEqual(by)
+	}
+	return u.isPeer(by)
+}
+
+func (u use) mayEqual(other use) bool {
+	return u.template == other.template || fsm.ExpressionsOverlap(u.template.pattern(), other.template.pattern())
 }
 
 func (u use) exampleSQL(evidence string) string {
@@ -68,8 +82,8 @@ func (u use) exampleSQL(evidence string) string {
 	return "SELECT value FROM (" + rows + ") r WHERE is_evidence AND value <> '' LIMIT 1"
 }
 
-// findExample returns the empty string if there is none.
-func findExample(ctx context.Context, tx pgx.Tx, sql string, maxRows int64) (example string, err error) {
+// FindExample runs a query for evidence on up to maxRows, and returns the empty string if there is none. The transaction needs Settings.
+func FindExample(ctx context.Context, tx pgx.Tx, sql string, maxRows int64) (example string, err error) {
 	err = query(ctx, tx, func(rows pgx.Rows) error {
 		_, err := pgx.ForEachRow(rows, []any{&example}, func() error { return nil })
 		return err

@@ -9,8 +9,7 @@ import (
 	"github.com/remit-io/remit/fsm"
 )
 
-func identitySources(t *testing.T, fields string) []*Source {
-	t.Helper()
+func identityCatalog() Catalog {
 	columns := map[string]*column{}
 	for name, s := range map[string]storage{
 		"id": {Type: "int4"}, "uid": {Type: "uuid"}, "slug": {Type: "text"}, "day": {Type: "date"}, "at": {Type: "timestamptz"},
@@ -20,11 +19,16 @@ func identitySources(t *testing.T, fields string) []*Source {
 	} {
 		columns[name] = &column{Name: name, Type: "text", Storage: s}
 	}
+	return Catalog{"t": {Schema: "public", Name: "t", Keys: [][]string{{"id"}}, IsRegular: true, Columns: columns}}
+}
+
+func identitySources(t *testing.T, fields string) []*Source {
+	t.Helper()
 	m, err := Parse("tables: {t: {" + fields + "}}")
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := m.Bind(m.Tables[0], Catalog{"t": {Schema: "public", Name: "t", Keys: [][]string{{"id"}}, IsRegular: true, Columns: columns}})
+	s, err := m.Bind(m.Tables[0], identityCatalog())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,9 +98,10 @@ func TestIdentityWarnings(t *testing.T) {
 		sources := identitySources(t, fields)
 		conflicts := Conflicts(sources, typeWith(t, c.path, c.parent))
 		for example, want := range map[string]string{"": c.always, "a value": c.always + c.byRow} {
-			warnings, err := identityWarnings(sources, conflicts, func(string) (string, error) { return example, nil })
-			if got := strings.Join(warnings, "\n"); err != nil || (got == "") != (want == "") || !strings.Contains(got, want) {
-				t.Errorf("%s with the example %q: got %q, %v, want %q", fields, example, got, err, want)
+			e := Examination{FindExample: func(string, bool) (string, error) { return example, nil }}
+			unsafe, others := e.confirm(identityFindings(sources, conflicts)).Messages()
+			if got := strings.Join(append(unsafe, others...), "\n"); (got == "") != (want == "") || !strings.Contains(got, want) {
+				t.Errorf("%s with the example %q: got %q, want %q", fields, example, got, want)
 			}
 		}
 	}
@@ -121,9 +126,10 @@ func typeWith(t *testing.T, path, parent string) []*fsm.ResourceType {
 func TestUnreadableTableHidesNoWarning(t *testing.T) {
 	locked := errors.New("locked")
 	sources := identitySources(t, `rules: [close: {on: "/a/{code}/b/{price}"}]`)
-	warnings, err := identityWarnings(sources, nil, func(string) (string, error) { return "", locked })
-	if len(warnings) != 1 || !errors.Is(err, locked) {
-		t.Errorf("got %q, %v", warnings, err)
+	e := Examination{FindExample: func(string, bool) (string, error) { return "", locked }}
+	unsafe, others := e.confirm(identityFindings(sources, nil)).Messages()
+	if len(unsafe) != 1 || len(others) != 1 || !strings.Contains(others[0], "locked") {
+		t.Errorf("got %q and %q", unsafe, others)
 	}
 }
 
@@ -139,9 +145,8 @@ func FuzzWarnings(f *testing.F) {
 		}
 		sources := m.Sources(sampleCatalog)
 		conflicts := Conflicts(sources, typeWith(t, "/ws/{ws:int}/doc/{id:uuid}", "/ws/{ws:int}/doc/{parent:uuid}"))
-		if _, err := identityWarnings(sources, conflicts, func(string) (string, error) { return "a value", nil }); err != nil {
-			t.Error(err)
-		}
-		_, _ = m.CheckRules(sampleCatalog, nil) // it may reject the rules
+		m.Examine(Examination{
+			Catalog: sampleCatalog, Conflicts: conflicts, FindExample: func(string, bool) (string, error) { return "a value", nil },
+		})
 	})
 }

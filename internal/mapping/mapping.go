@@ -287,19 +287,6 @@ func field(r *planner.Record, s slot) *string {
 	return &r.Name
 }
 
-// isMisspelled reports whether rules give access to principals, and none has the form of a template.
-func (m *Mapping) isMisspelled(who *template) bool {
-	var forms []string
-	for _, r := range slices.Concat(slices.Collect(maps.Values(m.rules))...) {
-		for _, t := range r.templates[principalSlot] {
-			if (r.kind == planner.Grant || r.kind == planner.Membership) && !t.isScopable {
-				forms = append(forms, t.pattern())
-			}
-		}
-	}
-	return len(forms) > 0 && !slices.Contains(forms, who.pattern())
-}
-
 // Names returns the roles and permissions that the rules name without a placeholder, other than patterns and roles that rows yield.
 func (m *Mapping) Names() (roles, permissions planner.Set) {
 	literals := func(slots ...slot) (all []string) {

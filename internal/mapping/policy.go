@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/internal/policy"
@@ -43,6 +44,14 @@ func (m *Mapping) CheckPolicies(policies []*policy.Policy) error {
 		}
 	}
 	return errors.Join(all...)
+}
+
+// TypesOf returns the resource types of all policies.
+func TypesOf(policies []*policy.Policy) (all []*fsm.ResourceType) {
+	for _, p := range policies {
+		all = append(all, p.Types.Types()...)
+	}
+	return all
 }
 
 var variableSegment = regexp.MustCompile(`[^/]*\{[^/]*`)

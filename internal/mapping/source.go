@@ -152,9 +152,6 @@ func (s *Source) bindRule(r *rule) error {
 		}
 	}
 	for _, t := range slices.Concat(r.templates[:]...) {
-		if r.kind.IsRestriction() && t.slot == principalSlot && s.mapping.isMisspelled(t) {
-			s.warn("%s stops %s, but no grant or member rule spells a principal that way", s.Name, t.text)
-		}
 		for _, p := range t.parts {
 			e, err := s.resolve(strings.TrimSuffix(p.name, listSuffix))
 			if err != nil {

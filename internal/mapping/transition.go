@@ -138,8 +138,8 @@ func hasSameRules(from Version, old *Table, to Version, table *Table) bool {
 			return false
 		}
 	}
-	before, _ := json.Marshal([]any{old, from.File.Owns, from.relationsOf(old)}) // they have only strings, booleans and containers
-	after, _ := json.Marshal([]any{table, to.File.Owns, to.relationsOf(table)})
+	before, _ := json.Marshal([]any{old.withoutStatements(), from.File.Owns, from.relationsOf(old)}) // they have only strings, booleans and containers
+	after, _ := json.Marshal([]any{table.withoutStatements(), to.File.Owns, to.relationsOf(table)})
 	return bytes.Equal(before, after)
 }
 

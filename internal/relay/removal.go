@@ -204,8 +204,10 @@ func (r *Removal) Run(ctx context.Context, deletesRecords bool) (deleted int, er
 	if err != nil {
 		return deleted, err
 	}
-	if err := r.deleteCursor(ctx, fencing.DeployedCursorName(r.name)); err != nil {
-		return deleted, err
+	for _, cursor := range []string{fencing.DeployedCursorName(r.name), fencing.FormerCursorName(r.name)} {
+		if err := r.deleteCursor(ctx, cursor); err != nil {
+			return deleted, err
+		}
 	}
 	if r.db != nil {
 		if err := r.db.Uninstall(ctx); err != nil {

@@ -45,6 +45,8 @@ type publisher struct {
 	at     *position
 	// nextAt is when it may read the status again.
 	nextAt time.Time
+	// unsafe are the findings of the installed rules.
+	unsafe []string
 }
 
 func (p *publisher) publish(ctx context.Context) {
@@ -57,11 +59,14 @@ func (p *publisher) publish(ctx context.Context) {
 	}
 	isDue := time.Since(p.sentAt) >= maxReportAge || p.at == nil || p.at.term != at.term
 	isIdleAndWell := !isDue && *p.at == *at && proto.Equal(p.sent, &mappingsv1.MappingReport{Relay: p.relay.config.Name})
+	if isDue {
+		p.examineRules(ctx)
+	}
 	began := time.Now()
 	if isIdleAndWell || !isDue && began.Before(p.nextAt) {
 		return
 	}
-	report, err := readReport(ctx, p.relay.config)
+	report, err := p.readReport(ctx)
 	p.nextAt = began.Add(reportPauseFactor * time.Since(began))
 	if err != nil { // the rounds then fail too, or the next attempt succeeds
 		return
@@ -109,7 +114,8 @@ func (p *publisher) send(ctx context.Context, name string, report *mappingsv1.Ma
 	return true
 }
 
-func readReport(ctx context.Context, c *Config) (*mappingsv1.MappingReport, error) {
+func (p *publisher) readReport(ctx context.Context) (*mappingsv1.MappingReport, error) {
+	c := p.relay.config
 	s, err := ReadStatus(ctx, c.Database)
 	if err != nil {
 		return nil, err
@@ -118,6 +124,7 @@ func readReport(ctx context.Context, c *Config) (*mappingsv1.MappingReport, erro
 	for _, problem := range s.Problems[:min(len(s.Problems), maxReportedProblems)] {
 		report.Problems = append(report.Problems, shorten(problem))
 	}
+	p.addUnsafe(report)
 	if s.LagSeconds > 1 { // otherwise a busy relay would write a report each time
 		report.Pending = s.Pending
 		report.LagSeconds = math.Round(s.LagSeconds)

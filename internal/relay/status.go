@@ -43,6 +43,8 @@ type Status struct {
 	Delivering bool              `json:"delivering"`
 	Relays     []store.Heartbeat `json:"relays"`
 	Problems   []string          `json:"problems"`
+	// Unsafe are the findings of rules that can give more access than their rows say. They are no Problems, because they delay nothing.
+	Unsafe []string `json:"unsafe,omitempty"`
 	// Warnings are about the set-up, and do not make the mapping unhealthy.
 	Warnings []string `json:"warnings,omitempty"`
 

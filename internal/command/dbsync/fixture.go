@@ -1,11 +1,14 @@
 package dbsync
 
 import (
+	"cmp"
+
 	"github.com/spf13/cobra"
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/mapping/fixture"
 	"github.com/remit-io/remit/internal/relay/remote"
+	"github.com/remit-io/remit/internal/relay/store"
 )
 
 func (e *endpoints) newFixtureCommand() *cobra.Command {
@@ -38,7 +41,8 @@ It registers the mapping in the project. As with a relay, any other write to a m
 			defer client.Close()
 			f := fixture.Fixture{
 				Project: &remote.Project{Conn: statusConn{client.Conn()}, Name: e.Project}, Mapping: m,
-				Warn: func(message string) { cmd.PrintErrln("remit: warning: this gives no access:", cli.Printable(message)) },
+				Schema: cmp.Or(e.mappingSchema, store.DefaultSchema),
+				Warn:   func(message string) { cmd.PrintErrln("remit: warning: this gives no access:", cli.Printable(message)) },
 			}
 			return f.Serve(cmd.Context(), cmd.InOrStdin(), cmd.OutOrStdout())
 		},

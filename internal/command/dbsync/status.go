@@ -36,13 +36,14 @@ With --check, the exit code is 2 on error, and 1 in these cases:
   - The mapping's rules match hand-made records, which stay until remit sync confirm.
   - After a restore, the installed mapping is not the one that was deployed with the policy.
   - The database is handed over, or remit was restored and is not yet repaired.
+  - An installed rule is unsafe: it can give more access than its rows say.
 
 If the database still has an outbox of an earlier release, the command reports it. Even without --check,
 it exits with 1 while that outbox has undelivered rows, or cannot be read.
 
 With --wait, it first waits until the changes that are pending now have been delivered, and until any
-load, or any repair after a restore, has finished. It then applies --check. This requires an API key and
-a reachable node.`,
+load, or any repair after a restore, has finished. It then applies --check, except that unsafe rules do
+not fail it. This requires an API key and a reachable node.`,
 		Example: `  remit sync status
   remit sync status --check -o json
   remit sync status --wait 10m`,
@@ -60,7 +61,8 @@ a reachable node.`,
 			if err := e.say(cmd, r, r.lines()...); err != nil {
 				return err
 			}
-			if countUndrained(r.Outboxes) > 0 || (check || waits) && r.hasProblems() {
+			failsAsUnsafe := check && !waits && len(r.Mapping.Unsafe) > 0 // a pipeline that waits must be able to roll back
+			if countUndrained(r.Outboxes) > 0 || failsAsUnsafe || (check || waits) && r.hasProblems() {
 				return cli.ErrUnhealthy
 			}
 			return nil
@@ -111,7 +113,12 @@ func (e *endpoints) statusAfter(ctx context.Context, db *pgxpool.Pool, limit tim
 	if err != nil {
 		return nil, err
 	}
-	r.Mapping.Warnings = append(r.Mapping.Warnings, e.mappingWarnings(ctx, db, r.nodeError)...)
+	if r.nodeError != nil {
+		r.Mapping.Warnings = append(r.Mapping.Warnings, "could not ask the node whether remit has been restored: "+plain(r.nodeError).Error())
+	}
+	unsafe, warnings := e.examineInstalled(ctx, db)
+	r.Mapping.Unsafe = unsafe
+	r.Mapping.Warnings = append(r.Mapping.Warnings, warnings...)
 	r.Outboxes, err = store.FindOutboxes(ctx, db)
 	return r, err
 }
@@ -138,17 +145,6 @@ func (e *endpoints) compareWithNode(ctx context.Context, db *pgxpool.Pool, s *re
 	return s.CompareWith(ctx, e.tables(db), &remote.Project{Conn: conn, Name: s.Project()})
 }
 
-func (e *endpoints) mappingWarnings(ctx context.Context, db *pgxpool.Pool, nodeError error) (warnings []string) {
-	if nodeError != nil {
-		warnings = append(warnings, "could not ask the node whether remit has been restored: "+plain(nodeError).Error())
-	}
-	m, err := e.tables(db).Installed(ctx)
-	if err != nil {
-		return append(warnings, "could not read the installed mapping: "+err.Error())
-	}
-	return append(warnings, e.identityWarnings(ctx, db, m, nil, quickSearch)...)
-}
-
 func describeMapping(s *relay.Status) []string {
 	lines := []string{fmt.Sprintf("mapping: %d pending, %s", s.Pending, cli.Count(int(s.Bad), "bad row"))}
 	if s.Pending > 0 {
@@ -159,6 +155,9 @@ func describeMapping(s *relay.Status) []string {
 	}
 	for _, warning := range s.Warnings {
 		lines = append(lines, "warning: "+cli.Printable(warning))
+	}
+	for _, finding := range s.Unsafe {
+		lines = append(lines, "unsafe: "+cli.Printable(finding))
 	}
 	for _, record := range s.WithheldRecords {
 		lines = append(lines, "withheld: "+cli.Printable(record))

@@ -2,7 +2,6 @@ package dbsync
 
 import (
 	"errors"
-	"strings"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
@@ -26,9 +25,9 @@ It fails if the mapping reads a table or column that does not exist or has the w
 cannot work for any row, such as one that stops a group. It lists any privileges that are missing to
 install the mapping.
 
-It warns if one row or user can have two spellings, as in a case-insensitive citext column. It also
-warns about rules that close or stop individual rows, because a list can include such a row at the
-moment it is created.
+It also fails if a rule can give more access than its rows say: if a restriction misses another spelling
+of a user or row, as in a case-insensitive citext column, or if a list can include a closed or stopped row
+at the moment it is created. A rule that is already deployed in this database only causes a warning.
 
 With --policy, it also fails if the mapping names an undefined role or permission, has a path that fits
 no resource type, or owns records that a policy file owns.`,
@@ -62,14 +61,12 @@ func (e *endpoints) validate(cmd *cobra.Command, db *pgxpool.Pool, policies []*p
 	if err != nil {
 		return nil, err
 	}
-	printWarnings(cmd, e.identityWarnings(cmd.Context(), db, m, policies, fullSearch))
 	if len(policies) > 0 {
 		if err := m.CheckPolicies(policies); err != nil {
 			return nil, inMapping(cmd, err)
 		}
 	}
-	warnings, rulesErr := m.CheckRules(in.Catalog, policies)
-	printWarnings(cmd, warnings)
+	rulesErr := e.admit(cmd, db, in, store.Search{Depth: store.AllRows, Policies: policies}, mapping.Broken)
 	warnings, installErr := e.tables(db).Preflight(cmd.Context(), in)
 	printWarnings(cmd, warnings)
 	return in.Waits, inMapping(cmd, errors.Join(rulesErr, installErr))
@@ -86,19 +83,15 @@ func printWaits(cmd *cobra.Command, waits []mapping.Wait) {
 	}
 }
 
-// prepare is the validation of init, schema and diff. It only warns of a rule that cannot work, because deployments may already have such
-// a file, whose other rules do work.
+// prepare is the validation of init, schema and diff. It only warns of a rule that gives nothing, because the file's other rules do work.
 func (e *endpoints) prepare(cmd *cobra.Command, db *pgxpool.Pool) (*mapping.Mapping, *store.Installation, error) {
 	m, in, err := e.bindFile(cmd, db)
 	if err != nil {
 		return nil, nil, err
 	}
-	printWarnings(cmd, e.identityWarnings(cmd.Context(), db, m, nil, quickSearch))
-	warnings, err := m.CheckRules(in.Catalog, nil)
-	if err != nil {
-		warnings = append(warnings, strings.Split(err.Error(), "\n")...)
+	if err := e.admit(cmd, db, in, store.Search{Depth: store.SomeRows}, mapping.Unsafe); err != nil {
+		return nil, nil, inMapping(cmd, err)
 	}
-	printWarnings(cmd, warnings)
 	return m, in, nil
 }
 

@@ -22,6 +22,11 @@ func CursorName(mappingName string) string { return strings.TrimSuffix("mapping-
 // DeployedCursorName is that of the cursor with the digest of the mapping that was deployed with the project's policy.
 func DeployedCursorName(mappingName string) string { return "deployment." + CursorName(mappingName) }
 
+// FormerCursorName is that of the cursor with the digests that deployments have replaced.
+func FormerCursorName(mappingName string) string {
+	return "deployment.former." + CursorName(mappingName)
+}
+
 // A Position is a value of the cursor. None is used twice.
 type Position struct {
 	Round, Step int64

@@ -148,15 +148,15 @@ func (d *Database) newInstallation(m *mapping.Mapping, sources []*mapping.Source
 	return in, err
 }
 
-// digestOf leaves out authorizers_wait, which changes no record, and so must not start a load.
+// digestOf leaves out what changes no record, and so must not start a load.
 func digestOf(f mapping.File, tables string) string {
-	f.IsNotAwaited = false
-	return ledger.Hash(asJSON(f), tables).String()
+	return ledger.Hash(asJSON(f.WithoutStatements()), tables).String()
 }
 
 var parsedTemplates = sync.OnceValue(func() *template.Template {
 	functions := template.FuncMap{
 		"literal":       mapping.Literal,
+		"fileHash":      mapping.FileHashSQL,
 		"changed":       changedSQL,
 		"changesAccess": changesAccessSQL,
 		"marks":         marksSQL,

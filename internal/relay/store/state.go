@@ -89,7 +89,7 @@ func (d *Database) ReadState(ctx context.Context) (*State, error) {
 
 // Has reports whether the installed file is that of an installation.
 func (s *State) Has(in *Installation) bool {
-	return s.Fingerprint.File == in.Digest && s.File.IsNotAwaited == in.mapping.IsNotAwaited
+	return s.Fingerprint.File == in.Digest && s.File.HasSameStatements(in.mapping.File)
 }
 
 // Committed returns the latest round, and its term.

@@ -39,12 +39,13 @@ func (s *deployRig) deploy(policy, mapping string, flags ...string) string {
 	return s.prints("", "deploy --dir "+s.directory(policy, mapping)+" "+strings.Join(flags, " "))
 }
 
-// installationQuery describes all that an installation has, apart from its progress.
+// installationQuery describes all that an installation has, apart from its progress and its history.
 const installationQuery = `
 	SELECT string_agg(line, E'\n' ORDER BY line COLLATE "C") FROM (
 		SELECT concat_ws(' ', 'file', digest, content, tables, sources, restricting, watches) FROM remit_sync.mapping_file
 		UNION ALL SELECT concat_ws(' ', 'entry', source, key, id, record, until, content, tenant, parent, error) FROM remit_sync.mapping_ledger
-		UNION ALL SELECT concat_ws(' ', 'function', proname, md5(prosrc)) FROM pg_proc WHERE pronamespace = 'remit_sync'::regnamespace
+		UNION ALL SELECT concat_ws(' ', 'function', proname, md5(prosrc)) FROM pg_proc
+			WHERE pronamespace = 'remit_sync'::regnamespace AND proname <> 'mapping_history'
 		UNION ALL SELECT concat_ws(' ', 'trigger', tgrelid::regclass, tgname, tgenabled, tgfoid::regproc) FROM pg_trigger WHERE NOT tgisinternal
 	) lines (line)`
 

@@ -104,7 +104,7 @@ var mappingParts = [][]mappingPart{
 		{`
   docs:
     - link: {from: "./doc/{id}", to: {first: ["./doc/{parent}", ./root]}}
-    - close: {on: "./doc/{id}", if: private}`, []string{
+    - close: {on: "./doc/{id}", if: private, safe_in_lists: true}`, []string{
 			`SELECT 'link', '', ` + onDoc + `id, '/ws/' || ws || coalesce('/doc/' || parent, '/root') FROM docs`,
 			`SELECT 'close', '', ` + onDoc + `id, '' FROM docs WHERE private`,
 		}},
@@ -113,7 +113,7 @@ var mappingParts = [][]mappingPart{
     each: {who: blocked}
     rules:
       - grant: {to: "user:{viewers}", role: viewer, on: "./doc/{id}"}
-      - stop: {who: "user:{who}", on: "./doc/{id}", optional: true}`, []string{
+      - stop: {who: "user:{who}", on: "./doc/{id}", optional: true, safe_in_lists: true}`, []string{
 			`SELECT 'grant', 'user:' || unnest(viewers), ` + onDoc + `id, 'viewer' FROM docs`,
 			`SELECT 'stop', 'user:' || jsonb_array_elements_text(blocked), ` + onDoc + `id, '' FROM docs`,
 		}},

@@ -37,11 +37,11 @@ tables:
     - principal_name: {of: "corp/u{id}", is: "User {id}"}
   writers:
     - grant: {to: "corp/u{id}", permission: write, on: "./doc/{other}"}
-    - stop: {who: "corp/u{id}", permission: write, on: "./doc/{other}", if: flag}
+    - stop: {who: "corp/u{id}", permission: write, on: "./doc/{other}", if: flag, safe_in_lists: true}
   bans:
     - stop: {who: "corp/u{id}", if: flag}
   docs:
-    - close: {on: "./doc/{id}", if: flag}
+    - close: {on: "./doc/{id}", if: flag, safe_in_lists: true}
     - display_name: {of: "./doc/{id}", is: "Doc {other}"}
   boards:
     - link: {from: "/boards/{id}", to: /shared}

@@ -30,7 +30,7 @@ func TestWriteMappingGolden(t *testing.T) {
 	must(t, os.MkdirAll(dir, 0o755))
 	s := newMappingRig(t, newPostgres(t, memoryDir(t), "fsync=off"), startBinary(t, releasedBinary(t)).node)
 	s.exec(readGolden(t, goldenApplication+"tables.sql"))
-	s.install(readGolden(t, goldenApplication+"mapping.yaml"))
+	s.install(safeInLists(readGolden(t, goldenApplication+"mapping.yaml")))
 	relay := s.relay(noRepairs)
 	s.awaitValue("false", `SELECT pending FROM remit_sync.freshness()`)
 	must(t, os.WriteFile(dir+"ledger.jsonl", []byte(s.value(ledgerQuery)), 0o644))
@@ -133,6 +133,11 @@ func TestMappingGolden(t *testing.T) {
 			s.expectNoLoad()
 		})
 	}
+}
+
+// safeInLists makes the golden mapping fit for a database that has never had it.
+func safeInLists(mapping string) string {
+	return strings.NewReplacer("close: {", "close: {safe_in_lists: true, ", "stop: {", "stop: {safe_in_lists: true, ").Replace(mapping)
 }
 
 // annaRecords are those of her row in members.

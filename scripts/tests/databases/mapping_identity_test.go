@@ -58,10 +58,10 @@ func (s *mappingRig) testIdentityVectors() {
 		v.verifyGoSDK(s.t)
 		s.exec(fmt.Sprintf(`CREATE TABLE t%d (n int PRIMARY KEY, v %s)`, i, v.Column))
 		placeholder, let := v.inMapping()
-		tables = append(tables, fmt.Sprintf(`  t%d: {tenant: "/v/%s", %s rules: [close: {on: ./t%[1]d}]}`, i, placeholder, let))
+		tables = append(tables, fmt.Sprintf(`  t%d: {tenant: "/v/%s", %s rules: [grant: {to: anna, role: viewer, on: ./t%[1]d}]}`, i, placeholder, let))
 	}
 	s.install(strings.Join(tables, "\n"))
-	closed := facts{}
+	granted := facts{}
 	for i, v := range vectors {
 		table := fmt.Sprint("t", i)
 		s.exec(`INSERT INTO `+table+` VALUES (1, $1::text::`+v.Column+`)`, v.Stored)
@@ -69,15 +69,15 @@ func (s *mappingRig) testIdentityVectors() {
 		if path == "" {
 			continue
 		}
-		closed[fact{kind: "close", on: path + "/" + table}] = 0
+		granted[fact{kind: "grant", who: "anna", name: "viewer", on: path + "/" + table}] = 0
 		if tenant := s.value(`SELECT tenant FROM remit_sync.mapping_markers WHERE source = $1`, table); v.Let == "" && tenant != path {
 			s.t.Errorf("%+v: the trigger has written the tenant %q", v, tenant)
 		}
 	}
 	s.relay()
-	s.gets(closed.lines()...)
-	if stored, _ := s.stored(); !maps.Equal(stored, closed) { // lines does not keep spaces
-		s.t.Errorf("remit has %#v, want %#v", stored, closed)
+	s.gets(granted.lines()...)
+	if stored, _ := s.stored(); !maps.Equal(stored, granted) { // lines does not keep spaces
+		s.t.Errorf("remit has %#v, want %#v", stored, granted)
 	}
 	s.warnsOfDifferences(vectors)
 }
@@ -132,7 +132,7 @@ func (s *mappingRig) allWarn(outputs []string, table, want string) {
 	}
 }
 
-// testIdentityRemedies has a member and a ban that differ in their spelling. It does what the warnings say, after which they must be equal.
+// testIdentityRemedies has a member and a ban that differ in their spelling. It does what the errors say, after which they must be equal.
 func (s *mappingRig) testIdentityRemedies() {
 	const id = "0b9e7d3c-1a2b-4c5d-8e9f-a0b1c2d3e4f5"
 	const inUser, inPath = `"%s:{v}", on: /a`, `anna, on: "/%s/{v}"`
@@ -170,12 +170,17 @@ func (s *mappingRig) testIdentityRemedies() {
 	}
 	// Under citext, this constraint allows any case.
 	s.exec(`ALTER TABLE caseless_bans ADD CHECK (v = lower(v::text)::citext)`)
-	outputs := s.reports(mappingOf(tables), withoutNode)
-	for _, c := range cases {
-		s.allWarn(outputs, c.name+"_bans", c.warning)
+	var rejection string
+	for _, command := range []string{"init", "schema", "validate"} {
+		rejection = s.run(false, "cannot use", "sync "+command+" --mapping "+s.file(mappingOf(tables)), withoutNode)
+		for _, c := range cases {
+			if !regexp.MustCompile(`(?m)^  line \d+: (\{v\} of )?` + c.name + `_bans\b.*` + regexp.QuoteMeta(c.warning)).MatchString(rejection) {
+				s.t.Fatalf("%s does not reject %s with %q:\n%s", command, c.name, c.warning, rejection)
+			}
+		}
 	}
-	s.followRemedies(outputs[0], tables)
-	outputs = s.reports(mappingOf(tables), withoutNode)
+	s.followRemedies(rejection, tables)
+	outputs := s.reports(mappingOf(tables), withoutNode)
 	for table := range tables {
 		s.allWarn(outputs, table, "")
 	}
@@ -192,7 +197,7 @@ func mappingOf(tables map[string]string) string {
 }
 
 func (s *mappingRig) followRemedies(output string, tables map[string]string) {
-	const subject = `(?m)^warning: (?:\{v\} of )?(\w+)`
+	const subject = `(?m)^(?:warning:| ) line \d+: (?:\{v\} of )?(\w+)`
 	for _, m := range regexp.MustCompile(subject+`[^;\n]* add (let: \{.*\}) and write (\{\w+\})`).FindAllStringSubmatch(output, -1) {
 		table, let, placeholder := m[1], m[2], m[3]
 		tables[table] = let + ", " + strings.ReplaceAll(tables[table], "{v}", placeholder)

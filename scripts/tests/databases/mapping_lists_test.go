@@ -69,10 +69,6 @@ func (s *mappingRig) testPrivateByCondition() {
 
 // testPrivateByClose shows that the other two tests provoke the race.
 func (s *mappingRig) testPrivateByClose() {
-	const warning = "warning: line 4: the close rule of pages comes too late for lists"
-	validated := s.listsDuringInsert(plainPagePolicy, tenantReaders+`  pages: [close: {on: "./page/{id}", if: private}]`, "1 3 4")
-	if !strings.Contains(validated, warning) {
-		s.t.Errorf("validate does not warn: %s", validated)
-	}
-	s.prints("comes too late for lists", "sync validate --mapping "+s.file(`tables: {pages: [close: {on: "/page/{id}", if: private}]}`))
+	s.listsDuringInsert(plainPagePolicy, tenantReaders+`  pages: [close: {on: "./page/{id}", if: private, safe_in_lists: true}]`, "1 3 4")
+	s.fails("comes too late for lists", "sync validate --mapping "+s.file(`tables: {pages: [close: {on: "/page/{id}", if: private}]}`))
 }

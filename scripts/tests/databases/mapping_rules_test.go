@@ -1,10 +1,12 @@
 package databases
 
 import (
+	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+	"testing"
 )
 
 // An impossibleRule has its fields as "name: template", separated by commas. validate and the relay each give their reason.
@@ -69,6 +71,22 @@ func (r impossibleRule) encode(id int) string {
 	return line + "}\n"
 }
 
+// asInstalled returns the rules as the database stores them. Each applies to one row.
+func asInstalled(t *testing.T, rules []impossibleRule) string {
+	var all []map[string]any
+	for i, r := range rules {
+		fields := map[string][]string{}
+		for field := range strings.SplitSeq(r.fields, ", ") {
+			name, template, _ := strings.Cut(field, ": ")
+			fields[name] = []string{template}
+		}
+		all = append(all, map[string]any{"kind": r.kind, "fields": fields, "if": fmt.Sprint("id = ", i+1)})
+	}
+	text, err := json.Marshal(all)
+	must(t, err)
+	return string(text)
+}
+
 // findLine fails unless a line of some output has a marker, and then a reason.
 func findLine(output, marker, reason string) error {
 	if !regexp.MustCompile(regexp.QuoteMeta(marker) + ".*" + regexp.QuoteMeta(reason)).MatchString(output) {
@@ -97,7 +115,10 @@ func (s *mappingRig) testImpossibleRules() {
 		must(s.t, findLine(validated, fmt.Sprintf("line %d: the %s rule of t cannot work", line, r.kind), r.validate))
 	}
 
-	// Earlier releases accepted such rules, so the other commands only warn.
+	// The other commands reject only restrictions, unless an earlier release has installed them.
+	s.fails("the stop rule of t cannot work", "sync init --mapping "+s.file(text))
+	s.install(rulesHeader + `    - group: {name: "group:owned"}`)
+	s.exec(`UPDATE remit_sync.mapping_file SET content = jsonb_set(content, '{tables,0,rules}', $1::jsonb)`, asInstalled(s.t, all))
 	for _, command := range []string{"schema", "diff", "init"} {
 		out, _ := s.command(s.t.Context(), "sync "+command+" --mapping "+s.file(text)).CombinedOutput() // diff fails for any difference
 		must(s.t, findLine(string(out), "warning: line", "cannot work for any row"))

@@ -111,7 +111,7 @@ tenant: /ws/{ws}
 tables:
   members: [grant: {to: "user:{id}", role: viewer, on: ./root}]
   blocked_users: {each: {blocked: "users::jsonb"}, rules: [stop: {who: "user:{blocked}", on: .}]}
-  blocked_docs: {each: {doc: "docs::jsonb"}, rules: [stop: {who: "user:{user_id}", on: "./doc/{doc}"}]}`)
+  blocked_docs: {each: {doc: "docs::jsonb"}, rules: [stop: {who: "user:{user_id}", on: "./doc/{doc}", safe_in_lists: true}]}`)
 	s.relay(noRepairs)
 	want := []string{annaViews, "grant user:2 /ws/1/root viewer", "grant user:1 /ws/2/root viewer", "stop user:7 /ws/1", "stop user:1 /ws/1/doc/7"}
 	s.has(want...)

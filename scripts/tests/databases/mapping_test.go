@@ -539,7 +539,7 @@ func (s *mappingRig) testValidation() {
 	}
 	s.awaitValue("true", `SELECT to_regnamespace('remit_sync') IS NULL`)
 	s.prints(`also applies if "ok" is NULL`, "sync validate --mapping "+s.file(`tables: {t: [close: {on: /a, if: ok}]}`))
-	s.prints("spells a principal", "sync validate --mapping "+s.file(`tables: {t: [stop: {who: "{id}"}, member: {who: "user:{id}", of: "group:a"}]}`))
+	s.fails("spells a principal", "sync validate --mapping "+s.file(`tables: {t: [stop: {who: "{id}"}, member: {who: "user:{id}", of: "group:a"}]}`))
 	validate := "sync validate --mapping " + s.file(`tables: {t: [grant: {to: "user:{id}", role: viewer, on: "/ws/{id}/root"}]}`) + " --policy "
 	const policy = "permissions: {read: }\nroles: {viewer: [read]}\n"
 	s.prints("is valid", validate+s.file(policy+"owns: [permissions, roles, {exactly: /ws}]\neveryone: {/ws: viewer}"))

@@ -46,11 +46,11 @@ const treeRestrictions = `
   closed:
     with: {page: pages.id = page_id}
     rules:
-      - close: {on: "{page.resource:path}"}
+      - close: {on: "{page.resource:path}", safe_in_lists: true}
   stops:
     with: {page: pages.id = page_id}
     rules:
-      - stop: {who: "user:{user_id}", on: "{page.resource:path}"}
+      - stop: {who: "user:{user_id}", on: "{page.resource:path}", safe_in_lists: true}
 `
 
 type userOnPage struct{ user, page int }

@@ -14,7 +14,7 @@ tables:
       approval: approvals.page_id = id
     rules:
       - link: {from: "/page/{id}", to: "/page/{parent.id}"}
-      - close: {on: "/page/{id}", if: draft and approval.page_id is null}
+      - close: {on: "/page/{id}", if: draft and approval.page_id is null, safe_in_lists: true}
       - grant: {everyone: true, role: viewer, on: "/page/{id}", if: public}
   page_permissions:
     with: {g: groups.id = group_id}

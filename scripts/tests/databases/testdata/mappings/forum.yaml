@@ -34,7 +34,7 @@ tables:
       - grant: {to: "user:{viewers}", role: viewer, on: "./board/{id}"}
       - grant: {to: "user:{editor}", role: editor, on: "./board/{id}"}
       - grant: {to: "user:{entry.key}", role: "{entry}", on: "./board/{id}", if: "section.key = 'users'"}
-      - stop: {who: "user:{blocked}", on: "./board/{id}", optional: true}
+      - stop: {who: "user:{blocked}", on: "./board/{id}", optional: true, safe_in_lists: true}
   subscriptions:
     each: {flag: {bits: mask}}
     with: {board: boards.ws = ws and boards.flag = flag}

@@ -30,12 +30,12 @@ tables:
     tenant: /ws/{seat.ws}
     with: {seat: seats.id = seat_id}
     rules:
-      - stop: {who: "user:{seat.user_id}", on: "./doc/{doc}", optional: true}
+      - stop: {who: "user:{seat.user_id}", on: "./doc/{doc}", optional: true, safe_in_lists: true}
   recusals:
     tenant: /ws/{dispute.ws}
     with: {dispute: disputes.id = dispute_id}
     rules:
-      - stop: {who: "user:{user_id}", on: "./doc/{dispute.doc}", optional: true}
+      - stop: {who: "user:{user_id}", on: "./doc/{dispute.doc}", optional: true, safe_in_lists: true}
   workspaces:
     - group: {name: "group:crew@."}
   crew:
@@ -50,7 +50,7 @@ tables:
     rules:
       - link: {from: "./doc/{id}", to: "./doc/{parent.id}"}
   secrets:
-    - close: {on: "./doc/{doc}"}
+    - close: {on: "./doc/{doc}", safe_in_lists: true}
   mirrors:
     - link: {from: "./doc/{id}", to: "/ws/{source_ws}/doc/{doc}"}
   ticks:

@@ -12,4 +12,4 @@ tables:
   mirrors:
     - link: {from: "./mirror/{id}", to: "/org/{source_org}/issue/{issue_id}"}
   locks:
-    - stop: {everyone: true, permission: write, on: "./issue/{issue_id}"}
+    - stop: {everyone: true, permission: write, on: "./issue/{issue_id}", safe_in_lists: true}

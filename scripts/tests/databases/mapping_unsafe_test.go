@@ -1,0 +1,118 @@
+package databases
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestMappingUnsafeRules(t *testing.T) {
+	t.Parallel()
+	pg := newPostgres(t, memoryDir(t), "fsync=off")
+	for name, test := range map[string]func(*deployRig){
+		"new": (*deployRig).testNewUnsafeRules, "deployed": (*deployRig).testDeployedUnsafeRules,
+		"statement": (*deployRig).testListStatement, "released": (*deployRig).testReleasedUnsafeRules,
+	} {
+		t.Run(name, func(t *testing.T) { test(newDeployRig(t, pg)) })
+	}
+}
+
+const (
+	banTables = `CREATE EXTENSION citext; CREATE TABLE members (email text PRIMARY KEY); CREATE TABLE bans (email text PRIMARY KEY);
+		CREATE TABLE pages (id int PRIMARY KEY, private boolean NOT NULL); INSERT INTO members VALUES ('anna')`
+	bansAsCitext = `ALTER TABLE bans ALTER email TYPE citext`
+	plainBans    = "tables:\n" + `  members: [grant: {to: "user:{email}", role: viewer, on: /a}]` + "\n" + `  bans: [stop: {who: "user:{email}"}]` + "\n"
+	foldedBans   = "tables:\n" + `  members: {let: {name: "lower(email::text)"}, rules: [grant: {to: "user:{name}", role: viewer, on: /a}]}` + "\n" +
+		`  bans: {let: {name: "lower(email::text)"}, rules: [stop: {who: "user:{name}"}]}` + "\n"
+	privatePages = `  pages: [close: {on: "/a/{id}", if: private}]` + "\n"
+	wasDeployed  = "accepted only because it has been deployed"
+)
+
+// rejectsEverywhere tries each command that installs or previews a mapping.
+func (s *deployRig) rejectsEverywhere(want, mapping string) {
+	s.t.Helper()
+	for _, command := range []string{"validate", "schema", "init", "diff"} {
+		s.fails(want, "sync "+command+" --mapping "+s.file(mapping))
+	}
+	for _, flag := range []string{"--dry-run", "--yes"} {
+		s.fails(want, "deploy "+flag+" --dir "+s.directory(standardPolicy, mapping))
+	}
+}
+
+// copyOfSchema returns a new node and a new database without any row.
+func (s *deployRig) copyOfSchema() *deployRig {
+	s.t.Helper()
+	fresh := newDeployRig(s.t, s.pg)
+	dump := filepath.Join(memoryDir(s.t), "dump.sql")
+	s.postgresTool("pg_dump", "--no-sync", "--schema-only", "-f", dump, s.url)
+	s.postgresTool("psql", "-Xq1", "-v", "ON_ERROR_STOP=1", "-f", dump, fresh.url)
+	return fresh
+}
+
+func (s *deployRig) testNewUnsafeRules() {
+	s.exec(banTables + ";" + bansAsCitext)
+	s.rejectsEverywhere("bans.email is citext", plainBans)
+	s.rejectsEverywhere("the close rule of pages comes too late", foldedBans+privatePages)
+	s.awaitValue("true", `SELECT to_regnamespace('remit_sync') IS NULL`)
+}
+
+// testDeployedUnsafeRules has a rule that a migration makes unsafe.
+func (s *deployRig) testDeployedUnsafeRules() {
+	s.exec(banTables)
+	withoutBans, _, _ := strings.Cut(plainBans, "  bans")
+	s.deploy(standardPolicy, withoutBans)
+	restoreFirst := s.dump()
+	s.deploy(standardPolicy, plainBans, "--yes")
+	s.exec(bansAsCitext)
+	s.deploy(standardPolicy, plainBans, "--yes")
+	relay := s.relay()
+	s.prints("unsafe: bans.email is citext", "sync status --wait 2m")
+	s.fails("unsafe: bans.email is citext", "sync status --check")
+	s.eventually(func() error { return findLine(s.prints("", "sync list -o json"), "unsafe", "bans.email is citext") })
+	relay.Kill()
+
+	s.prints(wasDeployed, "sync validate --mapping "+s.file(plainBans+`  pages: [grant: {to: ben, role: viewer, on: "/a/{id}"}]`))
+	s.fails("bans.email is citext", "sync validate --mapping "+s.file(strings.Replace(plainBans, `{email}"}]`, `{email}", on: /a}]`, 1)))
+
+	s.deploy(standardPolicy, foldedBans, "--yes")
+	s.prints(wasDeployed, "sync schema --mapping "+s.file(plainBans), withoutNode)
+	s.fails("bans.email is citext", "sync validate --mapping "+s.file(plainBans+`  pages: [grant: {to: ben, role: viewer, on: "/a/{id}"}]`))
+	s.copyOfSchema().prints(wasDeployed, "sync init --mapping "+s.file(plainBans), withoutNode)
+	s.deploy(standardPolicy, plainBans, "--yes")
+	s.deploy(standardPolicy, foldedBans, "--yes")
+
+	// Only the project knows what was deployed after the backup.
+	restoreFirst()
+	s.exec(`CREATE EXTENSION IF NOT EXISTS citext;` + bansAsCitext)
+	s.fails("bans.email is citext", "sync validate --mapping "+s.file(plainBans), withoutNode)
+	s.prints(wasDeployed, "sync validate --mapping "+s.file(plainBans))
+}
+
+// testListStatement adds the statement to the rules that a release has installed, and takes that back.
+func (s *deployRig) testListStatement() {
+	released := readGolden(s.t, goldenApplication+"mapping.yaml")
+	s.restoreGolden("36f62952", 2)
+	s.relay()
+	digest := s.value(`SELECT digest FROM remit_sync.mapping_file`)
+	s.prints("unsafe: the close rule of folders", "sync status")
+	s.install(safeInLists(released))
+	if status := s.prints("", "sync status"); strings.Contains(status, "unsafe") {
+		s.t.Error(status)
+	}
+	s.prints(wasDeployed, "sync init --mapping "+s.file(released), withoutNode)
+	s.awaitValue(digest, `SELECT digest FROM remit_sync.mapping_file`)
+	s.expectNoLoad()
+}
+
+// testReleasedUnsafeRules copies the schema of each release, which has no history.
+func (s *deployRig) testReleasedUnsafeRules() {
+	released := readGolden(s.t, goldenApplication+"mapping.yaml")
+	for _, release := range []string{"cef604d2", "36f62952"} {
+		source := newDeployRig(s.t, s.pg)
+		source.exec(readGolden(s.t, goldenApplication+"tables.sql"))
+		source.exec(readGolden(s.t, "testdata/mapping_of_"+release+"/install.sql"))
+		fresh := source.copyOfSchema()
+		fresh.fails("too late for lists", "sync init --mapping "+s.file(strings.Replace(released, "if: private", "if: locked", 1)))
+		fresh.prints(wasDeployed, "sync init --mapping "+s.file(released))
+	}
+}
