@@ -95,6 +95,9 @@ func (u use) isStrictColumn() bool {
 // let words a remedy in the mapping. Its expression has the placeholder's name between two texts.
 func (u use) let(before, after string) string {
 	name := strings.ReplaceAll(u.part.name, ".", "_") + "_key"
+	if u.source.implied[u.part.name] != nil {
+		return fmt.Sprintf("name its elements x under each, add let: {%s: %q} and write {%[1]s}", name, before+"x"+after)
+	}
 	return fmt.Sprintf("add let: {%s: %q} and write {%[1]s}", name, before+u.part.name+after)
 }
 
@@ -102,6 +105,9 @@ func (u use) let(before, after string) string {
 func (in input) migration() string {
 	name := pgx.Identifier{in.Name}.Sanitize()
 	alter := "ALTER TABLE " + in.of.Relation.SQL()
+	if in.Storage.Type == citextArray {
+		return fmt.Sprintf("store its elements in lowercase, and run %s ALTER %s TYPE text[]", alter, name)
+	}
 	switch in.spelling() {
 	case collated:
 		return fmt.Sprintf(`give equal values one spelling in all tables, and run %s ALTER %s TYPE text COLLATE "default"`, alter, name)

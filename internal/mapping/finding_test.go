@@ -39,6 +39,8 @@ func TestUnsafeSpellings(t *testing.T) {
 	}{
 		{`rules: [` + grantTo + `"user:{email}"}]`, Doubtful},
 		{`rules: [stop: {who: "user:{email}"}]`, Unsafe},
+		{`rules: [stop: {who: "user:{emails}"}]`, Unsafe},
+		{`each: {x: "string_to_array(email::text, ',')"}, rules: [stop: {who: "user:{x}"}]`, Unsafe},
 		{`rules: [stop: {who: "user:{price}"}]`, Unsafe},
 		{`rules: [stop: {who: "user:{nocase}"}]`, Unsafe},
 		{`rules: [stop: {who: "user:{at}"}]`, Unsafe},
@@ -70,6 +72,7 @@ func TestUnsafeSpellings(t *testing.T) {
 func TestRemediesAreAccepted(t *testing.T) {
 	for _, table := range []string{
 		`let: {x: "lower(email::text)"}, rules: [grant: {to: "user:{x}", role: a, on: /a}, stop: {who: "user:{x}"}]`,
+		`each: {x: emails}, let: {y: "lower(x::text)"}, rules: [stop: {who: "user:{y}"}]`,
 		`let: {x: "trim_scale(price)"}, rules: [grant: {to: "user:{x}", role: a, on: /a}, stop: {who: "user:{x}"}]`,
 		`let: {x: "code::text"}, rules: [grant: {to: "user:{slug}", role: a, on: /a}, stop: {who: "user:{x}"}]`,
 		`let: {x: "slug::bigint"}, rules: [grant: {to: "user:{id}", role: a, on: /a}, stop: {who: "user:{x}"}]`,

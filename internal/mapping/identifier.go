@@ -65,7 +65,7 @@ func (s *Source) usesIn(r *rule, t *template) (all []use) {
 	for _, p := range t.parts {
 		at += len(p.before)
 		value := s.outputs[s.placeholders[p.name]]
-		u := use{source: s, rule: r, ruleID: id, template: t, part: p, value: value, inputs: value.inputs(), place: whole[:at]}
+		u := use{source: s, rule: r, ruleID: id, template: t, part: p, value: value, inputs: s.inputsOf(value), place: whole[:at]}
 		if p.isSegment {
 			u.path = whole[pathStart:]
 			u.place = whole[pathStart:at]

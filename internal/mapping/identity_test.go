@@ -19,6 +19,7 @@ func identityCatalog() Catalog {
 	} {
 		columns[name] = &column{Name: name, Type: "text", Storage: s}
 	}
+	columns["emails"] = &column{Name: "emails", Type: "citext[]", Storage: storage{Type: citextArray}}
 	return Catalog{"t": {Schema: "public", Name: "t", Keys: [][]string{{"id"}}, IsRegular: true, Columns: columns}}
 }
 
@@ -52,7 +53,8 @@ func TestSpellingOfExpressions(t *testing.T) {
 		"case price when 1.5 then id when case when at is null then 1 end then uid else slug end": {integerText, uuidText, anyText},
 	} {
 		var got []spelling
-		for _, in := range identitySources(t, fmt.Sprintf(`let: {x: %q}, rules: [close: {on: /a}]`, text))[0].lets["x"].inputs() {
+		s := identitySources(t, fmt.Sprintf(`let: {x: %q}, rules: [close: {on: /a}]`, text))[0]
+		for _, in := range s.inputsOf(s.lets["x"]) {
 			got = append(got, in.result)
 		}
 		if fmt.Sprint(got) != fmt.Sprint(want) {

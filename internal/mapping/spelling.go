@@ -101,15 +101,29 @@ func (e expression) isColumn() bool {
 	return len(e.reads) == 1 && strings.Trim(e.sql, "() ") == e.reads[0].sql()
 }
 
-// inputs omits the columns that only select a branch of a case.
-func (e expression) inputs() []input {
+// inputsOf omits the columns that only select a branch of a case.
+func (s *Source) inputsOf(e expression) []input {
 	tokens, _ := tokenize(e.sql) // compile has built it from tokens
-	w := inputWalk{tokens: tokens, reads: e.reads}
+	w := inputWalk{source: s, tokens: tokens, reads: e.reads}
 	return w.group()
 }
 
+// inputsOfElement returns the citext columns whose case the elements of a list keep. Other elements count as having one spelling.
+func (s *Source) inputsOfElement(l *list) []input {
+	if l.of.isColumn() && l.of.reads[0].Storage.Type == citextArray {
+		return []input{{reference: l.of.reads[0], result: caseless}}
+	}
+	if !l.of.isArray {
+		return nil
+	}
+	return slices.DeleteFunc(s.inputsOf(l.of), func(in input) bool { return in.result != caseless })
+}
+
+const citextArray = "_citext"
+
 // An inputWalk consumes the tokens of a compiled expression.
 type inputWalk struct {
+	source *Source
 	tokens []string
 	reads  []reference
 }
@@ -167,6 +181,9 @@ func (w *inputWalk) operand(word string) (all []input) {
 		sql := word + "." + w.next()
 		if i := slices.IndexFunc(w.reads, func(r reference) bool { return r.sql() == sql }); i >= 0 {
 			all = []input{newInput(w.reads[i])}
+		}
+		if i := slices.IndexFunc(w.source.lists, func(l *list) bool { return l.value.sql == sql }); i >= 0 {
+			all = w.source.inputsOfElement(w.source.lists[i])
 		}
 	}
 	for w.accept("::") {
