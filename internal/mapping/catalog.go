@@ -45,6 +45,8 @@ type storage struct {
 	Locale string
 	// IsLowercase means that a constraint allows only lowercase values.
 	IsLowercase bool
+	// Time is the built-in type for times below all its domains, arrays and ranges, if there is one.
+	Time string
 }
 
 // storageSQL returns the storage of a row of pg_attribute. The column that has a collation's locale depends on PostgreSQL's version.
@@ -65,11 +67,22 @@ const storageSQL = `(
 			SELECT coalesce(to_json(l) ->> 'colllocale', to_json(l) ->> 'colliculocale', l.collcollate::text)
 			FROM pg_collation l
 			WHERE l.oid = attcollation AND NOT l.collisdeterministic),
+		'Time', ` + timeTypeSQL + `,
 		'IsLowercase', EXISTS (
 			SELECT FROM pg_constraint
 			WHERE conrelid = attrelid AND contype = 'c' AND convalidated AND conkey = ARRAY[attnum] AND ` + isLowercaseSQL + `))
 	FROM chain JOIN pg_type base ON base.oid = chain.type
 	WHERE base.typtype <> 'd')`
+
+const timeTypeSQL = `(
+	WITH RECURSIVE parts (type) AS (
+		SELECT atttypid
+		UNION
+		SELECT coalesce(nullif(p.typbasetype, 0), nullif(p.typelem, 0), (SELECT rngsubtype FROM pg_range WHERE rngtypid = p.oid))
+		FROM parts JOIN pg_type p ON p.oid = parts.type)
+	SELECT min(p.typname::text)
+	FROM parts JOIN pg_type p ON p.oid = parts.type
+	WHERE p.typnamespace = 'pg_catalog'::regnamespace AND (p.typcategory IN ('D', 'T') OR p.typtype = 'm'))`
 
 // isLowercaseSQL recognizes CHECK (c::text = lower(c::text)). It reads the stored expression, because pg_get_constraintdef would lock the table.
 const isLowercaseSQL = `

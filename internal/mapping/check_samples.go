@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
@@ -141,7 +142,7 @@ func (c ruleCheck) sampleRow(t *template, extra []string, n int) (values map[str
 func validateField(kind planner.Kind, s slot, text string) error {
 	switch s {
 	case untilSlot:
-		_, err := ParseExpiry(text)
+		_, err := ParseExpiry(text, time.UTC)
 		return err
 	case conditionsSlot:
 		_, err := conditions.Parse(text)

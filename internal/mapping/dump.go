@@ -2,6 +2,7 @@ package mapping
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -26,8 +27,26 @@ func (s *Source) DumpSQL() string {
 		types = append(types, fmt.Sprintf("pg_typeof(coalesce(c%d, NULL))::oid::bigint", i))
 		texts = append(texts, fmt.Sprintf(`CASE WHEN num_nonnulls(c%d) > 0 THEN concat(c%[1]d) COLLATE "C" END`, i))
 	}
-	return fmt.Sprintf("SELECT json_build_object('Types', min(ARRAY[%s]), 'Rows', json_agg(ARRAY[%s])) FROM (SELECT %s FROM %s t%s) r",
+	dump := fmt.Sprintf("SELECT json_build_object('Types', min(ARRAY[%s]), 'Rows', json_agg(ARRAY[%s])) FROM (SELECT %s FROM %s t%s) r",
 		strings.Join(types, ", "), strings.Join(texts, ", "), strings.Join(outputs, ", "), s.Watches[0].Relation.SQL(), s.joins)
+	if s.hasAmbiguousLiteral() {
+		dump = parsedLater(dump)
+	}
+	return s.mapping.Times.around(dump)
+}
+
+func (s *Source) hasAmbiguousLiteral() bool {
+	return slices.ContainsFunc(s.outputs, func(e expression) bool {
+		return slices.ContainsFunc(e.needs, func(need *timeNeed) bool { return need.isOfLiteral })
+	})
+}
+
+// parsedLater has PostgreSQL parse a query for JSON only when it is evaluated, and so under the settings of that moment. query_to_xml is
+// the only way to do that within a SELECT. The result is in hex, which XML does not escape.
+func parsedLater(query string) string {
+	inHex := "SELECT encode(convert_to((" + query + ")::text, 'UTF8'), 'hex') AS hex"
+	document := "query_to_xml(" + Literal(inHex) + ", false, true, '')::text"
+	return "convert_from(decode(split_part(split_part(" + document + ", '<hex>', 2), '</hex>', 1), 'hex'), 'UTF8')::json"
 }
 
 // EvaluateDump returns all rows by key.

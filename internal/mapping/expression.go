@@ -131,6 +131,9 @@ type expression struct {
 	isArray bool
 	// lists are those on whose elements it depends.
 	lists listSet
+	// time is its type, and needs are its steps that depend on the time zone or the order of day and month.
+	time  timeValue
+	needs timeNeeds
 }
 
 // isArrayCall reports whether some tokens are one call of a function that returns an array.
@@ -164,16 +167,24 @@ func (s *Source) ltreeFunction(name string) (string, error) {
 func (s *Source) compile(text string) (e expression, err error) {
 	tokens, err := tokenize(text)
 	e.isArray = isArrayCall(tokens)
-	var out strings.Builder
+	var walk timeWalk
+	size := 0
 	hasTime, hasClock, hasDefault := false, false, false
 	for tokens = append(tokens, "", ""); err == nil && tokens[0] != ""; tokens = tokens[1:] {
 		t, word, next := tokens[0], strings.ToLower(tokens[0]), strings.ToLower(tokens[1])
+		current := term{word: word}
 		switch {
+		case word == "at" && next == "time" && strings.EqualFold(tokens[2], "zone"):
+			t = atTimeZone
+			current.word = atTimeZone
+			tokens = tokens[2:]
 		case t == "::":
+			current.word += next
 			if t, tokens, hasTime = t+next, tokens[1:], hasTime || timeType.MatchString(next); !castTypes[next] {
 				err = fmt.Errorf("a cast to %q is not supported", next)
 			}
 		case t[0] == '\'':
+			current = term{value: timeValue{literals: []string{unquote(t)}}}
 			t, hasClock = Literal(unquote(t)), hasClock || clockText.MatchString(t)
 		case t == "." || word == "select" || word == "exists":
 			err = errors.New("it can only read columns: look up other tables under with")
@@ -199,7 +210,10 @@ func (s *Source) compile(text string) (e expression, err error) {
 			var named expression
 			named, err = s.resolve(name)
 			e.lists |= named.lists
-			if isAlone := out.Len() == 0 && tokens[1] == ""; isAlone {
+			current = term{value: named.time}
+			current.value.need = nil // the expression can use the name again
+			walk.needs.include(named.needs)
+			if isAlone := size == 0 && tokens[1] == ""; isAlone {
 				e.isArray = named.isArray
 			}
 			isTested := strings.EqualFold(tokens[1], "is")
@@ -213,17 +227,27 @@ func (s *Source) compile(text string) (e expression, err error) {
 			}
 			t, e.mayBeNull = named.sql, e.mayBeNull || named.mayBeNull && !isTested
 		}
-		if out.WriteString(t + " "); out.Len() > maxExpressionBytes {
+		current.sql = t
+		walk.terms = append(walk.terms, current)
+		size += len(t) + 1
+		if size > maxExpressionBytes {
 			err = errors.New("it is too long")
 		}
 	}
 	if err == nil && hasTime && hasClock {
 		err = errClock
 	}
+	if err == nil {
+		e.time = walk.whole()
+		err = walk.err
+	}
 	if err != nil {
 		return e, fmt.Errorf("invalid expression %.200q: %w", text, err)
 	}
-	e.sql, e.mayBeNull = "("+strings.TrimSpace(out.String())+")", e.mayBeNull && !hasDefault
+	e.sql = "(" + walk.sql() + ")"
+	e.mayBeNull = e.mayBeNull && !hasDefault
+	e.needs = walk.needs
+	s.zones = withLiterals(s.zones, walk.zones)
 	return e, nil
 }
 
@@ -244,9 +268,15 @@ func (s *Source) resolve(name string) (expression, error) {
 		of, name = s.Watches[i], rest
 	}
 	c, err := of.Relation.find(name)
+	if err != nil && strings.Contains(strings.ToLower(name), atTimeZone) {
+		return expression{}, errors.New("a placeholder cannot have an expression: name it under let, and use that name")
+	}
 	if err != nil {
 		return expression{}, err
 	}
 	r := reference{c, of}
-	return expression{sql: r.sql(), reads: []reference{r}, mayBeNull: c.IsNullable || of.Lookup != "", isArray: c.isArray(), lists: of.lists}, nil
+	return expression{
+		sql: r.sql(), reads: []reference{r}, mayBeNull: c.IsNullable || of.Lookup != "", isArray: c.isArray(), lists: of.lists,
+		time: columnValue(r), needs: of.needs,
+	}, nil
 }

@@ -33,6 +33,8 @@ type File struct {
 	IsNotAwaited bool `json:"not_awaited,omitempty"`
 	// Schema has the tables whose names do not include one.
 	Schema string `json:"schema"`
+	// Times is omitted unless the file states something, so that earlier files keep their digests.
+	Times TimeSettings `json:"times,omitzero"`
 
 	// No file has these. Transition is set during a deployment, and Renamed by Mapping.Follow.
 	Transition *Transition `json:"transition,omitempty"`
@@ -110,6 +112,7 @@ func (t *Table) withoutStatements() *Table {
 func (f File) WithoutStatements() File {
 	tables := f.Tables
 	f.IsNotAwaited = false
+	f.Times = f.Times.withoutDefaults()
 	f.Tables = nil
 	for _, t := range tables {
 		f.Tables = append(f.Tables, t.withoutStatements())
@@ -121,7 +124,7 @@ func (f File) WithoutStatements() File {
 func (f File) HasSameStatements(other *File) bool {
 	sameInRule := func(a, b *Rule) bool { return a.IsSafeInLists == b.IsSafeInLists }
 	sameInTable := func(a, b *Table) bool { return slices.EqualFunc(a.Rules, b.Rules, sameInRule) }
-	return f.IsNotAwaited == other.IsNotAwaited && slices.EqualFunc(f.Tables, other.Tables, sameInTable)
+	return f.IsNotAwaited == other.IsNotAwaited && f.Times == other.Times && slices.EqualFunc(f.Tables, other.Tables, sameInTable)
 }
 
 // hasContent finds a line that is neither blank nor a comment.
@@ -137,7 +140,10 @@ func Parse(text string) (*Mapping, error) {
 		return nil, fmt.Errorf(`invalid YAML: %w; write one document, indent with spaces, and quote templates, as in "user:{id}"`, err)
 	}
 	p, f := new(parser), new(File)
-	top := p.fields(document.Content[0], "name", "project", "schema", "tenant", "tables", "owns", "adopt", "authorizers_wait")
+	top := p.fields(document.Content[0], "name", "project", "schema", "tenant", "tables", "owns", "adopt", "authorizers_wait",
+		"time_zone", "date_order")
+	f.Times.Zone = p.text(top["time_zone"])
+	f.Times.Order = strings.ToUpper(p.text(top["date_order"]))
 	if wait := top["authorizers_wait"]; wait != nil {
 		f.IsNotAwaited = !p.truth(wait)
 	}

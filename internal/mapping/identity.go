@@ -83,8 +83,8 @@ func (u use) exampleSQL(evidence string) string {
 }
 
 // FindExample runs a query for evidence on up to maxRows, and returns the empty string if there is none. The transaction needs Settings.
-func FindExample(ctx context.Context, tx pgx.Tx, sql string, maxRows int64) (example string, err error) {
-	err = query(ctx, tx, func(rows pgx.Rows) error {
+func (m *Mapping) FindExample(ctx context.Context, tx pgx.Tx, sql string, maxRows int64) (example string, err error) {
+	err = m.Times.query(ctx, tx, func(rows pgx.Rows) error {
 		_, err := pgx.ForEachRow(rows, []any{&example}, func() error { return nil })
 		return err
 	}, sql, maxRows)

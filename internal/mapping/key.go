@@ -150,7 +150,7 @@ func (s *Source) bindKey() error {
 		key.reads = append(key.reads, reference{c, w})
 	}
 	w.allowsNull = s.NullableKey
-	key.sql = w.KeySQL(w.alias)
+	key.sql = w.keySQL(w.alias, !isUTC(s.mapping.Times.Zone))
 	s.outputs[keyAt] = key
 	s.watch(key, true)
 	return nil
@@ -287,10 +287,16 @@ func (c keyColumn) indexTerm() string {
 func keySQL(texts []string) string { return "to_json(ARRAY[" + strings.Join(texts, ", ") + "])::text" }
 
 // KeySQL returns an expression for the key of a row, or for the value by which it is looked up.
-func (w *Watch) KeySQL(row string) string {
+func (w *Watch) KeySQL(row string) string { return w.keySQL(row, false) }
+
+// keySQL returns the same texts in a session with another zone than UTC, if isZoned.
+func (w *Watch) keySQL(row string, isZoned bool) string {
 	var texts []string
 	for _, c := range w.key {
 		text := c.folding.textSQL(c.in(row))
+		if isZoned && c.Storage.Type == "timestamptz" {
+			text = utcTextSQL(c.in(row))
+		}
 		if w.allowsNull { // concat alone would take NULL for the empty string
 			text = "CASE WHEN " + c.in(row) + " IS NOT NULL THEN " + text + " END"
 		}

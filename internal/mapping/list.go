@@ -84,11 +84,15 @@ func (s *Source) addList(d List, of expression) (*list, error) {
 	}
 	l := &list{List: d, bit: 1 << len(s.lists), alias: fmt.Sprint("e", len(s.lists)+1), of: of}
 	field := func(sql string) expression {
-		return expression{sql: sql, reads: of.reads, mayBeNull: of.mayBeNull, lists: of.lists | l.bit}
+		return expression{sql: sql, reads: of.reads, mayBeNull: of.mayBeNull, lists: of.lists | l.bit, time: plainValueOf(of.time), needs: of.needs}
 	}
 	l.key = field(l.alias + ".key")
 	l.value = field(l.alias + ".value")
+	if of.time.kind > plainKind {
+		l.value.time = of.time.asText()
+	}
 	if of.isColumn() && elementTypes[of.reads[0].Type] != "" {
+		l.value.time = of.time
 		l.value.sql = "(" + l.value.sql + "::" + elementTypes[of.reads[0].Type] + ")"
 	}
 	l.typeAt = s.output(field("CASE WHEN false THEN "+of.sql+" END"), false)

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
@@ -54,6 +55,8 @@ type Mapping struct {
 
 	// linksOut means that the parent of a link can be outside its row's tenant.
 	linksOut bool
+	// zone is that of an expiry without an offset.
+	zone *time.Location
 
 	rules   map[*Table][]*rule
 	tenants map[*Table]*template
@@ -87,6 +90,9 @@ func New(f *File) (*Mapping, error) {
 	if !validName.MatchString(f.Name) {
 		all = append(all, fmt.Errorf("invalid name %q: expected up to 63 lowercase letters, digits, - and _", f.Name))
 	}
+	zone, err := loadZone(f.Times.Zone)
+	m.zone = zone
+	all = append(all, err, checkDateOrder(f.Times.Order))
 	anyTenant := ""
 	for _, t := range f.Tables {
 		all, anyTenant = append(all, at(t.line, m.addTenant(t))), max(anyTenant, t.Tenant)

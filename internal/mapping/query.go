@@ -28,9 +28,13 @@ var errTooMany = fmt.Errorf("its lookups match more than %d rows and list elemen
 
 // query runs a statement, whose failure leaves the transaction usable.
 func query(ctx context.Context, tx pgx.Tx, read func(pgx.Rows) error, sql string, args ...any) error {
+	return queryBatch(ctx, tx, func(b *pgx.Batch) { b.Queue(sql, args...).Query(read) })
+}
+
+func queryBatch(ctx context.Context, tx pgx.Tx, queue func(*pgx.Batch)) error {
 	var b pgx.Batch
 	b.Queue(`SAVEPOINT source`)
-	b.Queue(sql, args...).Query(read)
+	queue(&b)
 	err := tx.SendBatch(ctx, &b).Close()
 	if err != nil && !tx.Conn().IsClosed() {
 		if _, err := tx.Exec(ctx, `ROLLBACK TO source; RELEASE source`); err != nil {
@@ -165,7 +169,7 @@ func (s *Source) read(ctx context.Context, tx pgx.Tx, keys []string) (map[string
 
 func (s *Source) readResults(ctx context.Context, tx pgx.Tx, from string, args []any, visit func(*result)) error {
 	var invalid error
-	err := query(ctx, tx, func(rows pgx.Rows) error {
+	err := s.mapping.Times.query(ctx, tx, func(rows pgx.Rows) error {
 		if rows.Err() != nil || len(rows.FieldDescriptions()) == 0 { // the statement has failed
 			rows.Close()
 			return rows.Err()

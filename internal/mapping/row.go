@@ -241,7 +241,7 @@ func (r *result) addUntilExpired(row *Row, rule *rule, record planner.Record) er
 	until := planner.Never
 	text, err := r.first(rule, untilSlot)
 	if err == nil {
-		until, err = ParseExpiry(text)
+		until, err = ParseExpiry(text, r.mapping.zone)
 	}
 	now, _ := strconv.ParseInt(string(r.values[r.nowAt]), 10, 64)
 	if err == nil && until <= planner.Expiry(now) {
@@ -306,7 +306,7 @@ func (r *result) first(rule *rule, s slot) (text string, err error) {
 func (r *result) expiry(rule *rule) (planner.Expiry, error) {
 	text, err := r.first(rule, untilSlot)
 	if err == nil {
-		return ParseExpiry(text)
+		return ParseExpiry(text, r.mapping.zone)
 	} else if !errors.Is(err, errNull) {
 		return 0, err
 	}

@@ -38,6 +38,8 @@ type Source struct {
 	ifs          map[*rule]int
 	// passAt is set if it has lists, and nowAt if its restrictions can expire.
 	passAt, nowAt int
+	// zones are the constants after AT TIME ZONE.
+	zones []string
 	// withoutLabels is the result of BindWithoutLabels. That source has lacksLabels set.
 	withoutLabels *Source
 	lacksLabels   bool
@@ -82,6 +84,7 @@ func (m *Mapping) bind(t *Table, rules []*rule, tenant *template, catalog Catalo
 		}
 	}
 	s.classify()
+	s.addZoneChecks()
 	s.planPasses()
 	return s, nil
 }
@@ -126,6 +129,7 @@ func (s *Source) bindLookup(d Definition, catalog Catalog) error {
 		w.key = append(w.key, c.column)
 		w.values = append(w.values, s.output(c.value, true))
 		w.lists |= c.value.lists
+		w.needs.include(c.value.needs)
 		r := reference{c.column.column, w}
 		found = expression{sql: r.sql(), reads: append(found.reads, r)}
 	}
@@ -159,6 +163,9 @@ func (s *Source) bindRule(r *rule) error {
 			}
 			if l := s.implied[p.name]; l != nil {
 				e = l.value
+			}
+			if err := s.checkUntil(t, p, e.time); err != nil {
+				return err
 			}
 			s.listsOf[r] |= e.lists
 			s.placeholders[p.name] = s.output(e, !r.kind.IsName() && t.slot != labelSlot)

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/remit-io/remit/fsm"
 )
@@ -82,7 +83,7 @@ func parseTemplate(text string, s slot, tenant string) (*template, error) {
 	case (s == resourceSlot || s == parentSlot) && !strings.HasPrefix(text, "/") && !t.startsWithPath():
 		return nil, fmt.Errorf("invalid path %q: it must start with /, with ./ for the tenant, or with a column such as {location:path}", text)
 	case s == untilSlot && len(t.parts) == 0:
-		if _, err := ParseExpiry(text); err != nil {
+		if _, err := ParseExpiry(text, time.UTC); err != nil {
 			return nil, fmt.Errorf(`invalid until %q: expected a column in braces, as in "{expires_at}", or a time`, text)
 		}
 	case s == groupSlot && !strings.HasPrefix(text, fsm.GroupPrefix) && !t.startsWithPath():

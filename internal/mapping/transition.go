@@ -133,6 +133,9 @@ func (v Version) rowIdentity(t *Table) []string {
 
 // hasSameRules includes owns, because a record outside its patterns makes a row bad.
 func hasSameRules(from Version, old *Table, to Version, table *Table) bool {
+	if from.Times.withoutDefaults() != to.Times.withoutDefaults() {
+		return false
+	}
 	for _, name := range old.Reads() {
 		if from.IsRenamed(name) {
 			return false

@@ -32,6 +32,8 @@ type Watch struct {
 	// values are what a lookup compares its key with. They, probe and found are positions in the query.
 	values       []int
 	probe, found int
+	// needs are those of its values.
+	needs timeNeeds
 }
 
 // classify decides which changes can take access away, from whom, and in which tenant.
@@ -125,6 +127,9 @@ func (s *Source) tenantIn(w *Watch) *template {
 		equal := s.equalColumn(w, c)
 		isLookedUp := c.of.Lookup != ""
 		if !equal.isInTriggers() || isLookedUp && (c.of != w || s.Restricts()) { // a restriction whose lookup misses has no tenant
+			return nil
+		}
+		if columnValue(c).hasZonedText() && !isUTC(s.mapping.Times.Zone) { // a trigger would write it in UTC
 			return nil
 		}
 		t.parts[i].name = equal.Name

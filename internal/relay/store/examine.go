@@ -136,7 +136,7 @@ func (d *Database) examine(ctx context.Context, m *mapping.Mapping, s Search, de
 		}
 		if s.Depth != NoRows {
 			e.FindExample = func(sql string, isDecisive bool) (string, error) {
-				return findExample(ctx, tx, sql, isDecisive || s.Depth == AllRows)
+				return findExample(ctx, tx, m, sql, isDecisive || s.Depth == AllRows)
 			}
 		}
 		all = m.Examine(e)
@@ -145,7 +145,7 @@ func (d *Database) examine(ctx context.Context, m *mapping.Mapping, s Search, de
 	return all, err
 }
 
-func findExample(ctx context.Context, tx pgx.Tx, sql string, readsAll bool) (string, error) {
+func findExample(ctx context.Context, tx pgx.Tx, m *mapping.Mapping, sql string, readsAll bool) (string, error) {
 	maxRows := int64(sampleRows)
 	timeout := "3s"
 	if readsAll {
@@ -155,5 +155,5 @@ func findExample(ctx context.Context, tx pgx.Tx, sql string, readsAll bool) (str
 	if _, err := tx.Exec(ctx, "SET LOCAL statement_timeout = "+mapping.Literal(timeout)); err != nil {
 		return "", err
 	}
-	return mapping.FindExample(ctx, tx, sql, maxRows)
+	return m.FindExample(ctx, tx, sql, maxRows)
 }
