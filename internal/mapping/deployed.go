@@ -32,6 +32,8 @@ func (e Examination) knownFindings() (all []knownFindings) {
 	for _, v := range e.Deployed.Installed {
 		sources := v.Sources(v.Catalog)
 		k := knownFindings{rules: map[ruleID]bool{}, findings: e.suspect(sources), isIncomplete: len(sources) < len(v.Tables)}
+		k.rules[withoutZone] = v.Times.Zone == ""
+		k.rules[withoutOrder] = v.Times.Order == ""
 		for _, t := range v.Tables {
 			for _, r := range v.rules[t] {
 				k.rules[v.idOf(t, r)] = true

@@ -59,6 +59,7 @@ type Findings []Finding
 // An Examination has what findings depend on, beside the mapping. Only the catalog is required.
 type Examination struct {
 	Catalog  Catalog
+	Times    DatabaseTimes
 	Policies []*policy.Policy
 	// Conflicts are nil if the resource types are unknown.
 	Conflicts []Declaration
@@ -83,6 +84,7 @@ func (e Examination) suspect(sources []*Source) (all Findings) {
 	for _, s := range sources {
 		for _, r := range s.rules {
 			all = append(all, ruleCheck{source: s, rule: r, policies: e.Policies}.run()...)
+			all = append(all, ruleCheck{source: s, rule: r}.timeFindings(e.Times)...)
 		}
 	}
 	return append(all, identityFindings(sources, e.Conflicts)...)

@@ -35,8 +35,12 @@ type TimeSetting struct {
 	Source string
 }
 
-// IsOfClient reports whether a client has chosen it.
-func (s TimeSetting) IsOfClient() bool { return s.Source == "client" || s.Source == "session" }
+// WithoutClient is for a test's session, whose driver may have sent the zone of a developer's machine.
+func (d DatabaseTimes) WithoutClient() DatabaseTimes {
+	isOfClient := func(s TimeSetting) bool { return s.Source == "client" || s.Source == "session" }
+	d.Session = slices.DeleteFunc(slices.Clone(d.Session), isOfClient)
+	return d
+}
 
 // A TimeOverride applies to one role, or to all if Role is empty.
 type TimeOverride struct {

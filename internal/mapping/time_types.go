@@ -61,6 +61,8 @@ type timeNeed struct {
 	isOfOrder bool
 	// step completes "the rule …".
 	step string
+	// timestamp is set if AT TIME ZONE after that name would settle it.
+	timestamp string
 	// isOfLiteral means that PostgreSQL takes the step while it parses the query.
 	isOfLiteral bool
 }

@@ -224,6 +224,9 @@ func (w *timeWalk) group() timeValue {
 	if len(values) == 1 {
 		return values[0]
 	}
+	if slices.ContainsFunc(values, func(v timeValue) bool { return v.kind > plainKind }) { // the other fields of a row are not converted
+		values = slices.DeleteFunc(values, func(v timeValue) bool { return v.kind == plainKind })
+	}
 	return w.needs.unify(values...)
 }
 

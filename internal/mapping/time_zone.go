@@ -19,7 +19,7 @@ const defaultDateOrder = "MDY"
 var (
 	dateOrders = []string{"DMY", "MDY", "YMD"}
 	// utcName matches PostgreSQL's ways to write a zone whose offset is always zero.
-	utcName = regexp.MustCompile(`(?i)^((posix/)?(etc/)?(utc|uct|gmt|universal|zulu|greenwich|z)|<[^>]*>)?([+-]?0+([:.]0+)*)?$`)
+	utcName = regexp.MustCompile(`(?i)^((posix/)?(etc/)?(utc|uct|gmt|universal|zulu|greenwich|z)|<[+-]?00>)?([+-]?0+([:.]0+)*)?$`)
 )
 
 // isUTC reports whether a time zone is UTC under any name. The empty name is.

@@ -124,13 +124,17 @@ func (d *Database) hasTriggersWithoutHistory(ctx context.Context, in *Installati
 }
 
 func (d *Database) examine(ctx context.Context, m *mapping.Mapping, s Search, deployed mapping.Deployed, lockTimeout string) (all mapping.Findings, _ error) {
+	times, err := d.readTimes(ctx, m)
+	if err != nil {
+		return nil, err
+	}
 	settings := mapping.Settings + "; SET LOCAL enable_seqscan = on; SET LOCAL lock_timeout = " + mapping.Literal(lockTimeout)
-	err := d.readOnly(ctx, settings, func(tx pgx.Tx) error {
+	err = d.readOnly(ctx, settings, func(tx pgx.Tx) error {
 		catalog, err := m.ReadCatalog(ctx, tx)
 		if err != nil {
 			return d.explain(err)
 		}
-		e := mapping.Examination{Catalog: catalog, Policies: s.Policies, Conflicts: s.RecordedConflicts, Deployed: deployed}
+		e := mapping.Examination{Catalog: catalog, Times: times, Policies: s.Policies, Conflicts: s.RecordedConflicts, Deployed: deployed}
 		if s.HasTypes {
 			e.Conflicts = mapping.Conflicts(m.Sources(catalog), s.Types)
 		}

@@ -21,7 +21,7 @@ const serverTimesSQL = `
 			SELECT lower(name COLLATE "C"), setting, seqno FROM pg_file_settings
 			UNION ALL
 			SELECT lower(found[1] COLLATE "C"), found[2], NULL
-			FROM regexp_matches(pg_read_file('postmaster.opts'), '"(?:-c|--)?(timezone|datestyle)=([^"]*)"', 'gi') found
+			FROM regexp_matches(pg_read_file('postmaster.opts', 0, 65536, true), '"(?:-c|--)?(timezone|datestyle)=([^"]*)"', 'gi') found
 		) given (name, value, position)
 		WHERE name IN ('timezone', 'datestyle')
 		ORDER BY name, position DESC NULLS FIRST) effective`

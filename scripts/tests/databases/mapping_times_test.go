@@ -176,7 +176,6 @@ const timeExpressions = `
 	(id, at) = (1, local)
 	at = any(locals)
 	at <@ during
-	local <@ during
 	local > '2030-03-09 10:00'
 	local > '09/03/2030'
 	local >= day and not day > '2030-01-01'

@@ -1,10 +1,52 @@
 package mapping
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 )
+
+// These stand for a file that lacks a statement, among the rules of a finding. So removing the statement makes the finding a new one.
+const withoutZone, withoutOrder ruleID = "without time_zone", "without date_order"
+
+// timeFindings has each step of the rule that depends on a setting which the file does not state, and the database leaves ambiguous.
+func (c ruleCheck) timeFindings(database DatabaseTimes) (all Findings) {
+	stated := c.source.mapping.Times
+	zone := database.ambiguityOf(zoneSetting)
+	order := database.ambiguityOf(styleSetting)
+	for _, need := range c.source.timeNeedsOf(c.rule) {
+		switch {
+		case need.isOfOrder && order != nil && stated.Order == "":
+			all = append(all, c.timeFinding(withoutOrder, need, order.reason+": "+orderRemedy(order.candidate)))
+		case !need.isOfOrder && zone != nil && stated.Zone == "":
+			all = append(all, c.timeFinding(withoutZone, need, zone.reason+": "+need.zoneRemedy(zone.candidate)))
+		}
+	}
+	return all
+}
+
+func (c ruleCheck) timeFinding(missing ruleID, need *timeNeed, explanation string) Finding {
+	f := c.finding(Unsafe, string(missing), need.step+", and "+explanation)
+	f.rules = append(f.rules, missing)
+	return f
+}
+
+func (n *timeNeed) zoneRemedy(candidate string) string {
+	if _, err := loadZone(candidate); err != nil || isUTC(candidate) {
+		candidate = "AREA/CITY"
+	}
+	remedy := fmt.Sprintf(`at the top of the file, add "time_zone: UTC" if your application uses UTC, as Rails and Prisma do, `+
+		`or "time_zone: %s" if it uses local time`, candidate)
+	if n.timestamp != "" {
+		remedy += fmt.Sprintf(`; for this column alone, use let: {ends: "%s AT TIME ZONE '%s'"}`, n.timestamp, candidate)
+	}
+	return remedy
+}
+
+func orderRemedy(candidate string) string {
+	return fmt.Sprintf(`at the top of the file, add "date_order: %s", or "date_order: MDY" if the month comes first`, cmp.Or(candidate, "DMY"))
+}
 
 // addZoneChecks makes the query fail for an unknown constant zone even without rows, because PostgreSQL folds constants while it plans.
 func (s *Source) addZoneChecks() {
@@ -64,7 +106,8 @@ func (s *Source) addUntilNeed(t *template, all *timeNeeds) {
 		}
 		return
 	}
-	v := s.outputs[s.placeholders[t.parts[0].name]].time
+	e := s.outputs[s.placeholders[t.parts[0].name]]
+	v := e.time
 	isWhole := len(t.parts) == 1 && t.end == ""
 	switch {
 	case v.localTo != "": // see checkUntil
@@ -72,6 +115,8 @@ func (s *Source) addUntilNeed(t *template, all *timeNeeds) {
 	case isWhole && v.kind == constantKind && !slices.ContainsFunc(v.literals, lacksZone):
 	case v.kind == dateKind:
 		all.addZone("expires with the day of %s, which has no time zone", v)
+	case v.kind == timestampKind && isWhole && e.isColumn():
+		all.addZone("expires at %s, which has no time zone", v).timestamp = t.parts[0].name
 	case v.kind == timestampKind:
 		all.addZone("expires at %s, which has no time zone", v)
 	default:
