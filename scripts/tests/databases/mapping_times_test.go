@@ -54,9 +54,13 @@ tables:
 	both := append([]string{"grant user:2 /ends viewer 2100", "grant user:2 /day/2030-04-03 viewer 2101"}, first...)
 
 	fixture := newDeployRig(s.t, s.pg)
-	fixture.db = s.db
+	fixture.db = open(s.t, "postgres", postgresSource(s.pg.dir)+" dbname="+s.name)
+	fixture.db.SetMaxOpenConns(1)
+	fixture.exec(`BEGIN`)
 	fixture.startFixture(mapping)()
 	fixture.isNow(both...)
+	fixture.requireTrue(`SELECT current_setting('TimeZone') = 'Asia/Tokyo' AND current_setting('DateStyle') = 'ISO, MDY' AND now() < statement_timestamp()`)
+	fixture.exec(`COMMIT`)
 
 	s.deploy(standardPolicy, mapping)
 	s.isNow(both...)
