@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
 // The users. Page 1 is private and page 2 is public, both in the first tenant.
@@ -42,7 +44,14 @@ func TestFrameworks(t *testing.T) {
 	t.Run("burst", func(t *testing.T) { inTurn(t, servers, testBurst) })
 	t.Run("revoked", func(t *testing.T) { r.testRevoked(t, servers) })
 	t.Run("relay-down", func(t *testing.T) { r.testRelayDown(t, servers) })
-	t.Run("no-mapping", func(t *testing.T) { inTurn(t, r.startServers(t, applications, "NO_MAPPING=1"), r.testNoMapping) })
+	t.Run("no-mapping", func(t *testing.T) {
+		r.setMaxLag(t, "1h")
+		r.relay.Kill() // now, so that the shortest lag bound passes while the servers start
+		defer r.startRelay(t)
+		withoutMapping := r.startServers(t, applications, "NO_MAPPING=1")
+		inTurn(t, withoutMapping, r.testNoMapping)
+		r.testLagBound(t, servers, withoutMapping)
+	})
 	t.Run("remit-down", func(t *testing.T) { r.testRemitDown(t, servers) })
 }
 
@@ -199,6 +208,25 @@ func (r *rig) testNoMapping(t *testing.T, s server) {
 		}
 		return nil
 	})
+}
+
+func (r *rig) setMaxLag(t *testing.T, bound string) {
+	_, err := harness.Run(r.remit("sync", "max-lag", bound))
+	must(t, err)
+}
+
+// testLagBound needs a relay that is down.
+func (r *rig) testLagBound(t *testing.T, servers, withoutMapping []server) {
+	r.setMaxLag(t, "5s")
+	eventually(t, func() error { return withoutMapping[0].get(member, guardedRoute).is(503) })
+	atOnce(t, withoutMapping, func(s server) error {
+		return cmp.Or(s.get(member, guardedRoute).is(503), s.get(member, rowRoute).is(503), s.get(member, listRoute).is(503))
+	})
+	atOnce(t, servers, func(s server) error {
+		return cmp.Or(s.get(member, guardedRoute).is(200), s.get(member, rowRoute).is(200), s.get(member, listRoute).has("[1,2]"))
+	})
+	r.setMaxLag(t, "1h")
+	atOnce(t, withoutMapping, func(s server) error { return s.get(member, guardedRoute).is(200) })
 }
 
 // quick leaves room for a busy machine. It is less than the five seconds that confirm an outage, and the ten of a call's deadline.
