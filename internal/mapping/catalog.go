@@ -47,6 +47,8 @@ type storage struct {
 	IsLowercase bool
 	// Time is the built-in type for times below all its domains, arrays and ranges, if there is one.
 	Time string
+	// HasDefinedParts is true of a composite type and of a range of an enum, and of their arrays.
+	HasDefinedParts bool
 }
 
 // storageSQL returns the storage of a row of pg_attribute. The column that has a collation's locale depends on PostgreSQL's version.
@@ -68,6 +70,10 @@ const storageSQL = `(
 			FROM pg_collation l
 			WHERE l.oid = attcollation AND NOT l.collisdeterministic),
 		'Time', ` + timeTypeSQL + `,
+		'HasDefinedParts', EXISTS (
+			SELECT FROM pg_type part
+			WHERE part.oid IN (base.oid, base.typelem) AND (part.typtype = 'c' OR part.typtype = 'r' AND EXISTS (
+				SELECT FROM pg_range JOIN pg_type bound ON bound.oid = rngsubtype WHERE rngtypid = part.oid AND bound.typtype = 'e'))),
 		'IsLowercase', EXISTS (
 			SELECT FROM pg_constraint
 			WHERE conrelid = attrelid AND contype = 'c' AND convalidated AND conkey = ARRAY[attnum] AND ` + isLowercaseSQL + `))

@@ -248,7 +248,7 @@ func (s *deployRig) testVirtualInFormat2() {
 	s.awaitStatus(false, "shares.until has become a virtual generated column")
 	s.mustWait(true, "/ws/1", "user:1")
 	s.mustWait(false, "/ws/2", "user:2")
-	s.install(readGolden(s.t, goldenApplication+"mapping.yaml"))
+	s.deploy(standardPolicy, readGolden(s.t, goldenApplication+"mapping.yaml"), "--yes")
 	s.has(slices.DeleteFunc(records, func(r string) bool { return strings.HasPrefix(r, "grant group:") })...)
 }
 

@@ -12,6 +12,7 @@ func TestMappingUnsafeRules(t *testing.T) {
 	for name, test := range map[string]func(*deployRig){
 		"new": (*deployRig).testNewUnsafeRules, "deployed": (*deployRig).testDeployedUnsafeRules,
 		"statement": (*deployRig).testListStatement, "released": (*deployRig).testReleasedUnsafeRules,
+		"unwatchable columns": (*deployRig).testUnwatchableColumns,
 	} {
 		t.Run(name, func(t *testing.T) { test(newDeployRig(t, pg)) })
 	}
@@ -115,4 +116,17 @@ func (s *deployRig) testReleasedUnsafeRules() {
 		fresh.fails("too late for lists", "sync init --mapping "+s.file(strings.Replace(released, "if: private", "if: locked", 1)))
 		fresh.prints(wasDeployed, "sync init --mapping "+s.file(released))
 	}
+}
+
+func (s *deployRig) testUnwatchableColumns() {
+	s.exec(`CREATE TYPE level AS ENUM ('low'); CREATE TYPE levels AS RANGE (subtype = level); CREATE TYPE pair AS (a int, b int);
+		CREATE DOMAIN login AS regrole;
+		CREATE TABLE t (id int PRIMARY KEY, login login, logins regrole[], pair pair, pairs pair[], levels levels, level level, ids int4range)`)
+	validate := func(table string) string { return "sync validate --mapping " + s.file("tables: {t: {"+table+"}}") }
+	const grant = `grant: {to: "user:{x}", role: viewer, on: /a}`
+	for _, column := range []string{"login", "logins", "pair", "pairs", "levels"} {
+		s.fails("reads t."+column+" (", validate(`let: {x: "md5(`+column+`::text)"}, rules: [`+grant+`]`))
+	}
+	s.fails("reads t.login (", validate(`with: {o: "t.id = length(login::text)"}, let: {x: o.id}, rules: [`+grant+`]`))
+	s.prints("", validate(`let: {x: "concat(level, ids)"}, rules: [`+grant+`, display_name: {of: "/a/{id}", is: "{login}"}]`))
 }
