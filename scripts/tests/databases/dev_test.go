@@ -183,6 +183,9 @@ func (s *devRig) testDatabaseEvents() {
 	s.postgresTool("pg_restore", "--exit-on-error", "--schema-only", "-d", s.url, dump)
 	s.exec(`INSERT INTO members VALUES (3, 1, 'viewer')`)
 	s.reaches("read", "3")
+
+	s.says("comes too late for lists", func() { s.save("mapping.yaml", `tables: {members: [close: {on: "/ws/{ws}/root"}]}`) })
+	s.reaches("read", "3")
 }
 
 // ownTables is all that remit dev could write to in a database that it must not use.

@@ -19,8 +19,9 @@ func (s *mappingRig) mustWait(want bool, tenant, user string) {
 
 func (s *mappingRig) testBadRestrictions() {
 	s.exec(membersTable + `CREATE TABLE users (id int PRIMARY KEY, name text, disabled text); CREATE TABLE bans (ws int PRIMARY KEY, user_id int);
-		CREATE TABLE folders (ws int PRIMARY KEY)`)
+		CREATE TABLE folders (ws int PRIMARY KEY); CREATE TABLE guests (ws int, name text PRIMARY KEY)`)
 	const mapping = `{tenant: "/ws/{ws}", tables: {
+		guests: [grant: {to: "user:{name}", role: viewer, on: ./root}],
 		members: [grant: {to: "user:{id}", role: viewer, on: ./root}],
 		folders: [link: {from: ./folder, to: ./root}],
 		users: {tenant: null, rules: [stop: {who: "user:{name}", if: "disabled::boolean"}]},

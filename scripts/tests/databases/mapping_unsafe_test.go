@@ -1,6 +1,8 @@
 package databases
 
 import (
+	"encoding/json"
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -40,6 +42,33 @@ func (s *deployRig) rejectsEverywhere(want, mapping string) {
 	}
 }
 
+// inFixture answers the queries of remit sync fixture as an SDK does, and expects a text in the first other reply.
+func (s *deployRig) inFixture(want, mapping string) {
+	s.t.Helper()
+	empty := newDeployRig(s.t, s.pg)
+	cmd := empty.command(s.t.Context(), "sync fixture --project "+empty.node.Project+" --mapping "+s.file(mapping))
+	input, err := cmd.StdinPipe()
+	must(s.t, err)
+	output, err := cmd.StdoutPipe()
+	must(s.t, err)
+	must(s.t, cmd.Start())
+	replies := json.NewDecoder(output)
+	for {
+		var reply map[string]string
+		must(s.t, replies.Decode(&reply))
+		if reply["sql"] == "" {
+			if !strings.Contains(fmt.Sprintf("%q", reply), want) {
+				s.t.Errorf("the fixture replies %q, want %s", reply, want)
+			}
+			break
+		}
+		_, err := fmt.Fprintln(input, s.value(reply["sql"]))
+		must(s.t, err)
+	}
+	must(s.t, input.Close())
+	must(s.t, cmd.Wait())
+}
+
 // copyOfSchema returns a new node and a new database without any row.
 func (s *deployRig) copyOfSchema() *deployRig {
 	s.t.Helper()
@@ -55,6 +84,13 @@ func (s *deployRig) testNewUnsafeRules() {
 	s.rejectsEverywhere("bans.email is citext", plainBans)
 	s.rejectsEverywhere("the close rule of pages comes too late", foldedBans+privatePages)
 	s.awaitValue("true", `SELECT to_regnamespace('remit_sync') IS NULL`)
+	s.inFixture("bans.email is citext", plainBans)
+
+	stated := safeInLists(foldedBans + privatePages)
+	s.deploy(standardPolicy, strings.Replace(stated, "stop: {safe_in_lists: true, ", "stop: {", 1))
+	s.prints("in which no rule has changed", "deploy --dir "+s.directory(standardPolicy, stated))
+	s.prints("", "deploy --check --dir "+s.directory(standardPolicy, stated))
+	s.rejectsEverywhere("the close rule of pages comes too late", foldedBans+privatePages)
 }
 
 // testDeployedUnsafeRules has a rule that a migration makes unsafe.
@@ -74,6 +110,8 @@ func (s *deployRig) testDeployedUnsafeRules() {
 
 	s.prints(wasDeployed, "sync validate --mapping "+s.file(plainBans+`  pages: [grant: {to: ben, role: viewer, on: "/a/{id}"}]`))
 	s.fails("bans.email is citext", "sync validate --mapping "+s.file(strings.Replace(plainBans, `{email}"}]`, `{email}", on: /a}]`, 1)))
+
+	s.inFixture(`"token"`, plainBans+`  pages: [grant: {to: ben, role: viewer, on: "/a/{id}"}]`)
 
 	s.deploy(standardPolicy, foldedBans, "--yes")
 	s.prints(wasDeployed, "sync schema --mapping "+s.file(plainBans), withoutNode)

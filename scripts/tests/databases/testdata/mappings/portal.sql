@@ -3,6 +3,7 @@
 CREATE TYPE share_role AS ENUM ('viewer', 'editor');
 CREATE TABLE workspaces (ws int PRIMARY KEY);
 CREATE TABLE users (id int PRIMARY KEY, login text, disabled boolean NOT NULL);
+CREATE TABLE guests (ws int, login text, PRIMARY KEY (ws, login));
 CREATE TABLE members (ws int, user_id int, suspended boolean NOT NULL, PRIMARY KEY (ws, user_id)) PARTITION BY LIST (ws);
 CREATE TABLE members_all PARTITION OF members DEFAULT;
 CREATE TABLE admins (ws int, doc int, user_id int, PRIMARY KEY (ws, doc, user_id));

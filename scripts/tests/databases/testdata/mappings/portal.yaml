@@ -4,6 +4,8 @@ tables:
     tenant: null
     rules:
       - stop: {who: "user:{login}", if: disabled}
+  guests: # without users whose names are text, the stop above would be unsafe
+    - grant: {to: "user:{login}", role: viewer, on: ./doc/1}
   members:
     - grant: {to: "user:{user_id}", role: viewer, on: ./doc/1}
     - stop: {who: "user:{user_id}", on: ., if: suspended}
