@@ -6,6 +6,7 @@ import (
 
 	"github.com/remit-io/remit/internal/mapping"
 	"github.com/remit-io/remit/internal/policy"
+	"github.com/remit-io/remit/internal/relay"
 	"github.com/remit-io/remit/internal/relay/store"
 )
 
@@ -20,7 +21,7 @@ func (d *Deployer) admitRules(ctx context.Context, p *mappingPlan, policies []*p
 	if !isRejected {
 		return warnings, err
 	}
-	if s.WasDeployed, err = d.project().HasHadMapping(ctx, p.name(), p.target.Digest); err != nil {
+	if s.WasDeployed, err = relay.WasDeployed(ctx, d.Database, d.project(), p.target); err != nil {
 		return nil, err
 	}
 	if !s.WasDeployed {

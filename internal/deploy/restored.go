@@ -3,8 +3,10 @@ package deploy
 import (
 	"context"
 
+	"github.com/remit-io/remit/internal/relay"
 	"github.com/remit-io/remit/internal/relay/delivery"
 	"github.com/remit-io/remit/internal/relay/fencing"
+	"github.com/remit-io/remit/internal/relay/remote"
 	"github.com/remit-io/remit/internal/relay/schedule"
 	"github.com/remit-io/remit/internal/relay/store"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -78,7 +80,7 @@ func (r *run) markDeployed(ctx context.Context) error {
 		return err
 	}
 	changes := []*changesv1.Change{r.lock.guard(), delivery.SetCursor(fencing.DeployedCursorName(p.name()), p.deployed, p.target.Digest)}
-	if next := former.With(p.deployed, p.replacedDigest()); next != former {
+	if next := p.withReplaced(former); next != former {
 		changes = append(changes, delivery.SetCursor(fencing.FormerCursorName(p.name()), string(former), string(next)))
 	}
 	if err := apply(ctx, r.project(), changes...); err != nil {
@@ -88,12 +90,12 @@ func (r *run) markDeployed(ctx context.Context) error {
 	return nil
 }
 
-// replacedDigest is that of the installed mapping, which an earlier release or a migration has installed without a cursor.
-func (p *mappingPlan) replacedDigest() string {
+// withReplaced adds the installed mapping, unless that stays.
+func (p *mappingPlan) withReplaced(former remote.FormerDigests) remote.FormerDigests {
 	if p.state == nil || p.state.Fingerprint.File == p.target.Digest {
-		return ""
+		return former
 	}
-	return p.state.Fingerprint.File
+	return former.With(relay.DigestWithStatements(p.state.Fingerprint.File, &p.state.File))
 }
 
 // isUnmarked reports whether the cursor is missing or stale.

@@ -22,7 +22,7 @@ func (e *endpoints) admit(cmd *cobra.Command, db *pgxpool.Pool, in *store.Instal
 	ctx := cmd.Context()
 	project := e.addTypes(ctx, db, in.Mapping(), &s)
 	warnings, err := e.tables(db).Admit(ctx, in, s, limit)
-	if _, isRejected := errors.AsType[*store.Rejection](err); isRejected && e.wasDeployed(ctx, project, in) {
+	if _, isRejected := errors.AsType[*store.Rejection](err); isRejected && e.wasDeployed(ctx, db, project, in) {
 		s.WasDeployed = true
 		warnings, err = e.tables(db).Admit(ctx, in, s, limit)
 	}
@@ -31,9 +31,9 @@ func (e *endpoints) admit(cmd *cobra.Command, db *pgxpool.Pool, in *store.Instal
 }
 
 // wasDeployed asks the project, which knows more than a database that has been restored or replaced. It is false without a node.
-func (e *endpoints) wasDeployed(ctx context.Context, project string, in *store.Installation) (found bool) {
+func (e *endpoints) wasDeployed(ctx context.Context, db *pgxpool.Pool, project string, in *store.Installation) (found bool) {
 	err := e.askProject(ctx, project, func(ctx context.Context, p *remote.Project) (err error) {
-		found, err = p.HasHadMapping(ctx, in.Mapping().Name, in.Digest)
+		found, err = relay.WasDeployed(ctx, e.tables(db), p, in)
 		return err
 	})
 	return found && err == nil

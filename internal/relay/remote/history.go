@@ -21,14 +21,12 @@ type FormerDigests string
 
 func shortDigest(digest string) string { return digest[:min(len(digest), digestPrefix)] }
 
-// With adds the digests that are not empty, and drops the oldest if there are too many.
-func (f FormerDigests) With(digests ...string) FormerDigests {
-	all := strings.Fields(string(f))
-	for _, digest := range digests {
-		if digest != "" && !slices.Contains(all, shortDigest(digest)) {
-			all = slices.Insert(all, 0, shortDigest(digest))
-		}
+// With adds a digest, and drops the oldest if there are too many.
+func (f FormerDigests) With(digest string) FormerDigests {
+	if f.Has(digest) {
+		return f
 	}
+	all := slices.Insert(strings.Fields(string(f)), 0, shortDigest(digest))
 	return FormerDigests(strings.Join(all[:min(len(all), maxFormerDigests)], " "))
 }
 
@@ -38,19 +36,7 @@ func (p *Project) FormerDigests(ctx context.Context, name string) (FormerDigests
 	return FormerDigests(cursor.Value), err
 }
 
-// HasHadMapping reports whether the project knows that a digest is, or has been, that of its mapping.
-func (p *Project) HasHadMapping(ctx context.Context, name, digest string) (bool, error) {
-	former, err := p.FormerDigests(ctx, name)
-	if err != nil {
-		return false, err
-	}
-	deployed, err := p.DeployedDigest(ctx, name)
-	if err != nil {
-		return false, err
-	}
-	registration, err := p.ReadRegistration(ctx, name)
-	if err != nil {
-		return false, err
-	}
-	return digest == deployed || digest == registration.Digest || slices.Contains(strings.Fields(string(former)), shortDigest(digest)), nil
+// Has reports whether a digest is among them.
+func (f FormerDigests) Has(digest string) bool {
+	return slices.Contains(strings.Fields(string(f)), shortDigest(digest))
 }
