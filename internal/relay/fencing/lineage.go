@@ -8,8 +8,9 @@ type Lineage struct {
 	IsNoted bool
 	// NextXID follows all finished transactions.
 	NextXID int64
-	// Floor is the stored one, and StateXmin is the xmin of the row that has it.
+	// Floor and Open are the stored ones, and StateXmin is the xmin of the row that has them.
 	Floor, StateXmin int64
+	Open             []int64
 	// HasFutureMarkers means that a committed marker names a transaction from NextXID on.
 	HasFutureMarkers bool
 	// RecordedSeal is that of the handover, and Seal is that of the same row now. Without a handover, both are zero.
@@ -25,10 +26,22 @@ type Seal struct {
 
 // IsCopy is never true of the database in which the state was written, whatever maintenance it has had.
 func (l Lineage) IsCopy() bool {
-	// A transaction follows all that it has seen, and maintenance keeps or raises a row's xmin.
-	precedesFloor := nearestXID(l.StateXmin, l.NextXID) < l.Floor
+	precedesFloor := nearestXID(l.StateXmin, l.NextXID) < l.firstPossibleWriter()
 	isResealed := l.Seal.File == l.RecordedSeal.File && l.Seal.Xmin != l.RecordedSeal.Xmin
 	return l.IsNoted || precedesFloor || l.HasFutureMarkers || isResealed
+}
+
+// firstPossibleWriter returns the lowest transaction that can have written the state row. Any before the floor had finished when a relay
+// stored that, unless it is open: a deployment gets its ID before it updates the row. A subtransaction follows its parent, and maintenance
+// keeps or raises a row's xmin.
+func (l Lineage) firstPossibleWriter() int64 {
+	first := l.Floor
+	for _, xid := range l.Open {
+		if xid > 0 { // the others are the relay's own queues
+			first = min(first, xid)
+		}
+	}
+	return first
 }
 
 // nearestXID extends the 32 bits of an xmin to a full transaction ID. A row that is over two billion transactions old seems newer than it is.

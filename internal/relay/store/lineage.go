@@ -21,6 +21,7 @@ const (
 func (d *Database) isCopy(ctx context.Context, l fencing.Lineage, p *schedule.Progress) (bool, error) {
 	l.IsNoted = p.IsCopied
 	l.Floor = p.Floor
+	l.Open = p.Open
 	if p.Handover == nil {
 		return l.IsCopy(), nil
 	}

@@ -256,3 +256,27 @@ func (r *cloneRig) testSource() {
 	r.hasMembers("9")
 	r.expectNoLoad()
 }
+
+// A deployment gets its transaction ID at its first DDL, and updates the state after the relay has stored a later floor.
+func TestEarlyWriterOfTheStateIsNoCopy(t *testing.T) {
+	t.Parallel()
+	s := newMappingRig(t, newPostgres(t, memoryDir(t), "fsync=off"), startRemit(t).node)
+	s.exec(`CREATE TABLE members (id int PRIMARY KEY)`)
+	s.install(`tables: {members: [grant: {to: "user:{id}", role: viewer, on: /docs}]}`)
+	relay := s.relay()
+	s.has()
+
+	deployment := s.begin(`SELECT pg_current_xact_id()`)
+	s.exec(`INSERT INTO members VALUES (1)`)
+	s.has("grant user:1 /docs viewer")
+	relay.Kill()
+	_, err := deployment.Exec(`UPDATE remit_sync.mapping_state SET term = 'replaced'`)
+	must(t, err)
+	must(t, deployment.Commit())
+	s.awaitValue("true", `SELECT xmin::text::bigint < xid_floor FROM remit_sync.mapping_state`)
+	s.isFresh("/", "fresh")
+
+	s.exec(`DELETE FROM members`)
+	s.relay()
+	s.has()
+}
