@@ -96,8 +96,12 @@ func TestLagBoundCountsFromTheLatestProgress(t *testing.T) {
 		after(8*time.Minute, "beyond the higher bound", "MAPPING_STALE")
 		w.setMaxLag(120)
 
+		w.progress("app", mappingsv1.RelayProgress_RELOADING)
+		after(0, "the load of a copy", "MAPPING_STALE")
 		w.progress("app", mappingsv1.RelayProgress_DELIVERING)
-		after(0, "new progress", "")
+		after(2*time.Minute, "new progress", "")
+		w.progress("app", mappingsv1.RelayProgress_RELOADING)
+		after(2*time.Minute, "the load of a copy that begins in time", "")
 		w.progress("app", mappingsv1.RelayProgress_HANDED_OVER)
 		after(beyondBound, "a handover", "")
 

@@ -222,6 +222,7 @@ func (e *evaluation) suspendOrFail(source *schedule.Source, err error, took time
 	}
 	source.Suspend(time.Now(), took)
 	if !failure.IsLocked() { // a long lock shows as lag
+		source.NoteFailure()
 		e.log.sourceFailed(source.Table.Name, failure)
 	}
 	return nil

@@ -18,17 +18,17 @@ const unboundedInterval = 10 * time.Second
 
 const staleProblem = "no relay has made progress within the lag bound, so checks fail unless they come from an authorizer"
 
-// reportProgress follows a round, and keeps the nodes serving checks. Any round counts, whatever it had to leave: a load, a bad row, a
-// locked table or a backlog concerns some users, whereas the bound fails the whole project. Only a restore of remit concerns everybody.
+// reportProgress follows a round, and keeps the nodes serving checks.
 func (t *term) reportProgress(ctx context.Context) error {
 	now := time.Now()
+	progress := progressOf(t.progress, t.sources)
 	// The monotonic clock stops while a laptop sleeps, and the wall clock can be set back.
-	isDue := !now.Before(t.progressDueAt) || !now.Round(0).Before(t.progressDueAt)
-	isUnrepaired := t.progress.IsRestored && !t.progress.IsMigrating
-	if !isDue || isUnrepaired {
+	isDue := !now.Before(t.progressDueAt) || !now.Round(0).Before(t.progressDueAt) || progress != t.reportedProgress
+	t.reportedProgress = progress
+	if !isDue || progress == mappingsv1.RelayProgress_UNCHANGED {
 		return nil
 	}
-	next, err := t.sender.ReportProgress(ctx, mappingsv1.RelayProgress_DELIVERING)
+	next, err := t.sender.ReportProgress(ctx, progress)
 	if errors.Is(err, fencing.ErrStale) || remote.IsUnregistered(err) { // the next term registers it again
 		return fencing.ErrStale
 	}
@@ -40,6 +40,19 @@ func (t *term) reportProgress(ctx context.Context) error {
 	t.memory.progressInterval = cmp.Or(next, t.memory.progressInterval, unboundedInterval) // the response to a retry has none
 	t.progressDueAt = now.Add(t.memory.progressInterval)
 	return nil
+}
+
+// progressOf counts a round whatever it had to leave: a load, a bad row, a locked table or a backlog concerns some users, whereas the bound
+// fails the whole project. The exceptions concern everybody.
+func progressOf(p *schedule.Progress, sources schedule.Sources) mappingsv1.RelayProgress {
+	switch {
+	case p.IsRestored && !p.IsMigrating, sources.AreAllBroken():
+		return mappingsv1.RelayProgress_UNCHANGED
+	case p.Load != nil && p.Load.FollowsDivergence:
+		return mappingsv1.RelayProgress_RELOADING
+	default:
+		return mappingsv1.RelayProgress_DELIVERING
+	}
 }
 
 // reportHandover suspends the lag bound, or starts it again for a handover that is cancelled.

@@ -12,6 +12,7 @@ import (
 	"github.com/remit-io/remit/internal/relay/remote"
 	"github.com/remit-io/remit/internal/relay/schedule"
 	"github.com/remit-io/remit/internal/relay/store"
+	mappingsv1 "github.com/remit-io/remit/proto/mappings/v1"
 )
 
 // A term is the time in which one relay leads, with one mapping and one catalog. Any error ends it, and the next term starts from what the
@@ -33,8 +34,9 @@ type term struct {
 	memory      *memory
 	// triggersDueAt is when it next looks for partitions that lack a trigger.
 	triggersDueAt time.Time
-	// progressDueAt is when it next reports its progress.
-	progressDueAt time.Time
+	// progressDueAt is when it next reports its progress, unless that differs from reportedProgress.
+	progressDueAt    time.Time
+	reportedProgress mappingsv1.RelayProgress
 	// hasUnwatchedColumns is that of the term's fingerprint.
 	hasUnwatchedColumns bool
 	// widenAt is when it tries again to store patterns that remit has rejected.

@@ -22,6 +22,8 @@ type Source struct {
 	Queue int64
 
 	suspendedUntil time.Time
+	// hasFailed means that a read has failed for another reason than a lock, and none has succeeded since.
+	hasFailed bool
 	// page is how many rows a scan can expect to be evaluated in one round.
 	page int
 }
@@ -51,8 +53,15 @@ func (s *Source) Suspend(now time.Time, took time.Duration) {
 	s.suspendedUntil = now.Add(minPause + 5*took)
 }
 
+// NoteFailure follows a read that has failed for another reason than a lock.
+func (s *Source) NoteFailure() { s.hasFailed = true }
+
+func (s *Source) isBroken() bool { return s.Bound == nil || s.hasFailed }
+
 // NoteEvaluated adapts the pages of scans, because an evaluation stops early at many bad or large rows.
 func (s *Source) NoteEvaluated(evaluated, requested int) {
+	s.hasFailed = false
+	s.WithoutLabels.hasFailed = false
 	if evaluated < requested {
 		s.page = evaluated
 	} else {
@@ -94,6 +103,20 @@ func (all Sources) AddChanging(table *mapping.Table, pair mapping.Pair, relation
 func (all Sources) IsSuspended(name string, now time.Time) bool {
 	s := all[name]
 	return s != nil && s.IsSuspended(now)
+}
+
+// AreAllBroken reports whether no change of access can be read until an operator acts.
+func (all Sources) AreAllBroken() (hasBroken bool) {
+	for _, s := range all {
+		if !s.Table.AffectsAccess() {
+			continue
+		}
+		if !s.isBroken() || !s.WithoutLabels.isBroken() {
+			return false
+		}
+		hasBroken = true
+	}
+	return hasBroken
 }
 
 // SuspendedQueues returns the queues whose markers cannot be evaluated now.

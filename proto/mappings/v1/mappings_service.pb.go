@@ -98,6 +98,8 @@ const (
 	RelayProgress_DELIVERING RelayProgress = 2
 	// The mapping has been handed over, which suspends the bound until a relay is delivering.
 	RelayProgress_HANDED_OVER RelayProgress = 3
+	// Like DELIVERING, but remit is known to differ from the tables, so a stale mapping stays stale.
+	RelayProgress_RELOADING RelayProgress = 4
 )
 
 // Enum value maps for RelayProgress.
@@ -107,12 +109,14 @@ var (
 		1: "UNCHANGED",
 		2: "DELIVERING",
 		3: "HANDED_OVER",
+		4: "RELOADING",
 	}
 	RelayProgress_value = map[string]int32{
 		"RELAY_PROGRESS_UNSPECIFIED": 0,
 		"UNCHANGED":                  1,
 		"DELIVERING":                 2,
 		"HANDED_OVER":                3,
+		"RELOADING":                  4,
 	}
 )
 
@@ -941,8 +945,7 @@ type SetMappingResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The revision token of this write.
 	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
-	// With DELIVERING, the time after which the relay must report its progress again, in
-	// milliseconds.
+	// The time after which the relay must report its progress again, in milliseconds.
 	NextProgressMs int32 `protobuf:"varint,2,opt,name=next_progress_ms,json=nextProgressMs,proto3" json:"next_progress_ms,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1648,13 +1651,14 @@ const file_proto_mappings_v1_mappings_service_proto_rawDesc = "" +
 	"\tFOLLOWING\x10\x01\x12\x0f\n" +
 	"\vCATCHING_UP\x10\x02\x12\x13\n" +
 	"\x0fNEEDS_ATTENTION\x10\x03\x12\x11\n" +
-	"\rNOT_REPORTING\x10\x04*_\n" +
+	"\rNOT_REPORTING\x10\x04*n\n" +
 	"\rRelayProgress\x12\x1e\n" +
 	"\x1aRELAY_PROGRESS_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tUNCHANGED\x10\x01\x12\x0e\n" +
 	"\n" +
 	"DELIVERING\x10\x02\x12\x0f\n" +
-	"\vHANDED_OVER\x10\x032\xb1\x03\n" +
+	"\vHANDED_OVER\x10\x03\x12\r\n" +
+	"\tRELOADING\x10\x042\xb1\x03\n" +
 	"\x0fMappingsService\x12S\n" +
 	"\fListMappings\x12 .mappings.v1.ListMappingsRequest\x1a!.mappings.v1.ListMappingsResponse\x12J\n" +
 	"\tSetMaxLag\x12\x1d.mappings.v1.SetMaxLagRequest\x1a\x1e.mappings.v1.SetMaxLagResponse\x12M\n" +

@@ -102,6 +102,15 @@ func TestMappingLagBound(t *testing.T) {
 		must(t, lock.Rollback())
 	})
 
+	t.Run("the only table is broken", func(t *testing.T) {
+		t.Parallel()
+		s, _ := newBoundedRig(t, pg)
+		s.exec(`ALTER TABLE members DROP role`)
+		s.awaitOutput(staleText, checkOfBen)
+		s.exec(`ALTER TABLE members ADD role text NOT NULL DEFAULT 'viewer'`)
+		s.awaitOutput("allowed", checkOfBen)
+	})
+
 	t.Run("a handover", func(t *testing.T) {
 		t.Parallel()
 		s, relay := newBoundedRig(t, pg)

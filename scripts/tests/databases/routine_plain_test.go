@@ -63,11 +63,11 @@ func (w *deliveryWatch) note(cursor string) {
 // isSilent allows for the delay with which the watch sees a move.
 func (w *deliveryWatch) isSilent() bool { return time.Since(w.movedAt) > routineMaxLag-time.Second }
 
-// excusesFailure reports whether no relay has delivered for the whole bound, or one is just making its first round after that.
-func (w *deliveryWatch) excusesFailure() bool {
+// excusesFailure reports whether no relay has delivered for the whole bound, or one has resumed after that within some time.
+func (w *deliveryWatch) excusesFailure(recovery time.Duration) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.isSilent() || time.Since(w.resumedAt) < maxOutage
+	return w.isSilent() || time.Since(w.resumedAt) < recovery
 }
 
 // keepCheckingPlainly takes checks whose truth is a constant.
@@ -83,7 +83,7 @@ func (t *routineTraffic) checkPlainly(c routineCheck) observation {
 	allowed, err := t.client.Check(t.ctx, c.subject(), c.permission, resource)
 	seen := observation{what: correct, detail: fmt.Sprintf("user:%d %s %s: %t, %v", c.user, c.permission, resource, allowed, err)}
 	switch {
-	case isStaleError(err) && t.deliveries.excusesFailure():
+	case isStaleError(err) && t.deliveries.excusesFailure(t.recovery):
 		seen.what = beyondBound
 	case err != nil:
 		seen.what = failed

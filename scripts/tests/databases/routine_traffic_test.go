@@ -24,8 +24,10 @@ type routineTraffic struct {
 	tally      *routineTally
 	nodes      []*harness.Node
 	deliveries *deliveryWatch
-	notes      []string  // for the operation's row in the table
-	backAt     time.Time // when the latest primary got the address
+	notes      []string // for the operation's row in the table
+	// recovery is how long a stale mapping can stay so once a relay has resumed.
+	recovery time.Duration
+	backAt   time.Time // when the latest primary got the address
 
 	standby          atomic.Pointer[sql.DB] // serves the requests if it is set
 	onlyTenantWrites atomic.Bool
@@ -44,6 +46,10 @@ var errUndecided = errors.New("the rows have changed during the request")
 
 func startTraffic(r *routineRig, promise routinePromise) *routineTraffic {
 	t := &routineTraffic{ctx: r.t.Context(), client: r.sdk, primary: r.app, unit: r.unit, tally: newRoutineTally(), nodes: r.nodes, deliveries: r.deliveries}
+	t.recovery = maxOutage
+	if promise == onlyFailsClosed { // the load of a copy must end first
+		t.recovery = r.limit
+	}
 	for who, checks := range map[party][]routineCheck{
 		otherTenant: bystanderChecks(otherTenantUser, "/ws/2"),
 		sameTenant:  bystanderChecks(sameTenantUser, "/ws/1"),

@@ -20,15 +20,21 @@ const (
 // SetMaxLag changes a mapping's lag bound.
 func (s *Service) SetMaxLag(ctx context.Context, req *mappingsv1.SetMaxLagRequest) (*mappingsv1.SetMaxLagResponse, error) {
 	c, v := rpc.InProject(ctx)
+	bound := time.Duration(req.MaxLagSeconds) * time.Second
 	if req.MaxLagSeconds < fsm.MinMaxLagSeconds || req.MaxLagSeconds > fsm.MaxMaxLagSeconds {
-		return nil, problem.MaxLagWrong.With(time.Duration(req.MaxLagSeconds) * time.Second)
+		return nil, problem.MaxLagWrong.With(bound)
 	}
 	cursor := fsm.MappingCursor(req.Name)
 	if v.Project.Mapping(cursor) == nil {
 		return nil, fsm.ErrMappingNotFound(cursor)
 	}
 	_, token, err := s.Write(ctx, c, &fsm.SetMapping{Scope: v.Scope(), Cursor: cursor, MaxLagSeconds: req.MaxLagSeconds})
-	return &mappingsv1.SetMaxLagResponse{Token: token}, err
+	if err != nil {
+		return nil, err
+	}
+	s.Logger.Info("changed a mapping's lag bound", "organisation", c.Caller.Organisation.ID, "project", v.Project.Name, "mapping", req.Name,
+		"max_lag", bound, "by", c.Caller.Principal())
+	return &mappingsv1.SetMaxLagResponse{Token: token}, nil
 }
 
 // progressInterval takes nil for a mapping that is not yet registered.
@@ -39,12 +45,13 @@ func progressInterval(m *fsm.Mapping) time.Duration {
 	return min(rpc.MaxLagOf(m)/reportsPerBound, maxProgressInterval)
 }
 
-// activeUntil returns the value for fsm.SetMapping.
-func (s *Service) activeUntil(ctx context.Context, req *mappingsv1.SetMappingRequest, interval time.Duration) *int64 {
+// activeUntil returns the value for fsm.SetMapping. Like progressInterval, it takes nil.
+func (s *Service) activeUntil(ctx context.Context, req *mappingsv1.SetMappingRequest, m *fsm.Mapping) *int64 {
 	const suspended int64 = 0
+	isStale := m != nil && m.Lag.IsStale()
 	switch {
-	case req.Progress == mappingsv1.RelayProgress_DELIVERING:
-		return new(s.clock.Now(ctx).Add(interval).UnixMilli())
+	case req.Progress == mappingsv1.RelayProgress_DELIVERING, req.Progress == mappingsv1.RelayProgress_RELOADING && !isStale:
+		return new(s.clock.Now(ctx).Add(progressInterval(m)).UnixMilli())
 	case req.Progress == mappingsv1.RelayProgress_HANDED_OVER:
 		return new(suspended)
 	case req.Progress == mappingsv1.RelayProgress_RELAY_PROGRESS_UNSPECIFIED && req.Report != nil:

@@ -57,9 +57,9 @@ func (s *Service) SetMapping(ctx context.Context, req *mappingsv1.SetMappingRequ
 	}
 	resp := new(mappingsv1.SetMappingResponse)
 	if c.State.HasLagBounds() {
-		interval := progressInterval(v.Project.Mapping(command.Cursor))
-		command.ActiveUntil = s.activeUntil(ctx, req, interval)
-		resp.NextProgressMs = int32(interval.Milliseconds())
+		m := v.Project.Mapping(command.Cursor)
+		command.ActiveUntil = s.activeUntil(ctx, req, m)
+		resp.NextProgressMs = int32(progressInterval(m).Milliseconds())
 	}
 	_, resp.Token, err = s.Write(ctx, c, command)
 	return resp, err
