@@ -22,7 +22,7 @@ const (
 
 func isStaleError(err error) bool {
 	e, isOfSDK := errors.AsType[*sdk.Error](err)
-	return isOfSDK && e.Reason == "MAPPING_STALE"
+	return isOfSDK && e.Reason == sdk.MappingStale
 }
 
 // newBoundedRig has the members 1 and 2, and the short bound.

@@ -1,16 +1,12 @@
 package databases
 
 import (
-	"context"
 	"fmt"
 	"sync"
 	"time"
 
-	"google.golang.org/grpc/metadata"
-
+	sdk "github.com/remit-io/remit/clients/remit"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
-	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
-	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
 // routineMaxLag is below the default, so that an operation can exceed it, and above an idle relay's pause between moves of its cursor.
@@ -27,24 +23,19 @@ type deliveryWatch struct {
 
 func watchDeliveries(r *routineRig) *deliveryWatch {
 	w := &deliveryWatch{movedAt: time.Now()}
+	client := changesv1.NewChangesServiceClient(r.sdk.Conn())
+	request := &changesv1.GetCursorRequest{ProjectName: r.node.Project, Name: "mapping"}
 	var running sync.WaitGroup
 	r.t.Cleanup(running.Wait)
 	running.Go(func() {
 		for ctx := r.t.Context(); ctx.Err() == nil; time.Sleep(requestPause) {
-			w.look(ctx, r.nodes)
+			cursor, err := client.GetCursor(ctx, request)
+			if err == nil {
+				w.note(cursor.Value)
+			}
 		}
 	})
 	return w
-}
-
-func (w *deliveryWatch) look(ctx context.Context, nodes []*harness.Node) {
-	for _, n := range nodes { // one may be down
-		cursor, err := changesv1.NewChangesServiceClient(n).GetCursor(ctx, &changesv1.GetCursorRequest{ProjectName: n.Project, Name: "mapping"})
-		if err == nil {
-			w.note(cursor.Value)
-			return
-		}
-	}
 }
 
 func (w *deliveryWatch) note(cursor string) {
@@ -95,17 +86,8 @@ func (t *routineTraffic) checkPlainly(c routineCheck) observation {
 	return seen
 }
 
-// remitAllows checks as an operator, whom neither the relay nor the lag bound delays.
+// remitAllows checks without an authorizer, and claims the exemption from the lag bound.
 func (t *routineTraffic) remitAllows(c routineCheck) bool {
-	ctx := metadata.AppendToOutgoingContext(t.ctx, "remit-allow-stale", "true")
-	for _, n := range t.nodes { // one may be down
-		resp, err := permissionsv1.NewPermissionsServiceClient(n).Check(ctx, &permissionsv1.CheckPermissionRequest{
-			ProjectName: n.Project, PrincipalId: fmt.Sprint("user:", c.user), Permissions: []string{c.permission},
-			ResourceUris: []string{withUser(c.resource, c.user)}, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
-		})
-		if err == nil {
-			return resp.Passed
-		}
-	}
-	return false
+	allowed, err := t.client.Check(t.ctx, c.subject(), c.permission, withUser(c.resource, c.user), sdk.FreshMapping("."))
+	return err == nil && allowed
 }

@@ -22,7 +22,6 @@ type routineTraffic struct {
 	primary    *sql.DB
 	unit       int
 	tally      *routineTally
-	nodes      []*harness.Node
 	deliveries *deliveryWatch
 	notes      []string // for the operation's row in the table
 	// recovery is how long a stale mapping can stay so once a relay has resumed.
@@ -45,7 +44,7 @@ const (
 var errUndecided = errors.New("the rows have changed during the request")
 
 func startTraffic(r *routineRig, promise routinePromise) *routineTraffic {
-	t := &routineTraffic{ctx: r.t.Context(), client: r.sdk, primary: r.app, unit: r.unit, tally: newRoutineTally(), nodes: r.nodes, deliveries: r.deliveries}
+	t := &routineTraffic{ctx: r.t.Context(), client: r.sdk, primary: r.app, unit: r.unit, tally: newRoutineTally(), deliveries: r.deliveries}
 	t.recovery = maxOutage
 	if promise == onlyFailsClosed { // the load of a copy must end first
 		t.recovery = r.limit
