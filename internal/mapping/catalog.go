@@ -39,6 +39,8 @@ func (c *column) isArray() bool { return strings.HasSuffix(c.Type, "[]") }
 type storage struct {
 	// Type and Schema are its names in pg_type below all domains. Declared is its SQL name with any length, such as numeric(9,2).
 	Type, Schema, Declared string
+	// Element is the name in pg_type of an array's elements, below all domains. It is empty for other types.
+	Element string
 	// Collation is its quoted name, if the type has one.
 	Collation string
 	// Locale is that of a nondeterministic collation, and otherwise empty.
@@ -61,6 +63,7 @@ const storageSQL = `(
 		'Type', base.typname,
 		'Schema', (SELECT nspname FROM pg_namespace WHERE oid = base.typnamespace),
 		'Declared', format_type(base.oid, chain.modifier),
+		'Element', ` + elementTypeSQL + `,
 		'Collation', (
 			SELECT quote_ident(nspname) || '.' || quote_ident(collname)
 			FROM pg_collation l JOIN pg_namespace n ON n.oid = l.collnamespace
@@ -79,6 +82,16 @@ const storageSQL = `(
 			WHERE conrelid = attrelid AND contype = 'c' AND convalidated AND conkey = ARRAY[attnum] AND ` + isLowercaseSQL + `))
 	FROM chain JOIN pg_type base ON base.oid = chain.type
 	WHERE base.typtype <> 'd')`
+
+// elementTypeSQL follows arrays as well as domains, because the elements can be of a domain over another array.
+const elementTypeSQL = `(
+	WITH RECURSIVE elements (type) AS (
+		SELECT base.typelem WHERE base.typcategory = 'A'
+		UNION ALL
+		SELECT coalesce(nullif(e.typbasetype, 0), e.typelem)
+		FROM elements JOIN pg_type e ON e.oid = elements.type
+		WHERE e.typtype = 'd' OR e.typcategory = 'A')
+	SELECT e.typname FROM elements JOIN pg_type e ON e.oid = elements.type WHERE e.typtype <> 'd' AND e.typcategory <> 'A')`
 
 const timeTypeSQL = `(
 	WITH RECURSIVE parts (type) AS (

@@ -26,9 +26,14 @@ func (c ruleCheck) misspelledStops() (all Findings) {
 		}
 		problem := fmt.Sprintf("stops %s, but no grant or member rule spells a principal that way", who.text)
 		severity := Doubtful
-		if i := slices.IndexFunc(granted, func(t *template) bool { return c.namesSameUsers(who, t) }); i >= 0 {
+		hasSameLetters := func(t *template) bool { return lettersOf(t) == lettersOf(who) }
+		mayBeTypo := len(who.parts) > 0 && !slices.ContainsFunc(granted, hasSameLetters)
+		isMeant := func(t *template) bool {
+			return c.namesSameUsers(who, t) || mayBeTypo && isTypoOf(lettersOf(who), lettersOf(t))
+		}
+		if i := slices.IndexFunc(granted, isMeant); i >= 0 {
 			severity = Unsafe
-			problem += fmt.Sprintf(": write it like %s; if these are other principals, give them a prefix and a placeholder of their own, "+
+			problem += fmt.Sprintf(": write it like %s; if these are other principals, give them a clearly different prefix and a placeholder of their own, "+
 				"which let can define", granted[i].text)
 		}
 		all = append(all, c.finding(severity, "misspelled stop", problem))
@@ -47,6 +52,24 @@ func (c ruleCheck) namesSameUsers(stopped, granted *template) bool {
 	}
 	letters := lettersOf(stopped)
 	return len(stopped.parts) > 0 && (letters == "" || letters == lettersOf(granted))
+}
+
+// isTypoOf reports whether two words differ by one missing, added or replaced letter, or by two swapped ones. Abbreviations such as u and s
+// do not count.
+func isTypoOf(word, other string) bool {
+	const minLetters = 3
+	a, b := []rune(word), []rune(other)
+	if max(len(a), len(b)) < minLetters {
+		return false
+	}
+	for len(a) > 0 && len(b) > 0 && a[0] == b[0] {
+		a, b = a[1:], b[1:]
+	}
+	for len(a) > 0 && len(b) > 0 && a[len(a)-1] == b[len(b)-1] {
+		a, b = a[:len(a)-1], b[:len(b)-1]
+	}
+	isSwap := len(a) == 2 && len(b) == 2 && a[0] == b[1] && a[1] == b[0]
+	return isSwap || max(len(a), len(b)) == 1
 }
 
 func unqualified(name string) string { return name[strings.LastIndex(name, ".")+1:] }

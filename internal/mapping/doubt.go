@@ -105,7 +105,10 @@ func (u use) let(before, after string) string {
 func (in input) migration() string {
 	name := pgx.Identifier{in.Name}.Sanitize()
 	alter := "ALTER TABLE " + in.of.Relation.SQL()
-	if in.Storage.Type == citextArray {
+	if in.Storage.Element != "" && in.spelling() == collated {
+		return fmt.Sprintf(`give equal values one spelling in all tables, and run %s ALTER %s TYPE text[] COLLATE "default"`, alter, name)
+	}
+	if in.Storage.Element == "citext" {
 		return fmt.Sprintf("store its elements in lowercase, and run %s ALTER %s TYPE text[]", alter, name)
 	}
 	switch in.spelling() {
@@ -306,13 +309,7 @@ func (u use) doubtsOfCase(peer use) (all []doubt) {
 		return nil
 	}
 	if fold := peer.fold(); fold != "" && fold != u.fold() {
-		text := "(" + u.value.sql + `::text COLLATE "default")`
-		all = classified("case", anyRule, doubt{
-			topic:    u.String(),
-			problem:  fmt.Sprintf("%s is in %scase, but %s is not, so a stop misses that user", peer, fold, u),
-			remedy:   u.let(fold+"(", "::text)") + ", and use " + fold + "case in checks",
-			evidence: text + " <> " + fold + text,
-		})
+		all = classified("case", anyRule, u.doubtBesideFolded(peer))
 	}
 	if u.fold() == "" {
 		d := u.textFor(strictKinds[fsm.ColumnUUID], "the SDKs write UUIDs in lowercase")
@@ -322,9 +319,27 @@ func (u use) doubtsOfCase(peer use) (all []doubt) {
 	return all
 }
 
-// fold is that of its only input.
+// doubtBesideFolded needs no row if the peer's expression folds free text, because that says that the rows can have any case.
+func (u use) doubtBesideFolded(peer use) doubt {
+	fold := peer.fold()
+	d := doubt{
+		topic:   u.String(),
+		problem: fmt.Sprintf("%s is in %scase, but %s can have another case, so a stop misses such a user", peer, fold, u),
+		remedy:  u.let(fold+"(", "::text)") + ", and use " + fold + "case in checks",
+	}
+	if fold == "lower" && u.value.isColumn() {
+		d.remedy += "; or " + u.inputs[0].migration()
+	}
+	if peer.value.isColumn() || !peer.isFree() {
+		text := "(" + u.value.sql + `::text COLLATE "default")`
+		d.evidence = text + " <> " + fold + text
+	}
+	return d
+}
+
+// fold is the one that all its inputs have.
 func (u use) fold() string {
-	if len(u.inputs) != 1 {
+	if len(u.inputs) == 0 || slices.ContainsFunc(u.inputs, func(in input) bool { return in.fold != u.inputs[0].fold }) {
 		return ""
 	}
 	return u.inputs[0].fold

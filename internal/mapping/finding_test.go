@@ -40,6 +40,11 @@ func TestUnsafeSpellings(t *testing.T) {
 		{`rules: [` + grantTo + `"user:{email}"}]`, Doubtful},
 		{`rules: [stop: {who: "user:{email}"}]`, Unsafe},
 		{`rules: [stop: {who: "user:{emails}"}]`, Unsafe},
+		{`rules: [stop: {who: "user:{addresses}"}]`, Unsafe},
+		{`rules: [stop: {who: "user:{names}"}]`, Unsafe},
+		{`each: {x: "array_remove(addresses, '')"}, rules: [stop: {who: "user:{x}"}]`, Unsafe},
+		{lowercase + `rules: [` + grantTo + `"user:{slug}"}, stop: {who: "user:{x}"}]`, Unsafe},
+		{lowercase + `rules: [` + grantTo + `"user:{x}"}, stop: {who: "user:{slug}"}]`, Unsafe},
 		{`each: {x: "string_to_array(email::text, ',')"}, rules: [stop: {who: "user:{x}"}]`, Unsafe},
 		{`rules: [stop: {who: "user:{price}"}]`, Unsafe},
 		{`rules: [stop: {who: "user:{nocase}"}]`, Unsafe},
@@ -57,6 +62,11 @@ func TestUnsafeSpellings(t *testing.T) {
 		{`rules: [grant: {to: a, role: "{email}@/a", on: /a}, role: {name: "{checked}@/a", conditions: mfa = true}]`, Doubtful},
 		{`rules: [` + grantTo + `"user:{id}"}, stop: {who: "usr:{id}"}]`, Unsafe},
 		{`rules: [` + grantTo + `"user:{id}"}, stop: {who: "User_{whole}"}]`, Unsafe},
+		{`rules: [` + grantTo + `"user:{id}"}, stop: {who: "usr:{whole}"}]`, Unsafe},
+		{`rules: [` + grantTo + `"user:{id}"}, stop: {who: "users:{whole}"}]`, Unsafe},
+		{`rules: [` + grantTo + `"user:{id}"}, stop: {who: "uesr:{whole}"}]`, Unsafe},
+		{`rules: [` + grantTo + `"user:{id}"}, stop: {who: "usar:{whole}"}]`, Unsafe},
+		{`rules: [` + grantTo + `"u:{id}"}, stop: {who: "s:{whole}"}]`, Doubtful},
 		{`rules: [` + grantTo + `"user:{id}"}, stop: {who: "service:{uid}"}]`, Doubtful},
 		{`each: {x: "string_to_array(slug, ',')"}, rules: [role: {name: "r@/a", conditions: "region in {x}"}]`, Unsafe},
 		{`rules: [stop: {who: "group:{id}"}]`, Unsafe},
@@ -73,6 +83,9 @@ func TestRemediesAreAccepted(t *testing.T) {
 	for _, table := range []string{
 		`let: {x: "lower(email::text)"}, rules: [grant: {to: "user:{x}", role: a, on: /a}, stop: {who: "user:{x}"}]`,
 		`each: {x: emails}, let: {y: "lower(x::text)"}, rules: [stop: {who: "user:{y}"}]`,
+		`let: {x: "lower(email::text)"}, rules: [grant: {to: "user:{checked}", role: a, on: /a}, stop: {who: "user:{x}"}]`,
+		`let: {x: "lower(slug)", y: "lower(coalesce(slug, email::text))"}, rules: [grant: {to: "user:{y}", role: a, on: /a}, stop: {who: "user:{x}"}]`,
+		`rules: [grant: {to: "user:{id}", role: a, on: /a}, grant: {to: "users:{id}", role: a, on: /a}, stop: {who: "users:{id}"}]`,
 		`let: {x: "trim_scale(price)"}, rules: [grant: {to: "user:{x}", role: a, on: /a}, stop: {who: "user:{x}"}]`,
 		`let: {x: "code::text"}, rules: [grant: {to: "user:{slug}", role: a, on: /a}, stop: {who: "user:{x}"}]`,
 		`let: {x: "slug::bigint"}, rules: [grant: {to: "user:{id}", role: a, on: /a}, stop: {who: "user:{x}"}]`,
@@ -99,6 +112,12 @@ func TestOnlyNewFindingsReject(t *testing.T) {
 		}
 		return strings.Replace(text, from, to, 1)
 	}
+	// banBy has a grant to an expression, and a stop of a column.
+	banBy := func(granted, stopped string) string {
+		return fmt.Sprintf(`{tables: {t: {let: {x: %q}, rules: [grant: {to: "user:{x}", role: a, on: /a}]}, u: [stop: {who: "user:{%s}"}]}}`,
+			granted, stopped)
+	}
+	halfFolded := banBy("lower(email::text)", "email")
 	closingUser := change(closing, "{x}", "{email}")
 	for _, c := range []struct {
 		name, installed, file string
@@ -120,6 +139,10 @@ func TestOnlyNewFindingsReject(t *testing.T) {
 		{name: "a peer has changed", installed: banning, file: change(banning, "role: a", "role: b")},
 		{name: "a peer makes it unsafe", installed: change(banning, "{id}", "{slug}"), file: banning, isRejected: true},
 		{name: "a new stop that an old grant escapes", installed: granted, file: change(granted, "]", `, stop: {who: "user:{checked}"}]`), isRejected: true},
+		{name: "only the grant is folded", installed: banBy("email", "email"), file: halfFolded, isRejected: true},
+		{name: "only the grant was folded", installed: halfFolded, file: halfFolded},
+		{name: "only the grant ignores the collation", installed: banBy("nocase", "nocase"), file: banBy("lower(nocase::text)", "nocase"), isRejected: true},
+		{name: "only the grant is trimmed", installed: banBy("price", "price"), file: banBy("trim_scale(price)", "price"), isRejected: true},
 		{name: "grants bypass an old link", installed: linking, file: change(linking, "on: /a/root", "on: /a"), isRejected: true},
 		{name: "a column is gone", installed: change(closing, "y: id", "y: gone"), file: closing},
 		{

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -42,6 +43,9 @@ func identityFindings(sources []*Source, conflicts []Declaration) (all Findings)
 func (u use) weigh(f Finding, r reach, uses []use) (all Findings) {
 	if r != unknownReach && u.isRestricted(u) {
 		f.Severity = Unsafe
+		if r == anyRule {
+			return append(Findings{f}, u.missedPeers(f, uses)...)
+		}
 		return Findings{f}
 	}
 	for _, other := range uses {
@@ -54,6 +58,29 @@ func (u use) weigh(f Finding, r reach, uses []use) (all Findings) {
 		}
 	}
 	return append(all, f)
+}
+
+// missedPeers repeats a restriction's finding for each rule that normalizes the same names. While both keep the stored spelling, the
+// restriction works for rows that agree. So normalizing only the other rule lifts it, and must not pass for a deployed finding.
+func (u use) missedPeers(f Finding, uses []use) (all Findings) {
+	for _, peer := range u.peers(uses) {
+		if peer.rule.restricts() || !peer.isRestricted(u) || !peer.isNormalized() {
+			continue
+		}
+		missed := f
+		missed.rules = []ruleID{u.ruleID, peer.ruleID}
+		missed.problem += fmt.Sprintf(", so it misses the normalized names of the %s rule of %s", peer.rule.Kind, peer.source.Name)
+		all = append(all, missed)
+	}
+	return all
+}
+
+// isNormalized reports whether it has one spelling for values that its columns' types can store in several.
+func (u use) isNormalized() bool {
+	return slices.ContainsFunc(u.inputs, func(in input) bool {
+		isTrimmed := in.result == padded && !u.value.isColumn()
+		return in.fold != "" || in.result != in.spelling() || isTrimmed
+	})
 }
 
 // isRestricted reports whether another use, or this one, says what a restriction applies to, and can name the same thing.

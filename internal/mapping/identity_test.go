@@ -19,7 +19,9 @@ func identityCatalog() Catalog {
 	} {
 		columns[name] = &column{Name: name, Type: "text", Storage: s}
 	}
-	columns["emails"] = &column{Name: "emails", Type: "citext[]", Storage: storage{Type: citextArray}}
+	columns["emails"] = &column{Name: "emails", Type: "citext[]", Storage: storage{Type: "_citext", Element: "citext"}}
+	columns["addresses"] = &column{Name: "addresses", Type: "address[]", Storage: storage{Type: "_address", Element: "citext"}}
+	columns["names"] = &column{Name: "names", Type: "text[]", Storage: storage{Type: "_text", Element: "text", Locale: "und-u-ks-level2"}}
 	return Catalog{"t": {Schema: "public", Name: "t", Keys: [][]string{{"id"}}, IsRegular: true, Columns: columns}}
 }
 

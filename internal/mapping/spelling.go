@@ -47,6 +47,8 @@ func (c *column) spelling() spelling {
 		return knownText
 	case c.Storage.Locale != "":
 		return collated
+	case c.Storage.Element == "citext":
+		return caseless
 	case s == caseless && c.Storage.IsLowercase:
 		return anyText
 	case s == scaled && strings.HasSuffix(c.Storage.Declared, ",0)"):
@@ -108,18 +110,14 @@ func (s *Source) inputsOf(e expression) []input {
 	return w.group()
 }
 
-// inputsOfElement returns the citext columns whose case the elements of a list keep. Other elements count as having one spelling.
+// inputsOfElement returns the columns of citext or with a nondeterministic collation whose spelling the elements of a list keep. Other
+// elements count as having one spelling.
 func (s *Source) inputsOfElement(l *list) []input {
-	if l.of.isColumn() && l.of.reads[0].Storage.Type == citextArray {
-		return []input{{reference: l.of.reads[0], result: caseless}}
-	}
-	if !l.of.isArray {
+	if !l.of.isArray && !l.of.isColumn() {
 		return nil
 	}
-	return slices.DeleteFunc(s.inputsOf(l.of), func(in input) bool { return in.result != caseless })
+	return slices.DeleteFunc(s.inputsOf(l.of), func(in input) bool { return in.result != caseless && in.result != collated })
 }
-
-const citextArray = "_citext"
 
 // An inputWalk consumes the tokens of a compiled expression.
 type inputWalk struct {

@@ -14,7 +14,7 @@ func TestMappingUnsafeRules(t *testing.T) {
 	for name, test := range map[string]func(*deployRig){
 		"new": (*deployRig).testNewUnsafeRules, "deployed": (*deployRig).testDeployedUnsafeRules,
 		"statement": (*deployRig).testListStatement, "released": (*deployRig).testReleasedUnsafeRules,
-		"unwatchable columns": (*deployRig).testUnwatchableColumns,
+		"unwatchable columns": (*deployRig).testUnwatchableColumns, "arrays": (*deployRig).testCaselessArrays,
 	} {
 		t.Run(name, func(t *testing.T) { test(newDeployRig(t, pg)) })
 	}
@@ -167,4 +167,24 @@ func (s *deployRig) testUnwatchableColumns() {
 	}
 	s.fails("reads t.login (", validate(`with: {o: "t.id = length(login::text)"}, let: {x: o.id}, rules: [`+grant+`]`))
 	s.prints("", validate(`let: {x: "concat(level, ids)"}, rules: [`+grant+`, display_name: {of: "/a/{id}", is: "{login}"}]`))
+}
+
+func (s *deployRig) testCaselessArrays() {
+	s.exec(`CREATE EXTENSION citext; CREATE DOMAIN email AS citext; CREATE DOMAIN work_email AS email; CREATE DOMAIN emails AS work_email[];
+		CREATE DOMAIN login AS text; CREATE TABLE t (id int PRIMARY KEY, a email[], b work_email[], c emails, logins login[])`)
+	validate := func(column string) string {
+		return "sync validate --mapping " + s.file(`tables: {t: [stop: {who: "user:{`+column+`}"}]}`)
+	}
+	for _, column := range []string{"a", "b", "c"} {
+		s.fails("t."+column+" is citext", validate(column))
+	}
+	s.prints("is valid", validate("logins"))
+	if s.value(`SELECT count(*) FROM pg_collation WHERE collprovider = 'i'`) == "0" {
+		s.t.Skip("this build of PostgreSQL has no ICU")
+	}
+	s.exec(`CREATE COLLATION ci (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+		CREATE DOMAIN nickname AS text COLLATE ci; ALTER TABLE t ADD d text[] COLLATE ci, ADD e nickname[]`)
+	for _, column := range []string{"d", "e"} {
+		s.fails("t."+column+" has a nondeterministic collation", validate(column))
+	}
 }
