@@ -51,6 +51,12 @@ func TestTimeNeedsOfRules(t *testing.T) {
 		let("note::date"):                                                    "reads a date from the text of t.note",
 		let("at at time zone 'America/Denver'"):                              "would be off by the offset of America/Denver",
 		let("(at at time zone zone)::date"):                                  "would be off",
+		let("local at time zone '+09:00'"):                                   "opposite sign",
+		let("local at time zone 'UTC+9'"):                                    "opposite sign",
+		let("local at time zone coalesce(zone, 'gmt-0:30')"):                 "opposite sign",
+		let("local at time zone '+00:00'"):                                   "",
+		let("local at time zone 'EST5EDT'"):                                  "",
+		let("local at time zone interval '+09:00'"):                          "",
 		let("day at time zone 'UTC'"):                                        "t.day is a date",
 		let("local + span at time zone 'UTC'"):                               "put a sum in parentheses",
 		until("{local at time zone 'UTC'}"):                                  "name it under let",
@@ -84,6 +90,8 @@ func TestInvalidTimeSettings(t *testing.T) {
 	for line, want := range map[string]string{
 		"time_zone: America/Boulder": "invalid time_zone",
 		"time_zone: UTC+2":           "invalid time_zone",
+		"time_zone: GMT+9":           "invalid time_zone",
+		"time_zone: '+09:00'":        "invalid time_zone",
 		"time_zone: Local":           "invalid time_zone",
 		"date_order: German":         "expected DMY, MDY or YMD",
 	} {

@@ -142,17 +142,22 @@ func (w *timeWalk) apply(left timeValue, operator string) timeValue {
 	return plainValueOf(left, right)
 }
 
-// applyZone also makes a zone that is NULL fail. The result would be NULL, which as an expiry means never.
+// applyZone also makes a row's zone fail if it is an offset as text, or NULL. The result would be NULL, which as an expiry means never.
 func (w *timeWalk) applyZone(v timeValue) timeValue {
 	start := w.at
 	zone := w.expression(zoneLevel)
 	if w.at > start && (zone.kind != constantKind || w.at > start+1) {
-		invalid := ")::text, 'NULL')"
+		before := "regexp_replace(coalesce(("
+		after := `)::text, 'NULL') COLLATE "C", ` + Literal(textOffset.String()) + ", 'an offset instead of a name')"
 		if zone.kind == intervalKind {
-			invalid = "), interval '1 month')"
+			before, after = "coalesce((", "), interval '1 month')"
 		}
-		w.terms[start].sql = "coalesce((" + w.terms[start].sql
-		w.terms[w.at-1].sql += invalid
+		w.terms[start].sql = before + w.terms[start].sql
+		w.terms[w.at-1].sql += after
+	}
+	if i := slices.IndexFunc(zone.literals, textOffset.MatchString); i >= 0 && zone.kind != intervalKind {
+		w.err = cmp.Or(w.err, fmt.Errorf("PostgreSQL reads the zone %q with the opposite sign of ISO 8601: "+
+			"write a name such as 'Asia/Tokyo', or an interval such as interval '+09:00' for nine hours east of Greenwich", zone.literals[i]))
 	}
 	w.zones = withLiterals(w.zones, zone.literals)
 	switch v.kind {

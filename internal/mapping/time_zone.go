@@ -20,6 +20,8 @@ var (
 	dateOrders = []string{"DMY", "MDY", "YMD"}
 	// utcName matches PostgreSQL's ways to write a zone whose offset is always zero.
 	utcName = regexp.MustCompile(`(?i)^((posix/)?(etc/)?(utc|uct|gmt|universal|zulu|greenwich|z)|<[+-]?00>)?([+-]?0+([:.]0+)*)?$`)
+	// textOffset matches a zone such as +09:00 or UTC+9, in Go and in PostgreSQL. As in POSIX, those are west of Greenwich.
+	textOffset = regexp.MustCompile(`^[A-Za-z ]*[-+]? *[0:.]*[1-9][0-9:. ]*$`)
 )
 
 // isUTC reports whether a time zone is UTC under any name. The empty name is.

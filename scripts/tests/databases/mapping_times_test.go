@@ -79,7 +79,9 @@ func (s *deployRig) testZoneInRow() {
 			(2, 'Asia/Tokyo', '2101-01-01 08:00', now() AT TIME ZONE 'Asia/Tokyo' - interval '2 hours'),
 			(3, 'America/Denver', NULL, now() AT TIME ZONE 'America/Denver' + interval '2 hours'),
 			(4, NULL, '2001-01-01', NULL),
-			(5, 'America/Boulder', NULL, '2001-01-01')`)
+			(5, 'America/Boulder', NULL, '2001-01-01'),
+			(6, '+09:00', '2100-12-31 18:00', NULL),
+			(7, 'UTC+9', '2100-12-31 18:00', NULL)`)
 	s.setForDatabase("TimeZone = 'Europe/Berlin'")
 	const mapping = `
 tables:
@@ -91,10 +93,15 @@ tables:
 	for _, zone := range []string{"'America/Boulder'", "coalesce(zone, 'America/Boulder')"} {
 		s.fails(`time zone "America/Boulder" not recognized`, "sync validate --mapping "+s.file(fmt.Sprintf(mapping, zone)))
 	}
+	s.fails("opposite sign", "sync validate --mapping "+s.file(fmt.Sprintf(mapping, "'+09:00'")))
+	for _, zone := range []string{"interval '+09:00'", "interval '9 hours'", "zone::interval"} {
+		s.prints("is valid", "sync validate --mapping "+s.file(fmt.Sprintf(mapping, zone)))
+	}
 	s.install(fmt.Sprintf(mapping, "zone"))
 	s.relay(noRepairs)
 	s.gets("grant user:1 /a viewer 2101", "grant user:2 /a viewer 2100", "grant user:3 /a viewer", "stop user:3")
 	s.awaitStatus(false, `time zone "NULL" not recognized`)
+	s.awaitStatus(false, `time zone "an offset instead of a name" not recognized`)
 	s.awaitStatus(false, `time zone "America/Boulder" not recognized`)
 }
 
