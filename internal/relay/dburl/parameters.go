@@ -69,6 +69,8 @@ var unsupportedParameters = map[string]string{
 
 var (
 	validName = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,62}(\.[a-z_][a-z0-9_]*)*$`)
+	// printableName also matches names such as variables[statement_timeout] and ssl-mode, but no misplaced USER:PASSWORD@HOST.
+	printableName = regexp.MustCompile(`^[a-z_][a-z0-9_.-]{0,127}(\[[a-z0-9_.]{0,63}\])*$`)
 	// swallowedParameter finds one that a wrong separator has made part of a value, as in ?pgbouncer=true?sslmode=require.
 	swallowedParameter = regexp.MustCompile(`[?&;\s]\w+=|://|(?i:password)=`)
 	socketFile         = regexp.MustCompile(`^(/.*)/\.s\.PGSQL\.(\d+)$`)
@@ -79,6 +81,7 @@ func isSecret(name string) bool { return name == "password" || name == "sslpassw
 func (u *URL) setAll(parameters []parameter) error {
 	// After a secret with an unescaped separator, the rest of that secret looks like parameters.
 	mayBeSecret := false
+	position := "the first parameter"
 	for _, p := range parameters {
 		name := strings.ToLower(p.name)
 		if alias, hasOne := aliases[name]; hasOne {
@@ -88,13 +91,14 @@ func (u *URL) setAll(parameters []parameter) error {
 		switch {
 		case errors.Is(err, errUnknown) && mayBeSecret:
 			return errors.New("an unknown parameter follows the password: remove it, or if it is part of the password, write & as %26")
-		case errors.Is(err, errUnknown) && !validName.MatchString(name):
-			return errors.New("a parameter has an invalid name: expected ?NAME=VALUE&NAME=VALUE")
+		case errors.Is(err, errUnknown) && !printableName.MatchString(name):
+			return errors.New(position + " has an invalid name: expected ?NAME=VALUE&NAME=VALUE")
 		case err != nil:
 			return fmt.Errorf("the parameter %s %w", name, err)
 		}
 		if !p.isInAddress {
 			mayBeSecret = mayBeSecret || isSecret(name)
+			position = "the parameter after " + name
 		}
 	}
 	return nil
