@@ -16,6 +16,7 @@ import (
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/deploy"
 	"github.com/remit-io/remit/internal/relay/remote"
+	"github.com/remit-io/remit/internal/relay/store"
 )
 
 const (
@@ -125,8 +126,7 @@ func (s *session) start(ctx context.Context) error {
 			return s.unusable
 		}
 		if !errors.Is(s.unusable, errNotYet) {
-			s.deployIfDue(ctx)
-			return nil
+			return s.requireAdmitted(s.deployIfDue(ctx))
 		}
 		if looks == silentLooks {
 			s.say("waiting for the database, which has a migration, a restore or another relay's recent heartbeat")
@@ -135,6 +135,16 @@ func (s *session) start(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// requireAdmitted keeps the application from starting without the mapping's restrictions if a rule is rejected. Other failures of the first
+// deployment do not, because the application may run the migrations that the mapping needs.
+func (s *session) requireAdmitted(failure error) error {
+	_, isRejected := errors.AsType[*store.Rejection](failure)
+	if !isRejected || len(s.options.Application) == 0 {
+		return nil
+	}
+	return errors.New("the application was not started, because the mapping is rejected: correct it as above")
 }
 
 func (s *session) follow(ctx context.Context) {
@@ -150,7 +160,7 @@ func (s *session) follow(ctx context.Context) {
 			s.cmd.PrintErr(describe(err))
 		}
 		if s.watched.isSettled() && !errors.Is(s.unusable, errNotYet) && ctx.Err() == nil {
-			s.deployIfDue(ctx)
+			_ = s.deployIfDue(ctx)
 		}
 	}
 }
@@ -197,7 +207,8 @@ func (s *session) disconnect() {
 	}
 }
 
-func (s *session) deployIfDue(ctx context.Context) {
+// deployIfDue returns a failure that it has printed already.
+func (s *session) deployIfDue(ctx context.Context) error {
 	now := situation{files: s.current, catalog: s.catalog}
 	if s.unusable != nil {
 		now.unusable = s.unusable.Error()
@@ -206,7 +217,7 @@ func (s *session) deployIfDue(ctx context.Context) {
 	isRetryDue := !s.retryAt.IsZero() && time.Now().After(s.retryAt)
 	hasDiverged := s.hasDiverged.Swap(false)
 	if now == s.done && !isRetryDue && !hasDiverged {
-		return
+		return nil
 	}
 	s.done = now
 	s.retryAt = time.Time{}
@@ -217,7 +228,7 @@ func (s *session) deployIfDue(ctx context.Context) {
 	err := s.deployTeams(writingTo(ctx, &output))
 	if ctx.Err() != nil {
 		s.done = situation{}
-		return
+		return nil
 	}
 	if err != nil {
 		s.retryAt = time.Now().Add(retryInterval)
@@ -227,6 +238,7 @@ func (s *session) deployIfDue(ctx context.Context) {
 		s.cmd.PrintErr(output.String())
 	}
 	s.printed = output.String()
+	return err
 }
 
 // noteStoppedRelay schedules a deployment, which starts it again. A relay gives up if the database is replaced just as it starts.

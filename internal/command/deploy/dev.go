@@ -26,7 +26,9 @@ The node listens only on 127.0.0.1, and can run beside other nodes. REST, the co
 
 COMMAND starts your application, with REMIT_ADDR, REMIT_URL, REMIT_KEY and REMIT_PROJECT in its
 environment. The node and the application stop together, and the exit code is the application's. To use
-the CLI in another terminal, run source .remit/env.
+the CLI in another terminal, run source .remit/env. If a rule of the mapping is unsafe or cannot work,
+the command fails without starting the application. If only tables or columns are missing, it starts the
+application, which may run the migrations.
 
 When you save a file, the command applies it and regenerates the code that remit.yaml lists. If the file
 has an error, or a test of the policy fails, the last valid version stays in effect. So it does if the

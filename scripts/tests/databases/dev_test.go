@@ -28,6 +28,7 @@ func TestDev(t *testing.T) {
 		"database":    (*devRig).testDatabaseEvents,
 		"production":  (*devRig).testProduction,
 		"application": (*devRig).testApplication,
+		"rejected":    (*devRig).testRejectedMapping,
 		"settings":    (*devRig).testSettings,
 		"tunnel":      (*devRig).testTunnel,
 	} {
@@ -249,6 +250,15 @@ func (s *devRig) testTunnel() {
 	s.stop()
 	s.fails("another cluster has followed", "dev --port 0 --yes --dir "+s.dir)
 	original.awaitValue(before, ownTables)
+}
+
+func (s *devRig) testRejectedMapping() {
+	command := "dev --port 0 --yes --dir " + s.dir + " -- echo started"
+	s.save("mapping.yaml", strings.Replace(plainBans, "on: /a", "on: /ws/1/root", 1))
+	s.prints("started", command) // which may create the tables
+	s.exec(banTables + ";" + bansAsCitext)
+	s.fails("bans.email is citext", command)
+	s.fails("the application was not started", command)
 }
 
 // testApplication runs a wrapper that passes no signal on to its child. The output stays open for as long as that child runs.
