@@ -42,8 +42,8 @@ If the database still has an outbox of an earlier release, the command reports i
 it exits with 1 while that outbox has undelivered rows, or cannot be read.
 
 With --wait, it first waits until the changes that are pending now have been delivered, and until any
-load, or any repair after a restore, has finished. It then applies --check, except that unsafe rules do
-not fail it. This requires an API key and a reachable node.`,
+load, or any repair after a restore, has finished. It then applies --check, except that unsafe rules fail
+it only if you also pass --check. This requires an API key and a reachable node.`,
 		Example: `  remit sync status
   remit sync status --check -o json
   remit sync status --wait 10m`,
@@ -61,7 +61,7 @@ not fail it. This requires an API key and a reachable node.`,
 			if err := e.say(cmd, r, r.lines()...); err != nil {
 				return err
 			}
-			failsAsUnsafe := check && !waits && len(r.Mapping.Unsafe) > 0 // a pipeline that waits must be able to roll back
+			failsAsUnsafe := check && len(r.Mapping.Unsafe) > 0 // a pipeline that only waits must be able to roll back
 			if countUndrained(r.Outboxes) > 0 || failsAsUnsafe || (check || waits) && r.hasProblems() {
 				return cli.ErrUnhealthy
 			}
