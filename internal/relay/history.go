@@ -28,7 +28,8 @@ func WasDeployed(ctx context.Context, db *store.Database, project *remote.Projec
 	if err != nil {
 		return false, err
 	}
-	if former.Has(DigestWithStatements(in.Digest, m.File)) {
+	// A removal without the database knows only the plain digest.
+	if former.Has(DigestWithStatements(in.Digest, m.File)) || former.Has(in.Digest) {
 		return true, nil
 	}
 	if state, err := db.ReadState(ctx); err == nil && state.Fingerprint.File == in.Digest { // so the database has forgotten nothing

@@ -44,6 +44,8 @@ type Removal struct {
 	isFeeding bool
 	// isLoading means that records which fit the patterns can be somebody else's, since a relay of level 33 stores them before its load.
 	isLoading bool
+	// digests are those by which the project remembers the mapping, so that it can be reinstalled.
+	digests []string
 }
 
 // NewRemoval is for a mapping whose database is gone.
@@ -52,11 +54,16 @@ func NewRemoval(ctx context.Context, project *remote.Project, name string) (*Rem
 	if err != nil {
 		return nil, err
 	}
+	deployed, err := project.DeployedDigest(ctx, name) // which a relay may not have registered yet
+	if err != nil {
+		return nil, err
+	}
 	isOfLoad := func(text string) bool { return strings.HasPrefix(text, loading) }
 	for _, m := range listed.Mappings {
 		if m.Name == name {
 			texts := append(m.Report.GetProblems(), m.Report.GetActivity())
-			return &Removal{project: project, name: name, isLoading: slices.ContainsFunc(texts, isOfLoad)}, nil
+			digests := slices.DeleteFunc([]string{m.Digest, deployed}, func(digest string) bool { return digest == "" })
+			return &Removal{project: project, name: name, isLoading: slices.ContainsFunc(texts, isOfLoad), digests: digests}, nil
 		}
 	}
 	return nil, fmt.Errorf("the project has no mapping %q: remit sync list shows their names", name)
@@ -82,6 +89,7 @@ func NewRemovalOf(ctx context.Context, project *remote.Project, db *store.Databa
 		return nil, fmt.Errorf("%s, so nothing was removed: check --database, --addr and --project", divergence.Why)
 	}
 	r := &Removal{project: project, name: state.File.Name, db: db, isLoading: state.IsLoading()}
+	r.digests = []string{DigestWithStatements(state.Fingerprint.File, &state.File)}
 	isFirstLoad := state.Progress.Load != nil && state.Progress.Load.IsFirst
 	r.isFeeding = p.cursor.Value != "" && !isFirstLoad
 	if r.isFeeding && state.Progress.Handover != nil {
@@ -204,10 +212,11 @@ func (r *Removal) Run(ctx context.Context, deletesRecords bool) (deleted int, er
 	if err != nil {
 		return deleted, err
 	}
-	for _, cursor := range []string{fencing.DeployedCursorName(r.name), fencing.FormerCursorName(r.name)} {
-		if err := r.deleteCursor(ctx, cursor); err != nil {
-			return deleted, err
-		}
+	if err := r.remember(ctx); err != nil {
+		return deleted, err
+	}
+	if err := r.deleteCursor(ctx, fencing.DeployedCursorName(r.name)); err != nil {
+		return deleted, err
 	}
 	if r.db != nil {
 		if err := r.db.Uninstall(ctx); err != nil {
@@ -216,6 +225,25 @@ func (r *Removal) Run(ctx context.Context, deletesRecords bool) (deleted int, er
 	}
 	_, err = r.project.Registry().DeleteMapping(ctx, &mappingsv1.DeleteMappingRequest{ProjectName: r.project.Name, Name: r.name})
 	return deleted, err
+}
+
+// remember adds the mapping to the project's former ones, because the database's history goes with its tables.
+func (r *Removal) remember(ctx context.Context) error {
+	former, err := r.project.FormerDigests(ctx, r.name)
+	if err != nil {
+		return err
+	}
+	next := former
+	for _, digest := range r.digests {
+		next = next.With(digest)
+	}
+	if next == former {
+		return nil
+	}
+	_, err = r.project.Changes().SetCursor(ctx, &changesv1.SetCursorRequest{
+		ProjectName: r.project.Name, Name: fencing.FormerCursorName(r.name), ExpectedValue: string(former), Value: string(next),
+	})
+	return err
 }
 
 func (r *Removal) deleteCursor(ctx context.Context, name string) error {
@@ -269,6 +297,9 @@ func Forget(ctx context.Context, project *remote.Project, name string) error {
 	for _, name := range planner.SetOf(names, []string{name}) {
 		r := &Removal{project: project, name: name}
 		if _, err := r.Run(ctx, true); err != nil {
+			return err
+		}
+		if err := r.deleteCursor(ctx, fencing.FormerCursorName(name)); err != nil {
 			return err
 		}
 	}

@@ -22,7 +22,7 @@ func CursorName(mappingName string) string { return strings.TrimSuffix("mapping-
 // DeployedCursorName is that of the cursor with the digest of the mapping that was deployed with the project's policy.
 func DeployedCursorName(mappingName string) string { return "deployment." + CursorName(mappingName) }
 
-// FormerCursorName is that of the cursor with the digests that deployments have replaced.
+// FormerCursorName is that of the cursor with the digests of replaced and removed mappings.
 func FormerCursorName(mappingName string) string {
 	return "deployment.former." + CursorName(mappingName)
 }

@@ -16,7 +16,7 @@ const (
 	maxFormerDigests = 14
 )
 
-// FormerDigests is the value of a cursor: the start of each digest that a deployment has replaced, the latest first.
+// FormerDigests is the value of a cursor: the start of each digest that has been replaced or removed, the latest first.
 type FormerDigests string
 
 func shortDigest(digest string) string { return digest[:min(len(digest), digestPrefix)] }

@@ -15,6 +15,7 @@ func TestMappingUnsafeRules(t *testing.T) {
 		"new": (*deployRig).testNewUnsafeRules, "deployed": (*deployRig).testDeployedUnsafeRules,
 		"statement": (*deployRig).testListStatement, "released": (*deployRig).testReleasedUnsafeRules,
 		"unwatchable columns": (*deployRig).testUnwatchableColumns, "arrays": (*deployRig).testCaselessArrays,
+		"removed": (*deployRig).testRemovedUnsafeRules,
 	} {
 		t.Run(name, func(t *testing.T) { test(newDeployRig(t, pg)) })
 	}
@@ -105,11 +106,14 @@ func (s *deployRig) testDeployedUnsafeRules() {
 	relay := s.relay()
 	s.prints("unsafe: bans.email is citext", "sync status --wait 2m")
 	s.fails("unsafe: bans.email is citext", "sync status --check")
+	s.fails("unsafe: bans.email is citext", "sync status --wait 2m --check")
 	s.eventually(func() error { return findLine(s.prints("", "sync list -o json"), "unsafe", "bans.email is citext") })
 	relay.Kill()
 
 	s.prints(wasDeployed, "sync validate --mapping "+s.file(plainBans+`  pages: [grant: {to: ben, role: viewer, on: "/a/{id}"}]`))
 	s.fails("bans.email is citext", "sync validate --mapping "+s.file(strings.Replace(plainBans, `{email}"}]`, `{email}", on: /a}]`, 1)))
+	foldedMembers, _, _ := strings.Cut(foldedBans, "  bans")
+	s.fails("misses the normalized names", "deploy --yes --dir "+s.directory(standardPolicy, foldedMembers+`  bans: [stop: {who: "user:{email}"}]`))
 
 	s.inFixture(`"token"`, plainBans+`  pages: [grant: {to: ben, role: viewer, on: "/a/{id}"}]`)
 
@@ -125,6 +129,28 @@ func (s *deployRig) testDeployedUnsafeRules() {
 	s.exec(`CREATE EXTENSION IF NOT EXISTS citext;` + bansAsCitext)
 	s.fails("bans.email is citext", "sync validate --mapping "+s.file(plainBans), withoutNode)
 	s.prints(wasDeployed, "sync validate --mapping "+s.file(plainBans))
+}
+
+// testRemovedUnsafeRules reinstalls a removed mapping and its predecessor, which only the project still knows.
+func (s *deployRig) testRemovedUnsafeRules() {
+	const withPages = plainBans + `  pages: [grant: {to: ben, role: viewer, on: "/a/{id}"}]`
+	s.exec(banTables)
+	s.deploy(standardPolicy, plainBans)
+	s.exec(bansAsCitext)
+	s.deploy(standardPolicy, plainBans, "--yes")
+	s.deploy(standardPolicy, withPages, "--yes")
+	relay := s.relay()
+	s.prints("", "sync remove --keep --yes")
+	relay.Kill()
+	s.fails("bans.email is citext", "sync validate --mapping "+s.file(withPages), withoutNode)
+	s.prints(wasDeployed, "sync validate --mapping "+s.file(plainBans))
+	s.deploy(standardPolicy, withPages, "--yes")
+
+	forCarl := strings.Replace(withPages, "ben", "carl", 1)
+	s.deploy(standardPolicy, forCarl, "--yes")
+	s.exec(`DROP SCHEMA remit_sync CASCADE`)
+	s.prints("", "sync remove --keep --yes --name=")
+	s.prints(wasDeployed, "sync init --mapping "+s.file(forCarl))
 }
 
 // testListStatement adds the statement to the rules that a release has installed, and takes that back.
