@@ -144,6 +144,15 @@ func (n *tlsNode) haveOneName(ctx context.Context, dir string, kinds []kind) err
 		return err
 	}
 	defer all.end()
+	patient := n.settings
+	patient.TimeoutMs = patience.Milliseconds() / 2
+	err = all.play(func(p *puppet) { // on a busy machine, a JVM's first call can take longer than the default timeout
+		p.open(patient)
+		p.must(mayBobWrite)
+	})
+	if err != nil {
+		return err
+	}
 	var named [2]string
 	for i, address := range []string{n.http, n.grpc} {
 		_, port, _ := net.SplitHostPort(address)
