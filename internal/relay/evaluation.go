@@ -193,6 +193,7 @@ func (e *evaluation) evaluateFirst(ctx context.Context, source *schedule.Source,
 	if err != nil {
 		return 0, e.suspendOrFail(source, err, time.Since(began))
 	}
+	source.NoteSuccess()
 	if evaluated < len(rows) {
 		e.round.NoteMore()
 	}

@@ -22,8 +22,8 @@ type Source struct {
 	Queue int64
 
 	suspendedUntil time.Time
-	// hasFailed means that a read has failed for another reason than a lock, and none has succeeded since.
-	hasFailed bool
+	// failures counts the reads since the last successful one that have failed for another reason than a lock.
+	failures int
 	// page is how many rows a scan can expect to be evaluated in one round.
 	page int
 }
@@ -54,14 +54,16 @@ func (s *Source) Suspend(now time.Time, took time.Duration) {
 }
 
 // NoteFailure follows a read that has failed for another reason than a lock.
-func (s *Source) NoteFailure() { s.hasFailed = true }
+func (s *Source) NoteFailure() { s.failures++ }
 
-func (s *Source) isBroken() bool { return s.Bound == nil || s.hasFailed }
+// NoteSuccess follows a successful read, even one of no rows.
+func (s *Source) NoteSuccess() { s.failures = 0 }
+
+// isBroken ignores a single failure, because the pause after one timeout can be as long as the lag bound.
+func (s *Source) isBroken() bool { return s.Bound == nil || s.failures > 1 }
 
 // NoteEvaluated adapts the pages of scans, because an evaluation stops early at many bad or large rows.
 func (s *Source) NoteEvaluated(evaluated, requested int) {
-	s.hasFailed = false
-	s.WithoutLabels.hasFailed = false
 	if evaluated < requested {
 		s.page = evaluated
 	} else {

@@ -111,6 +111,22 @@ func TestMappingLagBound(t *testing.T) {
 		s.awaitOutput("allowed", checkOfBen)
 	})
 
+	t.Run("an empty table is unreadable for a while", func(t *testing.T) {
+		t.Parallel()
+		s, relay := newBoundedRig(t, pg)
+		s.exec(`DELETE FROM members`)
+		s.has()
+		must(t, relay.Stop())
+		user := s.name + "_relay"
+		s.exec(fmt.Sprintf(`CREATE USER %[1]s; GRANT USAGE ON SCHEMA remit_sync TO %[1]s; GRANT SELECT ON members TO %[1]s;
+			GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA remit_sync TO %[1]s`, user))
+		s.awaitLog(s.at("//postgres:", "//"+user+":").relay("--repair-interval 1s"), "the relay is running")
+		s.exec(`REVOKE SELECT ON members FROM ` + user)
+		s.awaitOutput(staleText, checkOfBen)
+		s.exec(`GRANT SELECT ON members TO ` + user)
+		s.awaitOutput("denied", checkOfBen)
+	})
+
 	t.Run("a handover", func(t *testing.T) {
 		t.Parallel()
 		s, relay := newBoundedRig(t, pg)
