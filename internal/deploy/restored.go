@@ -90,8 +90,13 @@ func (r *run) markDeployed(ctx context.Context) error {
 	return nil
 }
 
-// withReplaced adds the installed mapping, unless that stays.
+// withReplaced adds the installed mapping, unless that stays. After a restore of the database, it also adds the deployed one, which the
+// database has forgotten.
 func (p *mappingPlan) withReplaced(former remote.FormerDigests) remote.FormerDigests {
+	isDeployedInstalled := p.state != nil && p.state.Fingerprint.File == p.deployed
+	if p.deployed != "" && !isDeployedInstalled {
+		former = former.With(p.deployed)
+	}
 	if p.state == nil || p.state.Fingerprint.File == p.target.Digest {
 		return former
 	}
