@@ -324,7 +324,7 @@ func (u use) doubtBesideFolded(peer use) doubt {
 	fold := peer.fold()
 	d := doubt{
 		topic:   u.String(),
-		problem: fmt.Sprintf("%s is in %scase, but %s can have another case, so a stop misses such a user", peer, fold, u),
+		problem: fmt.Sprintf("%s is in %scase, but %s is not known to be, so a stop can miss a user", peer, fold, u),
 		remedy:  u.let(fold+"(", "::text)") + ", and use " + fold + "case in checks",
 	}
 	if fold == "lower" && u.value.isColumn() {

@@ -181,7 +181,7 @@ func (s *mappingRig) testIdentityRemedies() {
 	}
 	s.followRemedies(rejection, tables)
 	// This ban is folded now, but its members are plain text. That needs no row, so the constraint is the next remedy.
-	rejection = s.run(false, "nested_members can have another case", "sync validate --mapping "+s.file(mappingOf(tables)), withoutNode)
+	rejection = s.run(false, "nested_members is not known to be", "sync validate --mapping "+s.file(mappingOf(tables)), withoutNode)
 	s.exec(regexp.MustCompile(`ALTER TABLE .*`).FindString(rejection))
 	outputs := s.reports(mappingOf(tables), withoutNode)
 	for table := range tables {
