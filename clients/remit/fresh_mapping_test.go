@@ -85,7 +85,7 @@ func TestCacheServesOnlyCallsWithTheSameExemption(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.answers(new(project).answer)
 		client := w.client(Config{CacheMaxAge: time.Minute})
-		w.mustCheck(client) // which starts the follower
+		w.mustCheck(client, FreshMapping("first")) // which starts the follower, and may be cached already
 		synctest.Wait()
 		w.calls()
 		for _, value := range []string{"billing", "billing", "", ".", "", "billing"} {

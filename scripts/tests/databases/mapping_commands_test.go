@@ -162,7 +162,7 @@ var startAudits = []string{
 
 // harmlessCalls cannot change a mapped record while its project exists. SetCursor and the calls for mappings are the relay's own.
 var harmlessCalls = regexp.MustCompile(`^(Get|List|Describe|Check|BatchCheck|Watch|Poll|Await)|^(Filter|Explain|Search|Export|ParseConditions|TryToken|WhoAmI|` +
-	`SignReview|UpdatePermissionRules|SetResourceTypes|ConfigureProvider|SetCursor|UpdateDeployment|SetMapping|DeleteMapping|FollowMapping|UpdateHistoryLimits|` +
+	`SignReview|UpdatePermissionRules|SetResourceTypes|ConfigureProvider|SetCursor|UpdateDeployment|SetMapping|SetMaxLag|DeleteMapping|FollowMapping|UpdateHistoryLimits|` +
 	`CreateOrganisation|UpdateOrganisation|DeleteOrganisation|CreateProject|DeleteProject|UpdateQuotas|UpdateRateLimits|` +
 	`CreateAPIKey|CreateActorKey|CreateBackupKey|InvalidateAPIKey|` +
 	`Join|AddMember|Leave|RemoveMember|TransferLeadership|Promote|Demote|SaveSnapshot|BeginRestore|RestoreChunk|Verify|HoldCluster|ReleaseCluster)$`)
