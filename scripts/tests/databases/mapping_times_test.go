@@ -272,7 +272,7 @@ func (s *deployRig) testAmbiguousExpressions() {
 // resultUnder returns the binary form of an expression's result, which no setting affects.
 func (s *deployRig) resultUnder(zone, order, expression string) (result string) {
 	tx := s.begin(fmt.Sprintf(`SET LOCAL TimeZone = '%s'; SET LOCAL DateStyle = 'ISO, %s'`, zone, order))
-	defer tx.Rollback()
+	defer func() { _ = tx.Rollback() }()
 	if err := tx.QueryRow(`SELECT md5(record_send(ROW(` + expression + `))) FROM t`).Scan(&result); err != nil {
 		s.t.Fatalf("%s: %v", expression, err)
 	}

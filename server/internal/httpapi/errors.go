@@ -7,7 +7,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/remit-io/remit/proto/reason"
-	"github.com/remit-io/remit/server/internal/problem"
 )
 
 // These are the problems of requests that are no call of any API.
@@ -66,16 +65,17 @@ var exactStatuses = map[*reason.Problem]int{
 	AddressTooLong:   http.StatusRequestURITooLong,
 	HeadersTooLarge:  http.StatusRequestHeaderFieldsTooLarge,
 	codingUnknown:    http.StatusUnsupportedMediaType,
-	// A gateway that passed on 400 would blame its user.
-	problem.MappingStale: http.StatusServiceUnavailable,
 }
 
 // Status is the HTTP status of an error, and its gRPC code. Every code that is not in the table is a fault of ours.
 func Status(err error) (int, codes.Code) {
-	for known, exact := range exactStatuses {
-		if known.Is(err) {
+	for problem, exact := range exactStatuses {
+		if problem.Is(err) {
 			return exact, status.Code(err)
 		}
+	}
+	if reason.Of(err) == "MAPPING_STALE" { // a gateway that passed on 400 would blame its user
+		return http.StatusServiceUnavailable, status.Code(err)
 	}
 	if known, ok := statuses[status.Code(err)]; ok {
 		return known, status.Code(err)
