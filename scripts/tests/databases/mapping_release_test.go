@@ -79,7 +79,9 @@ func (r *releaseRun) testReleasedRelay() {
 
 // testReleasedSQL tries the release's migration on the current schema.
 func (r *releaseRun) testReleasedSQL() {
-	r.installAndLoad(r.current)
+	r.installAndLoad(r.released) // the current release would reject some of its rules as new ones
+	r.exec(`DELETE FROM remit_sync.mapping_relays`)
+	r.installWith(r.current)
 	migration, err := harness.Run(r.using(r.released).command(r.t.Context(), "sync schema --mapping "+r.file(r.app.mapping)))
 	must(r.t, err)
 	r.change()
