@@ -21,7 +21,8 @@ func (d *Deployer) admitRules(ctx context.Context, p *mappingPlan, policies []*p
 	if !isRejected {
 		return warnings, err
 	}
-	if s.WasDeployed, err = relay.WasDeployed(ctx, d.Database, d.project(), p.target); err != nil {
+	s.WasDeployed, err = relay.WasDeployed(ctx, d.Database, d.project(), p.target)
+	if err != nil {
 		return nil, err
 	}
 	if !s.WasDeployed {
