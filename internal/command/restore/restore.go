@@ -23,11 +23,15 @@ The restore covers the grants, closed resources, links and display names on and 
 roles and groups that are scoped there. Those that were added since the backup are removed. No record
 outside the tenant changes, and remit undo reverts the restore.
 
+By default, it gives back only the access that went with a removed or moved resource, and only to
+principals that are still in the tenant and have lost nothing else. Those who have been removed or
+demoted since are listed, and get their access back only with --readmit. What has been made private
+stays so without --reopen: closed resources, removed links and public grants, and narrowed roles. A
+newer grant stays where it stands in for such access, and gives no more than the backup did.
+
 Current stops (suspensions) stay, and those in the backup return unless somebody has lifted them. Grants
 of reserved permissions stay as they are. Expired access and links to other tenants are not restored.
-Principals that now have nothing in the tenant, such as a member who has left, get their access back
-only with --readmit, and the same goes for grants to everyone. The command lists what it skips, the
-restrictions that it reverts, and the effects on other tenants.
+The command lists what it skips, the restrictions that it reverts, and the effects on other tenants.
 
 Records that a mapping owns, now or in the backup, stay as they are while that mapping feeds the project.
 To restore those, restore the tenant's rows.
@@ -61,7 +65,8 @@ interrupted, run it again.`,
 	flags.StringVar(&o.Organisation, "from-organisation", "", "`name` or ID of the organisation in the source; defaults to your key's organisation or, in another cluster's backup, to the only one")
 	flags.StringVar(&o.FromProject, "from-project", "", "`name` of the project in the source; defaults to that of --project")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "show what would change and what would be left out, without changing anything")
-	flags.BoolVar(&o.Readmit, "readmit", false, "also restore the access of principals that have nothing in the tenant now, and grants to everyone")
+	flags.BoolVar(&o.Readmit, "readmit", false, "also restore the access of removed and demoted principals; a deleted tenant needs it")
+	flags.BoolVar(&o.Reopen, "reopen", false, "also revert what has been made private: closed resources, links, public grants and roles")
 	flags.BoolVar(&o.Hold, "hold", false, "suspend all access to the tenant before the restore, and print the command that lifts that stop")
 	return cmd
 }

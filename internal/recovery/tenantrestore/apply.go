@@ -204,7 +204,7 @@ func (r *restore) explain(p *plan, err error, isUncertain bool) error {
 	hint := "nobody has access that neither the source nor the earlier state gave, but some principals may lack access until the rest is applied" +
 		"\nrun the same command again to continue"
 	if !r.Readmit {
-		hint += "; those who have lost all their access by now will need --readmit"
+		hint += "; those who have lost access by now may need --readmit"
 	}
 	if p.Applied > 0 {
 		hint += "\nto undo this part: " + r.undoCommand(p.Revision)

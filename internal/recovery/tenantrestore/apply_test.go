@@ -122,7 +122,7 @@ func TestConcurrentWrites_Long(t *testing.T) {
 func TestConcurrentRename(t *testing.T) {
 	t.Parallel()
 	p := clitest.StartTenants(t)
-	restore := save(t) + " --yes"
+	restore := save(t) + " --readmit --yes"
 	stage(t, "revoke group:eng@/ws/1 --role viewer --on /ws/1 --yes")
 	says(t, cli.ExitOK, restore+beforeWrite(t, p, func(n int) error {
 		if n == 1 {

@@ -69,8 +69,10 @@ func (c *contents) ownsGroup(principal string) bool {
 }
 
 // sorted returns the records in a fixed order.
-func (c *contents) sorted() []planner.Record {
-	return slices.SortedFunc(maps.Keys(c.Records), planner.Record.Compare)
+func (c *contents) sorted() []planner.Record { return sorted(c.State) }
+
+func sorted(s planner.State) []planner.Record {
+	return slices.SortedFunc(maps.Keys(s.Records), planner.Record.Compare)
 }
 
 // contentsIn reads a tenant from a project of a backup.

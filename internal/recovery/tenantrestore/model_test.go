@@ -143,41 +143,21 @@ func randomChanges(random *rand.Rand) []*changesv1.Change {
 	return changes
 }
 
-// restored is the naive model of a restore of /ws/1.
-func restored(then, now facts, readmit bool) facts {
+// restored is the naive model of a restore of /ws/1 with --readmit and --reopen.
+func restored(then, now facts) facts {
 	const tenant = "/ws/1"
 	stays := func(f fact) bool { return !f.isIn(tenant) || f.kind == "stop" || f.what == "plan" }
-	want, present := facts{}, map[string]bool{}
+	want := facts{}
 	for f, value := range now {
 		if stays(f) {
 			want[f] = value
 		}
-		if f.isIn(tenant) && f.kind != "stop" && f.what != "plan" && f.who != fsm.Everyone {
-			present[f.who] = true
-		}
-	}
-	hadMembers := map[string]bool{}
-	for f := range then {
-		if f.kind == "member" && f.isIn(tenant) {
-			hadMembers[f.what] = true
-		}
 	}
 	for f, value := range then {
-		current, exists := now[f]
-		switch {
-		case stays(f), f.kind == "link" && !api.IsBelow(f.what, tenant) && !exists:
-		case readmit || f.who == "" || present[f.who] || hadMembers[f.who]:
+		_, exists := now[f]
+		isCutAcross := f.kind == "link" && !api.IsBelow(f.what, tenant) && !exists
+		if !stays(f) && !isCutAcross {
 			want[f] = value
-		case exists && (current == "0" || value != "0" && value < current): // the earlier expiry; 0 is none
-			want[f] = value
-		case exists:
-			want[f] = current
-		}
-	}
-	for f := range maps.Clone(want) { // opening a resource would let in those of its outside parent
-		closed := fact{"closed", f.place, "", ""}
-		if _, isClosed := now[closed]; isClosed && !readmit && f.kind == "link" && f.isIn(tenant) && !api.IsBelow(f.what, tenant) {
-			want[closed] = ""
 		}
 	}
 	for f := range maps.Clone(want) { // a group outlasts the restore if it holds something
@@ -191,6 +171,8 @@ func restored(then, now facts, readmit bool) facts {
 	return want
 }
 
+// TestModel_Long restores a tenant after random changes and the removal of a resource. With both flags, the result is that of the model.
+// Without them, it allows nothing that was denied just before the removal, and nothing that the source does not give.
 func TestModel_Long(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
@@ -204,38 +186,112 @@ func TestModel_Long(t *testing.T) {
 				}
 			}
 			write(80)
-			restore, readmit := save(t), seed%2 == 0
+			restore := save(t)
+			source := loadProject(t, restore)
 			write(60)
-			if !readmit { // a tenant without anybody needs --readmit
-				stage(t, "principal remove "+modelUsers[random.IntN(len(modelUsers))]+" --on /ws/1 --yes; grant keeper --permission read --on /ws/1/c")
-			}
+			revokeSome(n, random, factsOf(source))
+			stage(t, "principal remove "+modelUsers[random.IntN(len(modelUsers))]+" --on /ws/1 --yes")
+			stage(t, "grant keeper --permission read --on /ws/1/kept") // a tenant without anybody needs --readmit
+			beforeRemoval := loadProject(t, save(t))
+			stage(t, "resource remove --yes "+modelResources[random.IntN(4)])
 			before := loadProject(t, save(t))
-			var done struct {
-				Revision     uint64
-				OtherTenants []struct{ Resource string }                 `json:"other_tenants"`
-				LeftOut      []struct{ Reason, Resource, Parent string } `json:"left_out"`
+
+			full, cycles := restoreAndUndo(t, restore+" --readmit --reopen", before)
+			want := restored(factsOf(source), factsOf(before))
+			for _, link := range cycles {
+				delete(want, link)
 			}
-			clitest.Decode(t, fmt.Sprintf("%s --yes --readmit=%t", restore, readmit), &done)
-			after := loadProject(t, save(t))
-			want := restored(factsOf(loadProject(t, restore)), factsOf(before), readmit)
-			for _, left := range done.LeftOut {
-				if left.Reason == "LINK_CYCLE" {
-					delete(want, fact{"link", left.Resource, "", left.Parent})
+			expectFacts(t, factsOf(full), want)
+
+			cautious, _ := restoreAndUndo(t, restore, before)
+			wasAllowed, isInSource, isInFull := allowed(beforeRemoval), allowed(source), allowed(full)
+			for check := range allowed(cautious) {
+				if !wasAllowed[check] {
+					t.Errorf("%v is allowed, and was denied before the removal", check)
+				}
+				if !isInFull[check] && !isInSource[check] && len(cycles) == 0 {
+					t.Errorf("%v is allowed, and the source does not give it", check)
 				}
 			}
-			expectFacts(t, factsOf(after), want)
-			for _, resource := range modelResources {
-				isListed := slices.ContainsFunc(done.OtherTenants, func(c struct{ Resource string }) bool {
-					return c.Resource == resource || slices.Contains(before.Ancestors(resource, nil), c.Resource)
-				})
-				if !isListed && !api.IsBelow(resource, "/ws/1") && decisions(before, resource) != decisions(after, resource) {
-					t.Errorf("access to %s has changed, but the effects on other tenants are %v", resource, done.OtherTenants)
+
+			readmitted, _ := restoreAndUndo(t, restore+" --readmit", before)
+			for uri := range before.ClosedBelow("/", "") {
+				if _, isClosed := factsOf(readmitted)[fact{"closed", uri, "", ""}]; !isClosed {
+					t.Errorf("--readmit has opened %s", uri)
 				}
 			}
-			stage(t, fmt.Sprint("undo --yes ", done.Revision))
-			expectFacts(t, factsOf(loadProject(t, save(t))), factsOf(before))
 		})
 	}
+}
+
+// revokeSome removes a quarter of the source's grants, memberships and links, which random changes rarely hit.
+func revokeSome(n *clitest.Node, random *rand.Rand, source facts) {
+	byText := func(a, b fact) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) }
+	for _, f := range slices.SortedFunc(maps.Keys(source), byText) {
+		r, isRevocable := map[string]planner.Record{
+			"permission": {Kind: planner.Grant, Principal: f.who, Resource: f.place, Name: f.what},
+			"role":       {Kind: planner.Grant, IsRole: true, Principal: f.who, Resource: f.place, Name: f.what},
+			"member":     {Kind: planner.Membership, Principal: f.who, Name: f.what},
+			"link":       {Kind: planner.Link, Resource: f.place, Name: f.what},
+		}[f.kind]
+		if isRevocable && random.IntN(4) == 0 {
+			changes, _ := planner.Changes([]*planner.Difference{{Action: planner.Remove, Record: r}}, nil)
+			request := &changesv1.ApplyRequest{ProjectName: api.DefaultProject, Changes: changes}
+			_, _ = changesv1.NewChangesServiceClient(n.Conn).Apply(n.Ctx, request) // an earlier change may have removed it
+		}
+	}
+}
+
+// restoreAndUndo returns the project after a restore, and the links that would have closed a cycle. It checks what holds with any flags.
+func restoreAndUndo(t *testing.T, restore string, before *fsm.Project) (after *fsm.Project, cycles []fact) {
+	t.Helper()
+	var done struct {
+		Revision     uint64
+		OtherTenants []struct{ Resource string }                 `json:"other_tenants"`
+		LeftOut      []struct{ Reason, Resource, Parent string } `json:"left_out"`
+	}
+	clitest.Decode(t, restore+" --yes", &done)
+	after = loadProject(t, save(t))
+	for _, left := range done.LeftOut {
+		if left.Reason == "LINK_CYCLE" {
+			cycles = append(cycles, fact{"link", left.Resource, "", left.Parent})
+		}
+	}
+	outside := func(p *fsm.Project) facts {
+		all := factsOf(p)
+		maps.DeleteFunc(all, func(f fact, _ string) bool { return f.isIn("/ws/1") })
+		return all
+	}
+	expectFacts(t, outside(after), outside(before))
+	for _, resource := range modelResources {
+		isListed := slices.ContainsFunc(done.OtherTenants, func(c struct{ Resource string }) bool {
+			return c.Resource == resource || slices.Contains(before.Ancestors(resource, nil), c.Resource)
+		})
+		if !isListed && !api.IsBelow(resource, "/ws/1") && decisions(before, resource) != decisions(after, resource) {
+			t.Errorf("access to %s has changed, but the effects on other tenants are %v", resource, done.OtherTenants)
+		}
+	}
+	if done.Revision != 0 {
+		stage(t, fmt.Sprint("undo --yes ", done.Revision))
+	}
+	expectFacts(t, factsOf(loadProject(t, save(t))), factsOf(before))
+	return after, cycles
+}
+
+type check struct{ user, permission, resource string }
+
+func allowed(p *fsm.Project) map[check]bool {
+	all := map[check]bool{}
+	for _, user := range modelUsers {
+		for permission := range p.Permissions("") {
+			for _, resource := range append([]string{"/ws/1"}, modelResources...) {
+				if p.Allows(fsm.Subject{Principal: user}, resource, permission) {
+					all[check{user, permission.Name, resource}] = true
+				}
+			}
+		}
+	}
+	return all
 }
 
 func decisions(p *fsm.Project, resource string) (all string) {

@@ -49,11 +49,13 @@ type builder struct {
 	clock   planner.Expiry
 	present map[string]bool         // the principals that have something in the tenant now
 	hidden  map[planner.Record]bool // the stored restrictions that only a mapping has placed
+	// isHistoryShort says that the history that this key can read does not go back to the source.
+	isHistoryShort bool
 }
 
 func (r *restore) plan(from *source) (*plan, error) {
-	p := &plan{report: report{Tenant: string(r.tenant), Source: from.description, IsMove: from.isMove, Readmit: r.Readmit, DryRun: r.DryRun},
-		desired: planner.NewState(), roleIDs: map[string]string{}, readAt: time.Now()}
+	p := &plan{report: report{Tenant: string(r.tenant), Source: from.description, IsMove: from.isMove, Readmit: r.Readmit, Reopen: r.Reopen,
+		DryRun: r.DryRun}, desired: planner.NewState(), roleIDs: map[string]string{}, readAt: time.Now()}
 	now, err := r.readContents()
 	if err != nil {
 		return nil, err
@@ -88,8 +90,9 @@ func (r *restore) plan(from *source) (*plan, error) {
 	if err := b.keepClosedByMapping(); err != nil {
 		return nil, err
 	}
-	b.admit()
-	b.addStops()
+	trail := b.traceStops()
+	b.withhold(trail)
+	b.addStops(trail)
 	b.keepNeededByMapped()
 	b.keepUntouched()
 	b.noteOutside(inbound)

@@ -14,67 +14,72 @@ import (
 // maxListedMembers is how many members of a shared group the report names.
 const maxListedMembers = 1000
 
-// admit lists the principals that have nothing in the tenant now. Without --readmit, it takes what they would gain out of the desired state.
+// findPresent notes the principals that have something in the tenant now.
 //
 // Only a principal's own grants, and memberships in the tenant's groups, count. Access through a shared group, a public grant or a reserved
 // permission does not: a removed member usually keeps that.
-func (b *builder) admit() {
+func (b *builder) findPresent() {
 	b.present = map[string]bool{}
 	for r := range b.now.Records {
 		isReserved := r.IsDirectGrant() && b.now.Reserved[r.Name]
-		if (r.Kind == planner.Grant || r.Kind == planner.Membership) && r.Principal != fsm.Everyone && !isReserved {
+		if isAccess(r) && r.Principal != fsm.Everyone && !isReserved {
 			b.present[r.Principal] = true
 		}
 	}
 	b.isAbandoned = len(b.present) == 0
-	// The members of the tenant's own groups are looked at instead of these. One without members may get them from checks.
+}
+
+func isAccess(r planner.Record) bool { return r.Kind == planner.Grant || r.Kind == planner.Membership }
+
+// admit lists the principals that have been removed or demoted. Without --readmit, it takes what they would gain out of the desired state.
+//
+// A principal is demoted if it has lost access in any other way than with a removed resource. A record is no loss if the principal's
+// replacements give as much, as after a promotion.
+func (b *builder) admit(lost *losses, replacements *access) {
+	// One of the tenant's own groups is there if its members are. One without members may get them from checks.
 	hasMembers := map[string]bool{}
 	for r := range b.from.Records {
 		if r.Kind == planner.Membership {
 			hasMembers[r.Name] = true
 		}
 	}
+	wanted := b.desiredAccess()
 	gains := map[string][]planner.Record{}
-	for r, v := range b.desired.Records {
-		if (r.Kind == planner.Grant || r.Kind == planner.Membership) && v.Until > b.now.Records[r].Until && !b.present[r.Principal] && !hasMembers[r.Principal] {
+	isDemoted := map[string]bool{}
+	for _, r := range sorted(b.desired) {
+		v, left := b.desired.Records[r], lost.remains[r]
+		if !isAccess(r) || v.Until <= left.stored() || v.Until <= replacements.coversUntil(r, wanted) {
+			continue
+		}
+		if left.until < v.Until {
+			isDemoted[r.Principal] = true
+		}
+		if b.isRevokedInClosed(r, lost) {
+			b.leaveOut(r, v.Until, revokedInClosed)
+			b.limit(r, left.stored())
+		} else {
 			gains[r.Principal] = append(gains[r.Principal], r)
 		}
 	}
+	if b.Reopen { // which covers all public grants
+		delete(gains, fsm.Everyone)
+	}
 	for _, principal := range slices.Sorted(maps.Keys(gains)) {
-		entry := readmission{Holder: plantext.HolderOf(principal)}
-		for _, r := range slices.SortedFunc(slices.Values(gains[principal]), planner.Record.Compare) {
+		isStillThere := b.present[principal] || hasMembers[principal]
+		if isStillThere && !isDemoted[principal] {
+			continue
+		}
+		entry := readmission{Holder: plantext.HolderOf(principal), WentWithResource: !isDemoted[principal]}
+		for _, r := range gains[principal] {
 			entry.Records = append(entry.Records, plantext.RecordOf(r, b.desired.Records[r].Until))
-			if b.Readmit {
-				continue
-			}
-			if delete(b.desired.Records, r); b.now.Has(r) {
-				b.desired.Add(r, b.now.Records[r])
+			if !b.Readmit {
+				b.limit(r, lost.remains[r].stored())
 			}
 		}
-		if fsm.IsGroup(principal) && principal != fsm.Everyone {
+		if fsm.IsGroup(principal) && principal != fsm.Everyone && !hasMembers[principal] {
 			entry.Members, entry.MoreMembers = b.outsidersIn(principal)
 		}
 		b.Readmissions = append(b.Readmissions, entry)
-	}
-	b.admitByOpening()
-}
-
-// admitByOpening is admit for the closed resources that keep outsiders out: the tenant's own path, and those with a parent outside.
-func (b *builder) admitByOpening() {
-	var closed []planner.Record
-	admit := func(uri string, entry readmission) {
-		if r := (planner.Record{Kind: planner.Closed, Resource: uri}); b.now.Has(r) && !b.desired.Has(r) {
-			b.Readmissions, closed = append(b.Readmissions, entry), append(closed, r)
-		}
-	}
-	admit(b.Tenant, readmission{FromAbove: true})
-	for _, link := range outboundLinks(b.desired, b.restore.tenant) {
-		admit(link.Resource, readmission{FromParent: link.Name, Resource: link.Resource})
-	}
-	if !b.Readmit {
-		for _, r := range closed {
-			b.desired.Put(r, nil)
-		}
 	}
 }
 

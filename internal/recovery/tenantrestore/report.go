@@ -25,6 +25,7 @@ type report struct {
 	IsMove       bool                           `json:"move"`
 	DryRun       bool                           `json:"dry_run"`
 	Readmit      bool                           `json:"readmit"`
+	Reopen       bool                           `json:"reopen"`
 	Changes      plantext.List[plantext.Change] `json:"changes"`
 	Effect       json.RawMessage                `json:"effect,omitempty"`
 	OtherTenants plantext.List[crossing]        `json:"other_tenants"`
@@ -84,15 +85,12 @@ func (r *report) keep(kept planner.Record, until planner.Expiry, why *obstacle) 
 	r.Kept = append(r.Kept, omission{plantext.RecordOf(kept, until), why.reason, why.message})
 }
 
-// A readmission is the access of a principal that has nothing in the tenant now.
+// A readmission is the access of a principal that has been removed or demoted.
 type readmission struct {
 	plantext.Holder
-	// FromAbove stands for all who have a grant above the tenant, which is closed now.
-	FromAbove bool `json:"from_above,omitempty"`
-	// FromParent stands for all who have access to that outside parent of Resource, which is closed now.
-	FromParent string            `json:"from_parent,omitempty"`
-	Resource   string            `json:"resource,omitempty"`
-	Records    []plantext.Record `json:"records,omitempty"`
+	// WentWithResource says that the history shows that all the records went with a resource, so nobody has revoked them.
+	WentWithResource bool              `json:"went_with_resource,omitempty"`
+	Records          []plantext.Record `json:"records,omitempty"`
 	// Members are those of a shared group who have nothing in the tenant either.
 	Members     []string `json:"members,omitempty"`
 	MoreMembers bool     `json:"more_members,omitempty"`
@@ -100,12 +98,6 @@ type readmission struct {
 
 func (r readmission) String() string {
 	const shownRecords, shownMembers = 3, 10
-	if r.FromAbove {
-		return "all who have a grant above the tenant: it is closed now, and was open"
-	}
-	if r.FromParent != "" {
-		return "all who have access to " + cli.Name(r.FromParent) + ": " + cli.Name(r.Resource) + ", which is linked to it, is closed now, and was open"
-	}
 	text := r.Name()
 	if members := cli.Map(r.Members[:min(len(r.Members), shownMembers)], cli.Name); len(members) > 0 {
 		if r.MoreMembers || len(members) < len(r.Members) {
@@ -189,12 +181,26 @@ func (p *plan) lines() []string {
 	if lines = append(lines, plantext.Section("effects on other tenants", others)...); len(others) == 0 && len(p.steps) > 0 {
 		lines = append(lines, "no effects on other tenants")
 	}
-	outsiders := "have nothing in the tenant now, and stay out without --readmit"
-	if p.Readmit {
-		outsiders = "have nothing in the tenant now, and are readmitted"
-	}
-	return slices.Concat(lines, plantext.Section(outsiders, cli.Map(p.Readmissions, readmission.String)), plantext.Section("left out", cli.Map(p.LeftOut, omission.String)),
+	return slices.Concat(lines, p.readmissionLines(), plantext.Section("left out", cli.Map(p.LeftOut, omission.String)),
 		plantext.Section("kept, although not in the source", cli.Map(p.Kept, omission.String)), plantext.Section("notes", p.Notes))
+}
+
+// readmissionLines lists those whose access somebody has revoked separately, so that a deleted tenant's other members do not hide them.
+func (p *plan) readmissionLines() []string {
+	var revoked, absent []string
+	for _, r := range p.Readmissions {
+		if r.WentWithResource {
+			absent = append(absent, r.String())
+		} else {
+			revoked = append(revoked, r.String())
+		}
+	}
+	outcome := "get this back only with --readmit"
+	if p.Readmit {
+		outcome = "are readmitted"
+	}
+	return slices.Concat(plantext.Section("have lost access, as by a removal or a demotion, and "+outcome, revoked),
+		plantext.Section("have nothing in the tenant since a resource was removed, and "+outcome, absent))
 }
 
 func (p *plan) writeJSON(w io.Writer) error {

@@ -25,7 +25,7 @@ type Options struct {
 	On                              cli.Resource
 	From, Organisation, FromProject string
 	Backup                          backupsource.Source
-	DryRun, Readmit, Hold           bool
+	DryRun, Readmit, Reopen, Hold   bool
 	Confirm                         cli.Confirmation
 }
 

@@ -34,7 +34,7 @@ func TestRestoreAndUndo(t *testing.T) {
 			t.Parallel()
 			clitest.StartTenants(t)
 			stage(t, everyKind+"; grant zoe --role viewer --on /ws/10; grant root --role viewer --on /ws/*")
-			then, restore := policy(t, "/ws/1"), save(t)+" --readmit --yes"
+			then, restore := policy(t, "/ws/1"), save(t)+" --readmit --reopen --yes"
 			stage(t, damage)
 			damaged := policy(t, "/")
 			if preview := decode(t, restore+" --dry-run"); len(preview.Changes) == 0 || preview.Applied != 0 {
@@ -60,7 +60,8 @@ func TestPreview(t *testing.T) {
 		grant ben --permission read --on /ws/1/shared; resource link /ws/1/in --to /ws/2/out; resource link /ws/2/in --to /ws/1/shared; resource link /ws/2/other --to /ws/1/doc`)
 	restore := save(t)
 	stage(t, `revoke group:support --permission read --on /ws/1 --yes; revoke --everyone --permission read --on /ws/1/blog --yes; principal remove anna --on /ws/1 --yes;
-		revoke ben --permission read --on /ws/1/shared --yes; resource unlink /ws/1/in --from /ws/2/out --yes; resource link /ws/1/leak --to /ws/2; stop ben --on /ws/1/x --yes`)
+		resource remove /ws/1/shared --yes; resource link /ws/2/in --to /ws/1/shared; resource unlink /ws/1/in --from /ws/2/out --yes;
+		resource link /ws/1/leak --to /ws/2; stop ben --on /ws/1/x --yes`)
 	clitest.Replay(t, clitest.Transcript{restore + " --dry-run", cli.ExitOK, `
 source: <any>
 2 changes:
@@ -74,12 +75,12 @@ effects on other tenants:
   those who have access to /ws/2 no longer inherit it on /ws/1/leak
   /ws/2/in inherits from /ws/1/shared, which these changes affect:
     add grant of permission read to ben on /ws/1/shared
-have nothing in the tenant now, and stay out without --readmit:
+have lost access, as by a removal or a demotion, and get this back only with --readmit:
   anna: member of group:eng@/ws/1
-  everyone: read on /ws/1/blog
   group:support (with sam): read on /ws/1
 left out:
   link from /ws/1/in to /ws/2/out: it links to or from a resource outside the tenant
+  grant of permission read to everyone on /ws/1/blog: it has been removed since: --reopen reverts that
 kept, although not in the source:
   stop of ben on /ws/1/x: stops stay as they are
 `})
@@ -87,7 +88,9 @@ kept, although not in the source:
 	says(t, cli.ExitOK, restore+" --yes", "restored /ws/1: 2 changes\nto undo: remit undo ")
 	expectAccess(t, "ben read /ws/2/in; !anna read /ws/1; !sam read /ws/1; !anyone read /ws/1/blog; !anna read /ws/1/leak")
 	says(t, cli.ExitOK, restore+" --yes --readmit", "are readmitted", "/ws/2/other inherits from /ws/1/doc, which these changes affect:\n    add grant of permission read to group:support on /ws/1\n    add membership of anna")
-	expectAccess(t, "anna read /ws/1; sam read /ws/1; anyone read /ws/1/blog")
+	expectAccess(t, "anna read /ws/1; sam read /ws/1; !anyone read /ws/1/blog")
+	stage(t, restore+" --yes --reopen")
+	expectAccess(t, "anyone read /ws/1/blog")
 }
 
 // TestLeftOut_Long has what a restore does not reset, or resets only in part.
@@ -121,7 +124,8 @@ func TestLeftOut_Long(t *testing.T) {
 		{name: "removed member with a reserved grant", before: reserved + "; grant anna --permission plan --on /ws/1", after: "group remove eng@/ws/1 anna --yes",
 			access: "!anna read /ws/1; anna plan /ws/1", says: "anna: member of group:eng@/ws/1"},
 		{name: "plan in a role", before: reserved + "; role create pro --permission plan; grant ben --role pro --on /ws/1", after: "revoke ben --role pro --on /ws/1 --yes",
-			access: "ben plan /ws/1", says: "grants of the shared role pro return, and it has the reserved permission plan"},
+			flags: "--readmit", access: "ben plan /ws/1",
+			says: "grants of the shared role pro return, and it has the reserved permission plan"},
 		{name: "deleted group whose members come with checks", before: "group create sso --scope /ws/1; grant group:sso@/ws/1 --role viewer --on /ws/1",
 			after: "group delete sso@/ws/1 --yes", access: "!group:sso@/ws/1 read /ws/1", says: "group:sso@/ws/1: viewer on /ws/1"},
 		{name: "cancelled plan", before: reserved + "; grant ben --permission plan --on /ws/1", after: "revoke ben --permission plan --on /ws/1 --yes",
@@ -135,7 +139,8 @@ func TestLeftOut_Long(t *testing.T) {
 		{name: "links across that still exist", before: "resource link /ws/1/a --to /ws/2/doc", after: "resource link /ws/2/b --to /ws/1/doc",
 			access: "ben write /ws/1/a; ben write /ws/2/b"},
 		{name: "cycle through another tenant", before: "resource link /ws/1/a --to /ws/1/b; resource link /ws/1/b --to /ws/2/x",
-			after: "resource unlink /ws/1/a --from /ws/1/b --yes; resource link /ws/2/x --to /ws/1/a", access: "anna read /ws/1", leftOut: []string{"link LINK_CYCLE"}},
+			after: "resource unlink /ws/1/a --from /ws/1/b --yes; resource link /ws/2/x --to /ws/1/a", flags: "--reopen",
+			access: "anna read /ws/1", leftOut: []string{"link LINK_CYCLE"}},
 		{name: "deleted definitions", before: "group create support; grant group:support --permission read --on /ws/1; grant ben --permission write --on /ws/1",
 			after: "group delete support --yes; role delete viewer --yes; permission delete write --yes", flags: "--readmit", access: "!anna read /ws/1; !group:support read /ws/1",
 			leftOut: []string{"grant MISSING", "grant MISSING", "grant MISSING", "role MISSING", "role MISSING"}},
@@ -143,7 +148,8 @@ func TestLeftOut_Long(t *testing.T) {
 			access: "anna read /ws/1; !anna write /ws/1", says: "the shared role viewer is now named reader"},
 		{name: "renamed permission", before: "grant cleo --permission write --on /ws/1", after: remove + "; permission update write --rename edit; permission create write",
 			flags: "--readmit", access: "cleo edit /ws/1; !cleo write /ws/1; ben edit /ws/1/doc; !ben write /ws/1/doc"},
-		{name: "role recreated alike", after: "role delete viewer --yes; role create viewer --permission read", access: "anna read /ws/1"},
+		{name: "role recreated alike", after: "role delete viewer --yes; role create viewer --permission read", flags: "--readmit --reopen",
+			access: "anna read /ws/1"},
 		{name: "role recreated otherwise", after: "role delete viewer --yes; role create viewer --permission read --permission write", access: "!anna write /ws/1",
 			leftOut: []string{"grant MISSING", "role MISSING"}},
 		{name: "group sent with checks", before: "grant group:sso@/ws/1 --role viewer --on /ws/1", after: "group create sso --scope /ws/1; group add sso@/ws/1 eve",
@@ -151,7 +157,7 @@ func TestLeftOut_Long(t *testing.T) {
 		{name: "removed member of a shared group", before: "group create staff; group add staff anna; grant group:staff --permission read --on /ws/1/blog",
 			after: "principal remove anna --on /ws/1 --yes", access: "!anna read /ws/1", says: "anna: member of group:eng@/ws/1"},
 		{name: "tenant closed since", before: "grant root --role viewer --on /ws", after: "resource close /ws/1 --yes", access: "!root read /ws/1",
-			says: "all who have a grant above the tenant"},
+			says: "closed resource /ws/1: it has been closed since"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -189,7 +195,7 @@ func TestRemovedStop(t *testing.T) {
 		if history := says(t, cli.ExitOK, "history --on /ws/1/a"); strings.Contains(history, "anna") != (forget == "") {
 			t.Fatalf("the history is %s", history)
 		}
-		done := decode(t, restore)
+		done := decode(t, restore+" --readmit") // without the history, Anna's grant counts as revoked
 		expectAccess(t, "!anna write /ws/1/a; ben write /ws/1/doc")
 		if want := []string{"stop STOP"}; !slices.Equal(done.reasons(), want) || done.Applied != 2 {
 			t.Errorf("the result is %+v, want two changes without %q", done, want)
@@ -204,11 +210,11 @@ func TestAccessFromAnOutsideParent(t *testing.T) {
 	stage(t, "grant mal --role viewer --on /ws/2; resource link /ws/1/a --to /ws/2/x; resource link /ws/1/b --to /ws/2/y; resource link /ws/1/c --to /ws/1/b/z")
 	restore := save(t) + " --yes"
 	stage(t, "resource close /ws/1/a --yes; resource unlink /ws/1/c --from /ws/1/b/z --yes")
-	says(t, cli.ExitOK, restore, "all who have access to /ws/2/x: /ws/1/a, which is linked to it, is closed now",
+	says(t, cli.ExitOK, restore+" --readmit", "closed resource /ws/1/a: it has been closed since")
+	expectAccess(t, "!mal read /ws/1/a; !mal read /ws/1/c")
+	says(t, cli.ExitOK, restore+" --reopen", "through /ws/1/a, and these changes affect where:\n    open /ws/1/a",
 		"those who have access to /ws/2/y inherit it through /ws/1/b, and these changes affect where:\n    add link from /ws/1/c to /ws/1/b/z")
-	expectAccess(t, "!mal read /ws/1/a; mal read /ws/1/c")
-	says(t, cli.ExitOK, restore+" --readmit", "through /ws/1/a, and these changes affect where:\n    open /ws/1/a")
-	expectAccess(t, "mal read /ws/1/a")
+	expectAccess(t, "mal read /ws/1/a; mal read /ws/1/c")
 }
 
 func TestExpiredAccess_Long(t *testing.T) {

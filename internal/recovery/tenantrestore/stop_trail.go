@@ -46,7 +46,8 @@ type fate struct {
 // stillStored is later than any split.
 var stillStored = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// A stopTrail follows stops back through the history, to where they would be in the source. Like undo, it uses fsm.Cause.Carry.
+// A stopTrail follows stops back through the history, to where they would be in the source. Like undo, it uses fsm.Cause.Carry. It
+// follows closed resources in the same way, under keys of the type fsm.TypeResource.
 type stopTrail struct {
 	fates map[fsm.Record]fate
 	// names are those that permissions had.
@@ -57,7 +58,7 @@ type stopTrail struct {
 	mapped map[fsm.Record]bool
 }
 
-// A stopEdit is a change of a stop, or a move.
+// A stopEdit is a change of a stop or a closed resource, or a move.
 type stopEdit struct {
 	*historyv1.Change
 	at     api.Position
@@ -68,6 +69,9 @@ type stopEdit struct {
 }
 
 func (b *builder) stopKey(r planner.Record) fsm.Record {
+	if r.Kind == planner.Closed {
+		return fsm.Record{Type: fsm.TypeResource, On: r.Resource}
+	}
 	key := fsm.Record{Type: fsm.TypeResourceStop, Who: r.Principal, On: r.Resource}
 	if r.Name != "" {
 		key.ID, _ = fsm.ParseID(b.getPermission(r.Name).GetId())
@@ -93,15 +97,16 @@ func (t *stopTrail) forgetPresumed(key fsm.Record) {
 
 func (b *builder) traceStops() *stopTrail {
 	t := &stopTrail{fates: map[fsm.Record]fate{}, names: map[fsm.ID]string{}, paths: []string{b.Tenant}, mapped: map[fsm.Record]bool{}}
+	if b.from.isMove { // this history is not the source's
+		return t
+	}
 	for r := range b.now.Records {
-		if r.Kind == planner.StoppedOn {
+		if r.Kind.IsRestriction() {
 			t.fates[b.stopKey(r)] = fate{outcome: standing, seen: stillStored}
 		}
 	}
 	for r := range b.hidden {
-		if r.Kind == planner.StoppedOn {
-			t.mapped[b.stopKey(r)] = true
-		}
+		t.mapped[b.stopKey(r)] = true
 	}
 	var edits []stopEdit
 	for i := 0; i < len(t.paths) && b.err == nil; i++ {
@@ -114,7 +119,7 @@ func (b *builder) traceStops() *stopTrail {
 		return cmp.Compare(y.at.Revision, x.at.Revision)
 	})
 	for _, e := range edits {
-		if e.Type == historyv1.RecordType_RESOURCE_STOP {
+		if isRestriction(e.Change) {
 			t.revert(e)
 		} else if b.revertMove(t, e.Cause); len(t.fates) > maxFates {
 			b.err = cmp.Or(b.err, errors.New("nothing changed: the tenant's stops have moved too often to follow them: choose a later source"))
@@ -126,14 +131,11 @@ func (b *builder) traceStops() *stopTrail {
 
 // readStopEdits returns those on a path since the source, newest first. It adds the targets of moves to the trail's paths.
 func (b *builder) readStopEdits(t *stopTrail, path string) (all []stopEdit) {
-	first, err := b.eachEvent(path, 0, func(event *historyv1.Event) bool {
+	b.eachEventSince(path, func(event *historyv1.Event) {
 		at, _ := api.ParsePosition(event.Token)
 		e := stopEdit{at: at, time: event.Time.AsTime(), isUndo: len(event.Undoes) > 0, isMapped: event.GetMapped()}
-		if at.Epoch == b.from.epoch && at.Revision <= b.from.revision || at.Epoch != b.from.epoch && e.time.Before(b.from.changed) {
-			return false
-		}
 		for i, c := range slices.Backward(event.Changes) {
-			if e.Change = c; c.Type == historyv1.RecordType_RESOURCE_STOP {
+			if e.Change = c; isRestriction(c) {
 				all = append(all, e)
 			}
 			if !isVisibleMove(c.Cause) || i > 0 && proto.Equal(event.Changes[i-1].Cause, c.Cause) {
@@ -144,18 +146,38 @@ func (b *builder) readStopEdits(t *stopTrail, path string) (all []stopEdit) {
 				t.paths = append(t.paths, c.Cause.To)
 			}
 		}
-		return true
 	})
-	const risk = ": a newer stop that went with its resource may be missing"
+	return all
+}
+
+// eachEventSince visits the history of a path since the source, newest first, and notes if some of it is missing.
+func (b *builder) eachEventSince(path string, visit func(*historyv1.Event)) {
+	first, err := b.eachEvent(path, 0, func(event *historyv1.Event) bool {
+		at, _ := api.ParsePosition(event.Token)
+		isInSource := at.Revision <= b.from.revision
+		if at.Epoch != b.from.epoch {
+			isInSource = event.Time.AsTime().Before(b.from.changed)
+		}
+		if !isInSource {
+			visit(event)
+		}
+		return !isInSource
+	})
+	const risk = ": a newer restriction that went with its resource may be missing, and earlier removals count as revocations"
 	switch {
 	case api.IsDenied(err):
+		b.isHistoryShort = true
 		b.note("this key cannot read the history" + risk)
 	case err != nil:
 		b.err = cmp.Or(b.err, err)
 	case first.Begins != nil && first.Begins.AsTime().After(b.from.changed):
+		b.isHistoryShort = true
 		b.note("the history goes back only to " + cli.Instant(first.Begins) + risk)
 	}
-	return all
+}
+
+func isRestriction(c *historyv1.Change) bool {
+	return c.Type == historyv1.RecordType_RESOURCE_STOP || c.Type == historyv1.RecordType_RESOURCE
 }
 
 func isVisibleMove(c *historyv1.Cause) bool {
@@ -165,6 +187,9 @@ func isVisibleMove(c *historyv1.Cause) bool {
 // revert notes a change of a stop, unless a later one has decided its fate.
 func (t *stopTrail) revert(e stopEdit) {
 	keys := []fsm.Record{{Type: fsm.TypeResourceStop, Who: cli.HolderOf(e), On: e.ResourceUri}}
+	if e.Type == historyv1.RecordType_RESOURCE {
+		keys[0] = fsm.Record{Type: fsm.TypeResource, On: e.ResourceUri}
+	}
 	if stop := keys[0]; len(e.Permissions) > 0 {
 		keys = cli.Map(e.Permissions, func(p *historyv1.NamedRecord) fsm.Record {
 			stop.ID, _ = fsm.ParseID(p.Id)
@@ -173,7 +198,7 @@ func (t *stopTrail) revert(e stopEdit) {
 		})
 	}
 	for _, key := range keys {
-		isPlaced := e.Action == historyv1.Action_STOPPED
+		isPlaced := e.Action == historyv1.Action_STOPPED || e.Action == historyv1.Action_CLOSED
 		if isPlaced && e.isMapped || e.Action == historyv1.Action_UPDATED { // from then on, only a mapping had placed it
 			t.forgetPresumed(key)
 		}
@@ -215,7 +240,7 @@ func (b *builder) revertMove(t *stopTrail, move *historyv1.Cause) {
 		}
 	}
 	if maps.Copy(t.fates, carried); len(above) > 0 && b.restore.tenant.has(move.From) {
-		b.note(fmt.Sprintf("%s has moved to %s since: the stops on %s do not apply at its old path",
+		b.note(fmt.Sprintf("%s has moved to %s since: the restrictions on %s do not apply at its old path",
 			cli.Name(move.From), cli.Name(move.To), cli.NameList(planner.SetOf(above))))
 	}
 }

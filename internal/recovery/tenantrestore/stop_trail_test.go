@@ -70,7 +70,7 @@ func TestRevertedRestrictionsAreNamed(t *testing.T) {
 	restore := save(t)
 	stage(t, `resource close /ws/1/x --yes; group remove eng@/ws/1 anna --at 2097-01-01 --yes; role update reviewer@/ws/1 --add-if amount<=5 --yes;
 		stop --everyone --on /ws/1/archive --yes; resource move /ws/1/doc /ws/1/archive/doc --yes`)
-	says(t, cli.ExitOK, restore+" --readmit --dry-run", "the stops on /ws/1/archive do not apply at its old path",
+	says(t, cli.ExitOK, restore+" --readmit --reopen --dry-run", "the restrictions on /ws/1/archive do not apply at its old path",
 		"reverted restrictions:\n  extend membership of anna in group:eng@/ws/1\n  open /ws/1/x\n  widen role reviewer@/ws/1 (- if 'amount <= 5')\n")
 }
 

@@ -16,7 +16,7 @@ var stopsStay = &obstacle{"STOP", "stops stay as they are"}
 //
 // A moved tenant brings all of the source's. Within a project, every stop returns that nobody has lifted, at each path that its resource has
 // had since. Otherwise, restoring that resource would give a suspended member more than they had at any time.
-func (b *builder) addStops() {
+func (b *builder) addStops(trail *stopTrail) {
 	stops := slices.DeleteFunc(b.from.sorted(), func(r planner.Record) bool { return r.Kind != planner.StoppedOn })
 	mapped := slices.DeleteFunc(slices.Clone(stops), func(r planner.Record) bool { return !b.wasOnlyMapped(r) })
 	stops = slices.DeleteFunc(stops, b.wasOnlyMapped)
@@ -34,7 +34,7 @@ func (b *builder) addStops() {
 		return
 	}
 	b.noteStopsAbove()
-	trail, usedNow, usedAfter := b.traceStops(), inUse(b.now.State), inUse(b.desired)
+	usedNow, usedAfter := inUse(b.now.State), inUse(b.desired)
 	for _, then := range mapped {
 		trail.forgetPresumed(b.sourceStopKey(then))
 	}
@@ -53,7 +53,7 @@ func (b *builder) addStops() {
 	}
 	b.copyStopsAsSplit(trail)
 	for key, f := range trail.fates {
-		if f.outcome != standing || !b.restore.tenant.has(key.On) {
+		if key.Type != fsm.TypeResourceStop || f.outcome != standing || !b.restore.tenant.has(key.On) {
 			continue
 		}
 		r := planner.Record{Kind: planner.StoppedOn, Principal: key.Who, Resource: key.On}

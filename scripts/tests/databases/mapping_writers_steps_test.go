@@ -302,7 +302,7 @@ func (r *writersRun) restoreTenant() {
 	tenant := r.tenant()
 	isInTenant := func(f fact) bool { return strings.HasPrefix(f.on, tenant) || strings.HasSuffix(f.name, "@"+tenant) }
 	r.byHand(handWrite{
-		line:      fmt.Sprintf("restore --on %s --from %s --readmit --yes", tenant, oneOf(r.random, r.snapshots...)),
+		line:      fmt.Sprintf("restore --on %s --from %s --readmit --reopen --yes", tenant, oneOf(r.random, r.snapshots...)),
 		mayAdd:    func(f fact) bool { return isInTenant(f) && r.everHandMade.contains(f) },
 		mayRemove: isInTenant,
 		outcome:   mustSucceed,
