@@ -51,12 +51,13 @@ type Node struct {
 	people    *signin.Verifier
 	routes    *routes.File // nil without a route table
 
-	bootstrap bootstrap
-	formed    atomic.Bool // Form has returned without an error
-	drain     drain
-	evidence  evidenceKeeper
-	skipped   atomic.Pointer[skippedSpan] // for the backup
-	urgent    chan struct{}               // see UrgentSource
+	bootstrap   bootstrap
+	formed      atomic.Bool // Form has returned without an error
+	drain       drain
+	evidence    evidenceKeeper
+	unconfirmed unconfirmedLog
+	skipped     atomic.Pointer[skippedSpan] // for the backup
+	urgent      chan struct{}               // see UrgentSource
 
 	stop    context.CancelFunc // ends what runs in the background
 	running sync.WaitGroup
@@ -67,6 +68,7 @@ type Node struct {
 func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 	n := &Node{cfg: cfg, logger: cfg.Logger, metrics: metrics.New(cmp.Or(cfg.Version, "unknown")), calls: lateHandler{open: make(chan struct{})}}
 	n.evidence.node = n
+	n.unconfirmed.node = n
 	if cfg.ForwardAuthRoutes != "" {
 		if n.routes, err = routes.Open(cfg.ForwardAuthRoutes, cfg.Logger); err != nil {
 			return nil, err
@@ -99,7 +101,7 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 	}
 	n.people, n.urgent = n.newVerifier(), make(chan struct{}, 1)
 	api := server.Config{
-		Log: n.cluster, Store: n.store, Logger: cfg.Logger, Observer: n,
+		Log: n.cluster, Store: n.store, Logger: cfg.Logger, Observer: n, Unconfirmed: n.unconfirmed.state,
 		Cluster: n.cluster, Level: cfg.heldLevel(), StalenessBound: cfg.StalenessBound, MemoryLimit: cfg.MemoryLimit, People: n.people,
 		Hold: cfg.Hold, Urgent: n.urgent, MinLevel: cfg.minLevel,
 	}
@@ -118,6 +120,7 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 	n.stop = stop
 	n.running.Go(func() { s.Run(background) })
 	n.running.Go(func() { n.takeKeyRequests(background) })
+	n.running.Go(func() { n.unconfirmed.releaseWhenConfirmed(background) })
 	n.running.Go(func() {
 		select {
 		case <-n.cluster.Failed():

@@ -21,6 +21,11 @@ const identityService = "/identity-service/v1"
 // signInPath needs no key.
 const signInPath = identityService + "/sign-in"
 
+const clusterService = "/cluster-service/v1"
+
+// membersPath works on a node that cannot admit other calls yet.
+const membersPath = clusterService + "/members"
+
 func permissionsRoutes(conn grpc.ClientConnInterface) []route {
 	s := service{base: "/permissions-service/v1"}
 	client := permissionsv1.NewPermissionsServiceClient(conn)
@@ -198,7 +203,7 @@ func identityRoutes(conn grpc.ClientConnInterface) []route {
 }
 
 func clusterRoutes(conn grpc.ClientConnInterface) []route {
-	s := service{base: "/cluster-service/v1"}
+	s := service{base: clusterService}
 	client := clusterv1.NewClusterServiceClient(conn)
 	s.handle("GET /members", unary(client.ListMembers))
 	return s.routes

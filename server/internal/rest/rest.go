@@ -80,7 +80,7 @@ func (rt router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeError(w, linesUndeclared.With(httpapi.Excerpt(r.Header.Get("Content-Type"))))
 		return
 	}
-	if r.URL.Path == signInPath { // which reads no body
+	if r.URL.Path == signInPath || r.URL.Path == membersPath && r.ContentLength == 0 { // which read no body
 		rt.options.Admit = nil
 	}
 	call, err := rt.options.Begin(w, r)

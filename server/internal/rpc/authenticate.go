@@ -92,7 +92,8 @@ type authenticator struct {
 	*States
 	*Peers
 	People      *People
-	UnknownKeys chan struct{} // holds one for each call with an unknown key
+	UnknownKeys chan struct{}                    // holds one for each call with an unknown key
+	Unconfirmed func(context.Context) *fsm.State // see Config
 }
 
 // Authenticate finds out who calls. UNAUTHENTICATED ends a client's attempts, so no key is
@@ -228,7 +229,7 @@ func (a admitting) keyed(method string, handle grpc.MethodHandler) grpc.MethodHa
 	return func(service any, ctx context.Context, decode func(any) error, interceptor grpc.UnaryServerInterceptor) (resp any, err error) {
 		ctx, exchange := a.pipeline.Boundary.begin(ctx, method)
 		defer exchange.end(&err)
-		c, err := a.pipeline.Authenticator.Authenticate(ctx)
+		c, err := a.pipeline.Authenticator.authenticateFor(ctx, op)
 		if err != nil {
 			return nil, err
 		}

@@ -69,6 +69,8 @@ type Call struct {
 	settled      bool                      // its outcome is in the log
 	Undoes       bool                      // it is a part that takes back an earlier change
 	Idle         bool                      // it is a write that found nothing to do, and so the log has not validated it
+
+	isUnconfirmed bool // State is the end of the log of a node without a leader: see authenticateFor
 }
 
 // Name returns the name of the call's method, without its service.

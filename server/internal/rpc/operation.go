@@ -64,6 +64,8 @@ type Operation struct {
 	AtAnyLevel bool
 	// ExplainsQuorum says that an operator whose call finds no leader is told which voters are away.
 	ExplainsQuorum bool
+	// WithoutLeader says that a node answers it for an operator even before it has heard from a leader. It requires ExplainsQuorum.
+	WithoutLeader bool
 	// OnMismatch says that a node answers it although the states of the nodes differ, and IfSound only if this node's is not the wrong one.
 	OnMismatch, IfSound bool
 }

@@ -65,6 +65,8 @@ type Config struct {
 	// takes no operator's calls about them.
 	Cluster Cluster
 	Logger  *slog.Logger
+	// Unconfirmed returns the state at the end of the node's own log, or nil if the node knows a leader. It is optional, and needs Cluster.
+	Unconfirmed func(context.Context) *fsm.State
 	// Observer hears of all calls; it may be nil.
 	Observer Observer
 	// Tracer makes a span of each call; nil for none.
@@ -134,7 +136,10 @@ func New(cfg Config) *Pipeline {
 		p.States.Fresh.compare = cfg.Cluster.Compare
 		cfg.Cluster.DeclareStalenessBound(p.States.Fresh.Bound)
 	}
-	p.Authenticator = &authenticator{p.States, p.Peers, &People{Verifier: cfg.People, logger: cfg.Logger, started: started}, make(chan struct{}, maxUnknownKeys)}
+	p.Authenticator = &authenticator{
+		States: p.States, Peers: p.Peers, People: &People{Verifier: cfg.People, logger: cfg.Logger, started: started},
+		UnknownKeys: make(chan struct{}, maxUnknownKeys), Unconfirmed: cfg.Unconfirmed,
+	}
 	p.Reader = &Reader{States: p.States, Turns: fairqueue.New(cores), TypeErrors: typecheck.NewRecorder()}
 	p.Memory = &memoryWatch{states: p.States, cluster: cfg.Cluster, logger: cfg.Logger}
 	p.Memory.Least.Store(cfg.MemoryLimit)

@@ -59,6 +59,14 @@ func (q quorum) lost() string {
 		q.voters-len(q.Away), q.voters, q.voters/2+1)
 }
 
+// Outage describes a quorum that is gone, and names the missing voters. It is empty while there is a quorum.
+func (q quorum) Outage() string {
+	if q.spare() >= 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s; missing voters: %s", q.lost(), q.names())
+}
+
 // names are the voters that are away, for people.
 func (q quorum) names() string {
 	names := convert.All(q.Away, func(m *clusterv1.Member) string { return fmt.Sprintf("%q (%s)", m.Name, m.Id) })

@@ -53,6 +53,9 @@ func (p *Pipeline) serve(ctx context.Context, req any, info *grpc.UnaryServerInf
 	switch {
 	case op == undeclared:
 		return response{call: c}, adminauth.NotAllowed.With(c.Method)
+	case c.isUnconfirmed:
+		resp, err := p.run(ctx, c, handler)
+		return response{resp: resp}, err // without a revision token, because that revision may never be committed
 	case op.Runs != AnyNode:
 		a, err := p.lead(ctx, c, handler)
 		if err == nil && op.Finish != nil {
@@ -89,8 +92,8 @@ func (p *Pipeline) authenticate(ctx context.Context, method string, op *Operatio
 	c, admitted := ctx.Value(admittedKey{}).(*Call)
 	if !admitted {
 		var err error
-		if c, err = p.Authenticator.Authenticate(ctx); err != nil {
-			return nil, p.Peers.explainLostQuorum(ctx, c, op, err)
+		if c, err = p.Authenticator.authenticateFor(ctx, op); err != nil {
+			return nil, err
 		}
 	}
 	c.Method, c.Op, c.Request = method, op, req

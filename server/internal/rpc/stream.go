@@ -39,9 +39,9 @@ func (p *Pipeline) authorized(ctx context.Context, stream grpc.ServerStream, inf
 	if err := p.Peers.requireSoundState(op); err != nil {
 		return nil, err
 	}
-	c, err := p.Authenticator.Authenticate(ctx)
+	c, err := p.Authenticator.authenticateFor(ctx, op)
 	if err != nil {
-		return nil, p.Peers.explainLostQuorum(ctx, c, op, err)
+		return nil, err
 	}
 	c.Method, c.Op = info.FullMethod, op
 	if err := p.checkLevelFor(op); err != nil {

@@ -38,7 +38,7 @@ func (s *Service) ListMembers(ctx context.Context, _ *clusterv1.ListMembersReque
 	if err != nil {
 		return nil, err
 	}
-	state := s.Store.State()
+	state := rpc.CallOf(ctx).State
 	members = Assess(members)
 	noteClusterHold(state, members...)
 	return &clusterv1.ListMembersResponse{Members: members, ClusterId: state.Cluster.String(), HeldSince: heldSince(state)}, nil
@@ -50,7 +50,7 @@ func (s *Service) GetStatus(ctx context.Context, _ *clusterv1.GetStatusRequest) 
 	if err != nil {
 		return nil, err
 	}
-	state := s.Store.State()
+	state := rpc.CallOf(ctx).State
 	resp := &clusterv1.GetStatusResponse{ClusterId: state.Cluster.String(), Epoch: state.Epoch.String(), HeldSince: heldSince(state)}
 	for _, m := range Assess(members) {
 		if m.Id == s.cluster.ID() {
@@ -67,6 +67,10 @@ func (s *Service) GetStatus(ctx context.Context, _ *clusterv1.GetStatusRequest) 
 	}
 	if resp.Node == nil {
 		return nil, problem.NodeRemoved.With(s.cluster.ID())
+	}
+	if outage := rpc.QuorumOf(members).Outage(); outage != "" {
+		resp.Node.Problems = append(resp.Node.Problems, outage)
+		resp.Node.Healthy = false
 	}
 	resp.Node.Notes = slices.Concat(resp.Node.Notes, otherHoldsNotes(resp.Node, members), otherBackupNotes(resp.Node, members))
 	noteClusterHold(state, resp.Node)

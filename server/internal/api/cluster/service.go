@@ -35,8 +35,8 @@ func New(p *rpc.Pipeline, levels *leader.Levels) *Service {
 // Below fsm.MinLevel, everything works that is no write, because a member that is unreachable or older keeps the level from rising.
 func (s *Service) Operations() rpc.Operations {
 	all := rpc.Operations{
-		"ListMembers":      {OnMismatch: true},
-		"GetStatus":        {OnMismatch: true},
+		"ListMembers":      {OnMismatch: true, WithoutLeader: true},
+		"GetStatus":        {OnMismatch: true, WithoutLeader: true},
 		"Join":             {PublicAlone: true},               // the cluster to be joined checks the key
 		"Leave":            {OnMismatch: true, IfSound: true}, // a node with a wrong state would authorize by that
 		"SaveSnapshot":     {},

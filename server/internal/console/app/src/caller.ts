@@ -14,6 +14,22 @@ export interface Caller {
   hasKey?: boolean;
 }
 
+/** An Outage is a cluster key on a node that cannot serve reads, for example without a quorum, but lists its members. */
+export interface Outage {
+  api: Api;
+  reason: string;
+  retry: () => Promise<void>;
+}
+
+/** isOutage says whether a key that could not be identified can still list the members. */
+async function isOutage(api: Api, problem: unknown): Promise<boolean> {
+  if (!(problem instanceof Problem) || problem.status !== 503) return false;
+  return api.get('/cluster-service/v1/members').then(
+    () => true,
+    () => false,
+  );
+}
+
 /** identify finds out what a key or a session is for. */
 async function identify(api: Api): Promise<Omit<Caller, 'api'>> {
   const me = await api.get<Identity>('/organisation-service/v1/whoami');
@@ -42,6 +58,7 @@ type Views = Pick<Listener, 'reached' | 'changed' | 'warned'>;
 
 interface Shown {
   caller?: Caller;
+  outage?: Outage;
   /** Whether the node has said if somebody is signed in. Until then the page shows nothing. */
   isKnown?: boolean;
   standing?: Standing;
@@ -58,7 +75,7 @@ function newDoor(views: Views, show: (shown: Shown) => void) {
   const leave = (notice: string) => {
     round++;
     clearTimeout(timer);
-    set({ caller: undefined, notice });
+    set({ caller: undefined, outage: undefined, notice });
   };
   const later = (pause: number) => {
     clearTimeout(timer);
@@ -70,7 +87,7 @@ function newDoor(views: Views, show: (shown: Shown) => void) {
       // Otherwise the next one at this browser would be this person, once they are active again.
       if (problem.reason === 'PERSON_STOPPED' && !now.caller?.hasKey && now.standing?.principal)
         end().catch(() => undefined);
-      if (now.caller) leave(`You were signed out: ${problem.message}`);
+      if (now.caller || now.outage) leave(`You were signed out: ${problem.message}`);
     },
     async ranOut() {
       const standing = await ask();
@@ -93,7 +110,7 @@ function newDoor(views: Views, show: (shown: Shown) => void) {
 
   /** look also reads again what the person may do: groups and grants change. */
   async function look() {
-    if (now.caller?.hasKey) return;
+    if (now.caller?.hasKey || now.outage) return;
     const began = round;
     try {
       const { principal } = await ask();
@@ -116,17 +133,25 @@ function newDoor(views: Views, show: (shown: Shown) => void) {
     }
   }
 
+  async function enter(key: string) {
+    const api = new Api(key, listener);
+    let shown: Partial<Shown>;
+    try {
+      shown = { caller: { api, ...(await identify(api)), hasKey: true } };
+    } catch (problem) {
+      if (!(await isOutage(api, problem))) throw problem;
+      shown = { outage: { api, reason: (problem as Problem).message, retry: () => enter(key) } };
+    }
+    leave('');
+    set(shown);
+  }
+
   return {
     look,
-    async enter(key: string) {
-      const api = new Api(key, listener);
-      const found = await identify(api);
-      leave('');
-      set({ caller: { api, ...found, hasKey: true } });
-    },
+    enter,
     /** signOut fails if the node does not answer, as only the node can remove the cookies. */
     async signOut() {
-      if (!now.caller?.hasKey) await end();
+      if (!now.caller?.hasKey && !now.outage) await end();
       leave('');
       // Somebody may have added a provider meanwhile.
       set({ standing: await renew().catch(() => undefined) });

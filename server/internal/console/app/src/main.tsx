@@ -6,6 +6,7 @@ import { LocationProvider, useLocation } from 'preact-iso/router';
 import { useCaller, type Caller } from './caller';
 import { menuOf } from './menu';
 import type { Member } from './messages';
+import { OutageView } from './outage';
 import { Dialog } from './parts/dialog';
 import { Entity, Icon } from './parts/icon';
 import { Expires, Link, Listed, Name, Until } from './parts/names';
@@ -77,12 +78,13 @@ function Console() {
   // One write can have warnings from the API client and from its view.
   const warn = (more: string[]) => setWarnings((shown) => [...new Set([...shown, ...more])]);
   const dismiss = () => setWarnings([]);
-  const { caller, isKnown, standing, notice, enter, look, signOut } = useCaller({
+  const { caller, outage, isKnown, standing, notice, enter, look, signOut } = useCaller({
     reached: setReached,
     changed: () => setChanges((n) => n + 1),
     warned: warn,
   });
   useEffect(dismiss, [caller?.me.principal]);
+  if (outage) return <OutageView outage={outage} isReached={isReached} signOut={signOut} />;
   if (!caller) return isKnown ? <SignIn notice={notice} providers={standing?.providers ?? 0} enter={enter} /> : null;
   if (caller.me.person && caller.me.rights.length === 0)
     return <NoRights me={caller.me} leftOut={standing?.groups_left_out} look={look} signOut={signOut} />;

@@ -31,14 +31,17 @@ export class Node {
   constructor(
     readonly url: string,
     readonly grpc: string,
+    private readonly stateDirectory: string,
     private readonly args: string[],
   ) {}
 
-  async start() {
-    this.process = spawn(remit, ['serve', ...this.args], { env: { PATH: process.env.PATH, REMIT_ROOT_KEY: rootKey } });
+  /** start returns when the probe succeeds. */
+  async start(probe = '/readyz') {
+    const env = { PATH: process.env.PATH, REMIT_ROOT_KEY: rootKey, XDG_STATE_HOME: this.stateDirectory };
+    this.process = spawn(remit, ['serve', ...this.args], { env });
     this.process.stderr!.on('data', (text) => (this.output += text));
     for (let tries = 0; ; tries++) {
-      const isReady = await fetch(`${this.url}/readyz`).then(
+      const isReady = await fetch(this.url + probe).then(
         (answer) => answer.ok,
         () => false,
       );
@@ -81,7 +84,7 @@ export async function startNodes(
   const gossip = Array.from({ length: count }, (_, i) => `127.0.0.1:${ports[i * 4 + 3]}`);
   const nodes = gossip.map((gossipAddress, i) => {
     const [http, grpc, raft] = ports.slice(i * 4) as [number, number, number];
-    return new Node(`http://127.0.0.1:${http}`, `127.0.0.1:${grpc}`, [
+    return new Node(`http://127.0.0.1:${http}`, `127.0.0.1:${grpc}`, folder, [
       '--data-dir',
       join(folder, String(i)),
       '--node-name',
