@@ -61,6 +61,8 @@ type Config struct {
 	// ClusterID is the cluster that the node is part of; the zero one if that is not said.
 	// The node then takes no data folder of another cluster and joins no other.
 	ClusterID uuid.UUID
+	// BootstrapRecord, if set, is the file that shows that DataDir has held a cluster. A node without state names it while it waits.
+	BootstrapRecord string
 	// HTTPAddr and GRPCAddr are where clients reach the node; members are told.
 	HTTPAddr, GRPCAddr string
 	// TLS is the node's certificate and the authority it trusts; nil leaves

@@ -170,6 +170,11 @@ func (f *formation) look() formView {
 			"If the node is new or its data is lost, run remit join",
 			f.cfg.DataDir, own)
 	}
+	if record := f.cfg.BootstrapRecord; record != "" {
+		return wait("its data directory %s is empty, although it has held a cluster: check that its disk is mounted. "+
+			"If the data is lost, run remit join, or recover from a backup. To start a new, empty cluster instead, delete %s and restart",
+			f.cfg.DataDir, record)
+	}
 	if want == nil || want.Expect == 0 {
 		return wait("it is waiting to join a cluster: run remit join, or start it with --bootstrap-expect")
 	}

@@ -88,6 +88,7 @@ func (r *release) imageOf(p program) (v1.Image, error) {
 			Env: []string{
 				"PATH=/usr/bin",
 				"REMIT_DATA_DIR=/var/lib/remit",
+				"XDG_STATE_HOME=/tmp", // outlives a restart of the container, after which a bind mount may lack its disk
 				"REMIT_HTTP_ADDR=0.0.0.0:7600",
 				"REMIT_GRPC_ADDR=0.0.0.0:7601",
 				"REMIT_METRICS_ADDR=0.0.0.0:7604",

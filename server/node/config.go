@@ -69,6 +69,10 @@ type Config struct {
 	JoinKey string
 	// ClusterID, if set, is the only cluster that the node belongs to or joins.
 	ClusterID uuid.UUID
+	// BootstrapRecord, if set, is the file that shows that DataDir has held a cluster, which is why Expect is 0.
+	BootstrapRecord string
+	// OnMember, if set, is called by Form once the node has a cluster's log, and before it writes the cluster's first command.
+	OnMember func()
 	// Level is the newest level of formats and semantics that the node claims to support;
 	// fsm.MaxLevel if zero.
 	Level uint32
@@ -79,6 +83,10 @@ type Config struct {
 	minLevel uint32
 	// RootKey is the secret of the first key of a new cluster; random if empty.
 	RootKey string
+	// RootKeyHash, unless zero, takes the place of RootKey: it is the SHA-256 hash of that secret.
+	RootKeyHash [32]byte
+	// SaveRootKey, if set, gets a random root key before that becomes valid. If it fails, the cluster does not start.
+	SaveRootKey func(key string) error
 	// BootstrapProject is the name of the first project of a new cluster.
 	BootstrapProject string
 	// NoRateLimits starts a new cluster without rate limits.

@@ -55,12 +55,16 @@ func (n *Node) Formed() bool { return n.formed.Load() }
 // An earlier process may have been killed before it wrote the first command of the cluster. Then
 // this one writes it.
 func (n *Node) Form(ctx context.Context) error {
+	formation := cluster.Formation{Expect: n.cfg.Expect, Joins: n.cfg.JoinKey != "" || n.cfg.Disposable, RootKeyProof: n.cfg.rootKeyProof()}
 	if n.cluster.HasState() {
 		if n.cfg.RootKey != "" {
 			n.logger.Warn("ignoring the root key: it is only used for bootstrap, and the cluster already has data")
 		}
-	} else if _, err := n.cluster.Form(ctx, cluster.Formation{Expect: n.cfg.Expect, Joins: n.cfg.JoinKey != "" || n.cfg.Disposable, RootKeyProof: rootKeyProof(n.cfg.RootKey)}); err != nil {
+	} else if _, err := n.cluster.Form(ctx, formation); err != nil {
 		return fmt.Errorf("bootstrap the cluster: %w", err)
+	}
+	if n.cfg.OnMember != nil {
+		n.cfg.OnMember()
 	}
 	for told := ctx; n.store.State().Cluster == (fsm.ID{}); {
 		if err := n.initialiseAsLeader(ctx); err != nil {
@@ -121,13 +125,20 @@ func outlive(parent context.Context, by time.Duration) (context.Context, context
 }
 
 // rootKeyProof shows other nodes whether they were given the same root key.
-func rootKeyProof(key string) []byte {
-	if key == "" {
+func (c *Config) rootKeyProof() []byte {
+	var proof [sha256.Size]byte
+	switch {
+	case c.RootKey != "":
+		proof = sha256.Sum256([]byte("remit bootstrap\x00" + c.RootKey))
+	case c.hasRootKeyHash():
+		proof = sha256.Sum256(append([]byte("remit bootstrap hash\x00"), c.RootKeyHash[:]...))
+	default:
 		return nil
 	}
-	proof := sha256.Sum256([]byte("remit bootstrap\x00" + key))
 	return proof[:]
 }
+
+func (c *Config) hasRootKeyHash() bool { return c.RootKeyHash != [sha256.Size]byte{} }
 
 // initialiseAsLeader writes the first command if the node leads. The coordinator has to do it,
 // because nobody else knows a random root key. Another leader hands over to it.
@@ -186,9 +197,9 @@ func (n *Node) drawFirstCommand() error {
 	if !ok {
 		return errors.New("the cluster has no ID")
 	}
-	hash := sha256.Sum256([]byte(n.cfg.RootKey))
-	if n.cfg.RootKey == "" {
-		n.bootstrap.drawn, hash = seed.NewSecret()
+	hash, err := n.chooseRootKey()
+	if err != nil {
+		return err
 	}
 	body := &fsm.Init{
 		Cluster: id, Epoch: seed.NewID(), Level: n.cfg.heldLevel(),
@@ -203,7 +214,21 @@ func (n *Node) drawFirstCommand() error {
 	}
 	rand.Read(body.Secret[:])
 	command := fsm.Command{Envelope: fsm.Envelope{Request: seed.NewID(), Time: time.Now().UnixMilli()}, Body: body}
-	var err error
 	n.bootstrap.command, err = command.Encode()
 	return err
+}
+
+// chooseRootKey returns the hash of the root key that was given, or else of a random one.
+func (n *Node) chooseRootKey() (hash [sha256.Size]byte, err error) {
+	if n.cfg.RootKey != "" {
+		return sha256.Sum256([]byte(n.cfg.RootKey)), nil
+	}
+	if n.cfg.hasRootKeyHash() {
+		return n.cfg.RootKeyHash, nil
+	}
+	n.bootstrap.drawn, hash = seed.NewSecret()
+	if n.cfg.SaveRootKey == nil {
+		return hash, nil
+	}
+	return hash, n.cfg.SaveRootKey(n.bootstrap.drawn)
 }

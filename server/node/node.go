@@ -168,7 +168,7 @@ func (n *Node) openCluster() (err error) {
 		Describe: n.describe, Digest: n.digest, Await: n.await, Sums: n.sums, ApplyNoop: n.applyNoop, OnLeave: n.onLeave,
 		OnCommit: n.metrics.Committed, OnApply: n.metrics.Applied, RaftMultiplier: cfg.RaftMultiplier,
 		Disposable: cfg.Disposable, DisposableTimeout: cfg.DisposableTimeout, ReplicaKeys: cfg.ReplicaKeys, Admit: n.admit,
-		Heir: &n.evidence,
+		Heir: &n.evidence, BootstrapRecord: cfg.BootstrapRecord,
 	}
 	if cfg.JoinKey != "" {
 		own.Expect = cfg.Expect

@@ -33,6 +33,7 @@ type serveOptions struct {
 	gossipKey    string
 	replicaKey   string
 	clusterID    string
+	rootKeyHash  string
 	snapshotSize uint64 // MiB
 	minFreeDisk  uint64 // MiB
 	memoryLimit  uint64 // MiB
@@ -51,6 +52,9 @@ type serveOptions struct {
 	privateIssuers    []string
 	issuerCA          string
 	issuerProxy       string
+
+	isTemporary bool // the data is deleted when the node exits
+	printsKey   bool // a generated root key is printed, and not written to a file
 }
 
 // NewCommand returns the command that runs a node.
@@ -66,14 +70,16 @@ every node.
 
 To bootstrap a three-node cluster by hand, start each node with --bootstrap-expect 3 and with --join set
 to another node's gossip address. The nodes read the root key, which is the cluster's first API key,
-from REMIT_ROOT_KEY. If it is not set, one node generates a key and prints it.
+from REMIT_ROOT_KEY. If it is not set, one node generates a key. It prints the key only to a terminal,
+and otherwise writes it to the file root-key in its data directory.
 
 To add a node to an existing cluster, start it without --bootstrap-expect and run remit join. If
 REMIT_JOIN_KEY is set, the node joins automatically. A node that already has data resumes from it
 and ignores these flags.
 
-Once the cluster exists, set --cluster-id on every node. Without it, a node whose disk is not
-mounted finds an empty directory and bootstraps a new cluster.
+A data directory bootstraps only once, so that a node whose disk is not mounted does not start an
+empty cluster. The node records that in $XDG_STATE_HOME/remit, by default ~/.local/state/remit. If it
+cannot write there, it logs a warning: then set --cluster-id once the cluster exists.
 
 Nodes on different machines require --tls-cert, --tls-key, --tls-ca and --gossip-key. You can create
 certificates with remit cert. Alternatively, set --tls-ca and --tls-ca-key, and each node issues its
@@ -114,6 +120,8 @@ in a YAML file for --config, like node1.yaml in the examples.`,
 	flags.StringVar(&o.replicaKey, "replica-key", "", "`secret` that admits disposable replicas, the same on them and on all voters; voters accept several, separated by commas; prefer the environment variable")
 	flags.StringVar(&o.node.BootstrapProject, "bootstrap-project", api.DefaultProject, "`name` of the first project in a new cluster")
 	flags.StringVar(&o.node.RootKey, "root-key", "", "`secret` of the first API key in a new cluster, random by default; prefer the environment variable, because other users can see flags")
+	flags.StringVar(&o.rootKeyHash, "root-key-hash", "",
+		"SHA-256 `hash` of the root key in hexadecimal, instead of --root-key, so that the node's settings do not contain the key")
 	flags.BoolVar(&o.node.NoRateLimits, "no-rate-limits", false, "bootstrap the cluster without rate limits; you can set them later with remit limits")
 	flags.BoolVar(&o.dev, "dev", false, "run a single-node cluster for development; data is temporary unless you set --data-dir")
 	flags.StringVar(&o.tls.CertFile, "tls-cert", "", "PEM `file` with the node's certificate; TLS files are reloaded when they change")
@@ -199,7 +207,8 @@ func (o *serveOptions) run(cmd *cobra.Command) (err error) {
 	}
 	ctx, stop := o.outliveSignals(cmd.Context())
 	defer stop()
-	if o.node.DataDir == "" {
+	o.isTemporary = o.node.DataDir == ""
+	if o.isTemporary {
 		if o.node.DataDir, err = os.MkdirTemp("", "remit-dev-"); err != nil {
 			return err
 		}
@@ -209,6 +218,8 @@ func (o *serveOptions) run(cmd *cobra.Command) (err error) {
 	if err := o.requireDisk(); err != nil {
 		return err
 	}
+	o.bootstrapOnlyOnce()
+	o.routeRootKey(cmd)
 	started := sync.OnceFunc(o.manager.starting())
 	defer started()
 	if err := o.awaitAddresses(ctx); err != nil {
@@ -355,18 +366,22 @@ func (o *serveOptions) attend(ctx context.Context, cmd *cobra.Command, n *node.N
 	}
 }
 
-// greet prints a text. Nobody else knows a new root key, so it goes to stderr if stdout cannot
-// be written, such as a closed pipe. If a log has stdout, no other text goes there. With a log of JSON, the text is part
-// of it: many read both outputs together.
+// greet prints a text, which may have the root key.
 func (o *serveOptions) greet(cmd *cobra.Command, n *node.Node, text string) {
-	if o.stderr.json || o.node.AuditLog.IsStandardOutput() || o.node.Decisions.Target.IsStandardOutput() {
+	if o.greetsInLog() {
 		_, _ = o.stderr.Write(o.stderr.words(slog.LevelInfo, text))
 		return
 	}
 	_, err := fmt.Fprint(cmd.OutOrStdout(), text)
-	if err != nil && n.RootKey() != "" {
-		fmt.Fprintf(o.stderr, "remit: cannot write to stdout: %v\nRoot key, shown this once: %s\n", err, n.RootKey())
+	if err != nil && o.printsKey && n.RootKey() != "" {
+		o.rescueRootKey(n.RootKey(), err)
 	}
+}
+
+// greetsInLog reports whether texts for people go to the log. If the audit or decision log has stdout, no other text goes there. With a
+// log of JSON, the text is part of it: many read both outputs together.
+func (o *serveOptions) greetsInLog() bool {
+	return o.stderr.json || o.node.AuditLog.IsStandardOutput() || o.node.Decisions.Target.IsStandardOutput()
 }
 
 // welcome says where the node is and what to do next. It is printed in one piece, with the root
@@ -391,7 +406,7 @@ func (o *serveOptions) welcome(n *node.Node) string {
 		}
 		w.WriteString(".\n")
 		return w.String()
-	case !n.HasState() && o.clusterID != "":
+	case !n.HasState() && (o.clusterID != "" || o.node.BootstrapRecord != ""):
 		fmt.Fprintf(&w, "\nThis node is not ready: %s.\n", n.Waiting())
 		return w.String()
 	case !n.HasState() && o.node.Expect > 1:
@@ -404,18 +419,18 @@ func (o *serveOptions) welcome(n *node.Node) string {
 			cli.Command("join", []string{"HOST:PORT"}, "--addr", n.GRPCAddr()))
 		return w.String()
 	}
-	key := n.RootKey()
-	if key != "" {
-		fmt.Fprintf(&w, "\nRoot key, shown this once: %s\n", key)
-	}
+	w.WriteString(o.describeRootKey(n))
 	if !o.dev {
 		if n.StartedCluster() {
 			w.WriteString(o.newCluster(n))
 		}
 		return w.String()
 	}
+	key := n.RootKey()
 	switch {
+	case key != "" && o.printsKey:
 	case key != "":
+		key = "$(cat " + cli.ShellPath(o.rootKeyPath()) + ")"
 	case o.node.RootKey != "" && n.HasKey(o.node.RootKey):
 		key = "$REMIT_ROOT_KEY"
 	default:
@@ -447,9 +462,7 @@ Or try the command line, in another terminal:
 // welcomeMember is printed once the node is a member of a cluster that is ready.
 func (o *serveOptions) welcomeMember(n *node.Node) string {
 	text := fmt.Sprintf("\nThis node is ready, as a member of cluster %s.\n", n.ClusterID())
-	if key := n.RootKey(); key != "" {
-		text += fmt.Sprintf("\nRoot key of the cluster, shown this once: %s\n", key)
-	}
+	text += o.describeRootKey(n)
 	if n.StartedCluster() {
 		text += o.newCluster(n)
 	}
@@ -460,10 +473,5 @@ func (o *serveOptions) welcomeMember(n *node.Node) string {
 // somebody notices a disk that is not mounted.
 func (o *serveOptions) newCluster(n *node.Node) string {
 	o.node.Logger.Warn("a new, empty cluster was started; if this node had data before, its disk is not mounted", "data_dir", o.node.DataDir)
-	return fmt.Sprintf(`
-This node has started a new, empty cluster. If it had data before,
-its disk is not mounted: stop the node, mount the disk, and start it again.
-From now on, start each node with --cluster-id %s
-so that it never starts another cluster.
-`, n.ClusterID())
+	return fmt.Sprintf("\nThis node has started a new, empty cluster, with the ID %s.\n", n.ClusterID())
 }

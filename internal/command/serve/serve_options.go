@@ -49,10 +49,8 @@ func (o *serveOptions) validate() error {
 	if err := fsm.ValidateProjectName(o.node.BootstrapProject); err != nil {
 		return cli.Usagef("--bootstrap-project: %s", err.Message)
 	}
-	if o.node.RootKey != "" {
-		if err := nodeconfig.ValidateRootKey(o.node.RootKey); err != nil {
-			return err
-		}
+	if err := o.validateRootKey(); err != nil {
+		return err
 	}
 	for _, count := range []struct {
 		flag  string

@@ -115,13 +115,13 @@ func TestServePortInUse(t *testing.T) {
 	}
 }
 
-// A root key that was drawn is shown, even where stdout takes nothing.
+// The root key of temporary data is shown, even where stdout takes nothing.
 func TestServeKeepsTheRootKey(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var stderr clustertest.Log
-	code := clitest.Run(ctx, t, []string{"serve", "--bootstrap-expect", "1", "--data-dir", t.TempDir(), "--log-level", "error",
+	code := clitest.Run(ctx, t, []string{"serve", "--dev", "--log-level", "error",
 		"--http-addr", "127.0.0.1:0", "--grpc-addr", "127.0.0.1:0", "--raft-addr", "127.0.0.1:0", "--gossip-addr", "127.0.0.1:0"},
 		strings.NewReader(""), clitest.BrokenPipe(cancel), &stderr)
 	_, key, shown := strings.Cut(stderr.String(), "remit: cannot write to stdout: broken pipe\nRoot key, shown this once: "+seed.KeyPrefix)

@@ -4,6 +4,7 @@ package setup
 import (
 	"bytes"
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
@@ -136,10 +137,9 @@ REMIT_GOSSIP_KEY={{.GossipKey}}
 # The package creates its directory. Without the package, create it for the user that runs the node.
 REMIT_AUDIT_LOG=/var/log/remit/audit.jsonl
 {{.Backups}}
-# For the first start only. Once the cluster is running, set its ID instead: remit status shows it.
+# A node ignores these two once it has belonged to a cluster. The root key itself is only in client.env.
 REMIT_BOOTSTRAP_EXPECT={{len .Hosts}}
-REMIT_ROOT_KEY={{.RootKey}}
-#REMIT_CLUSTER_ID=
+REMIT_ROOT_KEY_HASH={{printf "%x" .RootKeyHash}}
 `))
 
 // writeCluster fills the folder of a new cluster. Clients may call any node by the names in more, too.
@@ -164,7 +164,9 @@ func writeCluster(dir string, hosts, more []string, backups *backupSettings) err
 	settings := struct {
 		Name, Host, GossipKey, RootKey, Backups string
 		Hosts                                   []string
+		RootKeyHash                             [sha256.Size]byte
 	}{GossipKey: base64.StdEncoding.EncodeToString(secrets[0][:]), RootKey: hex.EncodeToString(secrets[1][:])}
+	settings.RootKeyHash = sha256.Sum256([]byte(settings.RootKey))
 	settings.Backups = backups.nodeSettings()
 	for _, host := range hosts {
 		settings.Hosts = append(settings.Hosts, strings.TrimSuffix(net.JoinHostPort(host, ""), ":")) // IPv6 in brackets

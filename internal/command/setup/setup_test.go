@@ -1,6 +1,8 @@
 package setup_test
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -30,7 +32,7 @@ next, once the nodes are running: . cluster/client.env && remit members
 		}
 		return match[1]
 	}
-	rootKey, gossipKey := secret("REMIT_ROOT_KEY", "[0-9a-f]{64}"), secret("REMIT_GOSSIP_KEY", "[A-Za-z0-9+/]{43}=")
+	rootKeyHash, gossipKey := secret("REMIT_ROOT_KEY_HASH", "[0-9a-f]{64}"), secret("REMIT_GOSSIP_KEY", "[A-Za-z0-9+/]{43}=")
 	got := regexp.MustCompile(`(?m)^(#.*)?\n`).ReplaceAllString(settings, "")
 	if want := `REMIT_NODE_NAME=node3
 REMIT_HTTP_ADDR=[fd00::3]:7600
@@ -44,10 +46,10 @@ REMIT_JOIN=10.0.0.1:7603,node2.example.com:7603,[fd00::3]:7603
 REMIT_GOSSIP_KEY=` + gossipKey + `
 REMIT_AUDIT_LOG=/var/log/remit/audit.jsonl
 REMIT_BOOTSTRAP_EXPECT=3
-REMIT_ROOT_KEY=` + rootKey + "\n"; got != want {
+REMIT_ROOT_KEY_HASH=` + rootKeyHash + "\n"; got != want {
 		t.Errorf("settings:\n%s\nwant:\n%s", got, want)
 	}
-	for _, same := range []string{"\nREMIT_ROOT_KEY=" + rootKey + "\n", "\nREMIT_GOSSIP_KEY=" + gossipKey + "\n"} {
+	for _, same := range []string{"\nREMIT_ROOT_KEY_HASH=" + rootKeyHash + "\n", "\nREMIT_GOSSIP_KEY=" + gossipKey + "\n"} {
 		if other := readText(t, "cluster/node1/remit.env"); !strings.Contains(other, same) {
 			t.Errorf("node1 has another secret than node3:\n%s", other)
 		}
@@ -55,6 +57,10 @@ REMIT_ROOT_KEY=` + rootKey + "\n"; got != want {
 	folder, err := os.Getwd()
 	if err != nil {
 		t.Fatal(err)
+	}
+	_, rootKey, _ := strings.Cut(strings.TrimSpace(readText(t, "cluster/client.env")), "REMIT_KEY=")
+	if len(rootKey) != 64 || fmt.Sprintf("%x", sha256.Sum256([]byte(rootKey))) != rootKeyHash || strings.Contains(settings, rootKey) {
+		t.Errorf("the root key is %q, and the settings are:\n%s", rootKey, settings)
 	}
 	client := "export REMIT_ADDR='10.0.0.1:7601,node2.example.com:7601,[fd00::3]:7601'\n" +
 		"export REMIT_TLS_CA=" + folder + "/cluster/ca.pem\nexport REMIT_KEY=" + rootKey + "\n"

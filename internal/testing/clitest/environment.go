@@ -64,8 +64,10 @@ func Main(m *testing.M) {
 		panic(err)
 	}
 	defer func() { _ = os.RemoveAll(directory) }()
-	if err := os.Setenv("XDG_CONFIG_HOME", directory); err != nil {
-		panic(err)
+	for _, name := range []string{"XDG_CONFIG_HOME", "XDG_STATE_HOME"} {
+		if err := os.Setenv(name, directory); err != nil {
+			panic(err)
+		}
 	}
 	time.Local = time.FixedZone("IST", int((5*time.Hour + 30*time.Minute).Seconds()))
 	cli.MeterInterval, api.AsideTime = time.Hour, clustertest.Patience // a slow machine prints the same

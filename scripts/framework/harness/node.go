@@ -119,6 +119,9 @@ func (n *Node) LaunchCommand(ctx context.Context, args ...string) (err error) {
 			env = append(env, name+"="+value)
 		}
 	}
+	if n.Data != "" { // a later run may reuse the path, so the bootstrap record must not outlive the test's directory
+		env = append(env, "XDG_STATE_HOME="+n.Data+"-state")
+	}
 	if n.Fixed && n.Metrics != "" {
 		env = append(env, "REMIT_METRICS_ADDR="+n.Metrics) // the oldest releases have no such flag
 	}

@@ -10,6 +10,7 @@ if [ -d /run/systemd/system ]; then
 fi
 if [ "$1" = purge ]; then
 	rm -f /etc/remit/remit.env /etc/remit/relay.env
+	rm -rf /var/lib/remit-state
 fi
 for folder in /var/lib/remit /var/log/remit /etc/remit; do
 	if [ -n "$(ls -A "$folder" 2>/dev/null)" ]; then

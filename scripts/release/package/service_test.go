@@ -115,6 +115,11 @@ func (m *machine) live(install, upgrade string) {
 	m.await("the node is ready after a restart of the machine", ready)
 	m.run("remit permission get document.read --key " + rootKey)
 
+	m.run("systemctl stop remit && mv /var/lib/remit /var/lib/unmounted && systemctl start remit")
+	m.await("the node waits for its disk", "journalctl --unit remit | grep 'although it has held a cluster'")
+	m.run("systemctl stop remit && rm -r /var/lib/remit && mv /var/lib/unmounted /var/lib/remit && systemctl start remit")
+	m.await("the node is ready with its disk", ready)
+
 	m.startRelay()
 	relay := m.run("systemctl show remit-relay --property MainPID")
 

@@ -32,6 +32,7 @@ var examples = map[string]string{
 	"backup-url": "$dir", "backup-public-key": "age1x0sf5f25jlfvjrk5tg8hws6qvpn0te35qkzve553tcgg2hytwg0qvsr2le",
 	"backup-retention": "2d", "backup-snapshot-interval": "1h", "backup-buffer": "8",
 	"hold": "false", "disposable": "false", "disposable-timeout": "30s", "replica-key": gossipKey, "pprof-addr": "127.0.0.1:0",
+	"root-key-hash": "", // empty, because it cannot be combined with --root-key
 }
 
 // exclusive are groups of flags that cannot be combined: a node is given its certificate, or makes its own.

@@ -29,9 +29,10 @@ func TestJSONLog(t *testing.T) {
 	node := serve(data, "--log-format", "json", "--log-level", "error")
 	node.env = []string{noRateLimits}
 	p := node.start(t)
-	eventually(t, "the node greets", func() bool { return strings.Contains(p.stderr.String(), "From now on") })
+	eventually(t, "the node greets", func() bool { return strings.Contains(p.stderr.String(), "This node has started a new") })
 	greeting := jsonLog(t, p.stderr.String(), "INFO")
-	if !strings.HasPrefix(greeting, "remit is serving: REST http://") || !strings.Contains(greeting, "\nRoot key, shown this once: remit_") || p.stdout.String() != "" {
+	namesKeyFile := strings.Contains(greeting, "\nThe root key is in "+data)
+	if !strings.HasPrefix(greeting, "remit is serving: REST http://") || !namesKeyFile || p.stdout.String() != "" {
 		t.Errorf("it greets with %s, and prints %s", greeting, p.stdout.String())
 	}
 	p.signal(syscall.SIGTERM)

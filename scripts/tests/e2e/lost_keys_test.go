@@ -175,8 +175,8 @@ func TestWrongDisk(t *testing.T) {
 		}
 	}
 	first := serve(folder).start(t).ready()
-	_, id, _ := strings.Cut(first.stdout.String(), "--cluster-id ")
-	id, _, _ = strings.Cut(id, "\n")
+	_, id, _ := strings.Cut(first.stdout.String(), "with the ID ")
+	id, _, _ = strings.Cut(id, ".")
 	end(first)
 	move(folder, disk)
 
@@ -191,18 +191,49 @@ func TestWrongDisk(t *testing.T) {
 	move(disk, folder)
 	end(serve(folder, "--cluster-id", id).start(t).ready())
 
-	// Without --cluster-id the node starts over, and says so.
+	// Without --cluster-id, the node waits too. It starts over only once the file that it names is deleted, and says so.
 	move(folder, disk)
+	waiting := serve(folder).start(t).serves()
+	code, why := waiting.get("/readyz")
+	_, record, isNamed := strings.Cut(strings.TrimSuffix(why, " and restart\n"), "instead, delete ")
+	if code != 503 || !isNamed || !strings.Contains(why, "check that its disk is mounted") {
+		t.Fatalf("a node with its first settings on an empty folder: %d %s", code, why)
+	}
+	end(waiting)
+	noError(t, os.Remove(record))
 	over := serve(folder).start(t).ready()
 	over.awaitLog("is not mounted")
-	for _, said := range []string{over.stdout.String(), over.stderr.String()} {
-		if !strings.Contains(said, "disk") || !strings.Contains(said, "is not mounted") {
-			t.Errorf("a node that started over says %s", said)
-		}
-	}
 	end(over)
 	wrong := serve(folder, "--cluster-id", id).start(t)
 	if code := wrong.exits(); code != 2 || !strings.Contains(wrong.stderr.String(), "check that the right disk is mounted") {
 		t.Errorf("a node on the data of another cluster: %d %s", code, wrong.stderr.String())
 	}
+}
+
+// Three nodes keep their first settings, and restart with none of their disks mounted.
+func TestAllDisksUnmounted(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, 3)
+	f.form(inOrder(3))
+	for _, n := range f.nodes { // which it does after it has written its record
+		eventually(t, "the node greets as a member", func() bool { return strings.Contains(n.stdout.String(), "This node is ready") })
+	}
+	for _, n := range f.nodes {
+		n.kill()
+		noError(t, os.Rename(n.data, n.data+"-disk"))
+	}
+	for _, n := range f.nodes {
+		f.start(n).serves()
+	}
+	for _, n := range f.nodes {
+		if code, why := n.get("/readyz"); code != 503 || !strings.Contains(why, "although it has held a cluster") {
+			t.Errorf("%s: %d %s", n.name, code, why)
+		}
+	}
+
+	for _, n := range f.nodes {
+		n.kill()
+		noError(t, errors.Join(os.RemoveAll(n.data), os.Rename(n.data+"-disk", n.data)))
+	}
+	f.form(inOrder(3))
 }

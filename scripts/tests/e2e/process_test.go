@@ -67,6 +67,7 @@ func run(m *testing.M) int {
 		os.Setenv("GOENV", filepath.Join(folder, "go", "env"))
 	}
 	os.Setenv("XDG_CONFIG_HOME", buildDir)
+	_ = os.Setenv("XDG_STATE_HOME", filepath.Join(buildDir, "state")) // fails only for an invalid name
 	return m.Run()
 }
 

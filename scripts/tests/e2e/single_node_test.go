@@ -176,7 +176,10 @@ func TestDev(t *testing.T) {
 	dataDir := filepath.Join(temp, "given")
 	node.args = append(node.args, "--data-dir", dataDir)
 	p = node.start(t).ready()
-	key = printedKey(t, p)
+	key = savedKey(t, dataDir)
+	if text := p.stdout.String(); !strings.Contains(text, "export REMIT_KEY=$(cat "+filepath.Join(dataDir, "root-key")+") ") {
+		t.Errorf("with a data directory it suggests %s", text)
+	}
 	p.signal(syscall.SIGINT)
 	p.endsCleanly()
 	p = node.start(t).ready()
@@ -200,15 +203,23 @@ func printedKey(t *testing.T, p *process) string {
 	return found[0][1]
 }
 
-// The root key is printed once. It is not in the log, in what later processes print, or in the
-// data folder.
-func TestRootKeyIsShownOnce(t *testing.T) {
+// savedKey is the root key that a node without a terminal wrote to its data directory.
+func savedKey(t *testing.T, dataDir string) string {
+	t.Helper()
+	content, err := os.ReadFile(filepath.Join(dataDir, "root-key"))
+	noError(t, err)
+	return strings.TrimSpace(string(content))
+}
+
+// Without a terminal, the root key is only in its file. It is in no output, and nowhere else in the data directory.
+func TestRootKeyIsOnlyInItsFile(t *testing.T) {
 	t.Parallel()
 	dataDir := t.TempDir()
 	node := serve(dataDir, "--log-level", "debug", "--snapshot-threshold", "1", "--snapshot-interval", "10ms")
 	node.env = nil
 	p := node.start(t).ready()
-	key := printedKey(t, p)
+	key := savedKey(t, dataDir)
+	noError(t, os.Remove(filepath.Join(dataDir, "root-key")))
 	if err := create(t.Context(), p, key, "document.read"); err != nil {
 		t.Fatal(err)
 	}
@@ -226,7 +237,8 @@ func TestRootKeyIsShownOnce(t *testing.T) {
 		t.Errorf("the root key after a restart: %v", err)
 	}
 	for what, text := range map[string]string{
-		"the log": p.stderr.String(), "what the next process prints": next.stdout.String(), "the next process's log": next.stderr.String(),
+		"the greeting": p.stdout.String(),
+		"the log":      p.stderr.String(), "what the next process prints": next.stdout.String(), "the next process's log": next.stderr.String(),
 	} {
 		if strings.Contains(text, key) || keyLine.MatchString(text) || strings.Contains(text, "not_logged") {
 			t.Errorf("%s shows a key:\n%s", what, text)

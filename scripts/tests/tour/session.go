@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/remit-io/remit/scripts/framework/harness"
@@ -23,20 +22,18 @@ type node struct {
 	cluster []string // what makes scripts/cluster start nodes beside it
 }
 
-var rootKeyLine = regexp.MustCompile(`Root key, shown this once: (\S+)\s`)
-
 // startNode runs a node and returns when it serves.
 func startNode(ctx context.Context, remit, data string) (*node, error) {
 	n := &node{Node: harness.Node{Binary: remit, Data: data, Log: os.Stderr}}
 	if err := n.Start(ctx, "--dev", "--log-level", "warn"); err != nil {
 		return nil, err
 	}
-	match, err := n.AwaitOutput(ctx, rootKeyLine)
+	key, err := os.ReadFile(filepath.Join(data, "root-key"))
 	if err != nil {
 		n.Kill()
 		return nil, err
 	}
-	n.Key = match[1]
+	n.Key = strings.TrimSpace(string(key))
 	return n, nil
 }
 
