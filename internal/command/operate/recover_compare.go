@@ -4,6 +4,7 @@ package operate
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -18,8 +19,7 @@ import (
 	"github.com/remit-io/remit/internal/backup/backupsource"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/cli/nodeconfig"
-	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
-	"github.com/remit-io/remit/server"
+	"github.com/remit-io/remit/internal/recovery/impact"
 )
 
 // A recovery is compared with the continuous backup before it happens. A comparison that fails is only a warning.
@@ -70,19 +70,19 @@ func compareSurvivor(cmd *cobra.Command, dataDir string, source *backupsource.So
 			state, err = line.StateAt(cmd.Context(), survivor.LastIndex)
 		}
 		if err == nil {
-			_, err = printRegained(cmd, line, state, nodeconfig.LimitMemory(0, slog.New(slog.DiscardHandler)))
+			_, err = printRegained(cmd, line, state, "", nodeconfig.LimitMemory(0, slog.New(slog.DiscardHandler)))
 		}
 		return err
 	})
 }
 
-// compareRestored says who regains access if a cluster starts from a state, and returns that. The location may be empty.
-func (r *restoring) compareRestored(cmd *cobra.Command, location string, state *fsm.State) (regained *clusterv1.LiftedRestrictions) {
+// compareRestored says who regains access and what is destroyed if a cluster starts from a state. The location may be empty.
+func (r *restoring) compareRestored(cmd *cobra.Command, location string, state *fsm.State) (regained *impact.Report) {
 	if location != "" {
 		compareWithin(cmd, func() error {
 			line, err := r.source.OpenTimeline(cmd, location, state.Epoch)
 			if err == nil {
-				regained, err = printRegained(cmd, line, state, r.node.MemoryLimit)
+				regained, err = printRegained(cmd, line, state, r.node.RootKey, r.node.MemoryLimit)
 			}
 			return err
 		})
@@ -91,8 +91,8 @@ func (r *restoring) compareRestored(cmd *cobra.Command, location string, state *
 	return regained
 }
 
-// printRegained compares a state with the newest of its timeline.
-func printRegained(cmd *cobra.Command, line *backupsource.Timeline, state *fsm.State, memoryLimit uint64) (*clusterv1.LiftedRestrictions, error) {
+// printRegained compares a state with the newest of its timeline. addedKey is the secret of the key that the recovery adds, if any.
+func printRegained(cmd *cobra.Command, line *backupsource.Timeline, state *fsm.State, addedKey string, memoryLimit uint64) (*impact.Report, error) {
 	if line.IsCut {
 		cmd.PrintErrf("warning: the backup has writes after %s, but cannot restore them, because an object is missing\n", line.Newest)
 	}
@@ -109,12 +109,10 @@ func printRegained(cmd *cobra.Command, line *backupsource.Timeline, state *fsm.S
 	if err != nil {
 		return nil, err
 	}
-	state = state.AfterRestore(state, time.Now().UnixMilli()) // without what has expired
-	regained := server.DescribeLifted(newest, state)
-	addRegained(regained, newest, state)
-	printLifted(cmd.ErrOrStderr(), fmt.Sprintf("Compared with %s in the backup, the recovery gives this access back:", line.Newest),
-		regained, organisationNames(state))
-	return regained, nil
+	after := state.AfterRestore(state, time.Now().UnixMilli()) // without what has expired
+	report := impact.Compare(impact.States{Current: newest, Backup: state, After: after, AddedKey: sha256.Sum256([]byte(addedKey))})
+	printImpact(cmd, fmt.Sprintf("Compared with %s in the backup, the recovery", line.Newest), report)
+	return report, nil
 }
 
 // printOtherTimelines says whether the timelines that are not compared suggest that the wrong epoch was chosen.

@@ -17,6 +17,7 @@ import (
 	"github.com/remit-io/remit/internal/backup/backupsource"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/cli/nodeconfig"
+	"github.com/remit-io/remit/internal/recovery/impact"
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	"github.com/remit-io/remit/server/node"
 	"github.com/remit-io/remit/server/seed"
@@ -31,7 +32,7 @@ type restoring struct {
 	source      backupsource.Source
 	backupURL   string
 	dryRun      bool
-	regained    *clusterv1.LiftedRestrictions
+	regained    *impact.Report
 }
 
 // NewRecoverSnapshotCommand returns the command that prepares a data directory from a backup. It shares its settings with remit serve.
@@ -142,7 +143,8 @@ func (r *restoring) run(cmd *cobra.Command, path string) error {
 			Revision  uint64                        `json:"revision"`
 			Key       string                        `json:"key,omitempty"`
 			Regained  *clusterv1.LiftedRestrictions `json:"regained,omitempty"`
-		}{r.node.DataDir, state.Cluster.String(), state.Epoch.String(), state.Revision, generated, r.regained})
+			*impact.Report
+		}{r.node.DataDir, state.Cluster.String(), state.Epoch.String(), state.Revision, generated, r.lifted(), r.regained})
 	}
 	done := fmt.Sprintf("restored %s as cluster %s, whose only member is the node in %s", name, state.Cluster, cli.Name(r.node.DataDir))
 	const next = "Start the node on this data directory. Then start the others, and add each with remit join THIS_NODE:GOSSIP_PORT --addr NEW_NODE:GRPC_PORT."
@@ -163,9 +165,18 @@ func (r *restoring) preview(cmd *cobra.Command, path string) error {
 	if r.output == cli.AsJSON {
 		return cli.WriteIndented(cmd.OutOrStdout(), struct {
 			Regained *clusterv1.LiftedRestrictions `json:"regained,omitempty"`
-		}{r.regained})
+			*impact.Report
+		}{r.lifted(), r.regained})
 	}
 	return cli.Printf(cmd, "dry run: would restore %s\n", name)
+}
+
+// lifted returns the flat list of the access that returns, or nil if nothing was compared.
+func (r *restoring) lifted() *clusterv1.LiftedRestrictions {
+	if r.regained == nil {
+		return nil
+	}
+	return r.regained.Lifted
 }
 
 func nameOfSource(path string, isContinuous bool) string {

@@ -99,8 +99,7 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 				fmt.Fprintln(cmd.ErrOrStderr(), "Your key is not one of them. It is added, so that you can still use it.")
 			}
 			fmt.Fprintln(cmd.ErrOrStderr(), "All other keys that are not in the snapshot stop working.")
-			organisations := organisationNames(b.state)
-			preview, err := previewLifted(cmd.Context(), client, b.state, hash)
+			preview, err := previewRestore(cmd.Context(), client, b.state, hash)
 			if err != nil && dryRun { // which has no other result
 				return err
 			}
@@ -108,14 +107,16 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 				fmt.Fprintf(cmd.ErrOrStderr(), "warning: invalidated keys and deleted users may work again, revoked grants may return, and other restrictions may be lifted: "+
 					"the snapshot cannot be compared with the current data: %v\n", err)
 			}
-			printLifted(cmd.ErrOrStderr(), "The restore lifts these restrictions:", preview, organisations)
+			printImpact(cmd, "The restore", preview)
 			if hold {
 				cmd.PrintErrln("With --hold, all nodes reject checks until you run remit release.")
 			} else {
 				warnOfPartialHold(cmd, client)
 			}
 			if dryRun {
-				return c.Say(cmd, &clusterv1.CommitRestoreResponse{Lifted: preview}, "dry run: nothing changed")
+				return printRestored(cmd, c.Output, &clusterv1.CommitRestoreResponse{}, preview, func() error {
+					return cli.Printf(cmd, "dry run: nothing changed\n")
+				})
 			}
 			what := fmt.Sprintf("%s (revision %d of cluster %s, %d organisations, %d keys)",
 				file, b.Revision, b.Cluster, b.Organisations, b.Keys)
@@ -143,12 +144,9 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 			if err != nil {
 				return err
 			}
-			restored.Lifted = completeLifted(restored.Lifted, preview)
-			err = c.Print(cmd, restored, func() error {
-				printLifted(cmd.ErrOrStderr(), "The restore lifted these restrictions. Reapply any that you still need:", restored.Lifted, organisations)
-				if len(restored.Lifted.GetRestrictions()) > 0 {
-					cmd.PrintErrln("To repeat the revocations since the snapshot, see remit recover revocations --help")
-				}
+			preview.Confirm(restored.Lifted)
+			err = printRestored(cmd, c.Output, restored, preview, func() error {
+				printImpact(cmd, "The completed restore", preview)
 				fmt.Fprintln(cmd.ErrOrStderr(), "Earlier revision tokens are no longer valid. Only the keys in the snapshot, and yours, work now.")
 				return cli.Printf(cmd, "restored %s at revision %d, in epoch %s\n",
 					file, restored.GetRevision(), restored.GetEpoch())

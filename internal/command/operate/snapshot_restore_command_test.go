@@ -102,7 +102,7 @@ func TestRestoreNamesWhatItLifts(t *testing.T) {
 		}
 		return nil
 	}
-	named := "  invalidated or deleted keys work again (1):\n    leaked (" + key + ") in project production of organisation default\n"
+	named := "  invalidated or deleted keys work again (1):\n      leaked (" + key + ") in project production of organisation default\n"
 	if got := clitest.Remit(t, "snapshot", "restore", path); got.Code != cli.ExitError || !strings.Contains(got.Stderr, named) || !onlyPreviewed(f) {
 		t.Errorf("not confirmed: %+v", got)
 	}
