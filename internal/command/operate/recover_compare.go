@@ -92,7 +92,9 @@ func (r *restoring) compareRestored(cmd *cobra.Command, location string, state *
 }
 
 // printRegained compares a state with the newest of its timeline. addedKey is the secret of the key that the recovery adds, if any.
-func printRegained(cmd *cobra.Command, line *backupsource.Timeline, state *fsm.State, addedKey string, memoryLimit uint64) (*impact.Report, error) {
+func printRegained(
+	cmd *cobra.Command, line *backupsource.Timeline, state *fsm.State, addedKey string, memoryLimit uint64,
+) (*impact.Report, error) {
 	if line.IsCut {
 		cmd.PrintErrf("warning: the backup has writes after %s, but cannot restore them, because an object is missing\n", line.Newest)
 	}

@@ -18,7 +18,9 @@ import (
 
 // previewRestore returns what a restore would give back and destroy, or an empty report with an error. It compares the backup with a
 // snapshot of the cluster here, because an upload would change the cluster before anybody has confirmed.
-func previewRestore(ctx context.Context, client clusterv1.ClusterServiceClient, backup *fsm.State, caller [32]byte) (*impact.Report, error) {
+func previewRestore(
+	ctx context.Context, client clusterv1.ClusterServiceClient, backup *fsm.State, caller [32]byte,
+) (*impact.Report, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := client.SaveSnapshot(ctx, &clusterv1.SaveSnapshotRequest{})

@@ -41,8 +41,12 @@ func dependencies(d difference) []subject {
 	inProject := func(kind fsm.RestrictionKind, name string) subject {
 		return subject{kind: kind, organisation: s.organisation, project: s.project, who: name}
 	}
+	organisation := subject{kind: deletedByID, id: s.organisation}
 	switch d.Kind {
 	case kindGrant:
+		if d.in.IsBuiltIn() {
+			return adminDependencies(s)
+		}
 		return []subject{{kind: deletedByID, id: s.id}, inProject(deletedGroup, s.who)}
 	case kindMembership:
 		return []subject{inProject(deletedGroup, s.who), inProject(deletedGroup, s.on)}
@@ -50,9 +54,25 @@ func dependencies(d difference) []subject {
 		return append(inclusions(d.in, s), subject{kind: deletedByID, id: s.id})
 	case fsm.RestrictionDeletedUser:
 		provider, _, _ := strings.Cut(s.who, "/")
-		return []subject{{kind: fsm.RestrictionProvider, organisation: s.organisation, who: provider}, {kind: deletedByID, id: s.organisation}}
+		return []subject{{kind: fsm.RestrictionProvider, organisation: s.organisation, who: provider}, organisation}
 	}
-	return []subject{inProject(fsm.RestrictionDeletedProject, s.project), {kind: deletedByID, id: s.organisation}}
+	return []subject{inProject(fsm.RestrictionDeletedProject, s.project), organisation}
+}
+
+// adminDependencies returns the key that has an admin grant, and the project, role or permission that the grant is on.
+func adminDependencies(s subject) (all []subject) {
+	if id, isKey := fsm.ParseID(strings.TrimPrefix(s.who, "key:")); isKey {
+		all = append(all, subject{kind: deletedByID, id: id})
+	}
+	kind, rest, _ := strings.Cut(strings.TrimPrefix(s.on, fsm.ManagementURI(s.organisation)+"/"), "/")
+	name, _, _ := strings.Cut(rest, "/")
+	if kind == "project" {
+		return append(all, subject{kind: fsm.RestrictionDeletedProject, organisation: s.organisation, project: name, who: name})
+	}
+	if id, isID := fsm.ParseID(name); isID {
+		all = append(all, subject{kind: deletedByID, id: id})
+	}
+	return all
 }
 
 // inclusions returns what a role needs to have a permission through the roles that it includes.

@@ -18,7 +18,7 @@ type subject struct {
 
 // These kinds of subjects stand for many records, which the history does not list.
 const (
-	// deletedByID is a role, a permission or an organisation, and deletedGroup a group.
+	// deletedByID is a role, a permission, a key or an organisation, and deletedGroup a group.
 	deletedByID  fsm.RestrictionKind = "deleted"
 	deletedGroup fsm.RestrictionKind = "deleted group"
 	// allOn is everything that a principal has on one pattern, and allBelow also what it has below it.
@@ -208,6 +208,7 @@ func (h *history) indexChange(c *fsm.Change) {
 	case fsm.TypeKey:
 		if c.Action == fsm.Invalidated {
 			h.note(inProject(fsm.RestrictionInvalidatedKey, c.ID.String(), ""), c.Action)
+			h.note(subject{kind: deletedByID, id: c.ID}, c.Action)
 		}
 		noteExpiry(fsm.KeyPrincipal(c.ID), "key "+c.Name)
 	case fsm.TypeLink:
@@ -227,6 +228,7 @@ func (h *history) indexChange(c *fsm.Change) {
 	case fsm.TypeProject:
 		if c.Action == fsm.Deleted {
 			h.note(inProject(fsm.RestrictionDeletedProject, c.Name, ""), c.Action)
+			h.indexKeysOf(c.Scope)
 		}
 	case fsm.TypeProvider:
 		if c.Action != fsm.Created {
@@ -243,6 +245,15 @@ func (h *history) indexChange(c *fsm.Change) {
 			h.indexDefinition(c)
 		} else {
 			h.note(subject{kind: deletedByID, id: c.ID}, c.Action)
+		}
+	}
+}
+
+// indexKeysOf notes the keys that have gone with a project.
+func (h *history) indexKeysOf(scope fsm.Scope) {
+	if p, ok := projectIn(h.states.After, scope); ok {
+		for key := range p.Keys("") {
+			h.note(subject{kind: deletedByID, id: key.ID}, fsm.Deleted)
 		}
 	}
 }
@@ -276,14 +287,18 @@ func (h *history) indexDefinition(c *fsm.Change) {
 	}
 }
 
+func projectIn(s *fsm.State, scope fsm.Scope) (*fsm.Project, bool) {
+	o, ok := s.Organisation(scope.Organisation)
+	if !ok {
+		return nil, false
+	}
+	return o.ProjectByID(scope.Project)
+}
+
 // nameIn returns the name that a role or a permission has in a state. A restriction is listed under that, and a change has the name at its
 // time, which is the fallback.
 func nameIn(s *fsm.State, scope fsm.Scope, id fsm.ID, fallback string) string {
-	o, ok := s.Organisation(scope.Organisation)
-	if !ok {
-		return fallback
-	}
-	p, ok := o.ProjectByID(scope.Project)
+	p, ok := projectIn(s, scope)
 	if !ok {
 		return fallback
 	}

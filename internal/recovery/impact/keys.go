@@ -61,11 +61,7 @@ type earlierKeys struct {
 
 func readEarlierKeys(s States, o *fsm.Organisation, p *fsm.Project) *earlierKeys {
 	e := &earlierKeys{States: s, byName: map[string]*fsm.Key{}}
-	earlierOrganisation, ok := s.Backup.Organisation(o.ID)
-	if !ok {
-		return e
-	}
-	earlierProject, ok := earlierOrganisation.ProjectByID(p.ID)
+	earlierProject, ok := projectIn(s.Backup, fsm.Scope{Organisation: o.ID, Project: p.ID})
 	if !ok {
 		return e
 	}
@@ -96,12 +92,15 @@ func (e *earlierKeys) notesOn(key *fsm.Key) []string {
 		return []string{"If it has replaced a key that is no longer valid, such as " + names + ", its service has no working key."}
 	case previous == nil || previous.ID == key.ID:
 		return nil
-	case !works(e.After, previous):
-		return []string{"Its service has no working key: it has replaced key " + previous.ID.String() + ", which stays invalid."}
-	case !works(e.Current, previous):
-		return []string{"Its service has no working key once the revocations are repeated: it has replaced key " + previous.ID.String() + "."}
 	}
-	return []string{"The earlier key with this name, " + previous.ID.String() + ", still works."}
+	id := previous.ID.String()
+	switch {
+	case !works(e.After, previous):
+		return []string{"Its service has no working key: it has replaced key " + id + ", which stays invalid."}
+	case !works(e.Current, previous):
+		return []string{"Its service has no working key once the revocations are repeated: it has replaced key " + id + "."}
+	}
+	return []string{"The earlier key with this name, " + id + ", still works."}
 }
 
 // An adminGrant is one admin role or permission of a key.

@@ -125,7 +125,8 @@ func lostProject(o *fsm.Organisation, p *fsm.Project, isOrganisationLost bool) L
 		return loss
 	}
 	if len(countLost(p, &fsm.Project{})) > 0 {
-		export := cli.Command("export", nil, "--backup", newerSnapshot, "--organisation", o.ID.String(), "--project", p.Name, "--format", "yaml")
+		export := cli.Command("export", nil,
+			"--backup", newerSnapshot, "--organisation", o.ID.String(), "--project", p.Name, "--format", "yaml")
 		loss.Commands = append(loss.Commands, export+" | "+cli.Command("apply", nil, "-f", "-", "--project", p.Name))
 	}
 	return loss
@@ -148,7 +149,7 @@ func (r *Report) addDeployments(o *fsm.Organisation, p, restored *fsm.Project) {
 		if restored.Mapping(m.Cursor) == nil {
 			r.Destroyed = append(r.Destroyed, Loss{
 				Kind: LostMapping, Location: locationOf(o, p.Name), Name: m.Name(),
-				Notes: []string{"Its relay loads it again, once it has a working key and the policy is back. remit sync status shows the progress."},
+				Notes: []string{"Its relay loads it again, once it has a working key and the policy is back. See remit sync status."},
 			})
 		}
 	}

@@ -61,7 +61,8 @@ func TestPrintedCommandsReplaceTheLosses(t *testing.T) {
 	before := preview()
 	expectTexts(t, before, "organisation acme\n", "project staging of organisation default\n",
 		"in project production of organisation default: project key, admin role editor on /ws/1\n",
-		"remit key create tenant --project production --admin-role editor --scope /ws/1\n", "remit key create narrow --project production\n",
+		"remit key create tenant --project production --admin-role editor --scope /ws/1\n",
+		"remit key create narrow --project production\n",
 		": backup key\n", ": cluster key, admin role owner\n", ": SCIM key of provider corp\n", "bound to agent:invoices",
 		"provider old of organisation default: goes back", "1 grant, 1 permission in project staging")
 	if strings.Contains(before, "retired") || strings.Contains(before, "s3cret") || strings.Contains(before, "key root (") {
@@ -145,7 +146,8 @@ func TestLostMappingDeploymentAndRecords(t *testing.T) {
 		"grant anna --role viewer --on /a", "resource name /a Archive", "resource open /c --yes")
 	n.RegisterMapping()
 	expectTexts(t, textOf(compare(t, backup)), "  deployment ", "remit deploy --project production", "  mapping ",
-		"1 grant, 2 memberships, 1 link, 1 group, 1 role, 1 permission, 1 display name, 1 opening of a closed resource in project production")
+		"1 grant, 2 memberships, 1 link, 1 group, 1 role, 1 permission, 1 display name, "+
+			"1 opening of a closed resource in project production")
 }
 
 // A recovery compares its snapshot with the continuous backup. The key that it is given is not lost.

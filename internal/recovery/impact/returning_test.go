@@ -86,7 +86,8 @@ func TestMistakeDoesNotHideOffboarding(t *testing.T) {
 				Returning []impact.Group
 			}
 			clitest.Decode(t, "snapshot restore --yes "+backup, &result)
-			if len(result.Returning) < 2 || result.Epoch == "" || result.Lifted.Totals["grant"]+result.Lifted.Totals["membership"] != many+1 {
+			total := result.Lifted.Totals["grant"] + result.Lifted.Totals["membership"]
+			if len(result.Returning) < 2 || result.Epoch == "" || total != many+1 {
 				t.Fatalf("%+v", result)
 			}
 			except := strings.Join(cli.Map(result.Returning[1:], func(g impact.Group) string { return g.Revisions }), ",")
@@ -124,9 +125,12 @@ func TestEachKindFindsItsChange(t *testing.T) {
 		"role create inner --permission pay", "role create outer --role inner", "role create plain --permission read",
 		"group create team", "group add team ben", "grant group:team --permission read --on /t", "resource link /b --to /a",
 		"grant anna --role plain --on /a", "grant cleo --permission old --on /a", "grant dora --permission read --on /a",
-		"grant emil --permission read --on /a", "key create leaked", "key create expiring", "project create gone",
-		"key create inside --project gone", "login configure corp --issuer https://id.invalid --client-id console",
+		"grant emil --permission read --on /a", "key create leaked --admin-role editor", "project create gone",
+		"key create inside --project gone --admin-role viewer",
+		"login configure corp --issuer https://id.invalid --client-id console",
 		"role update plain --rename renamed")
+	expiring, _ := clitest.CreateKey(t, "key create expiring")
+	clitest.Stage(t, "admin grant key:"+expiring+" --role viewer --on /project/gone")
 	backup := stateNow(t)
 	changes := []struct{ command, want string }{
 		{"role update inner --remove-permission pay --yes", "inner, outer"},
@@ -141,9 +145,9 @@ func TestEachKindFindsItsChange(t *testing.T) {
 		{"stop dora", "dora"},
 		{"stop emil --on /a --yes", "emil"},
 		{"principal remove emil --yes", "emil"},
-		{"key invalidate leaked", "leaked"},
+		{"key invalidate leaked", "leaked, key"},
 		{"key invalidate expiring --at" + until, "key"},
-		{"project delete gone --yes", "gone, inside"},
+		{"project delete gone --yes", "gone, inside, key, key"},
 		{"login configure corp --audience shop", "corp"},
 	}
 	for i, change := range changes {
@@ -180,7 +184,8 @@ func TestManyRestrictionsDoNotHideOne(t *testing.T) {
 	for _, change := range []func(string) *changesv1.Change{closeHome, stop, expireViewer} {
 		n.Apply(forEachUser(change)...)
 	}
-	clitest.Stage(t, "resource close /z --yes", "stop zoe --on /z --yes", "stop zoe", "revoke zoe --role admin --on /z --at 2098-01-01T00:00:00Z")
+	clitest.Stage(t, "resource close /z --yes", "stop zoe --on /z --yes", "stop zoe",
+		"revoke zoe --role admin --on /z --at 2098-01-01T00:00:00Z")
 	text := textOf(compare(t, backup))
 	for _, kind := range []string{"closed resources are opened", "stopped principals are resumed", "stops on resources are lifted"} {
 		expectTexts(t, text, kind+" (250):", kind+" (1):")
