@@ -35,6 +35,8 @@ const (
 	NamesChanged = base.NamesChanged
 	// MinLevel is the lowest level at which a node serves requests.
 	MinLevel = base.MinLevel
+	// LevelOfRepairs is the level from which a restore places its own hold, and a release waits for the repair.
+	LevelOfRepairs = base.LevelOfRepairs
 	// MaxLevel is the highest level that this version supports.
 	MaxLevel                = base.MaxLevel
 	MaxNameBytes            = base.MaxNameBytes

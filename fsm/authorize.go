@@ -22,6 +22,7 @@ func (s *State) IsOperator(key ID) bool {
 func (b *batch) authorize(c *Command) *Error {
 	e := &c.Envelope
 	b.byCluster, b.sender, b.caller, b.person, b.time = e.Key == (ID{}) && e.Person == nil, e.Key, nil, nil, e.Time
+	b.actsIn = e.ActsIn
 	if e.Person != nil {
 		if err := b.admitPerson(e.Person); err != nil {
 			return err
@@ -72,6 +73,9 @@ func (b *batch) authorizeCaller() *Error {
 		return base.KeyStopped.With()
 	}
 	b.caller, b.holders = key, append(b.holders[:0], KeyPrincipal(key.ID))
+	if b.actsIn != nil {
+		return b.admitGuest(key)
+	}
 	return nil
 }
 

@@ -16,8 +16,9 @@ type Caller struct {
 	Organisation *Organisation
 
 	state  *State
-	key    *Key      // for a person, one that stands for them
-	person *signedIn // nil for a key
+	key    *Key        // for a person or a guest, one that stands for them
+	person *signedIn   // nil for a key
+	guest  *guestOwner // nil for most
 }
 
 type signedIn struct {
@@ -47,7 +48,7 @@ func (s *State) Admit(shown *Person, now int64) (Caller, *Error) {
 	if err != nil {
 		return Caller{}, err
 	}
-	return Caller{o, s, key, &signedIn{shown: shown, admitted: admitted}}, nil
+	return Caller{Organisation: o, state: s, key: key, person: &signedIn{shown: shown, admitted: admitted}}, nil
 }
 
 // ErrTokenInvalid is all that somebody hears whose token is refused.
@@ -91,6 +92,9 @@ func (a Caller) Principal() string {
 // Holders returns whose rights of administration the caller has: first its own, and for a person those of their groups that have any. Do
 // not change the list.
 func (a Caller) Holders() []string {
+	if a.guest != nil {
+		return []string{a.guest.owner}
+	}
 	if a.person == nil {
 		return []string{a.Principal()}
 	}
@@ -111,7 +115,7 @@ func (a Caller) ActsEverywhere() bool { return a.key.Project == BuiltInProject }
 
 // Holds reports whether the caller has a management right on a URI.
 func (a Caller) Holds(right, uri string) bool {
-	if a.person == nil {
+	if a.person == nil && a.guest == nil {
 		return a.Organisation.Holds(a.Principal(), right, uri)
 	}
 	return slices.ContainsFunc(a.Holders(), func(holder string) bool { return a.Organisation.Holds(holder, right, uri) })
@@ -136,7 +140,12 @@ func (a Caller) IsBackupKey() bool { return a.key.Backup }
 func (a Caller) IsOwner() bool { return a.Organisation.IsOwner(a.key) }
 
 // RateLimits are those that apply to the caller.
-func (a Caller) RateLimits() RateLimits { return a.state.RateLimitsOf(a.Organisation, a.key) }
+func (a Caller) RateLimits() RateLimits {
+	if a.guest != nil {
+		return a.state.RateLimitsOf(a.guest.home, a.guest.key)
+	}
+	return a.state.RateLimitsOf(a.Organisation, a.key)
+}
 
 // Key is the API key that the caller called with, or one that stands for a person.
 func (a Caller) Key() *Key { return a.key }
@@ -146,6 +155,9 @@ func (a Caller) Key() *Key { return a.key }
 func (a Caller) Sign(e *Envelope) {
 	if a.key.ID == (ID{}) {
 		panic("a caller without an id would act as the cluster")
+	}
+	if a.guest != nil {
+		e.ActsIn = new(a.Organisation.ID)
 	}
 	if e.Key, e.Caller = a.key.ID, a.Principal(); a.person != nil {
 		e.Person = new(*a.person.admitted)

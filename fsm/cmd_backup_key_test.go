@@ -85,14 +85,13 @@ func TestBackupKeyExpires(t *testing.T) {
 func TestRestoreBringsBackBackupKey(t *testing.T) {
 	m := newFixtureWithBackupKey(t)
 	backup := m.store.State()
-	m.must(&InvalidateKey{builtInScope, backupKey})
 	restored := m.store.State().AfterRestore(backup, 1)
 	if key, _, ok := restored.Key(hashOf(backupKey)); !ok || !key.Backup || restored.IsOperator(backupKey) {
 		t.Errorf("restored %+v", key)
 	}
-	want := []Restriction{{RestrictionInvalidatedKey, builtInScope.Organisation, BuiltInProject, "backup", backupKey.String()}}
-	if got := restored.LiftedSince(m.store.State()).Restrictions; !slices.Equal(got, want) {
-		t.Errorf("lifted %v", got)
+	m.must(&InvalidateKey{builtInScope, backupKey})
+	if _, _, ok := m.store.State().AfterRestore(backup, 1).Key(hashOf(backupKey)); ok {
+		t.Error("the invalidated key works again")
 	}
 	if _, err := backup.StartCluster(NewCluster{Cluster: ID{1}, FirstEpoch: ID{2}, Epoch: ID{3}, Key: ID{4}, KeyHash: hashOf(backupKey)}); err == nil {
 		t.Error("a backup key was accepted as the root key of a new cluster")

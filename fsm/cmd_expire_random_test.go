@@ -104,7 +104,7 @@ func (h *expiryHistory) restore() error {
 	for i := 0; i < len(h.backup); i += MaxChunkBytes {
 		h.must(&RestoreChunk{id, uint64(i), h.backup[i:min(i+MaxChunkBytes, len(h.backup))]})
 	}
-	if r := h.apply(&CommitRestore{id, sha256.Sum256(h.backup), h.id(), now})[0]; r.Err != nil {
+	if r := h.apply(&CommitRestore{id, sha256.Sum256(h.backup), h.id(), now, false})[0]; r.Err != nil {
 		return fmt.Errorf("a restore comes to %v", r.Err)
 	}
 	level := h.model.level

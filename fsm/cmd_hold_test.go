@@ -13,9 +13,6 @@ func TestHoldNeedsAClusterKeyAndItsLevel(t *testing.T) {
 		newFixtureWithKeys(t).refuses(by(emptyKey, body), because(base.OperatorRequired))
 		old.refuses(byCluster(body), because(base.LevelTooLow, 33, 32))
 	}
-	if _, err := old.store.State().WithHold(1); err == nil {
-		t.Error("a recovery holds a cluster whose snapshots cannot say so")
-	}
 }
 
 func TestHoldKeepsItsFirstTime(t *testing.T) {

@@ -172,10 +172,14 @@ func (c *CreateKey) apply(b *batch) Result {
 		b.grantBuiltIn(o, KeyPrincipal(key.ID), ManagementURI(o.ID), granted)
 	}
 	if c.Operator {
-		b.state.operators = append(slices.Clone(b.state.operators), key.ID)
-		slices.SortFunc(b.state.operators, base.CompareIDs)
+		b.addOperator(key.ID)
 	}
 	return Result{Key: key}
+}
+
+func (b *batch) addOperator(key ID) {
+	b.state.operators = append(slices.Clone(b.state.operators), key)
+	slices.SortFunc(b.state.operators, base.CompareIDs)
 }
 
 // grantBuiltIn grants permissions and roles of the built-in project.
@@ -207,12 +211,18 @@ func (c *InvalidateKey) apply(b *batch) Result {
 	if b.until == 0 {
 		return Result{Key: b.invalidate(o, p, key)}
 	}
+	expiring := b.expireKey(o, p, key, b.until)
+	b.changed(Change{Action: Updated, Type: TypeKey, Scope: c.Scope, ID: key.ID, Content: project.ContentOf(expiring), Before: project.ContentOf(key)})
+	return Result{Key: expiring}
+}
+
+// expireKey sets the expiry of a key.
+func (b *batch) expireKey(o *project.OrganisationDraft, p *project.Draft, key *Key, until int64) *Key {
 	expiring := *key
-	expiring.Until = b.until
+	expiring.Until = until
 	b.replaceKey(o, p, key, &expiring)
-	p.SetExpiry(project.KeyExpiry(key), expiring.Until)
-	b.changed(Change{Action: Updated, Type: TypeKey, Scope: c.Scope, ID: key.ID, Content: project.ContentOf(&expiring), Before: project.ContentOf(key)})
-	return Result{Key: &expiring}
+	p.SetExpiry(project.KeyExpiry(key), until)
+	return &expiring
 }
 
 // mayDisableKey fails unless the caller may invalidate, stop or start a key that is an operator, a backup key or an owner.
@@ -231,6 +241,7 @@ func (b *batch) invalidate(o *project.OrganisationDraft, p *project.Draft, key *
 	b.state.operators = slices.DeleteFunc(slices.Clone(b.state.operators), func(id ID) bool { return id == key.ID })
 	invalid := *key
 	invalid.Invalidated = true
+	invalid.Unverified = false
 	b.replaceKey(o, p, key, &invalid)
 	p.SetExpiry(project.KeyExpiry(key), 0)
 	b.removeGrantsOf(o, KeyPrincipal(key.ID))

@@ -45,14 +45,20 @@ func (c *MarkMappingStale) apply(b *batch) Result {
 	if m == nil || m.Lag.IsStale() || !m.Lag.IsExceededAt(c.Time) {
 		return Result{}
 	}
-	record := m.MappingRecord
-	record.Lag.StaleSince = max(b.revision, 1) // a dry run has no revision
-	next, err := project.WithRecord(m, record)
-	if err != nil {
-		return failed(err)
-	}
-	p.SetMapping(c.Cursor, next)
+	lag := m.Lag
+	lag.StaleSince = max(b.revision, 1) // a dry run has no revision
+	b.setLag(c.Scope, m, lag)
 	return Result{}
+}
+
+// setLag takes a mapping of the scope's project. It keeps the bound, so the record stays valid.
+func (b *batch) setLag(scope Scope, m *Mapping, lag MappingLag) {
+	_, p, _ := b.project(scope)
+	record := m.MappingRecord
+	record.Lag = lag
+	if next, err := project.WithRecord(m, record); err == nil {
+		p.SetMapping(m.Cursor, next)
+	}
 }
 
 // lag returns a mapping's lag bound after the command. Progress ends its staleness, and so does a bound that it no longer exceeds.

@@ -38,6 +38,8 @@ type CommitRestore struct {
 	Epoch  ID       `msgpack:"epoch"`
 	// Time is the time that has come, in Unix milliseconds: what has expired by then does not come back. From level 11 on.
 	Time int64 `msgpack:"time,omitempty"`
+	// Hold puts the cluster on hold in the same step. From level 34 on.
+	Hold bool `msgpack:"hold,omitempty"`
 }
 
 // An upload is a backup that is arriving. It never changes: each chunk makes a new upload, which
@@ -186,8 +188,16 @@ func (c *CommitRestore) apply(b *batch) Result {
 	case !backup.hasValidOperator():
 		return b.abortRestore(base.BackupNoOperator.With())
 	}
-	b.restore(backup, c.Epoch, c.Time)
+	var trusted [32]byte
+	if b.caller != nil {
+		trusted = b.caller.Hash
+	}
+	placesHold := c.Hold && b.state.beginHold(b.time)
+	b.restore(backup, c.Epoch, c.Time, trusted)
 	b.changed(Change{Action: Restored, Type: TypeBackup, ID: c.ID})
+	if placesHold {
+		b.changed(b.holdChange())
+	}
 	return Result{}
 }
 

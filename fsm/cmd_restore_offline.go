@@ -48,8 +48,16 @@ func (s *State) StartCluster(c NewCluster) (*State, error) {
 	}
 	b.record(own(&Init{}), []Change{{Action: Created, Type: TypeCluster, ID: c.Cluster}})
 	b.revision++
-	b.restore(s, c.Epoch, c.Time)
-	b.record(own(&CommitRestore{}), []Change{{Action: Restored, Type: TypeBackup, ID: c.Epoch}})
+	changes := []Change{{Action: Restored, Type: TypeBackup, ID: c.Epoch}}
+	if c.Hold {
+		if err := b.requireLevel(base.LevelOfHolds); err != nil {
+			return nil, err
+		}
+		b.state.beginHold(c.Time)
+		changes = append(changes, b.holdChange())
+	}
+	b.restore(s, c.Epoch, c.Time, c.KeyHash)
+	b.record(own(&CommitRestore{}), changes)
 	state := b.finish(b.revision)
 
 	var commands []Body
@@ -66,9 +74,6 @@ func (s *State) StartCluster(c NewCluster) (*State, error) {
 			commands = append(commands, room)
 		}
 		commands = append(commands, create)
-	}
-	if c.Hold {
-		commands = append(commands, &HoldCluster{})
 	}
 	b = newBatch(state)
 	revision := state.Revision

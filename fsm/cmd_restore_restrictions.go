@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/journal"
 	"github.com/remit-io/remit/fsm/internal/project"
 )
 
-// A restore replaces all data, but keeps stops and deactivations: whoever made them does not expect to have to make them again.
+// A restore replaces all data, but keeps stops, deactivations and invalidations: whoever made them does not expect to repeat them.
 
-// restore replaces the state by a backup, at a time in Unix milliseconds.
-func (b *batch) restore(backup *State, epoch Epoch, time int64) {
+// restore replaces the state by a backup, at a time in Unix milliseconds. trusted is the hash of the key of whoever restores it.
+func (b *batch) restore(backup *State, epoch Epoch, time int64, trusted [32]byte) {
 	before := b.finish(b.revision) // with the changes of this batch
 	b.replace(backup, epoch)
 	b.expireAllDue(time)
@@ -23,6 +24,14 @@ func (b *batch) restore(backup *State, epoch Epoch, time int64) {
 		b.keepStops(was, restored)
 		b.keepDeactivations(was, restored)
 	}
+	if !b.state.TracksRepairs() {
+		return
+	}
+	b.keepKeyRestrictions(before)
+	b.changes, b.hidden = nil, journal.Hidden{} // the history shows a restore as one change
+	restored := b.finish(b.revision)
+	b.restart(*restored)
+	b.beginRepair(func(k *Key) bool { return k.Hash == trusted || before.vouchesFor(restored, k) })
 }
 
 // AfterRestore returns the state that a restore of a backup would lead to, at a time in Unix milliseconds.
@@ -31,7 +40,7 @@ func (s *State) AfterRestore(backup *State, time int64) *State {
 	b.byCluster, b.revision = true, s.Revision+1
 	epoch := s.Epoch
 	epoch[0]++ // any other one
-	b.restore(backup, epoch, time)
+	b.restore(backup, epoch, time, [32]byte{})
 	return b.finish(b.revision)
 }
 

@@ -115,8 +115,8 @@ func TestRestoreNamesWhatItLifts(t *testing.T) {
 		m.mustBy(&Command{Envelope{Time: 1, Until: 5000}, body})
 	}
 	want := []string{
-		"closed_resource /hr", "deleted_project staging", "deleted_user corp/dora", "expiry anna", "expiry ben", "expiry " + KeyPrincipal(editorKey),
-		"invalidated_key key 47", "provider partner", "role_conditions editor",
+		"closed_resource /hr", "deleted_project staging", "deleted_user corp/dora", "expiry anna", "expiry ben",
+		"provider partner", "role_conditions editor",
 	}
 	if got := m.restore(backup); !slices.Equal(got, want) {
 		t.Errorf("lifted %q, want %q", got, want)

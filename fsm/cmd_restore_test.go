@@ -29,7 +29,7 @@ func restoreOf(key ID, backup []byte, size int) []*Command {
 		commands = append(commands, by(key, &RestoreChunk{backupID, offset, chunk}))
 		offset += uint64(len(chunk))
 	}
-	return append(commands, by(key, &CommitRestore{backupID, sha256.Sum256(backup), newEpoch, 0}))
+	return append(commands, by(key, &CommitRestore{backupID, sha256.Sum256(backup), newEpoch, 0, false}))
 }
 
 // backupOf returns a backup of another cluster, with other content than the fixture.
@@ -85,7 +85,7 @@ func TestRestoreOfBackup_Long(t *testing.T) {
 				}
 				want := *backup.Backup()
 				want.Cluster, want.Level, want.Epoch = s.Cluster, s.Level, s.Epoch
-				want.ancestors = []Ancestor{{backup.Cluster, backup.Epoch, backup.Revision, backup.LastChanged()}}
+				want.ancestors = []Ancestor{{backup.Cluster, backup.Epoch, backup.Revision, backup.LastChanged(), nil}}
 				if !bytes.Equal(content(t, s), content(t, &want)) || !slices.Equal(slices.Collect(s.Sweeping()), slices.Collect(want.Sweeping())) {
 					t.Error("the content is not the backup's")
 				}
@@ -116,7 +116,7 @@ func TestRestoreOfBackup_Long(t *testing.T) {
 	}
 }
 
-// TestRestoreKeepsStops: whoever was stopped after the backup stays so, but for the last cluster key.
+// TestRestoreKeepsStops: whoever was stopped after the backup stays so, even the backup's last cluster key.
 func TestRestoreKeepsStops(t *testing.T) {
 	play := func(batch int) *State {
 		m := newFixtureWithKeys(t)
@@ -139,8 +139,8 @@ func TestRestoreKeepsStops(t *testing.T) {
 			t.Error("the agent goes on")
 		}
 		o, _ := m.store.State().Organisation(builtInScope.Organisation)
-		if p, _ := o.Project(BuiltInProject); p.IsStopped(KeyPrincipal(rootID)) {
-			t.Error("no cluster key is left")
+		if p, _ := o.Project(BuiltInProject); !p.IsStopped(KeyPrincipal(rootID)) || !m.store.State().IsOperator(second) {
+			t.Error("the current cluster key has not replaced the stopped one")
 		}
 		return m.store.State()
 	}
@@ -190,8 +190,8 @@ func TestChunks(t *testing.T) {
 	m.refuses(root(&BeginRestore{backupID, 0}), because(base.BackupSizeWrong, 0, 4294967296))
 	m.refuses(root(&BeginRestore{backupID, MaxBackupBytes + 1}), because(base.BackupSizeWrong, 4294967297))
 	m.refuses(chunk(0, "x"), because(base.RestoreEnded))
-	m.refuses(root(&CommitRestore{backupID, [32]byte{}, newEpoch, 0}), because(base.RestoreEnded))
-	for _, body := range []Body{&BeginRestore{backupID, 10}, &RestoreChunk{backupID, 0, []byte("x")}, &CommitRestore{backupID, [32]byte{}, newEpoch, 0}} {
+	m.refuses(root(&CommitRestore{backupID, [32]byte{}, newEpoch, 0, false}), because(base.RestoreEnded))
+	for _, body := range []Body{&BeginRestore{backupID, 10}, &RestoreChunk{backupID, 0, []byte("x")}, &CommitRestore{backupID, [32]byte{}, newEpoch, 0, false}} {
 		m.refuses(by(editorKey, body), because(base.OperatorRequired))
 	}
 	m.mustBy(root(&BeginRestore{backupID, 10}))
@@ -222,9 +222,9 @@ func TestChunks(t *testing.T) {
 	stays(chunk(4, "efghijk"), because(base.ChunkBeyondBackup, 7, 4, 10))
 	stays(chunk(1<<64-1, "xy"), because(base.ChunkBeyondBackup, 2, 10))
 	stays(root(&RestoreChunk{ID{1}, 4, []byte("e")}), because(base.RestoreEnded, ID{1}))
-	stays(root(&CommitRestore{ID{1}, [32]byte{}, newEpoch, 0}), because(base.RestoreEnded, ID{1}))
-	stays(root(&CommitRestore{backupID, [32]byte{}, ID{}, 0}), because(base.EpochNotNew))
-	stays(root(&CommitRestore{backupID, [32]byte{}, m.store.State().Epoch, 0}), because(base.EpochNotNew))
+	stays(root(&CommitRestore{ID{1}, [32]byte{}, newEpoch, 0, false}), because(base.RestoreEnded, ID{1}))
+	stays(root(&CommitRestore{backupID, [32]byte{}, ID{}, 0, false}), because(base.EpochNotNew))
+	stays(root(&CommitRestore{backupID, [32]byte{}, m.store.State().Epoch, 0, false}), because(base.EpochNotNew))
 	received(10, chunk(4, "efghij"))
 	received(10, chunk(4, "efghij"))
 	repeated := sent(rootID, ID{0xaa}, 1, &RestoreChunk{backupID, 4, []byte("efghij")})

@@ -41,6 +41,8 @@ type Envelope struct {
 	Undo *Undo `msgpack:"undo,omitempty"`
 	// Redundant keeps the command out of the history if it changes nothing: no undo could conflict with it. From level 24 on.
 	Redundant bool `msgpack:"redundant,omitempty"`
+	// ActsIn is the organisation in which a cluster key acts as an owner. From level 34 on.
+	ActsIn *ID `msgpack:"acts_in,omitempty"`
 }
 
 // A Requirement is a management permission on several URIs: Prefix with each of Suffixes.

@@ -78,6 +78,8 @@ const (
 	KindRevokeAll
 	KindUpdateDeployment
 	KindMarkMappingStale
+	_
+	KindConfirmRepair
 )
 
 // A commandTrait is a rule that apply follows for some kinds of commands.
@@ -166,6 +168,7 @@ var commandTypes = [...]struct {
 	KindRevokeAll:           {new(RevokeAll), inTransaction | withExpiry},
 	KindUpdateDeployment:    {new(UpdateDeployment), inTransaction},
 	KindMarkMappingStale:    {new(MarkMappingStale), 0},
+	KindConfirmRepair:       {new(ConfirmRepair), 0},
 }
 
 var kindsByType = func() map[reflect.Type]Kind {

@@ -28,6 +28,7 @@ func TestEveryKindNeedsItsLevel(t *testing.T) {
 	for _, kind := range []Kind{KindRemovePrincipal, KindRemoveResource, KindMoveResource, KindUndeletePermission, KindUndeleteRole} {
 		since[kind] = base.LevelOfTransactions
 	}
+	since[KindConfirmRepair] = base.LevelOfRepairs // it needs a restore, so TestGoldenRepair has it instead of a log
 	for _, name := range slices.Sorted(maps.Keys(goldenCommands)) {
 		body := goldenCommands[name]
 		level := since[kindOf(body)]

@@ -49,7 +49,7 @@ func goldenLogOfLevel17(t testing.TB) []*Command {
 		for i := 0; i < len(backup); i += MaxChunkBytes {
 			log = append(log, byCluster(&RestoreChunk{goldenID(id), uint64(i), backup[i:min(i+MaxChunkBytes, len(backup))]}))
 		}
-		log = append(log, byCluster(&CommitRestore{goldenID(id), sha256.Sum256(backup), goldenID(epoch), 0}))
+		log = append(log, byCluster(&CommitRestore{goldenID(id), sha256.Sum256(backup), goldenID(epoch), 0, false}))
 	}
 	restore(0x64, 0xe5)
 	rename := goldenRequest(0, &Push{

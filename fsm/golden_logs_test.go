@@ -51,7 +51,7 @@ func goldenLog(t *testing.T, level uint32) (log []*Command) {
 	for i := 0; i < len(backup); i += 4096 {
 		log = append(log, byCluster(&RestoreChunk{goldenID(0x61), uint64(i), backup[i:min(i+4096, len(backup))]}))
 	}
-	log = append(log, byCluster(&CommitRestore{goldenID(0x61), sha256.Sum256(backup), goldenID(0xe2), 0}))
+	log = append(log, byCluster(&CommitRestore{goldenID(0x61), sha256.Sum256(backup), goldenID(0xe2), 0, false}))
 	log = append(log, goldenRequests()...)
 	if level == 2 {
 		return log
@@ -80,7 +80,7 @@ func goldenLog(t *testing.T, level uint32) (log []*Command) {
 	for i := 0; i < len(backup); i += 4096 {
 		log = append(log, byCluster(&RestoreChunk{goldenID(0x62), uint64(i), backup[i:min(i+4096, len(backup))]}))
 	}
-	log = append(log, byCluster(&CommitRestore{goldenID(0x62), sha256.Sum256(backup), goldenID(0xe3), 0}))
+	log = append(log, byCluster(&CommitRestore{goldenID(0x62), sha256.Sum256(backup), goldenID(0xe3), 0, false}))
 	log = append(log, goldenChanges()...)
 	if level == 5 {
 		return log

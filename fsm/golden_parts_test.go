@@ -180,7 +180,7 @@ func goldenLogOfParts(t testing.TB, level uint32) (log []*Command) {
 	for i := 0; i < len(backup); i += MaxChunkBytes {
 		log = append(log, byCluster(&RestoreChunk{goldenID(0x63), uint64(i), backup[i:min(i+MaxChunkBytes, len(backup))]}))
 	}
-	log = append(log, byCluster(&CommitRestore{goldenID(0x63), sha256.Sum256(backup), goldenID(0xe4), goldenEnd + 1}))
+	log = append(log, byCluster(&CommitRestore{goldenID(0x63), sha256.Sum256(backup), goldenID(0xe4), goldenEnd + 1, false}))
 	play(goldenEnds())
 	play(goldenTransactions(goldenEnd))
 	if level == 11 {

@@ -68,7 +68,7 @@ func goldenLogOfLevel25(t testing.TB) []*Command {
 	for i := 0; i < len(backup); i += MaxChunkBytes {
 		log = append(log, byCluster(&RestoreChunk{goldenID(0x66), uint64(i), backup[i:min(i+MaxChunkBytes, len(backup))]}))
 	}
-	log = append(log, byCluster(&CommitRestore{goldenID(0x66), sha256.Sum256(backup), goldenID(0xe7), 0}))
+	log = append(log, byCluster(&CommitRestore{goldenID(0x66), sha256.Sum256(backup), goldenID(0xe7), 0, false}))
 	return append(log, goldenRules(2)[:22]...)
 }
 

@@ -74,7 +74,7 @@ func TestBackupHasTypesAndNames(t *testing.T) {
 	}
 	m.must(&BeginRestore{backupID, uint64(len(backup))})
 	m.must(&RestoreChunk{backupID, 0, backup})
-	m.must(&CommitRestore{backupID, sha256.Sum256(backup), ID{0xe8}, 0})
+	m.must(&CommitRestore{backupID, sha256.Sum256(backup), ID{0xe8}, 0, false})
 	if p := m.project(); p.Schema().String() != goldenTypes || !p.EnforcesTypes() || p.PrincipalName("zoë") != "Zoë" {
 		t.Errorf("restored %s, enforced %t, name %q", p.Schema(), p.EnforcesTypes(), p.PrincipalName("zoë"))
 	}

@@ -118,8 +118,8 @@ func (b *batch) record(c *Command, changes []Change) {
 		if e.KeyName = b.caller.Name; b.person != nil {
 			e.Person = b.person.Principal
 		}
-		if b.caller.Organisation != e.Organisation {
-			e.KeyOrganisation = b.caller.Organisation
+		if home := b.senderOrganisation(); home != e.Organisation {
+			e.KeyOrganisation = home
 		}
 	}
 	var encoded []byte

@@ -111,15 +111,15 @@ func TestChanges(t *testing.T) {
 
 		{&BeginRestore{id, 5}, "created backup 0 0 90"},
 		{&BeginRestore{id, 5}, ""},
-		{&CommitRestore{id, sum, newEpoch, 0}, "deleted backup 0 0 90"}, // too early
+		{&CommitRestore{id, sum, newEpoch, 0, false}, "deleted backup 0 0 90"}, // too early
 		{&BeginRestore{id, uint64(len(backup))}, "created backup 0 0 90"},
 		{chunk, "updated backup 0 0 90"},
 		{chunk, ""},
-		{&CommitRestore{id, [32]byte{}, newEpoch, 0}, "deleted backup 0 0 90"}, // which has another sum
-		{&CommitRestore{id, sum, newEpoch, 0}, ""},
+		{&CommitRestore{id, [32]byte{}, newEpoch, 0, false}, "deleted backup 0 0 90"}, // which has another sum
+		{&CommitRestore{id, sum, newEpoch, 0, false}, ""},
 		{&BeginRestore{id, uint64(len(backup))}, "created backup 0 0 90"},
 		{chunk, "updated backup 0 0 90"},
-		{&CommitRestore{id, sum, newEpoch, 0}, "restored backup 0 0 90"},
+		{&CommitRestore{id, sum, newEpoch, 0, false}, "restored backup 0 0 90"},
 	} {
 		command, ok := c.command.(*Command)
 		if !ok {

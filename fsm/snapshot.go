@@ -50,6 +50,8 @@ type keyRecord struct {
 	Until      int64       `msgpack:"until,omitempty"`  // from level 11 on
 	Actor      string      `msgpack:"actor,omitempty"`  // from level 15 on
 	Backup     bool        `msgpack:"backup,omitempty"` // from level 27 on
+
+	Unverified bool `msgpack:"unverified,omitempty"` // from level 34 on
 }
 
 type trailerRecord struct {
@@ -70,6 +72,7 @@ func (s *State) WriteSnapshot(w io.Writer) error {
 		limits := project.RateLimitsRecord(k.RateLimits)
 		out.Record(codec.RecordKey, &keyRecord{
 			k.ID, k.Name, k.Hash, k.Organisation, k.Project, k.ProjectID, k.Created, k.Invalidated, limits, k.Until, k.Actor, k.Backup,
+			k.Unverified,
 		})
 	}
 	for o := range s.organisations.From("") {

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/codec"
@@ -49,6 +50,11 @@ func (b *snapshotLoader) addCluster(r *clusterRecord) error {
 	if b.state.ancestors = r.Ancestors; len(r.Ancestors) > maxAncestors || len(r.Ancestors) > 0 && b.state.Level < base.LevelOfAncestors {
 		return fmt.Errorf("level %d does not support %d ancestors", b.state.Level, len(r.Ancestors))
 	}
+	for _, a := range r.Ancestors {
+		if len(a.Unrepaired) > 0 && !b.state.TracksRepairs() || !slices.IsSortedFunc(a.Unrepaired, base.CompareIDs) {
+			return fmt.Errorf("invalid list of unrepaired organisations at level %d", b.state.Level)
+		}
+	}
 	if r.HeldSince != 0 && b.state.Level < base.LevelOfHolds {
 		return fmt.Errorf("level %d does not support holds", b.state.Level)
 	}
@@ -91,9 +97,13 @@ func (b *snapshotLoader) addKey(r *keyRecord) error {
 	if r.Backup && (b.state.Level < base.LevelOfBackupKeys || r.Project != BuiltInProject || b.state.IsOperator(r.ID)) {
 		return fmt.Errorf("key %s cannot be a backup key", r.ID)
 	}
+	if r.Unverified && !b.state.TracksRepairs() {
+		return fmt.Errorf("level %d does not support unverified keys", b.state.Level)
+	}
 	k := &Key{
 		ID: r.ID, Name: r.Name, Hash: r.Hash, Organisation: r.Organisation, Project: r.Project, ProjectID: r.ProjectID,
 		Created: r.Created, Invalidated: r.Invalidated, RateLimits: limits, Until: r.Until, Actor: r.Actor, Backup: r.Backup,
+		Unverified: r.Unverified,
 	}
 	b.state.keys.add(k)
 	b.organisations.AddKey(k)

@@ -15,6 +15,14 @@ type Ancestor struct {
 	Epoch    Epoch  `msgpack:"epoch"`
 	Revision uint64 `msgpack:"revision"`
 	Time     int64  `msgpack:"time"` // its LastChanged
+	// Unrepaired has the organisations in which the lost removals have not been repeated, in ascending order. From level 34 on.
+	Unrepaired []ID `msgpack:"unrepaired,omitempty"`
+}
+
+// NeedsRepair reports whether an organisation is among the unrepaired ones.
+func (a Ancestor) NeedsRepair(organisation ID) bool {
+	_, found := slices.BinarySearchFunc(a.Unrepaired, organisation, base.CompareIDs)
+	return found
 }
 
 // Ancestors returns the latest ones, newest first.
@@ -36,5 +44,6 @@ func (s *State) lineage(level uint32) []Ancestor {
 	case len(s.ancestors) > 0 && s.ancestors[0].Cluster == s.Cluster && s.ancestors[0].Revision == s.Revision: // a repeated recovery
 		return s.ancestors
 	}
-	return append([]Ancestor{{s.Cluster, s.Epoch, s.Revision, s.LastChanged()}}, s.ancestors[:min(len(s.ancestors), maxAncestors-1)]...)
+	own := Ancestor{Cluster: s.Cluster, Epoch: s.Epoch, Revision: s.Revision, Time: s.LastChanged()}
+	return append([]Ancestor{own}, s.ancestors[:min(len(s.ancestors), maxAncestors-1)]...)
 }

@@ -2,7 +2,7 @@ package fsm
 
 import (
 	"bytes"
-	"slices"
+	"reflect"
 	"testing"
 )
 
@@ -30,8 +30,8 @@ func TestGoldenAncestors(t *testing.T) {
 		t.Fatal(err)
 	}
 	read, err := ReadSnapshot(bytes.NewReader(golden(t, "ancestors_of_level_31", snapshot.Bytes())))
-	want := []Ancestor{{started.Cluster, started.Epoch, started.Revision, 6}, {backup.Cluster, backup.Epoch, backup.Revision, 0}}
-	if err != nil || !slices.Equal(read.Ancestors(), want) || read.Digest() != recovered.Digest() {
+	want := []Ancestor{{started.Cluster, started.Epoch, started.Revision, 6, nil}, {backup.Cluster, backup.Epoch, backup.Revision, 0, nil}}
+	if err != nil || !reflect.DeepEqual(read.Ancestors(), want) || read.Digest() != recovered.Digest() {
 		t.Fatalf("got %v, want %v: %v", recovered.Ancestors(), want, err)
 	}
 	for range maxAncestors {

@@ -56,6 +56,9 @@ func digestRest(d base.Digest, s *State) {
 	}
 	for _, a := range s.ancestors {
 		d.Add("ancestor", a.Cluster[:], a.Epoch[:], base.Number64(int64(a.Revision)), base.Number64(a.Time))
+		for _, id := range a.Unrepaired {
+			d.Add("unrepaired", id[:])
+		}
 	}
 	if s.IsHeld() {
 		d.Add("held since", base.Number64(s.heldSince))
@@ -67,6 +70,9 @@ func digestRest(d base.Digest, s *State) {
 			for k := range p.Keys("") {
 				digestRateLimits(d, k.RateLimits)
 				d.Add("until", base.Number64(k.Until))
+				if k.Unverified {
+					d.Add("unverified")
+				}
 			}
 			for r := range p.Roles("") {
 				if included := p.IncludedRoles(r); len(included) > 0 && s.Level >= base.LevelOfScopes {

@@ -118,6 +118,7 @@ func TestDigestCoversSnapshots(t *testing.T) {
 	m.must(&HoldCluster{})
 	state := new(*m.store.State())
 	state.ancestors = state.lineage(MaxLevel)
+	state.ancestors[0].Unrepaired = []ID{goldenScope.Organisation}
 	records, digest := recordsOf(t, state), state.Digest()
 	if next := slices.Max(slices.Collect(maps.Keys(snapshotRecords))) + 1; !errors.Is(new(snapshotLoader).add(next, nil), ErrUpgrade) {
 		t.Fatalf("snapshotRecords lacks kind %d", next)

@@ -167,7 +167,7 @@ func TestSumBegins(t *testing.T) {
 		before := m.store.State().Sum()
 		logs := grantLogs(m, 2*SumInterval)
 		m.store.ApplyBatch(logs)
-		commit := &CommitRestore{backupID, sha256.Sum256(backup), newEpoch, 0}
+		commit := &CommitRestore{backupID, sha256.Sum256(backup), newEpoch, 0, false}
 		m.must(&BeginRestore{backupID, uint64(len(backup))})
 		for i := 0; i < len(backup); i += MaxChunkBytes {
 			m.must(&RestoreChunk{backupID, uint64(i), backup[i:min(i+MaxChunkBytes, len(backup))]})

@@ -63,7 +63,7 @@ func (api *apiClient) begin(snapshot []byte, piece int) string {
 
 func (api *apiClient) commit(id string, snapshot []byte) (*clusterv1.CommitRestoreResponse, error) {
 	sum := sha256.Sum256(snapshot)
-	return api.operate().CommitRestore(api.ctx, &clusterv1.CommitRestoreRequest{RestoreId: id, Sha256: sum[:]})
+	return api.operate().CommitRestore(api.ctx, &clusterv1.CommitRestoreRequest{RestoreId: id, Sha256: sum[:], NoHold: true})
 }
 
 // A restore brings back what was, under a new epoch, and what came later is gone.

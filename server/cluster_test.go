@@ -283,6 +283,9 @@ func TestOperatorsAlone(t *testing.T) {
 	for _, m := range methods {
 		service := m.Parent()
 		name := string(service.Name()) + "/" + string(m.Name())
+		if name == "HoldService/ConfirmRepair" { // each organisation's owner can
+			continue
+		}
 		if got := rowOf(adminauth.Rules[name]); got != "operator" {
 			t.Errorf("%s: the table asks for %q", name, got)
 		}

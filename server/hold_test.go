@@ -1,6 +1,7 @@
 package server
 
 import (
+	"crypto/sha256"
 	"context"
 	"testing"
 
@@ -40,4 +41,17 @@ func TestRetriedHoldNoticesARelease(t *testing.T) {
 	do(api, holds.ReleaseCluster, &clusterv1.ReleaseClusterRequest{})
 	_, err := holds.HoldCluster(ctx, &clusterv1.HoldClusterRequest{})
 	wantReason(t, err, "RELEASED_AGAIN")
+}
+
+// The call that replaces the data places the hold itself, so that an application which restores through the API needs no second one.
+func TestRestoreHoldsByDefault(t *testing.T) {
+	api := newNode(t).run().client(serviceName)
+	snapshot := api.save()
+	sum := sha256.Sum256(snapshot)
+	commit := &clusterv1.CommitRestoreRequest{RestoreId: api.begin(snapshot, 1000), Sha256: sum[:]}
+	if _, err := api.operate().CommitRestore(api.ctx, commit); err != nil {
+		t.Fatal(err)
+	}
+	_, err := clusterv1.NewHoldServiceClient(api.conn).ReleaseCluster(api.ctx, &clusterv1.ReleaseClusterRequest{})
+	wantReason(t, err, "REPAIR_PENDING")
 }

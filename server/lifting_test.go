@@ -102,12 +102,16 @@ func TestSCIMKeyOnlyProvisions(t *testing.T) {
 
 func TestRestoreSaysWhatItLifts(t *testing.T) {
 	api := newNode(t).run().client(serviceName)
-	leaked := api.key(project, "")
 	snapshot := api.save()
-	api.invalidate(project, leaked)
+	closing := &changesv1.Change{Change: &changesv1.Change_CloseResource{CloseResource: &changesv1.CloseResourceRequest{ResourceUri: "/private"}}}
+	if _, err := changesv1.NewChangesServiceClient(api.conn).Apply(api.ctx, &changesv1.ApplyRequest{
+		ProjectName: project, Changes: []*changesv1.Change{closing},
+	}); err != nil {
+		t.Fatal(err)
+	}
 	done, err := api.commit(api.begin(snapshot, 1000), snapshot)
-	if all := done.GetLifted().GetRestrictions(); err != nil || len(all) != 1 || all[0].Kind != "invalidated_key" || all[0].Detail != leaked.id.String() ||
-		all[0].ProjectName != project || done.Lifted.Totals["invalidated_key"] != 1 {
+	if all := done.GetLifted().GetRestrictions(); err != nil || len(all) != 1 || all[0].Kind != "closed_resource" || all[0].Name != "/private" ||
+		all[0].ProjectName != project || done.Lifted.Totals["closed_resource"] != 1 {
 		t.Errorf("%v, %v", done, err)
 	}
 }

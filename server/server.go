@@ -45,9 +45,6 @@ import (
 	"github.com/remit-io/remit/server/internal/wait"
 )
 
-// LocalHoldProblem is among the problems of a member that runs with Config.Hold. The CLI recognises such a member by this text.
-const LocalHoldProblem = "it serves no checks until it is restarted without --hold"
-
 // A Server puts the pipeline, the services and the leader's jobs together.
 type Server struct {
 	pipeline *rpc.Pipeline

@@ -34,7 +34,7 @@ func (s *Server) Figures() Figures {
 		Ready: s.Ready() == nil, Age: p.States.Age(), WaitingReads: p.States.Waiters.Load(), WaitingTurns: p.Reader.Turns.Waits(),
 		Watchers: s.history.Watchers.Len(), LocalReplicas: s.replicas.Streams.Len(), MemoryLimit: p.Memory.Mark(), ReadSteps: p.Reader.Steps.Load(),
 		EndingSoon: p.States.Store.State().CountEndings(time.Now().Add(24*time.Hour).UnixMilli(), maxExpiringSoon), ClockAhead: p.Clock.IsAhead(),
-		TypeErrors: p.Reader.TypeErrors.Total.Load(), RejectedTypeErrors: p.Reader.TypeErrors.Rejected.Load(), Held: p.IsHeld(),
+		TypeErrors: p.Reader.TypeErrors.Total.Load(), RejectedTypeErrors: p.Reader.TypeErrors.Rejected.Load(), Held: p.States.Store.State().IsHeld(),
 		StaleMappings: countStaleMappings(p.States.Store.State()),
 	}
 }

@@ -43,9 +43,9 @@ groups:
         annotations:
           summary: "A hold makes {{ $value }} of the nodes reject all checks"
           description: >-
-            At least one node rejects all checks, because the cluster is on hold or the node runs with `--hold`.
+            The cluster is on hold, so its nodes reject all checks.
           action: >-
-            Finish the repairs, and release the hold. `remit members` names any node that runs with `--hold`.
+            Finish the repairs, and release the hold. `remit status` says whether lost revocations are still to be repeated.
           runbook_url: https://github.com/remit-io/remit/blob/main/docs/operations/backup.md#hold-the-cluster
       - alert: RemitMappingIsStale
         expr: max by (job) (remit_stale_mappings > 0)

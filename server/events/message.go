@@ -40,6 +40,7 @@ var calls = map[fsm.Kind]string{
 	fsm.KindRaiseLevel:          "RaiseLevel",
 	fsm.KindBeginRestore:        "BeginRestore",
 	fsm.KindCommitRestore:       "CommitRestore",
+	fsm.KindConfirmRepair:       "ConfirmRepair",
 	fsm.KindHoldCluster:         "HoldCluster",
 	fsm.KindReleaseCluster:      "ReleaseCluster",
 	fsm.KindSetQuotas:           "UpdateQuotas",

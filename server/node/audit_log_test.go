@@ -101,14 +101,14 @@ func TestAuditLogEpochs(t *testing.T) {
 	create("after.restore")
 	m.close()
 
-	_, err = Recover(m.cfg.DataDir, logger, m.cfg.Halt)
+	_, err = Recover(RecoverConfig{DataDir: m.cfg.DataDir, Logger: logger, Halt: m.cfg.Halt, NoHold: true})
 	must(err)
 	start(path)
 	create("after.recovery")
 	m.close()
 
 	m.cfg.DataDir = filepath.Join(t.TempDir(), "new")
-	_, err = Restore(t.Context(), bytes.NewReader(backup), RestoreConfig{DataDir: m.cfg.DataDir, RootKey: rootKey, Logger: logger})
+	_, err = Restore(t.Context(), bytes.NewReader(backup), RestoreConfig{DataDir: m.cfg.DataDir, RootKey: rootKey, NoHold: true, Logger: logger})
 	must(err)
 	start(path)
 	create("in.new.cluster")
@@ -187,7 +187,7 @@ func TestAuditLogAfterRecovery(t *testing.T) {
 
 	var log clustertest.Log
 	cfg = testConfig(t, filepath.Join(t.TempDir(), "new"))
-	_, err = Restore(t.Context(), bytes.NewReader(backup), RestoreConfig{DataDir: cfg.DataDir, RootKey: rootKey, Logger: slog.New(slog.DiscardHandler)})
+	_, err = Restore(t.Context(), bytes.NewReader(backup), RestoreConfig{DataDir: cfg.DataDir, RootKey: rootKey, NoHold: true, Logger: slog.New(slog.DiscardHandler)})
 	must(err)
 	cfg.AuditLog, cfg.Logger = target, log.Logger()
 	recovered := openNode(t, cfg)

@@ -103,8 +103,6 @@ type Config struct {
 	HungStoreTimeout time.Duration
 	MinFreeDisk      uint64
 	StalenessBound   time.Duration
-	// Hold rejects checks, lists of access and local replicas, while the revocations that a recovery has lost are repaired.
-	Hold bool
 	// RaftMultiplier scales Raft's timeouts, from 1 to cluster.MaxRaftMultiplier; 1 if zero.
 	RaftMultiplier int
 	// DrainDelay is how long a node that closes still takes new connections and calls. It says at once

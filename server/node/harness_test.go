@@ -273,7 +273,7 @@ func (m *member) restoreSnapshot(snapshot []byte) error {
 		sum, id := sha256.Sum256(snapshot), seed.NewID()
 		ctx = metadata.AppendToOutgoingContext(ctx, "remit-request-id", hex.EncodeToString(id[:]))
 		m.until("the nodes have read the snapshot", func() bool {
-			_, err = client.CommitRestore(ctx, &clusterv1.CommitRestoreRequest{RestoreId: begun.GetRestoreId(), Sha256: sum[:]})
+			_, err = client.CommitRestore(ctx, &clusterv1.CommitRestoreRequest{RestoreId: begun.GetRestoreId(), Sha256: sum[:], NoHold: true})
 			return status.Code(err) != codes.Unavailable
 		})
 		return err

@@ -103,7 +103,7 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 	api := server.Config{
 		Log: n.cluster, Store: n.store, Logger: cfg.Logger, Observer: n, Unconfirmed: n.unconfirmed.state,
 		Cluster: n.cluster, Level: cfg.heldLevel(), StalenessBound: cfg.StalenessBound, MemoryLimit: cfg.MemoryLimit, People: n.people,
-		Hold: cfg.Hold, Urgent: n.urgent, MinLevel: cfg.minLevel,
+		Urgent: n.urgent, MinLevel: cfg.minLevel,
 	}
 	if cfg.TraceEndpoint != "" {
 		about := tracing.Config{Endpoint: cfg.TraceEndpoint, Node: cmp.Or(cfg.NodeName, n.cluster.ID()), Version: cmp.Or(cfg.Version, "unknown"), Logger: cfg.Logger}

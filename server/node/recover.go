@@ -9,20 +9,21 @@ import (
 	"github.com/remit-io/remit/server/seed"
 )
 
-// Recover makes the node of a data folder the only member of its cluster, and returns its state,
-// which is in a new epoch. No process may run on the folder. Halt ends the process if the state
-// cannot be read; it must not return.
-func Recover(dataDir string, logger *slog.Logger, halt func(error)) (*fsm.State, error) {
-	return recovering{stateMachine: stateMachine{fsm.NewStore(halt)}, epoch: seed.NewID()}.run(dataDir, logger)
+// RecoverConfig says how to recover a cluster from one node.
+type RecoverConfig struct {
+	// DataDir must not be in use.
+	DataDir string
+	Logger  *slog.Logger
+	// Halt ends the process if the state cannot be read. It must not return.
+	Halt func(error)
+	// NoHold lets the cluster serve checks before the lost revocations have been repeated.
+	NoHold bool
 }
 
-// RecoverOnHold is Recover for a cluster that starts on hold.
-func RecoverOnHold(dataDir string, logger *slog.Logger, halt func(error)) (*fsm.State, error) {
-	return recovering{stateMachine: stateMachine{fsm.NewStore(halt)}, epoch: seed.NewID(), heldSince: time.Now()}.run(dataDir, logger)
-}
-
-func (r recovering) run(dataDir string, logger *slog.Logger) (*fsm.State, error) {
-	if err := cluster.Recover(cluster.RecoverConfig{DataDir: dataDir, FSM: r, Logger: logger}); err != nil {
+// Recover makes the node of a data directory the only member of its cluster, and returns its state, which is in a new epoch.
+func Recover(cfg RecoverConfig) (*fsm.State, error) {
+	r := recovering{stateMachine: stateMachine{fsm.NewStore(cfg.Halt)}, epoch: seed.NewID(), time: time.Now(), hold: !cfg.NoHold}
+	if err := cluster.Recover(cluster.RecoverConfig{DataDir: cfg.DataDir, FSM: r, Logger: cfg.Logger}); err != nil {
 		return nil, err
 	}
 	return r.recovered()

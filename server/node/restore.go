@@ -31,8 +31,8 @@ type RestoreConfig struct {
 	// MemoryLimit is how many bytes of memory the process may use; 0 for no limit. With too few, Restore fails with fsm.ErrNoRoom.
 	MemoryLimit uint64
 	Logger      *slog.Logger
-	// Hold starts the cluster on hold.
-	Hold bool
+	// NoHold lets the cluster serve checks before the lost revocations have been repeated.
+	NoHold bool
 }
 
 // Restore prepares the data directory of the first node of a new cluster from a backup of any size, and returns its state. It reads the
@@ -63,7 +63,7 @@ func restore(ctx context.Context, load func() (*fsm.State, error), cfg RestoreCo
 			}
 			state, err = read.StartCluster(fsm.NewCluster{
 				Cluster: id, FirstEpoch: seed.NewID(), Epoch: seed.NewID(), Key: seed.NewID(), KeyHash: sha256.Sum256([]byte(cfg.RootKey)),
-				NoRateLimits: cfg.NoRateLimits, Time: time.Now().UnixMilli(), Level: cfg.MaxLevel, Hold: cfg.Hold,
+				NoRateLimits: cfg.NoRateLimits, Time: time.Now().UnixMilli(), Level: cfg.MaxLevel, Hold: !cfg.NoHold,
 			})
 			if err != nil {
 				return nil, 0, err

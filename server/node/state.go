@@ -11,7 +11,6 @@ import (
 	"github.com/remit-io/remit/cluster"
 	"github.com/remit-io/remit/cluster/mismatch"
 	"github.com/remit-io/remit/fsm"
-	"github.com/remit-io/remit/server"
 )
 
 // This file is what the cluster asks the node about its state, which it does not know itself.
@@ -34,9 +33,6 @@ func (n *Node) describe() cluster.Description {
 	}
 	if n.decisions != nil && n.decisions.Err() != nil && d.Problem == "" {
 		d.Problem = fmt.Sprintf("its decision log is stalled: %v", n.decisions.Err())
-	}
-	if n.cfg.Hold {
-		d.Problem = server.LocalHoldProblem
 	}
 	d.Problem = cmp.Or(d.Problem, backupProblem(d.Backup))
 	return d
@@ -94,9 +90,6 @@ func (n *Node) admit(id string, level uint32, memory uint64) (done func(), err e
 	s := n.server.Load()
 	if s == nil {
 		return nil, errStarting
-	}
-	if n.cfg.Hold { // the replica would serve the access that is being repaired
-		return nil, errors.New("the leader runs with --hold")
 	}
 	return s.AdmitReplica(id, level, memory)
 }

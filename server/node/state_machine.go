@@ -56,8 +56,9 @@ func (stateMachine) VerifiesSnapshots() {}
 // A recovering state machine takes snapshots in a new epoch, and at a level that this release serves.
 type recovering struct {
 	stateMachine
-	epoch     fsm.Epoch
-	heldSince time.Time // zero unless the recovery places a hold
+	epoch fsm.Epoch
+	time  time.Time
+	hold  bool
 }
 
 // Snapshot returns the newest state in the new epoch.
@@ -67,11 +68,7 @@ func (r recovering) Snapshot() (raft.FSMSnapshot, error) {
 }
 
 func (r recovering) recovered() (*fsm.State, error) {
-	state, err := r.State().WithMinLevel().InEpoch(r.epoch)
-	if err != nil || r.heldSince.IsZero() {
-		return state, err
-	}
-	return state.WithHold(r.heldSince.UnixMilli())
+	return r.State().AfterRecovery(r.epoch, r.time.UnixMilli(), r.hold)
 }
 
 type snapshot struct{ state *fsm.State }

@@ -31,7 +31,7 @@ func TestReplicaFromBeforeARecovery_Long(t *testing.T) {
 	t.Parallel()
 	for name, recoverFrom := range map[string]func(voter *member, backup []byte) error{
 		"survivor": func(voter *member, _ []byte) error {
-			_, err := Recover(voter.cfg.DataDir, voter.cfg.Logger, voter.cfg.Halt)
+			_, err := Recover(RecoverConfig{DataDir: voter.cfg.DataDir, Logger: voter.cfg.Logger, Halt: voter.cfg.Halt, NoHold: true})
 			return err
 		},
 		"backup": func(voter *member, backup []byte) error {
@@ -75,7 +75,7 @@ func TestReplicaFromBeforeARecovery_Long(t *testing.T) {
 
 			old := newMember(t, "old", 0, nil)
 			old.cfg.DataDir = filepath.Join(replica.cfg.DataDir, disk.SetAsideFolder)
-			if _, err := Recover(old.cfg.DataDir, old.cfg.Logger, old.cfg.Halt); err != nil {
+			if _, err := Recover(RecoverConfig{DataDir: old.cfg.DataDir, Logger: old.cfg.Logger, Halt: old.cfg.Halt, NoHold: true}); err != nil {
 				t.Fatal(err)
 			}
 			old.open(0)

@@ -242,7 +242,7 @@ func TestRecoverOldDataOnHold_Long(t *testing.T) {
 	m.ready()
 	m.apply(createDocumentRead(), grantDocumentRead("anna"))
 	m.close()
-	state, err := RecoverOnHold(m.cfg.DataDir, m.cfg.Logger, m.cfg.Halt)
+	state, err := Recover(RecoverConfig{DataDir: m.cfg.DataDir, Logger: m.cfg.Logger, Halt: m.cfg.Halt})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -83,6 +83,10 @@ const (
 
 	// LevelOfLagBounds adds MarkMappingStale. A mapping's record has its lag bound, and the time of its relay's latest progress.
 	LevelOfLagBounds = 34
+
+	// LevelOfRepairs adds ConfirmRepair, and lets a cluster key act in any organisation during a hold. A restore can place the hold, keeps
+	// keys invalid, makes mappings stale, and records what has to be repaired before a release.
+	LevelOfRepairs = 34
 )
 
 // RequireLevel fails if the current level is below the required one.

@@ -14,6 +14,7 @@ type Key struct {
 	Created      int64  // Unix milliseconds
 	Invalidated  bool
 	Backup       bool // it can take snapshots and verify the cluster, and nothing else
+	Unverified   bool // a restore has brought it back, and its organisation's lost removals have not been repeated
 	RateLimits   RateLimits
 	Until        int64  // when it expires, in Unix milliseconds; 0 if it does not
 	Actor        string // the principal that it is bound to: every request is also checked for this actor

@@ -42,6 +42,19 @@ func (l MappingLag) IsBounded() bool { return l.ActiveUntil != 0 }
 // IsStale reports whether checks fail.
 func (l MappingLag) IsStale() bool { return l.StaleSince != 0 }
 
+// restoredLongAgo is the ActiveUntil of a mapping that a restore has taken back in time. It exceeds every bound.
+const restoredLongAgo = 1
+
+// Restored returns the lag after a restore at a revision.
+func (l MappingLag) Restored(revision uint64) MappingLag {
+	l.ActiveUntil = restoredLongAgo
+	l.StaleSince = revision
+	return l
+}
+
+// AwaitsRepair reports whether no relay has made progress since a restore.
+func (l MappingLag) AwaitsRepair() bool { return l.ActiveUntil == restoredLongAgo }
+
 // IsExceededAt takes a time in Unix milliseconds.
 func (l MappingLag) IsExceededAt(now int64) bool {
 	return l.IsBounded() && now-1000*int64(l.BoundSeconds()) > l.ActiveUntil

@@ -18,7 +18,7 @@ func IsStale(err error) bool { return reason.Of(err) == mappingStale }
 // AddAllowStaleFlag is for a command that shows decisions. The flag has no environment variable, so that no script inherits it.
 func (c *Connection) AddAllowStaleFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&c.allowsStale, "allow-stale", false,
-		"respond even while a mapping is beyond its lag bound, although revocations may be missing; needs an owner's or cluster key")
+		"respond even during a hold, or beyond a mapping's lag bound, although revocations may be missing; needs an owner's or cluster key")
 }
 
 func allowingStale(ctx context.Context) context.Context {

@@ -97,7 +97,7 @@ func TestRestoreAnyMoment(t *testing.T) {
 		fmt.Sprintf("recover snapshot file://%s --at %s --data-dir %s", dir, granted, filepath.Join(t.TempDir(), "new")))
 
 	clitest.Mentions(t, cli.ExitOK, "source: revision "+granted+" of ", fmt.Sprintf("snapshot restore %s --at %s --dry-run", dir, granted))
-	clitest.Mentions(t, cli.ExitOK, "restored the backup as of ", fmt.Sprintf("snapshot restore %s --at %s --yes", dir, granted))
+	clitest.Mentions(t, cli.ExitOK, "restored the backup as of ", fmt.Sprintf("snapshot restore %s --at %s --hold=false --yes", dir, granted))
 	clitest.Prints(t, "allowed\n", "check", "anna", "read", "--on", "/a")
 	var verified struct {
 		Valid        bool

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
@@ -15,7 +16,13 @@ import (
 )
 
 // heldNotice ends a command that leaves the cluster on hold.
-const heldNotice = "The cluster is on hold: no node serves checks until you run remit release."
+const heldNotice = "The cluster is on hold: no node serves checks until you run remit recover revocations, and then remit release."
+
+// addHoldFlag is for a command that takes the cluster back in time.
+func addHoldFlag(cmd *cobra.Command, hold *bool) {
+	cmd.Flags().BoolVar(hold, "hold", true,
+		"reject checks until you run remit release; with --hold=false, access that was revoked since is allowed at once")
+}
 
 // NewHoldCommand returns the command that puts the cluster on hold.
 func NewHoldCommand(c *api.Connection) *cobra.Command {
@@ -89,26 +96,29 @@ func printHold(cmd *cobra.Command, held *clusterv1.HoldClusterResponse) error {
 
 // NewReleaseCommand returns the command that ends a hold.
 func NewReleaseCommand(c *api.Connection) *cobra.Command {
+	request := new(clusterv1.ReleaseClusterRequest)
 	cmd := &cobra.Command{
 		Use:        "release",
 		SuggestFor: []string{"unhold"},
 		Short:      "End a hold, so that all nodes serve checks again",
-		Long: `Ends the hold that remit hold, or --hold on a restore or recovery, has placed on the cluster. Finish
-your repairs first: see remit recover revocations --help.
+		Long: `Ends the hold that remit hold, a restore or a recovery has placed on the cluster.
 
-An unreachable node serves checks again once it has caught up. A node that was started with remit
-serve --hold does not until you restart it without that flag, and a warning names it.
+After a restore or recovery, the command fails until remit recover revocations has succeeded for
+each organisation. If you cannot run that, or have repeated the removals by hand, pass
+--accept-restored-access. The history records that you did.
+
+The command does not wait for relays. Checks in a project with a mapping fail until its relay has
+repaired it. An unreachable node serves checks again once it has caught up.
 
 Requires a cluster key.`,
 		Example: `  remit release
-  remit release --reason "the revocations are repeated"`,
+  remit release --accept-restored-access --reason "a copy for staging"`,
 		Args: cli.ExactArgs(),
-		RunE: c.RunCluster(func(cmd *cobra.Command, client clusterv1.ClusterServiceClient, _ []string) error {
-			released, err := clusterv1.NewHoldServiceClient(c.Node()).ReleaseCluster(cmd.Context(), &clusterv1.ReleaseClusterRequest{})
+		RunE: c.RunCluster(func(cmd *cobra.Command, _ clusterv1.ClusterServiceClient, _ []string) error {
+			released, err := clusterv1.NewHoldServiceClient(c.Node()).ReleaseCluster(cmd.Context(), request)
 			if err != nil {
 				return err
 			}
-			warnOfLocalHolds(cmd, client)
 			if released.Changed != nil && !released.GetChanged() {
 				return c.Say(cmd, released, "the cluster was not on hold")
 			}
@@ -117,7 +127,33 @@ Requires a cluster key.`,
 	}
 	c.AddNodeFlags(cmd)
 	c.AddReasonFlags(cmd)
+	cmd.Flags().BoolVar(&request.AcceptRestoredAccess, "accept-restored-access", false,
+		"release although lost removals have not been repeated, so that revoked access and invalidated keys may work again")
 	return cmd
+}
+
+// holdBeforeRestore places the hold of a restore, unless the cluster's level lets the commit do that. It reports whether it did.
+func holdBeforeRestore(ctx context.Context, c *api.Connection, client clusterv1.ClusterServiceClient) (bool, error) {
+	status, err := client.GetStatus(ctx, &clusterv1.GetStatusRequest{})
+	if err != nil || status.GetNode().GetLevel() >= fsm.LevelOfRepairs {
+		return false, err
+	}
+	_, err = holdCluster(ctx, c)
+	return err == nil, err
+}
+
+// reportHold says after a restore that the cluster is on hold. It fails if somebody has released the hold that the restore placed.
+func reportHold(cmd *cobra.Command, client clusterv1.ClusterServiceClient, wasPlaced bool) error {
+	status, err := client.GetStatus(cmd.Context(), &clusterv1.GetStatusRequest{})
+	switch {
+	case status.GetHeldSince() != nil:
+		cmd.PrintErrln(heldNotice)
+	case wasPlaced && err != nil:
+		cmd.PrintErrf("warning: cannot confirm that the cluster is still on hold; see remit status: %v\n", err)
+	case wasPlaced:
+		return &cli.Failure{Message: "the data was restored, but the hold was released meanwhile, so the nodes serve checks", Hint: "run remit hold"}
+	}
+	return nil
 }
 
 // holdLine is the line of remit status about a hold, or empty.
@@ -125,7 +161,11 @@ func holdLine(status *clusterv1.GetStatusResponse) string {
 	if status.GetHeldSince() == nil {
 		return ""
 	}
-	return "since " + cli.Instant(status.GetHeldSince()) + ": no node serves checks until you run remit release"
+	line := "since " + cli.Instant(status.GetHeldSince()) + ": no node serves checks until you run "
+	if left := int(status.GetUnrepairedOrganisations()); left > 0 {
+		line += "remit recover revocations for " + cli.Count(left, "organisation") + ", and then "
+	}
+	return line + "remit release"
 }
 
 // heldSince returns when the hold began, or nil if there is none.

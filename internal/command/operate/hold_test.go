@@ -66,23 +66,25 @@ func TestHoldCoversRunningAndJoiningNodes_Long(t *testing.T) {
 	voter := clitest.StartEmptyNode(t, clitest.WithGossip)
 	snapshot := stageOffboarding(t)
 	running := joinReplica(t, voter, "running")
-	clitest.Stage(t, "snapshot restore --hold --dry-run "+snapshot)
+	clitest.Stage(t, "snapshot restore --dry-run "+snapshot)
 	clitest.ExpectAccess(t, "!anna read /a")
 
-	clitest.Mentions(t, cli.ExitOK, "The cluster is on hold", "snapshot restore --hold --yes "+snapshot)
-	expectHeld(t, running, voter)
+	clitest.Mentions(t, cli.ExitOK, "The cluster is on hold", "snapshot restore --yes "+snapshot)
+	expectHeld(t, voter)
+	clitest.Eventually(t, "until you run", "status", "--addr", running.GRPCAddr())
+	expectHeld(t, running)
 	joined := joinReplica(t, voter, "joined")
 	expectHeld(t, joined)
-	clitest.Mentions(t, cli.ExitOK, "The cluster is on hold", "snapshot restore --yes "+snapshot)
+	clitest.Mentions(t, cli.ExitOK, "The cluster is on hold", "snapshot restore --hold=false --yes "+snapshot)
 	expectHeld(t, running, joined, voter)
 	clitest.Mentions(t, cli.ExitOK, "already on hold", "hold --addr "+running.GRPCAddr())
-	clitest.Mentions(t, cli.ExitOK, "until you run remit release", "status --exit-code")
+	clitest.Mentions(t, cli.ExitOK, "and then remit release", "status --exit-code")
 	clitest.Mentions(t, cli.ExitOK, "held_since", "status -o json")
 	clitest.Says(t, cli.ExitOK, []string{"members"}, "healthy; the cluster is on hold")
 
 	clitest.Stage(t, "grants anna --on /a", "verify")
 	clitest.Mentions(t, cli.ExitOK, "more access may remain", "revoke anna --on /a --below --yes")
-	clitest.Mentions(t, cli.ExitOK, "released the cluster", "release")
+	clitest.Mentions(t, cli.ExitOK, "released the cluster", "release --accept-restored-access")
 	for _, n := range []*clitest.Node{running, joined, voter} {
 		clitest.Setenv(t, "REMIT_ADDR", n.GRPCAddr())
 		clustertest.WaitFor(t, "the release", func() bool { return clitest.Remit(t, strings.Fields(checkAnna)...).Code != cli.ExitError })
@@ -91,19 +93,20 @@ func TestHoldCoversRunningAndJoiningNodes_Long(t *testing.T) {
 	clitest.Mentions(t, cli.ExitOK, "was not on hold", "release")
 }
 
-func TestRestoreNamesNodesWithoutALocalHold_Long(t *testing.T) {
+// A follower forwards the calls of a cluster key in another organisation.
+func TestRepairThroughAReplica_Long(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	voter := clitest.StartEmptyNode(t, clitest.WithGossip, func(c *node.Config) { c.Hold = true })
+	voter := clitest.StartEmptyNode(t, clitest.WithGossip)
+	theirs := " --project default --key " + clitest.Field(t, "organisation create second", "api_key.key")
+	clitest.Stage(t, "permission create read"+theirs, "grant anna --permission read --on /a"+theirs)
 	snapshot := stageOffboarding(t)
-	joinReplica(t, voter, "serving")
-	clitest.Mentions(t, cli.ExitOK, "the restored access:\n  serving (replica", "snapshot restore --yes "+snapshot)
-	clitest.Stage(t, "hold")
-	if got := clitest.Succeeds(t, "snapshot", "restore", "--dry-run", snapshot); strings.Contains(got.Stderr, "not on hold") {
-		t.Errorf("a warning although the cluster is on hold: %s", got.Stderr)
-	}
-	clitest.Mentions(t, cli.ExitOK, "warning: a serves no checks", "release")
-	clitest.Mentions(t, cli.ExitError, "without --hold", checkAnna)
+	clitest.Stage(t, "principal remove anna --yes"+theirs, "grant anna --permission read --on /a")
+	replica := joinReplica(t, voter, "replica")
+	clitest.Setenv(t, "REMIT_ADDR", replica.GRPCAddr())
+	clitest.Stage(t, "snapshot restore --yes "+snapshot, "recover revocations --yes", "release")
+	clitest.Mentions(t, cli.ExitDenied, "denied", checkAnna+theirs)
+	clitest.ExpectAccess(t, "anna read /a")
 }
 
 func TestHoldWaitsOutANodeThatIsCutOff_Long(t *testing.T) {
@@ -118,17 +121,20 @@ func TestHoldWaitsOutANodeThatIsCutOff_Long(t *testing.T) {
 	clitest.Mentions(t, cli.ExitError, "remit:", checkAnna+" --addr "+replica.GRPCAddr())
 }
 
-func TestRestoreNeedsAConfirmedHold_Long(t *testing.T) {
+func TestRestoreAtLevel33NeedsAConfirmedHold_Long(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	voter := clitest.StartEmptyNode(t, clitest.WithGossip, func(c *node.Config) { c.StalenessBound = 3 * time.Second })
+	voter := clitest.StartEmptyNode(t, clitest.WithGossip, func(c *node.Config) {
+		c.StalenessBound = 3 * time.Second
+		c.MaxLevel = 33
+	})
 	snapshot := stageOffboarding(t)
 	network := &partition{}
 	replica := joinReplica(t, voter, "far", network.withBound(time.Hour))
 	id := clitest.Field(t, "status --addr "+replica.GRPCAddr(), "node.id")
 	epoch := clitest.Field(t, "status", "epoch")
 	network.except.Store(new(replica.GRPCAddr()))
-	clitest.Says(t, cli.ExitError, []string{"snapshot", "restore", "--hold", "--yes", snapshot}, id, "stay on hold", "was not restored")
+	clitest.Says(t, cli.ExitError, []string{"snapshot", "restore", "--yes", snapshot}, id, "stay on hold", "was not restored")
 	clitest.Says(t, cli.ExitOK, []string{"status"}, epoch, "on hold")
 }
 
@@ -150,12 +156,13 @@ func TestHoldAcrossRestartsAndRecoveries_Long(t *testing.T) {
 	clitest.Says(t, cli.ExitOK, []string{"history"}, "put the cluster on hold", "incident")
 	restartAfter()
 	expectHeld(t, n)
+	restartAfter("recover --hold=false --yes --data-dir " + dir)
+	expectHeld(t, n)
+	clitest.Stage(t, "release --accept-restored-access")
 	restartAfter("recover --yes --data-dir " + dir)
 	expectHeld(t, n)
-	clitest.Stage(t, "release")
-	restartAfter("recover --hold --yes --data-dir " + dir)
-	expectHeld(t, n)
-	clitest.Stage(t, "release")
+	clitest.Mentions(t, cli.ExitError, "have not been repeated", "release")
+	clitest.Stage(t, "release --accept-restored-access")
 	restartAfter()
 	clitest.ExpectAccess(t, "!anna read /a")
 }
@@ -177,13 +184,13 @@ func TestHoldNeverComesFromABackup_Long(t *testing.T) {
 		return clitest.StartEmptyNode(t, inDirectory(dir))
 	}
 
-	expectHeld(t, startFrom(snapshot+" --hold"))
+	expectHeld(t, startFrom(snapshot))
 	clitest.Stage(t, "recover revocations --yes --from "+backup.Dir, "release")
 	clitest.ExpectAccess(t, "!anna read /a")
 
-	startFrom(backup.Dir)
+	startFrom(backup.Dir + " --hold=false")
 	clitest.ExpectAccess(t, "!anna read /a")
-	clitest.Stage(t, "snapshot restore --yes "+snapshot)
+	clitest.Stage(t, "snapshot restore --hold=false --yes "+snapshot)
 	clitest.ExpectAccess(t, "anna read /a")
 }
 

@@ -16,8 +16,6 @@ import (
 	"github.com/remit-io/remit/server/node"
 )
 
-const startOnHoldUsage = "start the cluster on hold, so that no node serves checks until you run remit release"
-
 func NewRecoverCommand() *cobra.Command {
 	var (
 		dataDir string
@@ -36,19 +34,19 @@ permanently lost, so that the cluster cannot accept writes or repair itself.
 1. Stop all remaining nodes.
 2. Run this command with --dry-run on each of them, which changes nothing. Choose the node with the
    highest term and, if there is a tie, the highest index.
-3. Run this command with --hold on that node, and start the node. Run remit recover revocations, and
-   then remit release.
+3. Run this command on that node, and start the node. The cluster is on hold: run remit recover
+   revocations, and then remit release.
 4. Delete the data directories of all other nodes, start them, and add them with remit join.
 
 If the node had a --backup-url, the command warns when the backup has a higher revision. With
 --private-key, it also lists who regains access.
 
 Changes that only the lost nodes had are gone, so repeat their revocations with remit recover
-revocations. API keys continue to work, but earlier revision tokens become invalid. The command asks
-for confirmation; use --yes in scripts.`,
+revocations. Until then, API keys other than cluster keys can only take access away. Earlier revision
+tokens become invalid. The command asks for confirmation; use --yes in scripts.`,
 		Example: `  remit recover --data-dir /var/lib/remit --dry-run
-  remit recover --data-dir /var/lib/remit --hold
-  remit recover --data-dir /var/lib/remit --hold --yes`,
+  remit recover --data-dir /var/lib/remit
+  remit recover --data-dir /var/lib/remit --yes`,
 		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if dataDir == "" {
@@ -86,7 +84,7 @@ for confirmation; use --yes in scripts.`,
 	}
 	cmd.Flags().StringVar(&dataDir, "data-dir", "", "data `directory` of the node")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the position of this node's log, without changing anything")
-	cmd.Flags().BoolVar(&hold, "hold", false, startOnHoldUsage)
+	addHoldFlag(cmd, &hold)
 	confirm.AddFlag(cmd)
 	source.AddPrivateKeyFlag(cmd)
 	cli.AddOutputFlag(cmd, &output)
@@ -123,12 +121,9 @@ func lookAtSurvivor(cmd *cobra.Command, dataDir string, output cli.Format) error
 // recoverNode makes the node of a data folder the only member, and returns its state.
 func recoverNode(cmd *cobra.Command, dataDir string, hold bool) (*fsm.State, error) {
 	logger := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	run := node.Recover
-	if hold {
-		run = node.RecoverOnHold
-	}
-	return run(dataDir, logger, func(err error) {
-		fmt.Fprintf(cmd.ErrOrStderr(), "remit: cannot recover from this data directory: %v\n", err)
+	halt := func(err error) {
+		cmd.PrintErrf("remit: cannot recover from this data directory: %v\n", err)
 		os.Exit(cli.ExitError)
-	})
+	}
+	return node.Recover(node.RecoverConfig{DataDir: dataDir, Logger: logger, Halt: halt, NoHold: !hold})
 }

@@ -87,7 +87,7 @@ func (r *restoring) compareRestored(cmd *cobra.Command, location string, state *
 			return err
 		})
 	}
-	printLostTime(cmd, state, r.node.Hold)
+	printLostTime(cmd, state, r.hold)
 	return regained
 }
 
@@ -150,5 +150,5 @@ func printLostTime(cmd *cobra.Command, state *fsm.State, isHeld bool) {
 		cmd.PrintErrln("The cluster starts on hold. Repeat those with remit recover revocations, and then run remit release.")
 		return
 	}
-	cmd.PrintErrln("To repeat those before applications return, recover with --hold, and see remit recover revocations --help")
+	cmd.PrintErrln("With --hold=false, the access that they revoked is allowed at once. To repeat them, see remit recover revocations --help")
 }

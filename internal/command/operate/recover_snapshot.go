@@ -32,6 +32,7 @@ type restoring struct {
 	source      backupsource.Source
 	backupURL   string
 	dryRun      bool
+	hold        bool
 	regained    *impact.Report
 }
 
@@ -46,20 +47,21 @@ restore, it has no size limit, and needs only as much memory as the node will. I
 snapshot is read from standard input. FILE can also be the URL or directory of a continuous backup,
 which is restored to its newest state, or to the time or revision in --at.
 
-1. Run this command with --hold on the new node's machine, with an empty data directory.
-2. Start the node. Run remit recover revocations, and then remit release.
+1. Run this command on the new node's machine, with an empty data directory.
+2. Start the node. The cluster is on hold: run remit recover revocations, and then remit release.
 3. Start the other nodes with empty data directories, and add them with remit join.
 
-The cluster gets a new ID, so earlier revision tokens are invalid. The API keys in the snapshot
-work, and a cluster key is added: the one in REMIT_ROOT_KEY, or else a random one, which is printed
-to standard output and is shown only once.
+The cluster gets a new ID, so earlier revision tokens are invalid. A cluster key is added: the one in
+REMIT_ROOT_KEY, or else a random one, which is printed to standard output and is shown only once. The
+other API keys in the snapshot may have been invalidated since, so they can only take access away
+until remit recover revocations has run.
 
 The command first prints the time after which writes are lost. If the continuous backup has later
 writes, it lists the revoked access that would come back. To revoke that access again, run remit recover
 revocations.
 
 If the snapshot is corrupt or does not fit in memory, nothing is written.`,
-		Example: `  remit recover snapshot backup.remit --data-dir /var/lib/remit --hold
+		Example: `  remit recover snapshot backup.remit --data-dir /var/lib/remit
   remit recover snapshot backup.remit --data-dir /var/lib/remit --tls-cert /etc/remit/node1.pem
   remit recover snapshot s3://bucket/remit --private-key backup.key --data-dir /var/lib/remit
   gunzip < backup.remit.gz | remit recover snapshot - --data-dir /var/lib/remit`,
@@ -75,7 +77,7 @@ If the snapshot is corrupt or does not fit in memory, nothing is written.`,
 	flags.Var((*nodeconfig.MaxLevel)(&r.node.MaxLevel), "max-level", "start the cluster at this `level` instead of the highest; set it for remit serve too")
 	flags.StringVar(&r.backupURL, "backup-url", "", "compare a snapshot file with the continuous backup at this `URL` or directory")
 	flags.BoolVar(&r.dryRun, "dry-run", false, "show who would regain access, without writing anything")
-	flags.BoolVar(&r.node.Hold, "hold", false, startOnHoldUsage)
+	addHoldFlag(cmd, &r.hold)
 	cli.OfferEnv(flags, "backup-url", "tls-cert", "root-key", "no-rate-limits", "memory-limit", "max-level")
 	cli.MarkFiles(flags, "tls-cert")
 	r.source.AddFlags(cmd)
@@ -102,6 +104,7 @@ func (r *restoring) complete(cmd *cobra.Command) (err error) {
 			return cli.Usagef("--tls-cert: %v", err)
 		}
 	}
+	r.node.NoHold = !r.hold
 	r.node.Logger = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	r.node.MemoryLimit = nodeconfig.LimitMemory(r.memoryLimit<<20, r.node.Logger)
 	return nil
@@ -152,8 +155,10 @@ func (r *restoring) run(cmd *cobra.Command, path string) error {
 		cmd.PrintErrln(done + "\n" + next)
 		return nil
 	}
-	const keys = "The API keys in the backup still work, with the secrets that they had.\n" +
-		"A new cluster key was also added, in case you no longer have one."
+	keys := "The API keys in the backup work again, with the secrets that they had.\nA new cluster key was also added."
+	if r.hold {
+		keys = "The API keys in the backup can only take access away until the revocations are repeated.\nUse this new cluster key until then."
+	}
 	return cli.PrintSecret(cmd, generated, done+"\n"+keys, "rm -r "+cli.ShellPath(r.node.DataDir), next)
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/testing/clitest"
 	"github.com/remit-io/remit/server/node"
 )
@@ -54,8 +55,8 @@ func TestRecoverSnapshot(t *testing.T) {
 	if !strings.HasPrefix(key, "remit_") {
 		t.Fatalf("got %+v", restored)
 	}
-	const keys = "The API keys in the backup still work, with the secrets that they had.\n" +
-		"A new cluster key was also added, in case you no longer have one.\nIts secret is shown only once:\n"
+	const keys = "The API keys in the backup can only take access away until the revocations are repeated.\n" +
+		"Use this new cluster key until then.\nIts secret is shown only once:\n"
 	if !strings.Contains(restored.Stderr, keys) {
 		t.Errorf("the output does not say which key the secret belongs to: %s", restored.Stderr)
 	}
@@ -67,6 +68,8 @@ func TestRecoverSnapshot(t *testing.T) {
 	if n.ClusterID() == old.ClusterID() || !n.HasKey(clitest.RootKey) {
 		t.Errorf("cluster %s, which was %s, has the old key: %t", n.ClusterID(), old.ClusterID(), n.HasKey(clitest.RootKey))
 	}
+	clitest.Mentions(t, cli.ExitError, "on hold", "check anna document.read --on /a")
+	clitest.Stage(t, "release --accept-restored-access")
 	clitest.Stage(t, "check anna document.read --on /a", "grant bob --role editor --on /b", "check bob document.read --on /b", "members")
 	if got := clitest.Remit(t, "history").Stdout; !strings.Contains(got, "restored a backup") || !strings.Contains(got, "granted role editor to anna on /a") {
 		t.Errorf("the history is %s", got)

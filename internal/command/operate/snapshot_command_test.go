@@ -297,7 +297,8 @@ func TestSnapshotRestore(t *testing.T) {
 	const keys = `The snapshot has these cluster keys:
   root (06000000-0000-0000-0000-000000000006) of organisation default
 Your key is one of them.
-All other keys that are not in the snapshot stop working.
+Other keys that are not in the snapshot stop working, and invalidated keys stay invalid.
+The restore puts the cluster on hold: all nodes reject checks until you run remit release.
 `
 	clitest.Fails(t, fmt.Sprintf(keys+`remit: not confirmed, so nothing changed: this replaces all of the cluster's data with %s (revision 40 of cluster 01000000-0000-0000-0000-000000000001, 1 organisations, 1 keys)
 hint: --yes restores without asking
@@ -306,7 +307,8 @@ hint: --yes restores without asking
 		t.Errorf("sent %v", f.Requests)
 	}
 	size := cli.ByteSize(uint64(len(sample)))
-	const hold = "Earlier revision tokens are no longer valid. Only the keys in the snapshot, and yours, work now.\n"
+	const hold = "Earlier revision tokens are no longer valid.\n" +
+		"The cluster is on hold: no node serves checks until you run remit recover revocations, and then remit release.\n"
 	clitest.Expect(t, clitest.Outcome{cli.ExitOK, "restored " + path + " at revision <number>, in epoch <id>\n", keys + "sent " + size + " of " + size + "\nthe nodes are replacing their data\n" + hold},
 		"snapshot", "restore", path, "--yes")
 	clitest.Lists(t, 30, "permission list")

@@ -48,18 +48,18 @@ func newSnapshotRestoreCommand(c *api.Connection) *cobra.Command {
 		Long: `Replaces all of the cluster's data with a snapshot, on all nodes at once. The cluster stays online,
 and nothing changes until the final step.
 
-API keys are replaced too: keys created after the snapshot stop working, and keys invalidated after
-it work again. Your own key continues to work. If it is not in the snapshot, it is added as a
-cluster key with the owner admin role. Earlier revision tokens become invalid.
+The restore brings back access that was revoked since, so it puts the cluster on hold. No node serves
+checks until you have run remit recover revocations, and then remit release.
+
+API keys are replaced too: keys created after the snapshot stop working, but invalidated keys stay
+invalid. An organisation that would have no owner key left keeps its current ones. Your own key
+continues to work. If it is not in the snapshot, it is added as a cluster key with the owner admin
+role. Earlier revision tokens become invalid.
 
 Stopped principals stay stopped, and deactivated users stay deactivated. Both before the
-confirmation prompt and in its result, the command lists the restrictions that the restore lifts,
-such as invalidated keys and closed resources, and the grants, memberships, links and permissions of
-roles that return. --dry-run prints the same list and changes nothing.
-
-With --hold, the cluster is put on hold before the final step, as by remit hold, so no node allows
-the restored access until you run remit release. An existing hold stays. If only some nodes run with
-remit serve --hold, a warning names the others.
+confirmation prompt and in its result, the command lists the access that returns, by the change that
+took it away. It also lists what the restore destroys, such as newer keys, with the commands that
+replace them. --dry-run prints the same lists and changes nothing.
 
 If FILE is -, the snapshot is read from standard input. A snapshot of more than 4 GiB, or one that
 does not fit in the nodes' memory beside the current data, needs remit recover snapshot instead.
@@ -70,7 +70,7 @@ revision in --at. To restore only one tenant, use remit restore.
 The command asks for confirmation; use --yes in scripts. Requires a cluster key.`,
 		Example: `  remit snapshot restore backup.remit --dry-run
   remit snapshot restore backup.remit
-  remit snapshot restore backup.remit --hold --yes
+  remit snapshot restore backup.remit --yes
   remit snapshot restore s3://bucket/remit --at '2026-12-28 14:03' --private-key backup.key`,
 		Args: cli.ExactArgs("FILE"),
 		RunE: c.RunCluster(func(cmd *cobra.Command, client clusterv1.ClusterServiceClient, args []string) error {
@@ -98,20 +98,18 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 			} else {
 				fmt.Fprintln(cmd.ErrOrStderr(), "Your key is not one of them. It is added, so that you can still use it.")
 			}
-			fmt.Fprintln(cmd.ErrOrStderr(), "All other keys that are not in the snapshot stop working.")
+			fmt.Fprintln(cmd.ErrOrStderr(), "Other keys that are not in the snapshot stop working, and invalidated keys stay invalid.")
 			preview, err := previewRestore(cmd.Context(), client, b.state, hash)
 			if err != nil && dryRun { // which has no other result
 				return err
 			}
 			if err != nil { // a cluster that needs a restore may be unable to give a snapshot
-				fmt.Fprintf(cmd.ErrOrStderr(), "warning: invalidated keys and deleted users may work again, revoked grants may return, and other restrictions may be lifted: "+
+				fmt.Fprintf(cmd.ErrOrStderr(), "warning: deleted users may work again, revoked grants may return, and other restrictions may be lifted: "+
 					"the snapshot cannot be compared with the current data: %v\n", err)
 			}
 			printImpact(cmd, "The restore", preview)
 			if hold {
-				cmd.PrintErrln("With --hold, all nodes reject checks until you run remit release.")
-			} else {
-				warnOfPartialHold(cmd, client)
+				cmd.PrintErrln("The restore puts the cluster on hold: all nodes reject checks until you run remit release.")
 			}
 			if dryRun {
 				return printRestored(cmd, c.Output, &clusterv1.CommitRestoreResponse{}, preview, func() error {
@@ -131,10 +129,9 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 				defer os.Remove(b.File)
 			}
 			isHeld := false
-			restored, err := sendBackup(cmd, client, b, func() (err error) {
+			restored, err := sendBackup(cmd, client, b, hold, func() (err error) {
 				if hold {
-					_, err = holdCluster(cmd.Context(), c)
-					isHeld = err == nil
+					isHeld, err = holdBeforeRestore(cmd.Context(), c, client)
 				}
 				return err
 			})
@@ -147,17 +144,17 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 			preview.Confirm(restored.Lifted)
 			err = printRestored(cmd, c.Output, restored, preview, func() error {
 				printImpact(cmd, "The completed restore", preview)
-				fmt.Fprintln(cmd.ErrOrStderr(), "Earlier revision tokens are no longer valid. Only the keys in the snapshot, and yours, work now.")
+				fmt.Fprintln(cmd.ErrOrStderr(), "Earlier revision tokens are no longer valid.")
 				return cli.Printf(cmd, "restored %s at revision %d, in epoch %s\n",
 					file, restored.GetRevision(), restored.GetEpoch())
 			})
-			return cmp.Or(reportHold(cmd, client, isHeld), err)
+			return cmp.Or(reportHold(cmd, client, hold), err)
 		}),
 	}
 	c.AddNodeFlags(cmd)
 	confirm.AddFlag(cmd)
 	source.AddFlags(cmd)
-	cmd.Flags().BoolVar(&hold, "hold", false, "put the cluster on hold before the data is replaced, until you run remit release")
+	addHoldFlag(cmd, &hold)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list the restrictions that the restore would lift, without changing anything")
 	return cmd
 }
@@ -272,7 +269,7 @@ func ownCommand(body fsm.Body) *fsm.Command {
 
 // sendBackup sends a snapshot to the cluster, and replaces the data with it unless beforeCommit fails.
 func sendBackup(
-	cmd *cobra.Command, client clusterv1.ClusterServiceClient, b *backup, beforeCommit func() error,
+	cmd *cobra.Command, client clusterv1.ClusterServiceClient, b *backup, hold bool, beforeCommit func() error,
 ) (*clusterv1.CommitRestoreResponse, error) {
 	sum, err := hex.DecodeString(b.SHA256)
 	if err != nil {
@@ -297,7 +294,7 @@ func sendBackup(
 	}
 	tell.Step("the nodes are replacing their data")
 	restored, unknown, err := repeatedCall(ctx, tell, func(ctx context.Context) (*clusterv1.CommitRestoreResponse, error) {
-		return client.CommitRestore(ctx, &clusterv1.CommitRestoreRequest{RestoreId: begun.GetRestoreId(), Sha256: sum})
+		return client.CommitRestore(ctx, &clusterv1.CommitRestoreRequest{RestoreId: begun.GetRestoreId(), Sha256: sum, NoHold: !hold})
 	})
 	if unknown && status.Code(err) == codes.FailedPrecondition {
 		return nil, &cli.Failure{

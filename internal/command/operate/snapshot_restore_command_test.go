@@ -90,9 +90,9 @@ func onlyPreviewed(f *clitest.Proxy) bool {
 func TestRestoreNamesWhatItLifts(t *testing.T) {
 	t.Parallel()
 	f := clitest.StartProxy(t)
-	key, _ := clitest.CreateKey(t, "key create leaked")
-	path, invalidate := filepath.Join(t.TempDir(), "backup"), "key invalidate "+key
-	clitest.Stage(t, "snapshot save "+path, invalidate)
+	const closeResource = "resource close /private --yes"
+	path := filepath.Join(t.TempDir(), "backup")
+	clitest.Stage(t, "snapshot save "+path, closeResource)
 	f.Requests = nil
 	f.Edits = func(response any) error {
 		if committed, ok := response.(*clusterv1.CommitRestoreResponse); ok { // as in the response to a retry
@@ -102,19 +102,19 @@ func TestRestoreNamesWhatItLifts(t *testing.T) {
 		}
 		return nil
 	}
-	named := "  invalidated or deleted keys work again (1):\n      leaked (" + key + ") in project production of organisation default\n"
+	named := "  closed resources are opened (1):\n      /private in project production of organisation default\n"
 	if got := clitest.Remit(t, "snapshot", "restore", path); got.Code != cli.ExitError || !strings.Contains(got.Stderr, named) || !onlyPreviewed(f) {
 		t.Errorf("not confirmed: %+v", got)
 	}
 	if got := clitest.Remit(t, "snapshot", "restore", path, "--yes"); got.Code != cli.ExitOK || strings.Count(got.Stderr, named) != 2 {
 		t.Errorf("confirmed: %+v", got)
 	}
-	clitest.Stage(t, invalidate)
-	if got := clitest.Remit(t, "snapshot", "restore", path, "--yes", "-o", "json"); got.Code != cli.ExitOK || !strings.Contains(got.Stdout, `"name": "leaked"`) {
+	clitest.Stage(t, closeResource)
+	if got := clitest.Remit(t, "snapshot", "restore", path, "--yes", "-o", "json"); got.Code != cli.ExitOK || !strings.Contains(got.Stdout, `"name": "/private"`) {
 		t.Errorf("as JSON: %+v", got)
 	}
 	sendSnapshot(f, nil, nil)
-	if got := clitest.Remit(t, "snapshot", "restore", path, "--yes"); got.Code != cli.ExitOK || !strings.Contains(got.Stderr, "warning: invalidated keys") {
+	if got := clitest.Remit(t, "snapshot", "restore", path, "--yes"); got.Code != cli.ExitOK || !strings.Contains(got.Stderr, "warning: deleted users") {
 		t.Errorf("without the current data: %+v", got)
 	}
 }

@@ -32,9 +32,13 @@ If you restored to undo a mistake, pass the mistake's revisions in --except. Lat
 repeated. For example, if the mistake revoked Anna's role, and an administrator then revoked it on
 purpose, which had no effect at the time, Anna loses the role.
 
-Run the command once for each organisation, with a key that has the owner admin role. If the source has
-gaps, or a removal cannot be repeated, such as the deletion of a project, the command applies the other
-removals, lists what is missing, and fails.`,
+During a hold, one run with a cluster key covers all organisations. Otherwise a run covers the
+organisation of its key, which needs the owner admin role. If the source has gaps, or a removal cannot
+be repeated, such as the deletion of a project, the command applies the other removals, lists what is
+missing, and fails. remit release fails until a run has succeeded for each organisation.
+
+If the last owner key of an organisation has to be invalidated, because its replacement was lost, a
+run with a cluster key creates another and prints its secret.`,
 		Example: `  remit recover revocations --from s3://bucket/remit --private-key backup.key --dry-run
   remit recover revocations audit.jsonl audit.jsonl.1.gz
   remit recover revocations --except 48213,48300-48420`,

@@ -132,7 +132,6 @@ in a YAML file for --config, like node1.yaml in the examples.`,
 	flags.StringVar(&o.gossipKey, "gossip-key", "", "gossip encryption `key`, the same on all nodes: 32 bytes in base64 (openssl rand -base64 32); to rotate it, list several, separated by commas: the first encrypts, and all decrypt")
 	flags.BoolVar(&o.node.Insecure, "insecure", false, "allow unencrypted connections to and from other machines")
 	flags.DurationVar(&o.node.StalenessBound, "staleness-bound", server.DefaultStalenessBound, "maximum staleness of the data that a read is served from")
-	flags.BoolVar(&o.node.Hold, "hold", false, "make this node reject checks, lists of access and local replicas as unavailable; remit hold does that for all nodes")
 	flags.IntVar(&o.node.RaftMultiplier, "raft-multiplier", 1, "scale Raft's timeouts by this `factor`, from 1 to 10, for slow networks or busy machines; failover takes that much longer")
 	flags.Var((*nodeconfig.MaxLevel)(&o.node.MaxLevel), "max-level", "keep the cluster from rising above this `level`, so that an upgrade can be rolled back; unlimited by default")
 	flags.Uint64Var(&o.minFreeDisk, "min-free-disk", 256, "minimum free disk space in `MiB`; below it, the node does not lead or accept writes")
@@ -191,6 +190,9 @@ func (o *serveOptions) run(cmd *cobra.Command) (err error) {
 			o.manager.tell(status(err.Error()))
 		}
 	}()
+	if err := rejectHoldVariable(cmd.Context()); err != nil {
+		return err
+	}
 	warnOfVariables(cmd, o.node.Logger)
 	if err := o.validate(); err != nil {
 		return err

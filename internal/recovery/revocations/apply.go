@@ -3,6 +3,7 @@ package revocations
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -18,18 +19,41 @@ import (
 // batchRemovals keeps a transaction short, because other writes wait for it.
 const batchRemovals = 500
 
-// apply makes removals in their order, as one operation. It gives those that a node rejects a problem, and goes on.
-func (r *repair) apply(all []*removal) error {
+// apply repairs one organisation after the other. The caller's own comes first, because that verifies a key that was restored.
+func (r *repair) apply() error {
+	byOrganisation := map[string][]*removal{}
+	for _, one := range r.Removals {
+		byOrganisation[one.Organisation] = append(byOrganisation[one.Organisation], one)
+	}
+	operation := seed.NewID().String()
+	for _, o := range r.organisations {
+		all := byOrganisation[o.Id]
+		pending := slices.DeleteFunc(slices.Clone(all), func(one *removal) bool { return !one.isPending() })
+		if err := r.repeat(operation, pending); err != nil {
+			return err
+		}
+		if slices.ContainsFunc(all, (*removal).hasProblem) {
+			continue
+		}
+		if err := r.confirm(o.Id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// repeat makes an organisation's removals in their order. It gives those that a node rejects a problem, and goes on.
+func (r *repair) repeat(operation string, all []*removal) error {
 	for _, one := range all {
 		if one.role == nil {
 			continue
 		}
 		// A role is written as a whole, which could give back what it has lost while the prompt was open.
-		if now, err := r.readRole(one.Project, one.role.Id); err != nil || !proto.Equal(now, one.role) {
+		if now, err := r.readRole(scope{one.Organisation, one.Project}, one.role.Id); err != nil || !proto.Equal(now, one.role) {
 			return cmp.Or(err, fmt.Errorf("the role %s has changed meanwhile", cli.Name(one.role.Name)))
 		}
 	}
-	for operation := seed.NewID().String(); len(all) > 0; {
+	for len(all) > 0 {
 		n := 1
 		for n < min(len(all), batchRemovals) && all[n].Project == all[0].Project {
 			n++
@@ -49,7 +73,7 @@ func (r *repair) send(operation string, batch []*removal) (err error) {
 		request.Changes = append(request.Changes, one.changes...)
 	}
 	if len(request.Changes) > 0 { // the deletion of a role revokes its grants
-		_, err = changesv1.NewChangesServiceClient(r.c.Node()).Apply(r.cmd.Context(), request)
+		_, err = changesv1.NewChangesServiceClient(r.c.Node()).Apply(r.contextIn(batch[0].Organisation), request)
 	}
 	switch {
 	case err == nil:
@@ -58,6 +82,12 @@ func (r *repair) send(operation string, batch []*removal) (err error) {
 		}
 	case api.IsPassing(err) || reason.Of(err) == "" || status.Code(err) == codes.Unauthenticated:
 		return err
+	case len(batch) == 1 && reason.Of(err) == "LAST_OWNER" && r.coversAll && !batch[0].hasNewOwner:
+		batch[0].hasNewOwner = true
+		if err := r.replaceLastOwner(batch[0].Organisation); err != nil {
+			return err
+		}
+		return r.send(operation, batch)
 	// This is the deletion of a group that has only mapped members or grants left. No relay would narrow a hand-made role.
 	case len(batch) == 1 && api.IsMapped(err) && batch[0].role == nil:
 		batch[0].IsMapped = true

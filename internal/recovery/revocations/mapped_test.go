@@ -41,7 +41,7 @@ func TestMappedRestrictionsAreLeftToTheRelay(t *testing.T) {
 	}
 	stage(t, "recover revocations --yes "+audit)
 	recovered.LiftMapped("anna", "ben", "cleo/ws/3", "dora/ws/3")
-	clitest.ExpectAccess(t, "!anna read /ws/2; ben read /ws/2; cleo read /ws/3; !dora read /ws/3; eve read /ws/2/x")
+	expectAccess(t, "!anna read /ws/2; ben read /ws/2; cleo read /ws/3; !dora read /ws/3; eve read /ws/2/x")
 }
 
 func TestMappedRecordsAreLeftToTheRelay(t *testing.T) {
@@ -60,5 +60,5 @@ func TestMappedRecordsAreLeftToTheRelay(t *testing.T) {
 	audit := clitest.Saved(t, "audit", i.recover())
 
 	clitest.Says(t, cli.ExitOK, []string{"recover", "revocations", "--yes", audit}, "left to the relay", "to user:1 on /ws/1", "remove group:support")
-	clitest.ExpectAccess(t, "!user:1 read /billing; !user:2 read /billing; !user:3 read /support; user:1 read /ws/1; user:2 read /ws/1")
+	expectAccess(t, "!user:1 read /billing; !user:2 read /billing; !user:3 read /support; user:1 read /ws/1; user:2 read /ws/1")
 }

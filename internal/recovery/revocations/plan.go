@@ -31,9 +31,13 @@ type removal struct {
 	// Problem says why it is not repeated.
 	Problem string `json:"problem,omitempty"`
 
-	changes []*changesv1.Change
+	// ofOrganisation follows the project's name in a run for several.
+	ofOrganisation string
+	changes        []*changesv1.Change
 	// role is what a narrowed role was when the plan was made.
 	role *permissionsv1.GetRoleResponse
+	// hasNewOwner means that an owner key was created to make room for it.
+	hasNewOwner bool
 }
 
 func (r *removal) hasProblem() bool { return r.Problem != "" }
@@ -45,7 +49,7 @@ func (r *removal) isPending() bool { return !r.hasProblem() && !r.IsRepeated && 
 func (r *removal) String() string {
 	text := fmt.Sprintf("revision %d: %s", r.Revision, r.Description)
 	if r.Project != "" {
-		text += " (project " + cli.Name(r.Project) + ")"
+		text += " (project " + cli.Name(r.Project) + r.ofOrganisation + ")"
 	}
 	if r.hasProblem() {
 		text += ": " + cli.Printable(r.Problem)
@@ -56,8 +60,12 @@ func (r *removal) String() string {
 func (r *repair) plan() error {
 	r.loss.applyRequests()
 	r.loss.followMoves()
-	if err := r.stopProviderUsers(); err != nil {
-		return err
+	names := map[string]string{}
+	for _, o := range r.organisations {
+		names[o.Id] = o.Name
+		if err := r.stopProviderUsers(o.Id); err != nil {
+			return err
+		}
 	}
 	byName := func(a, b scope) int {
 		return cmp.Or(cmp.Compare(a.organisation, b.organisation), cmp.Compare(a.project, b.project))
@@ -68,6 +76,7 @@ func (r *repair) plan() error {
 			roles: map[string]*permissionsv1.GetRoleResponse{}, permissions: map[string]*permissionsv1.GetPermissionResponse{},
 			extents: map[subject][]decision{},
 		}
+		p.organisationName, p.isCovered = names[in.organisation]
 		if err := p.plan(); err != nil {
 			return err
 		}
@@ -90,6 +99,9 @@ type projectPlan struct {
 	scope
 	decisions map[subject]decision
 	now       planner.Expiry
+	// isCovered means that its organisation is one of the run's, and so has a name.
+	isCovered        bool
+	organisationName string
 	// causes has the decisions by their records, under the current names.
 	causes map[planner.Record]decision
 	// extents has the removals of each extent.
@@ -104,6 +116,9 @@ type projectPlan struct {
 
 func (p *projectPlan) add(d decision, description, problem string) *removal {
 	r := &removal{Revision: d.at.Revision, Organisation: p.organisation, Project: p.project, Description: description, Problem: problem}
+	if len(p.organisations) > 1 {
+		r.ofOrganisation = " of organisation " + cli.Name(p.organisationName)
+	}
 	p.Removals = append(p.Removals, r)
 	return r
 }
@@ -118,11 +133,12 @@ func (p *projectPlan) plan() error {
 	slices.SortFunc(subjects, func(a, b subject) int {
 		return cmp.Or(p.decisions[a].at.compare(p.decisions[b].at), a.Compare(b.Record), cmp.Compare(a.part, b.part))
 	})
-	listed, problem := len(p.Removals), "only a run with an owner's key of the organisation "+p.organisation+" can check and repeat this"
+	listed := len(p.Removals)
+	problem := "only a run during a hold, or with an owner's key of the organisation " + p.organisation + ", can check and repeat this"
 	switch {
-	case len(subjects) == 0:
+	case len(subjects) == 0, p.coversAll && !p.isCovered: // an organisation that does not exist gives nothing
 		return nil
-	case p.organisation == p.me.Organisation.GetId(), p.project == "" && p.me.Operator: // the deletion of an organisation
+	case p.isCovered, p.project == "" && p.me.Operator: // the deletion of an organisation
 		err := p.compare(subjects)
 		if reason.Of(err) == "PROJECT_NOT_FOUND" && p.me.ProjectName == api.AdminProject { // so it gives nothing
 			p.Removals, p.Notes = p.Removals[:listed], append(p.Notes, "there is no project "+cli.Name(p.project)+": if you create it, run this command again")

@@ -96,14 +96,15 @@ func TestRemovalsInAProjectWithoutScopes(t *testing.T) {
 func TestKeyRemovalsAfterAMistake(t *testing.T) {
 	t.Parallel()
 	i := newIncident(t, "")
-	leaked, _ := clitest.CreateKey(t, "key create leaked --admin-role editor")
+	leaked, leakedSecret := clitest.CreateKey(t, "key create leaked --admin-role editor")
 	demoted, secret := clitest.CreateKey(t, "key create demoted --admin-role editor")
 	stage(t, "snapshot save --replace "+i.snapshot+"; key invalidate "+leaked)
 	first := clitest.LastRevision(t)
 	stage(t, "admin revoke --role editor --on / key:"+demoted)
 	mistakes := first + "-" + clitest.LastRevision(t)
 	stage(t, "key invalidate "+leaked+"; admin revoke --on / --below --yes key:"+demoted+"; snapshot restore --yes "+i.snapshot)
-	says(t, cli.ExitOK, "--yes --except "+mistakes, "invalidate key leaked", "repeated 2 of 2")
+	says(t, cli.ExitOK, "--yes --except "+mistakes, "remove grant of role editor to key:"+demoted, "repeated 1 of 1")
+	clitest.Mentions(t, cli.ExitError, "not valid", "whoami --key "+leakedSecret)
 	clitest.Mentions(t, cli.ExitError, "Permission denied", "permission create x --key "+secret)
 }
 
@@ -116,9 +117,9 @@ func TestOffboardingInHistoryOfLevel32(t *testing.T) {
 	const mistake = "21"
 	clitest.StartEmptyNode(t)
 	stage(t, "snapshot restore --yes testdata/level32/before.remit")
-	clitest.ExpectAccess(t, "anna read /ws/1; cleo read /a; ben read /ws/1/doc")
+	expectAccess(t, "anna read /ws/1; cleo read /a; ben read /ws/1/doc")
 	says(t, cli.ExitOK, "--yes --from testdata/level32/after.remit --except "+mistake)
-	clitest.ExpectAccess(t, "anna read /ws/1; !cleo read /a; !ben read /ws/1/doc")
+	expectAccess(t, "anna read /ws/1; !cleo read /a; !ben read /ws/1/doc")
 }
 
 func TestUndoKeepsALaterRevocationOfAll(t *testing.T) {
@@ -132,7 +133,7 @@ func TestUndoKeepsALaterRevocationOfAll(t *testing.T) {
 		stage(t, "import --yes "+clitest.Saved(t, "rows.csv", rows)+";"+mistake)
 		revision := clitest.LastRevision(t)
 		stage(t, "revoke cleo --on /a --below --yes; revoke eve --on /a --yes; undo --yes --skip-conflicts "+revision)
-		clitest.ExpectAccess(t, "dora read /a; !cleo read /a/0000; !cleo read /a/1000; cleo read /ab; !eve read /a; eve read /a/1")
+		expectAccess(t, "dora read /a; !cleo read /a/0000; !cleo read /a/1000; cleo read /ab; !eve read /a; eve read /a/1")
 	}
 }
 
@@ -154,7 +155,7 @@ func TestDryRunRecordsNoRequest(t *testing.T) {
 	stage(t, "grant cleo --role viewer --on /a; role delete viewer --yes")
 	mistake := clitest.LastRevision(t)
 	stage(t, "revoke cleo --on / --below --dry-run; principal remove cleo --dry-run; undo --yes "+mistake)
-	clitest.ExpectAccess(t, "cleo read /a")
+	expectAccess(t, "cleo read /a")
 }
 
 func TestRevocationOfOneGrantKeepsItsCall(t *testing.T) {
@@ -169,5 +170,5 @@ func TestRevocationOfOneGrantKeepsItsCall(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 	stage(t, "undo --yes "+clitest.LastRevision(t))
-	clitest.ExpectAccess(t, "cleo read /a")
+	expectAccess(t, "cleo read /a")
 }

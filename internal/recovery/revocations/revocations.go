@@ -40,6 +40,11 @@ type repair struct {
 	c    *api.Connection
 	me   *organisationv1.WhoAmIResponse
 	loss *loss
+	// organisations are those that the run repairs, the caller's own first. coversAll means that the cluster has no others.
+	organisations []*organisationv1.Organisation
+	coversAll     bool
+	// needsRepair means that a release waits for this loss.
+	needsRepair bool
 }
 
 // A report is the command's output.
@@ -51,6 +56,9 @@ type report struct {
 	Removals   plantext.List[*removal] `json:"removals"`
 	Gaps       plantext.List[string]   `json:"gaps"`
 	Notes      plantext.List[string]   `json:"notes"`
+	// Repaired has the IDs of the organisations for which the run has confirmed the repair.
+	Repaired  plantext.List[string]   `json:"repaired_organisations"`
+	NewOwners plantext.List[newOwner] `json:"new_owner_keys"`
 }
 
 // Run repeats the lost removals.
@@ -59,7 +67,7 @@ func Run(cmd *cobra.Command, c *api.Connection, o *Options) (err error) {
 	r.me, err = organisationv1.NewOrganisationServiceClient(c.Node()).WhoAmI(cmd.Context(), &organisationv1.WhoAmIRequest{
 		Pagination: api.Page(1), Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
 	})
-	for _, step := range []func() error{r.findLoss, r.readSources, r.Except.requireUsed, r.plan} {
+	for _, step := range []func() error{r.findLoss, r.findOrganisations, r.readSources, r.Except.requireUsed, r.plan} {
 		if err == nil {
 			err = step()
 		}
@@ -67,9 +75,7 @@ func Run(cmd *cobra.Command, c *api.Connection, o *Options) (err error) {
 	if err != nil {
 		return err
 	}
-	if c.Output != cli.AsJSON {
-		err = cli.WriteLines(cmd, r.lines())
-	}
+	err = r.say(r.lines()...)
 	if err == nil && !o.DryRun {
 		err = r.execute()
 	}
@@ -86,7 +92,13 @@ func (r *repair) findLoss() error {
 	}
 	epoch, isID := fsm.ParseID(r.Epoch)
 	ancestors, base := api.Ancestors(r.me), fsm.Ancestor{Epoch: epoch, Revision: r.After}
-	switch i := slices.IndexFunc(ancestors, func(a fsm.Ancestor) bool { return r.Epoch == "" || a.Epoch == epoch }); {
+	lineage := r.me.GetLineage().GetAncestors()
+	i := slices.IndexFunc(ancestors, func(a fsm.Ancestor) bool { return r.Epoch == "" || a.Epoch == epoch })
+	if r.Epoch == "" { // a backup can be from the middle of an earlier repair
+		i = max(i, slices.IndexFunc(lineage, (*organisationv1.Ancestor).GetNeedsRepair))
+	}
+	r.needsRepair = i >= 0 && lineage[i].NeedsRepair && r.After <= lineage[i].Revision
+	switch {
 	case r.Epoch != "" && (!isID || epoch == here.Epoch):
 		return cli.Usagef("invalid --epoch %s: expected the ID of an earlier epoch, from remit backup list or the audit log", cli.ShellWord(r.Epoch))
 	case r.Epoch == "" && r.After != 0:
@@ -140,22 +152,27 @@ func section(title string, all []*removal, wanted func(*removal) bool) []string 
 }
 
 func (r *repair) execute() error {
-	if pending := r.removals((*removal).isPending); len(pending) > 0 {
-		count := cli.Count(len(pending), "removal")
+	pending := r.removals((*removal).isPending)
+	count := cli.Count(len(pending), "removal")
+	if len(pending) > 0 {
 		if err := r.Confirm.Agree(r.cmd, "Repeat "+count+"?", "this repeats "+count); err != nil {
 			return err
 		}
-		err := r.apply(pending)
-		done := fmt.Sprintf("repeated %d of %s", len(r.removals(func(one *removal) bool { return one.IsRepeated })), count)
-		if err != nil {
-			return cli.Hinted(err, done+": run the command again to continue")
-		}
-		lines := slices.Concat(section("rejected", pending, (*removal).hasProblem), section(leftToRelay, pending, (*removal).isMapped), []string{done})
-		if r.c.Output != cli.AsJSON {
-			if err := cli.WriteLines(r.cmd, lines); err != nil {
-				return err
-			}
-		}
+	}
+	err := r.apply()
+	done := fmt.Sprintf("repeated %d of %s", len(r.removals(func(one *removal) bool { return one.IsRepeated })), count)
+	if err != nil {
+		return cli.Hinted(err, done+": run the command again to continue")
+	}
+	var lines []string
+	if len(pending) > 0 {
+		lines = slices.Concat(section("rejected", pending, (*removal).hasProblem), section(leftToRelay, pending, (*removal).isMapped), []string{done})
+	}
+	if len(r.Repaired) > 0 {
+		lines = append(lines, "recorded the repair of "+cli.Count(len(r.Repaired), "organisation")+" for remit release")
+	}
+	if err := r.say(lines...); err != nil {
+		return err
 	}
 	if left := len(r.removals((*removal).hasProblem)); left > 0 {
 		return &cli.Failure{

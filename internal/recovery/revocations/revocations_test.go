@@ -2,6 +2,7 @@ package revocations_test
 
 import (
 	"compress/gzip"
+	"encoding/json"
 	"errors"
 	"io"
 	"os"
@@ -38,6 +39,12 @@ func says(t *testing.T, code int, flags string, texts ...string) string {
 	return clitest.Says(t, code, strings.Fields("recover revocations "+flags), texts...)
 }
 
+// expectAccess works during a hold.
+func expectAccess(t *testing.T, checks string) {
+	t.Helper()
+	clitest.ExpectAccess(t, checks, "--allow-stale")
+}
+
 // An incident is a node with an audit log and a backup, which loses its writes after a snapshot.
 type incident struct {
 	*clitest.Proxy
@@ -67,10 +74,10 @@ func (i *incident) settle() (audit string) {
 	return audit
 }
 
-func (i *incident) recover(options ...func(*node.Config)) (audit string) {
+func (i *incident) recover() (audit string) {
 	audit = i.settle()
-	stage(i.t, "recover snapshot "+i.snapshot+" --data-dir "+i.data)
-	clitest.StartEmptyNode(i.t, append(options, func(c *node.Config) { c.DataDir = i.data })...)
+	stage(i.t, "recover snapshot "+i.snapshot+" --data-dir "+i.data+" --root-key "+clitest.RootKey)
+	clitest.StartEmptyNode(i.t, func(c *node.Config) { c.DataDir = i.data })
 	return audit
 }
 
@@ -139,12 +146,12 @@ func TestRecoveryOnHold(t *testing.T) {
 	id, secret := clitest.CreateKey(t, "key create app --admin-role editor")
 	demoted, other := clitest.CreateKey(t, "key create other --admin-role editor")
 	stage(t, "snapshot save --replace "+i.snapshot+"; key invalidate "+id+"; admin revoke --role editor --on / key:"+demoted+"; principal remove ben --yes")
-	i.recover(func(c *node.Config) { c.Hold = true })
+	i.recover()
 	preview := []string{"recover", "snapshot", i.snapshot, "--dry-run", "--backup-url"}
 	clitest.Says(t, cli.ExitOK, append(preview, i.backup.Dir), "keys work again (1)", "ben (role reviewer@/ws/1 on /ws/1/doc)", "Any writes after revision")
 	clitest.Says(t, cli.ExitOK, append(preview, t.TempDir()), "warning: cannot tell who regains access")
 	for _, command := range []string{"check ben read --on /ws/1/doc", "check ben read --on /a --explain", "who read --on /ws/1", "where ben read"} {
-		clitest.Mentions(t, cli.ExitError, "without --hold", command)
+		clitest.Mentions(t, cli.ExitError, "on hold", command)
 	}
 	says(t, cli.ExitError, "--yes", "name an audit log")
 	says(t, cli.ExitError, i.audit, "--yes")
@@ -164,9 +171,13 @@ func TestExceptAndUndo(t *testing.T) {
 	says(t, cli.ExitError, i.audit+" --yes --except 1", "--except 1 matches no lost change")
 	says(t, cli.ExitError, i.audit+" --yes --except 9-3", "ascending")
 	says(t, cli.ExitOK, i.audit+" --yes --except "+mistake, "repeated 2 of 2")
-	clitest.ExpectAccess(t, "anna read /ws/1; !ben read /ws/1/doc; !ben read /ws/2/doc")
-	stage(t, "undo")
-	clitest.ExpectAccess(t, "ben read /ws/2/doc")
+	expectAccess(t, "anna read /ws/1; !ben read /ws/1/doc; !ben read /ws/2/doc")
+	var history struct {
+		Events []struct{ Revision json.Number }
+	}
+	clitest.Decode(t, "history --principal ben --limit 1", &history)
+	stage(t, "undo --yes "+history.Events[0].Revision.String())
+	expectAccess(t, "ben read /ws/2/doc")
 }
 
 func TestWhatCannotBeRepeated(t *testing.T) {
@@ -176,7 +187,7 @@ func TestWhatCannotBeRepeated(t *testing.T) {
 		principal remove ben --yes`)
 	i.recover()
 	says(t, cli.ExitError, i.audit+" --yes", "delete project old", "its permission does not exist", "rejected:", "3 removals could not be repeated")
-	clitest.ExpectAccess(t, "!ben read /ws/2/doc")
+	expectAccess(t, "!ben read /ws/2/doc")
 	stage(t, "project delete old --yes; permission create new")
 	says(t, cli.ExitOK, i.audit+" --yes", "repeated 2 of 2")
 }
@@ -198,7 +209,7 @@ func TestDeactivatedUser(t *testing.T) {
 	push(id, &identityv1.Entry{Name: "left-cleo", Deactivated: true})
 	i.recover()
 	says(t, cli.ExitOK, i.audit+" --yes", "stop corp/cleo (project production)", "stop corp/cleo (project remit)")
-	clitest.ExpectAccess(t, "!corp/cleo read /a")
+	expectAccess(t, "!corp/cleo read /a")
 }
 
 func TestGapsInAuditLogs(t *testing.T) {
@@ -257,7 +268,7 @@ func TestLostMoves(t *testing.T) {
 			want, flags = strings.ReplaceAll(want, "/a", "/b"), " --yes"
 		}
 		says(t, cli.ExitOK, i.audit+flags)
-		clitest.ExpectAccess(t, want)
+		expectAccess(t, want)
 	}
 }
 
@@ -268,7 +279,7 @@ func TestRestoreAfterARecovery(t *testing.T) {
 	i.recover()
 	stage(t, "principal remove ben --on /ws/1 --yes; snapshot restore --yes "+i.snapshot)
 	says(t, cli.ExitError, "--yes --from "+i.backup.Dir, "repeat the split that created view first")
-	clitest.ExpectAccess(t, "!ben read /ws/1/doc; ben read /ws/2/doc")
+	expectAccess(t, "!ben read /ws/1/doc; ben read /ws/2/doc")
 	says(t, cli.ExitError, "--after 1 --epoch 6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11", "does not have the lost changes")
 }
 
@@ -281,5 +292,5 @@ func TestRevocationsThatFoundNothing(t *testing.T) {
 	i.recover()
 	says(t, cli.ExitError, i.audit+" --except "+mistake, "a file may be missing", "only a backup")
 	says(t, cli.ExitOK, "--yes --from "+i.backup.Dir+" --except "+mistake, "repeated 2 of 2")
-	clitest.ExpectAccess(t, "cleo read /ws/1; !cleo write /ws/1; !dora read /ws/1; anna read /ws/1")
+	expectAccess(t, "cleo read /ws/1; !cleo write /ws/1; !dora read /ws/1; anna read /ws/1")
 }

@@ -20,15 +20,19 @@ import (
 
 func (r *repair) readSources() error {
 	base, hasOthers := r.loss.base, r.From != "" || len(r.AuditLogs) > 0
-	gap, isRestored, err := r.readHistory()
+	gap, isRestored, err := r.readHistories()
 	others := maps.Clone(r.loss.last) // the epochs of later recoveries, which are other timelines in a backup
 	switch delete(others, base.Epoch); {
 	case err != nil && !api.IsDenied(err):
 		return err
 	case !hasOthers && !isRestored && len(r.loss.last) == 0:
-		return cmp.Or(err, cli.Usagef("this cluster's history does not have the lost changes: name an audit log, or a backup in --from"))
+		return cmp.Or(err, cli.Usagef("this cluster's history does not have the lost changes: name an audit log, or a backup in --from; "+
+			"without either, repeat the removals by hand, and run remit release --accept-restored-access"))
 	case !hasOthers || len(others) > 0 && len(r.AuditLogs) == 0:
-		if r.Notes = append(r.Notes, "the cluster's history shows only the organisation "+cli.Name(r.me.Organisation.GetName())); gap != "" {
+		if !r.coversAll {
+			r.Notes = append(r.Notes, "the cluster's history shows only the organisation "+cli.Name(r.me.Organisation.GetName()))
+		}
+		if gap != "" {
 			r.gap("%s", gap)
 		}
 	}
@@ -49,11 +53,23 @@ func (r *repair) gap(format string, values ...any) {
 	r.Gaps = append(r.Gaps, fmt.Sprintf(format, values...))
 }
 
-// readHistory reads the cluster's own, which a restore keeps. isRestored says that it had the base before a restore.
-func (r *repair) readHistory() (gap string, isRestored bool, err error) {
+// readHistories reads the cluster's own history, which a restore keeps. isRestored says that it had the base before a restore.
+func (r *repair) readHistories() (gap string, isRestored bool, _ error) {
+	for _, o := range r.organisations {
+		ownGap, hasRestore, err := r.readHistory(o.Id)
+		gap = cmp.Or(gap, ownGap)
+		isRestored = isRestored || hasRestore
+		if err != nil {
+			return gap, isRestored, err
+		}
+	}
+	return gap, isRestored, nil
+}
+
+func (r *repair) readHistory(organisation string) (gap string, isRestored bool, err error) {
 	isComplete := false
 	err = api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
-		found, err := historyv1.NewHistoryServiceClient(r.c.Node()).ListEvents(r.cmd.Context(), &historyv1.ListEventsRequest{
+		found, err := historyv1.NewHistoryServiceClient(r.c.Node()).ListEvents(r.contextIn(organisation), &historyv1.ListEventsRequest{
 			Pagination: page, Consistency: organisationv1.Consistency_FULLY_CONSISTENT, IncludeRequests: new(true),
 		})
 		for _, e := range found.GetEvents() {
@@ -67,7 +83,8 @@ func (r *repair) readHistory() (gap string, isRestored bool, err error) {
 		isComplete = found.GetBegins() == nil
 		return found.GetPagination(), err
 	})
-	if !slices.Contains(r.me.Rights, "audit.get") || r.me.ProjectName != api.AdminProject {
+	readsAll := r.coversAll || slices.Contains(r.me.Rights, "audit.get") && r.me.ProjectName == api.AdminProject
+	if !readsAll {
 		gap = "this key may not read the organisation's whole history"
 	} else if !isComplete {
 		gap = fmt.Sprint("the history no longer goes back to revision ", r.LostAfter)

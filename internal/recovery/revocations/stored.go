@@ -30,7 +30,7 @@ func newest() *api.Listing {
 
 // readStored returns the project's records that have a cause.
 func (p *projectPlan) readStored() (*stored.Project, error) {
-	ctx, current := p.cmd.Context(), stored.NewProject()
+	ctx, current := p.contextIn(p.organisation), stored.NewProject()
 	usesScopes := false
 	onPage := func(page *changesv1.ExportResponse) { usesScopes = page.GetUsesScopes() }
 	keep := func(e *stored.Entry) bool {
@@ -55,7 +55,7 @@ func (p *projectPlan) readStored() (*stored.Project, error) {
 // separateMapped keeps a mapping's restrictions apart from an operator's. One that only a mapping has placed counts as missing, so that an
 // operator's is placed beside it. It returns the owners of the other records.
 func (p *projectPlan) separateMapped(current *stored.Project) (owners.Owners, error) {
-	ctx := p.cmd.Context()
+	ctx := p.contextIn(p.organisation)
 	placers, err := p.c.ReadPlacers(ctx, p.project, "")
 	if err != nil && !api.IsDenied(err) { // without the mappings, each restriction counts as an operator's
 		return owners.Owners{}, err
@@ -87,12 +87,12 @@ func lookUp[T any](p *projectPlan, cache map[string]*T, text string, get func() 
 }
 
 func (p *projectPlan) getRole(idOrName string) *permissionsv1.GetRoleResponse {
-	return lookUp(p, p.roles, idOrName, func() (*permissionsv1.GetRoleResponse, error) { return p.readRole(p.project, idOrName) })
+	return lookUp(p, p.roles, idOrName, func() (*permissionsv1.GetRoleResponse, error) { return p.readRole(p.scope, idOrName) })
 }
 
-func (r *repair) readRole(project, idOrName string) (*permissionsv1.GetRoleResponse, error) {
-	role, err := permissionsv1.NewPermissionsServiceClient(r.c.Node()).GetRole(r.cmd.Context(), &permissionsv1.GetRoleRequest{
-		ProjectName: project, Id: idOrName, Consistency: fullyConsistent,
+func (r *repair) readRole(in scope, idOrName string) (*permissionsv1.GetRoleResponse, error) {
+	role, err := permissionsv1.NewPermissionsServiceClient(r.c.Node()).GetRole(r.contextIn(in.organisation), &permissionsv1.GetRoleRequest{
+		ProjectName: in.project, Id: idOrName, Consistency: fullyConsistent,
 	})
 	if err == nil {
 		role.Token = "" // so that two reads can be compared
@@ -102,7 +102,7 @@ func (r *repair) readRole(project, idOrName string) (*permissionsv1.GetRoleRespo
 
 func (p *projectPlan) getPermission(idOrName string) *permissionsv1.GetPermissionResponse {
 	return lookUp(p, p.permissions, idOrName, func() (*permissionsv1.GetPermissionResponse, error) {
-		return permissionsv1.NewPermissionsServiceClient(p.c.Node()).GetPermission(p.cmd.Context(), &permissionsv1.GetPermissionRequest{
+		return permissionsv1.NewPermissionsServiceClient(p.c.Node()).GetPermission(p.contextIn(p.organisation), &permissionsv1.GetPermissionRequest{
 			ProjectName: p.project, Name: idOrName, Consistency: fullyConsistent,
 		})
 	})
@@ -113,7 +113,7 @@ func (p *projectPlan) compareKeys(subjects []subject) error {
 	if len(subjects) == 0 {
 		return nil
 	}
-	found, err := api.Collect(p.cmd.Context(), newest(), organisationv1.NewOrganisationServiceClient(p.c.Node()).ListAPIKeys,
+	found, err := api.Collect(p.contextIn(p.organisation), newest(), organisationv1.NewOrganisationServiceClient(p.c.Node()).ListAPIKeys,
 		&organisationv1.ListAPIKeysRequest{OrganisationId: p.organisation, ProjectName: p.project})
 	for _, key := range found.GetApiKeys() {
 		s := subject{aspect: apiKey, part: key.Id}
@@ -136,9 +136,10 @@ func (p *projectPlan) compareKeys(subjects []subject) error {
 }
 
 // stopProviderUsers stops deactivated and deleted users who are active again in every project, because only their provider can change them.
-func (r *repair) stopProviderUsers() error {
-	ctx, own, stops := r.cmd.Context(), r.me.Organisation.GetId(), map[subject]decision{}
-	for s, d := range r.loss.decisions[scope{own, api.AdminProject}] {
+func (r *repair) stopProviderUsers(organisation string) error {
+	ctx := r.contextIn(organisation)
+	stops := map[subject]decision{}
+	for s, d := range r.loss.decisions[scope{organisation, api.AdminProject}] {
 		if s.aspect != providerUser || d.until != 0 {
 			continue
 		}
@@ -162,10 +163,11 @@ func (r *repair) stopProviderUsers() error {
 		return nil
 	}
 	found, err := api.Collect(ctx, newest(), organisationv1.NewOrganisationServiceClient(r.c.Node()).GetProjectsForOrganisation,
-		&organisationv1.GetProjectsForOrganisationRequest{OrganisationId: own})
+		&organisationv1.GetProjectsForOrganisationRequest{OrganisationId: organisation})
 	for _, project := range append(cli.Names(found.GetProjects()), api.AdminProject) {
-		maps.Copy(r.loss.in(scope{own, project}), stops)
+		maps.Copy(r.loss.in(scope{organisation, project}), stops)
 	}
-	r.Notes = append(r.Notes, "users whom an identity provider had deactivated or deleted get stops instead: lift those once it has caught up")
+	const note = "users whom an identity provider had deactivated or deleted get stops instead: lift those once it has caught up"
+	r.Notes = slices.Compact(append(r.Notes, note))
 	return err
 }

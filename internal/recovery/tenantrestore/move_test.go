@@ -59,7 +59,7 @@ func TestFromPredecessor(t *testing.T) {
 	stage(t, "permission create plan; permission update plan --reserved; grant ben --permission plan --on /ws/1")
 	restore := save(t)
 	clitest.StartEmptyNode(t)
-	stage(t, "snapshot restore --yes "+strings.Fields(restore)[4]+"; resource remove /ws/1 --yes")
+	stage(t, "snapshot restore --hold=false --yes "+strings.Fields(restore)[4]+"; resource remove /ws/1 --yes")
 	says(t, cli.ExitOK, restore+" --readmit --yes", "grants of reserved permissions stay as they are")
 	expectAccess(t, "anna read /ws/1; !ben plan /ws/1")
 }

@@ -106,7 +106,7 @@ func TestRestoreFromAnAncestor(t *testing.T) {
 	clustertest.WaitFor(t, "the next millisecond", func() bool { return time.Since(then) > time.Millisecond })
 	stage(t, "resource remove /ws/1/doc --yes")
 	clitest.AwaitBackup(t)
-	stage(t, "recover snapshot "+b.Dir+" --data-dir "+data+"; grant cleo --role viewer --on /ws/1")
+	stage(t, "recover snapshot "+b.Dir+" --hold=false --data-dir "+data+"; grant cleo --role viewer --on /ws/1")
 	afterFork := save(t)
 	clitest.StartEmptyNode(t, func(c *node.Config) { c.DataDir = data })
 	stage(t, "role update viewer --add-permission write --yes")

@@ -62,12 +62,13 @@ func (b *LateBackup) Start(t *testing.T) {
 func AwaitBackup(t *testing.T) { Eventually(t, "up to date at revision", "status") }
 
 // ExpectAccess takes checks such as "anna read /ws/1", separated by semicolons. One that begins with ! must be denied.
-func ExpectAccess(t *testing.T, checks string) {
+func ExpectAccess(t *testing.T, checks string, flags ...string) {
 	t.Helper()
 	for check := range strings.SplitSeq(checks, ";") {
 		text, isDenied := strings.CutPrefix(strings.TrimSpace(check), "!")
 		words := strings.Fields(text)
-		if got := Remit(t, "check", words[0], words[1], "--on", words[2]); got.Code == cli.ExitError || (got.Code != cli.ExitOK) != isDenied {
+		args := append([]string{"check", words[0], words[1], "--on", words[2]}, flags...)
+		if got := Remit(t, args...); got.Code == cli.ExitError || (got.Code != cli.ExitOK) != isDenied {
 			t.Errorf("%s: %+v", check, got)
 		}
 	}

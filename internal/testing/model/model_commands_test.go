@@ -324,7 +324,7 @@ func (r *modelRun) restore() {
 	}
 	earlier := r.changes
 	next := r.project.State.Restore(r.backup.state, r.project.Now)
-	r.run(cli.ExitOK, "snapshot restore %s --yes", r.backup.path)
+	r.run(cli.ExitOK, "snapshot restore %s --hold=false --yes", r.backup.path)
 	r.project.Reset(next)
 	r.changes = nil
 	r.compare(modelProject, next)

@@ -613,9 +613,11 @@ type GetStatusResponse struct {
 	// The number of replicas in the cluster.
 	Nonvoters int32 `protobuf:"varint,6,opt,name=nonvoters,proto3" json:"nonvoters,omitempty"`
 	// When the cluster was put on hold. Unset if it is not on hold.
-	HeldSince     *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=held_since,json=heldSince,proto3,oneof" json:"held_since,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	HeldSince *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=held_since,json=heldSince,proto3,oneof" json:"held_since,omitempty"`
+	// The number of organisations whose lost removals must be repeated before a release.
+	UnrepairedOrganisations int32 `protobuf:"varint,20,opt,name=unrepaired_organisations,json=unrepairedOrganisations,proto3" json:"unrepaired_organisations,omitempty"`
+	unknownFields           protoimpl.UnknownFields
+	sizeCache               protoimpl.SizeCache
 }
 
 func (x *GetStatusResponse) Reset() {
@@ -695,6 +697,13 @@ func (x *GetStatusResponse) GetHeldSince() *timestamppb.Timestamp {
 		return x.HeldSince
 	}
 	return nil
+}
+
+func (x *GetStatusResponse) GetUnrepairedOrganisations() int32 {
+	if x != nil {
+		return x.UnrepairedOrganisations
+	}
+	return 0
 }
 
 // JoinRequest identifies the cluster to join.
@@ -1811,7 +1820,10 @@ type CommitRestoreRequest struct {
 	// The restore's ID.
 	RestoreId string `protobuf:"bytes,1,opt,name=restore_id,json=restoreId,proto3" json:"restore_id,omitempty"`
 	// The SHA-256 hash of the whole snapshot.
-	Sha256        []byte `protobuf:"bytes,2,opt,name=sha256,proto3" json:"sha256,omitempty"`
+	Sha256 []byte `protobuf:"bytes,2,opt,name=sha256,proto3" json:"sha256,omitempty"`
+	// Serve checks from the restored data at once, although it may allow revoked access. By default,
+	// the commit puts the cluster on hold. Below level 34, call HoldCluster first instead.
+	NoHold        bool `protobuf:"varint,3,opt,name=no_hold,json=noHold,proto3" json:"no_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1858,6 +1870,13 @@ func (x *CommitRestoreRequest) GetSha256() []byte {
 		return x.Sha256
 	}
 	return nil
+}
+
+func (x *CommitRestoreRequest) GetNoHold() bool {
+	if x != nil {
+		return x.NoHold
+	}
+	return false
 }
 
 // CommitRestoreResponse describes the restored data.
@@ -2719,7 +2738,7 @@ const file_proto_cluster_v1_cluster_service_proto_rawDesc = "" +
 	"held_since\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampH\x00R\theldSince\x88\x01\x01B\r\n" +
 	"\v_held_since\"\x12\n" +
-	"\x10GetStatusRequest\"\x92\x02\n" +
+	"\x10GetStatusRequest\"\xcd\x02\n" +
 	"\x11GetStatusResponse\x12&\n" +
 	"\x04node\x18\x01 \x01(\v2\x12.cluster.v1.MemberR\x04node\x12\x1d\n" +
 	"\n" +
@@ -2730,7 +2749,8 @@ const file_proto_cluster_v1_cluster_service_proto_rawDesc = "" +
 	"\tnonvoters\x18\x06 \x01(\x05R\tnonvoters\x12>\n" +
 	"\n" +
 	"held_since\x18\n" +
-	" \x01(\v2\x1a.google.protobuf.TimestampH\x00R\theldSince\x88\x01\x01B\r\n" +
+	" \x01(\v2\x1a.google.protobuf.TimestampH\x00R\theldSince\x88\x01\x01\x129\n" +
+	"\x18unrepaired_organisations\x18\x14 \x01(\x05R\x17unrepairedOrganisationsB\r\n" +
 	"\v_held_since\"'\n" +
 	"\vJoinRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\"v\n" +
@@ -2796,11 +2816,12 @@ const file_proto_cluster_v1_cluster_service_proto_rawDesc = "" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\"2\n" +
 	"\x14RestoreChunkResponse\x12\x1a\n" +
-	"\breceived\x18\x01 \x01(\x04R\breceived\"M\n" +
+	"\breceived\x18\x01 \x01(\x04R\breceived\"f\n" +
 	"\x14CommitRestoreRequest\x12\x1d\n" +
 	"\n" +
 	"restore_id\x18\x01 \x01(\tR\trestoreId\x12\x16\n" +
-	"\x06sha256\x18\x02 \x01(\fR\x06sha256\"\x81\x01\n" +
+	"\x06sha256\x18\x02 \x01(\fR\x06sha256\x12\x17\n" +
+	"\ano_hold\x18\x03 \x01(\bR\x06noHold\"\x81\x01\n" +
 	"\x15CommitRestoreResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x126\n" +

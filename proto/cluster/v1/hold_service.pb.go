@@ -222,9 +222,12 @@ type ReleaseClusterRequest struct {
 	// The reason for the change, up to 256 bytes. Recorded in the history.
 	Reason string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
-	OnBehalfOf    string `protobuf:"bytes,2,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	OnBehalfOf string `protobuf:"bytes,2,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	// Release the cluster although lost removals have not been repeated, so that the access which they
+	// had revoked is allowed. Recorded in the history.
+	AcceptRestoredAccess bool `protobuf:"varint,3,opt,name=accept_restored_access,json=acceptRestoredAccess,proto3" json:"accept_restored_access,omitempty"`
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *ReleaseClusterRequest) Reset() {
@@ -269,6 +272,13 @@ func (x *ReleaseClusterRequest) GetOnBehalfOf() string {
 		return x.OnBehalfOf
 	}
 	return ""
+}
+
+func (x *ReleaseClusterRequest) GetAcceptRestoredAccess() bool {
+	if x != nil {
+		return x.AcceptRestoredAccess
+	}
+	return false
 }
 
 // ReleaseClusterResponse confirms that the hold has ended.
@@ -326,6 +336,116 @@ func (x *ReleaseClusterResponse) GetChanged() bool {
 	return false
 }
 
+// ConfirmRepairRequest names the loss that has been repaired.
+type ConfirmRepairRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The reason for the change, up to 256 bytes. Recorded in the history.
+	Reason string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf string `protobuf:"bytes,2,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	// The epoch in which the repair began. The call fails if the cluster has been restored since.
+	Epoch string `protobuf:"bytes,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// The epoch whose last changes were lost, from the lineage in WhoAmI.
+	LostEpoch     string `protobuf:"bytes,4,opt,name=lost_epoch,json=lostEpoch,proto3" json:"lost_epoch,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmRepairRequest) Reset() {
+	*x = ConfirmRepairRequest{}
+	mi := &file_proto_cluster_v1_hold_service_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmRepairRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmRepairRequest) ProtoMessage() {}
+
+func (x *ConfirmRepairRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_cluster_v1_hold_service_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmRepairRequest.ProtoReflect.Descriptor instead.
+func (*ConfirmRepairRequest) Descriptor() ([]byte, []int) {
+	return file_proto_cluster_v1_hold_service_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ConfirmRepairRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ConfirmRepairRequest) GetOnBehalfOf() string {
+	if x != nil {
+		return x.OnBehalfOf
+	}
+	return ""
+}
+
+func (x *ConfirmRepairRequest) GetEpoch() string {
+	if x != nil {
+		return x.Epoch
+	}
+	return ""
+}
+
+func (x *ConfirmRepairRequest) GetLostEpoch() string {
+	if x != nil {
+		return x.LostEpoch
+	}
+	return ""
+}
+
+// ConfirmRepairResponse confirms that the repair is recorded, or was not needed.
+type ConfirmRepairResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmRepairResponse) Reset() {
+	*x = ConfirmRepairResponse{}
+	mi := &file_proto_cluster_v1_hold_service_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmRepairResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmRepairResponse) ProtoMessage() {}
+
+func (x *ConfirmRepairResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_cluster_v1_hold_service_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmRepairResponse.ProtoReflect.Descriptor instead.
+func (*ConfirmRepairResponse) Descriptor() ([]byte, []int) {
+	return file_proto_cluster_v1_hold_service_proto_rawDescGZIP(), []int{6}
+}
+
 var File_proto_cluster_v1_hold_service_proto protoreflect.FileDescriptor
 
 const file_proto_cluster_v1_hold_service_proto_rawDesc = "" +
@@ -350,19 +470,29 @@ const file_proto_cluster_v1_hold_service_proto_rawDesc = "" +
 	"outOfTouch\x121\n" +
 	"\x12staleness_bound_ms\x18\x04 \x01(\x03H\x01R\x10stalenessBoundMs\x88\x01\x01B\r\n" +
 	"\v_applied_atB\x15\n" +
-	"\x13_staleness_bound_ms\"Q\n" +
+	"\x13_staleness_bound_ms\"\x87\x01\n" +
 	"\x15ReleaseClusterRequest\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x02 \x01(\tR\n" +
-	"onBehalfOf\"_\n" +
+	"onBehalfOf\x124\n" +
+	"\x16accept_restored_access\x18\x03 \x01(\bR\x14acceptRestoredAccess\"_\n" +
 	"\x16ReleaseClusterResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x1d\n" +
 	"\achanged\x18\x02 \x01(\bH\x00R\achanged\x88\x01\x01B\n" +
 	"\n" +
-	"\b_changed2\xb6\x01\n" +
+	"\b_changed\"\x85\x01\n" +
+	"\x14ConfirmRepairRequest\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\x12 \n" +
+	"\fon_behalf_of\x18\x02 \x01(\tR\n" +
+	"onBehalfOf\x12\x14\n" +
+	"\x05epoch\x18\x03 \x01(\tR\x05epoch\x12\x1d\n" +
+	"\n" +
+	"lost_epoch\x18\x04 \x01(\tR\tlostEpoch\"\x17\n" +
+	"\x15ConfirmRepairResponse2\x8c\x02\n" +
 	"\vHoldService\x12N\n" +
 	"\vHoldCluster\x12\x1e.cluster.v1.HoldClusterRequest\x1a\x1f.cluster.v1.HoldClusterResponse\x12W\n" +
-	"\x0eReleaseCluster\x12!.cluster.v1.ReleaseClusterRequest\x1a\".cluster.v1.ReleaseClusterResponseBJ\n" +
+	"\x0eReleaseCluster\x12!.cluster.v1.ReleaseClusterRequest\x1a\".cluster.v1.ReleaseClusterResponse\x12T\n" +
+	"\rConfirmRepair\x12 .cluster.v1.ConfirmRepairRequest\x1a!.cluster.v1.ConfirmRepairResponseBJ\n" +
 	"\x10remit.cluster.v1P\x01Z4github.com/remit-io/remit/proto/cluster/v1;clusterv1b\x06proto3"
 
 var (
@@ -377,24 +507,28 @@ func file_proto_cluster_v1_hold_service_proto_rawDescGZIP() []byte {
 	return file_proto_cluster_v1_hold_service_proto_rawDescData
 }
 
-var file_proto_cluster_v1_hold_service_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_proto_cluster_v1_hold_service_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_proto_cluster_v1_hold_service_proto_goTypes = []any{
 	(*HoldClusterRequest)(nil),     // 0: cluster.v1.HoldClusterRequest
 	(*HoldClusterResponse)(nil),    // 1: cluster.v1.HoldClusterResponse
 	(*HoldReceipt)(nil),            // 2: cluster.v1.HoldReceipt
 	(*ReleaseClusterRequest)(nil),  // 3: cluster.v1.ReleaseClusterRequest
 	(*ReleaseClusterResponse)(nil), // 4: cluster.v1.ReleaseClusterResponse
-	(*timestamppb.Timestamp)(nil),  // 5: google.protobuf.Timestamp
+	(*ConfirmRepairRequest)(nil),   // 5: cluster.v1.ConfirmRepairRequest
+	(*ConfirmRepairResponse)(nil),  // 6: cluster.v1.ConfirmRepairResponse
+	(*timestamppb.Timestamp)(nil),  // 7: google.protobuf.Timestamp
 }
 var file_proto_cluster_v1_hold_service_proto_depIdxs = []int32{
 	2, // 0: cluster.v1.HoldClusterResponse.nodes:type_name -> cluster.v1.HoldReceipt
-	5, // 1: cluster.v1.HoldReceipt.applied_at:type_name -> google.protobuf.Timestamp
+	7, // 1: cluster.v1.HoldReceipt.applied_at:type_name -> google.protobuf.Timestamp
 	0, // 2: cluster.v1.HoldService.HoldCluster:input_type -> cluster.v1.HoldClusterRequest
 	3, // 3: cluster.v1.HoldService.ReleaseCluster:input_type -> cluster.v1.ReleaseClusterRequest
-	1, // 4: cluster.v1.HoldService.HoldCluster:output_type -> cluster.v1.HoldClusterResponse
-	4, // 5: cluster.v1.HoldService.ReleaseCluster:output_type -> cluster.v1.ReleaseClusterResponse
-	4, // [4:6] is the sub-list for method output_type
-	2, // [2:4] is the sub-list for method input_type
+	5, // 4: cluster.v1.HoldService.ConfirmRepair:input_type -> cluster.v1.ConfirmRepairRequest
+	1, // 5: cluster.v1.HoldService.HoldCluster:output_type -> cluster.v1.HoldClusterResponse
+	4, // 6: cluster.v1.HoldService.ReleaseCluster:output_type -> cluster.v1.ReleaseClusterResponse
+	6, // 7: cluster.v1.HoldService.ConfirmRepair:output_type -> cluster.v1.ConfirmRepairResponse
+	5, // [5:8] is the sub-list for method output_type
+	2, // [2:5] is the sub-list for method input_type
 	2, // [2:2] is the sub-list for extension type_name
 	2, // [2:2] is the sub-list for extension extendee
 	0, // [0:2] is the sub-list for field type_name
@@ -414,7 +548,7 @@ func file_proto_cluster_v1_hold_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_cluster_v1_hold_service_proto_rawDesc), len(file_proto_cluster_v1_hold_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

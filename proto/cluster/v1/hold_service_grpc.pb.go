@@ -21,21 +21,27 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	HoldService_HoldCluster_FullMethodName    = "/cluster.v1.HoldService/HoldCluster"
 	HoldService_ReleaseCluster_FullMethodName = "/cluster.v1.HoldService/ReleaseCluster"
+	HoldService_ConfirmRepair_FullMethodName  = "/cluster.v1.HoldService/ConfirmRepair"
 )
 
 // HoldServiceClient is the client API for HoldService service.
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// HoldService suspends all authorization decisions while data is repaired. It requires a cluster
-// key.
+// HoldService suspends all authorization decisions while data is repaired. Holding and releasing
+// require a cluster key.
 type HoldServiceClient interface {
 	// HoldCluster makes every node reject checks, list filters, access queries and local replicas as
 	// unavailable. Writes continue. Like a stop, it returns once every node has applied it or has
 	// exceeded its staleness bound. If it fails with NOT_EVERYWHERE, the hold remains committed.
 	HoldCluster(ctx context.Context, in *HoldClusterRequest, opts ...grpc.CallOption) (*HoldClusterResponse, error)
-	// ReleaseCluster ends the hold. It does not affect a node that runs with --hold.
+	// ReleaseCluster ends the hold. After a restore or recovery, it fails with REPAIR_PENDING until
+	// ConfirmRepair has been called for each organisation.
 	ReleaseCluster(ctx context.Context, in *ReleaseClusterRequest, opts ...grpc.CallOption) (*ReleaseClusterResponse, error)
+	// ConfirmRepair records that the removals which a restore or recovery has lost have been repeated
+	// in the caller's organisation. It requires an owner. During a hold, a cluster key is an owner of
+	// the organisation whose ID is in the metadata remit-organisation, in this and any other call.
+	ConfirmRepair(ctx context.Context, in *ConfirmRepairRequest, opts ...grpc.CallOption) (*ConfirmRepairResponse, error)
 }
 
 type holdServiceClient struct {
@@ -66,19 +72,34 @@ func (c *holdServiceClient) ReleaseCluster(ctx context.Context, in *ReleaseClust
 	return out, nil
 }
 
+func (c *holdServiceClient) ConfirmRepair(ctx context.Context, in *ConfirmRepairRequest, opts ...grpc.CallOption) (*ConfirmRepairResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ConfirmRepairResponse)
+	err := c.cc.Invoke(ctx, HoldService_ConfirmRepair_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // HoldServiceServer is the server API for HoldService service.
 // All implementations should embed UnimplementedHoldServiceServer
 // for forward compatibility.
 //
-// HoldService suspends all authorization decisions while data is repaired. It requires a cluster
-// key.
+// HoldService suspends all authorization decisions while data is repaired. Holding and releasing
+// require a cluster key.
 type HoldServiceServer interface {
 	// HoldCluster makes every node reject checks, list filters, access queries and local replicas as
 	// unavailable. Writes continue. Like a stop, it returns once every node has applied it or has
 	// exceeded its staleness bound. If it fails with NOT_EVERYWHERE, the hold remains committed.
 	HoldCluster(context.Context, *HoldClusterRequest) (*HoldClusterResponse, error)
-	// ReleaseCluster ends the hold. It does not affect a node that runs with --hold.
+	// ReleaseCluster ends the hold. After a restore or recovery, it fails with REPAIR_PENDING until
+	// ConfirmRepair has been called for each organisation.
 	ReleaseCluster(context.Context, *ReleaseClusterRequest) (*ReleaseClusterResponse, error)
+	// ConfirmRepair records that the removals which a restore or recovery has lost have been repeated
+	// in the caller's organisation. It requires an owner. During a hold, a cluster key is an owner of
+	// the organisation whose ID is in the metadata remit-organisation, in this and any other call.
+	ConfirmRepair(context.Context, *ConfirmRepairRequest) (*ConfirmRepairResponse, error)
 }
 
 // UnimplementedHoldServiceServer should be embedded to have
@@ -93,6 +114,9 @@ func (UnimplementedHoldServiceServer) HoldCluster(context.Context, *HoldClusterR
 }
 func (UnimplementedHoldServiceServer) ReleaseCluster(context.Context, *ReleaseClusterRequest) (*ReleaseClusterResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReleaseCluster not implemented")
+}
+func (UnimplementedHoldServiceServer) ConfirmRepair(context.Context, *ConfirmRepairRequest) (*ConfirmRepairResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ConfirmRepair not implemented")
 }
 func (UnimplementedHoldServiceServer) testEmbeddedByValue() {}
 
@@ -150,6 +174,24 @@ func _HoldService_ReleaseCluster_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
+func _HoldService_ConfirmRepair_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ConfirmRepairRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HoldServiceServer).ConfirmRepair(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HoldService_ConfirmRepair_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HoldServiceServer).ConfirmRepair(ctx, req.(*ConfirmRepairRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // HoldService_ServiceDesc is the grpc.ServiceDesc for HoldService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -164,6 +206,10 @@ var HoldService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ReleaseCluster",
 			Handler:    _HoldService_ReleaseCluster_Handler,
+		},
+		{
+			MethodName: "ConfirmRepair",
+			Handler:    _HoldService_ConfirmRepair_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -3430,7 +3430,10 @@ type Ancestor struct {
 	// Its revision.
 	Revision uint64 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
 	// The time of its last change.
-	Time          *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=time,proto3" json:"time,omitempty"`
+	Time *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=time,proto3" json:"time,omitempty"`
+	// Whether the lost removals are still to be repeated in the caller's organisation or, for a
+	// cluster key, in any.
+	NeedsRepair   bool `protobuf:"varint,5,opt,name=needs_repair,json=needsRepair,proto3" json:"needs_repair,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3491,6 +3494,13 @@ func (x *Ancestor) GetTime() *timestamppb.Timestamp {
 		return x.Time
 	}
 	return nil
+}
+
+func (x *Ancestor) GetNeedsRepair() bool {
+	if x != nil {
+		return x.NeedsRepair
+	}
+	return false
 }
 
 // Person is a signed-in user.
@@ -3850,13 +3860,14 @@ const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
 	"\n" +
 	"\b_lineage\"B\n" +
 	"\aLineage\x127\n" +
-	"\tancestors\x18\x01 \x03(\v2\x19.organisation.v1.AncestorR\tancestors\"\x8b\x01\n" +
+	"\tancestors\x18\x01 \x03(\v2\x19.organisation.v1.AncestorR\tancestors\"\xae\x01\n" +
 	"\bAncestor\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12.\n" +
-	"\x04time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\"\xa9\x01\n" +
+	"\x04time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12!\n" +
+	"\fneeds_repair\x18\x05 \x01(\bR\vneedsRepair\"\xa9\x01\n" +
 	"\x06Person\x12\x1a\n" +
 	"\bprovider\x18\x01 \x01(\tR\bprovider\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +

@@ -165,7 +165,8 @@ var harmlessCalls = regexp.MustCompile(`^(Get|List|Describe|Check|BatchCheck|Wat
 	`SignReview|UpdatePermissionRules|SetResourceTypes|ConfigureProvider|SetCursor|UpdateDeployment|SetMapping|SetMaxLag|DeleteMapping|FollowMapping|UpdateHistoryLimits|` +
 	`CreateOrganisation|UpdateOrganisation|DeleteOrganisation|CreateProject|DeleteProject|UpdateQuotas|UpdateRateLimits|` +
 	`CreateAPIKey|CreateActorKey|CreateBackupKey|InvalidateAPIKey|` +
-	`Join|AddMember|Leave|RemoveMember|TransferLeadership|Promote|Demote|SaveSnapshot|BeginRestore|RestoreChunk|Verify|HoldCluster|ReleaseCluster)$`)
+	`Join|AddMember|Leave|RemoveMember|TransferLeadership|Promote|Demote|SaveSnapshot|BeginRestore|RestoreChunk|Verify|HoldCluster|ReleaseCluster|` +
+	`ConfirmRepair)$`)
 
 // apiMethods returns those of the public services by name.
 func apiMethods() map[string]protoreflect.MethodDescriptor {

@@ -13,6 +13,11 @@ var NotAllowed = reason.New(codes.PermissionDenied, "METHOD_NOT_ALLOWED", "Permi
 var Confined = reason.New(codes.PermissionDenied, "PERMISSION_MISSING", "Permission denied: missing required permission '%s' on resource '%s'",
 	"permission", "resource")
 
+// Unverified is UNAVAILABLE, so that relays and identity providers retry.
+var Unverified = reason.New(codes.Unavailable, "CALLER_UNVERIFIED",
+	"a restore may have undone the removal of this key or user, which can therefore only take access away until remit recover revocations "+
+		"has run: retry after that, or use the key that the recovery was given or has printed")
+
 var (
 	operatorRequired = reason.New(codes.PermissionDenied, "OPERATOR_REQUIRED", "Permission denied: %s requires a cluster key", "method")
 	otherProject     = reason.New(codes.PermissionDenied, "API_KEY_OF_OTHER_PROJECT",

@@ -21,7 +21,9 @@ type Rule struct {
 	Provisioning bool
 	// Backup says that a backup key may call it, whatever the reach. That key may call nothing else.
 	Backup bool
-	Note   string // what a command's apply decides beside that, for documentation
+	// Verified says that a key which a restore may have brought back cannot call it. Writes need no flag: their dry run decides.
+	Verified bool
+	Note     string // what a command's apply decides beside that, for documentation
 }
 
 // A Reach says where the caller's key has to act.
@@ -291,14 +293,14 @@ var Rules = map[string]Rule{
 
 	"ClusterService/ListMembers":        {Reach: InCluster, Backup: true},
 	"ClusterService/GetStatus":          {Reach: InCluster, Backup: true},
-	"ClusterService/Join":               {Reach: InCluster, Note: "the key is validated by the cluster that the node is joining"},
-	"ClusterService/AddMember":          {Reach: InCluster},
-	"ClusterService/Leave":              {Reach: InCluster},
-	"ClusterService/RemoveMember":       {Reach: InCluster},
-	"ClusterService/TransferLeadership": {Reach: InCluster},
-	"ClusterService/Promote":            {Reach: InCluster},
-	"ClusterService/Demote":             {Reach: InCluster},
-	"ClusterService/SaveSnapshot":       {Reach: InCluster, Backup: true},
+	"ClusterService/Join":               {Reach: InCluster, Verified: true, Note: "the key is validated by the cluster that the node is joining"},
+	"ClusterService/AddMember":          {Reach: InCluster, Verified: true},
+	"ClusterService/Leave":              {Reach: InCluster, Verified: true},
+	"ClusterService/RemoveMember":       {Reach: InCluster, Verified: true},
+	"ClusterService/TransferLeadership": {Reach: InCluster, Verified: true},
+	"ClusterService/Promote":            {Reach: InCluster, Verified: true},
+	"ClusterService/Demote":             {Reach: InCluster, Verified: true},
+	"ClusterService/SaveSnapshot":       {Reach: InCluster, Verified: true, Backup: true},
 	"ClusterService/BeginRestore":       {Reach: InCluster},
 	"ClusterService/RestoreChunk":       {Reach: InCluster},
 	"ClusterService/CommitRestore":      {Reach: InCluster},
@@ -309,6 +311,7 @@ var Rules = map[string]Rule{
 
 	"HoldService/HoldCluster":    {Reach: InCluster},
 	"HoldService/ReleaseCluster": {Reach: InCluster},
+	"HoldService/ConfirmRepair":  {Reach: InOrganisation, Owner: true, Note: "the role `owner`"},
 
 	Reflection: {Backup: true},
 }
@@ -344,6 +347,9 @@ func (c Call) Authorize() ([]fsm.Requirement, error) {
 	r, ok := RuleOf(c.Method)
 	if !ok {
 		return nil, NotAllowed.With(c.Method)
+	}
+	if r.Verified && c.Caller.IsUnverified() && (c.Caller.IsOperator() || c.Caller.IsBackupKey()) {
+		return nil, Unverified.With()
 	}
 	if c.Caller.IsBackupKey() {
 		if !r.Backup {

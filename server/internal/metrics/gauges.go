@@ -70,7 +70,7 @@ var gauges = []gauge{
 	{"remit_state_level", "Feature level of the cluster.", gaugeValue, func(f *Figures) float64 { return float64(f.State.Level) }},
 
 	{"remit_ready", "1 if the node is ready to serve reads.", gaugeValue, func(f *Figures) float64 { return flag(f.Server.Ready) }},
-	{"remit_on_hold", "1 if the node rejects checks, because the cluster is on hold or the node runs with --hold.", gaugeValue,
+	{"remit_on_hold", "1 if the node rejects checks, because the cluster is on hold.", gaugeValue,
 		func(f *Figures) float64 { return flag(f.Server.Held) }},
 	{"remit_stale_mappings", "Number of mappings that are beyond their lag bound, so that checks in their projects fail.", gaugeValue,
 		func(f *Figures) float64 { return float64(f.Server.StaleMappings) }},

@@ -235,18 +235,19 @@ var (
 	NodeWithoutCluster = reason.New(codes.Unavailable, "NODE_WITHOUT_CLUSTER", "this node belongs to no cluster yet: %s", "")
 	NodeStarting       = reason.New(codes.Unavailable, "NODE_NOT_READY",
 		"this node is not ready: it has not heard from the leader since it started; retry, or use another node")
-	NodeNotReady = reason.New(codes.Unavailable, "NODE_NOT_READY", "this node is not ready: %s", "")
-	NodeOnHold   = reason.New(codes.Unavailable, "NODE_ON_HOLD",
-		"this node serves no checks while lost revocations are repaired: retry after its operator has restarted it without --hold")
+	NodeNotReady  = reason.New(codes.Unavailable, "NODE_NOT_READY", "this node is not ready: %s", "")
 	ClusterOnHold = reason.New(codes.Unavailable, "NODE_ON_HOLD",
 		"the cluster is on hold, and serves no checks while its data is repaired: retry after its operator has run remit release")
 	// MappingStale is not UNAVAILABLE, because clients would then try the other nodes, and take it for an outage of the cluster.
 	MappingStale = reason.New(codes.FailedPrecondition, "MAPPING_STALE",
 		"no relay has made progress with %s for over %s, so revocations may be missing, and checks fail until one does: "+
 			"run remit sync status", "", "limit")
+	MappingUnrepaired = reason.New(codes.FailedPrecondition, "MAPPING_STALE",
+		"no relay has repaired %s since a restore, so revocations may be missing, and checks fail until one has: run remit sync status", "")
 	StaleNotAllowed = reason.New(codes.PermissionDenied, "OWNER_REQUIRED",
 		"Permission denied: only an owner or a cluster key can allow stale decisions: use such a key, or omit --allow-stale or Remit-Allow-Stale")
 	MaxLagWrong   = reason.New(codes.InvalidArgument, "INVALID_MAX_LAG", "invalid lag bound %s: expected at least 5 seconds, and at most 30 days", "value")
+	EpochWrong    = reason.New(codes.InvalidArgument, "INVALID_ID", "invalid epoch %q: expected a UUID", "id")
 	ReleasedAgain = reason.New(codes.FailedPrecondition, "RELEASED_AGAIN",
 		"the cluster was put on hold at revision %s, but has since been released: see remit history, and repeat the hold if you need it", "revision")
 	NodeDraining = reason.New(codes.Unavailable, "NODE_SHUTTING_DOWN", "this node is shutting down: use another node")

@@ -260,6 +260,9 @@ var recordTypes = map[fsm.RecordType]recordType{
 				visibility: "only operators see it", lists: "a hold rejects them", usage: "it belongs to no organisation",
 			}},
 			{"release the cluster", fsm.Started, same, commands{&fsm.HoldCluster{}}, &fsm.ReleaseCluster{}, exceptions{visibility: "only operators see it"}},
+			{"confirm a repair", fsm.Updated, same, restoreOnHold, confirmRepair, exceptions{
+				visibility: "only operators see it", lists: "a hold rejects them",
+			}},
 			{"limit the rates of the cluster", fsm.Updated, same, nil, &fsm.SetRateLimits{Limits: fsm.DefaultRateLimits},
 				exceptions{visibility: "only operators see it"}},
 		},
@@ -384,6 +387,8 @@ var (
 	beginRestore  = &fsm.BeginRestore{ID: newID, Size: uint64(len(backup))}
 	restoreChunk  = &fsm.RestoreChunk{ID: newID, Data: backup}
 	commitRestore = &fsm.CommitRestore{ID: newID, SHA256: sha256.Sum256(backup), Epoch: fsm.ID{0xe2}}
+	restoreOnHold = commands{&fsm.HoldCluster{}, beginRestore, restoreChunk, commitRestore}
+	confirmRepair = &fsm.ConfirmRepair{Organisation: organisation, Epoch: commitRestore.Epoch, LostEpoch: fsm.ID{0xe1}}
 )
 
 // besideMapping has a mapping place a restriction of anna's access, and then an operator.

@@ -95,7 +95,9 @@ func (r *run) tenants() error {
 		resp, err := historyv1.NewHistoryServiceClient(r.conn()).ListTenantEvents(r.as(rootKey),
 			&historyv1.ListTenantEventsRequest{ProjectName: "production", Tenant: tenant})
 		r.check(err)
-		return resp.Events
+		return slices.DeleteFunc(resp.Events, func(e *historyv1.TenantEvent) bool {
+			return c.Action != fsm.Restored && e.Changes[0].Action == historyv1.Action_RESTORED // in the scenario's setup
+		})
 	}
 	if other := list("/doc"); c.Action == fsm.Restored {
 		if len(other) != 1 || !proto.Equal(other[0].Changes[0], &historyv1.Change{Type: m.Type, Action: m.Action}) {

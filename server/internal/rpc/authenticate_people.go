@@ -99,7 +99,9 @@ func (p *People) log(ctx context.Context, organisation fsm.ID, message string, v
 // whoCalls returns what another node needs to know who calls, and how fresh the response has to be.
 func whoCalls(ctx context.Context, c *Call) metadata.MD {
 	md := metadata.MD{}
-	for _, name := range []string{MetadataAuthorization, metadataConsistency, metadataToken, metadataFreshMapping, metadataAllowStale} {
+	for _, name := range []string{
+		MetadataAuthorization, MetadataOrganisation, metadataConsistency, metadataToken, metadataFreshMapping, metadataAllowStale,
+	} {
 		md.Append(name, metadata.ValueFromIncomingContext(ctx, name)...)
 	}
 	if shown := c.Caller.ShownPerson(); shown != nil {

@@ -23,6 +23,7 @@ import (
 // Metadata that a caller may send beside a request.
 const (
 	MetadataAuthorization = "authorization"
+	MetadataOrganisation  = "remit-organisation"
 	metadataConsistency   = "remit-consistency"
 	metadataToken         = "remit-token"
 	metadataBounded       = "remit-bounded-staleness"
@@ -270,7 +271,14 @@ func (c *Call) CallerAt(state *fsm.State) (fsm.Caller, error) {
 	if !ok {
 		return caller, keyRejection(c.Caller.Key().Hash, state)
 	}
-	return caller, nil
+	if !c.Caller.IsGuest() {
+		return caller, nil
+	}
+	guest, err := caller.ActingIn(c.Caller.Organisation.ID)
+	if err != nil {
+		return guest, err
+	}
+	return guest, nil
 }
 
 // Authorize decides whether the caller may make the call, and returns the admin permissions that it needs.

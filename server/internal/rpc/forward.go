@@ -206,6 +206,9 @@ func (p *Pipeline) serveForwarded(ctx context.Context, req any, info *grpc.Unary
 		return response{}, err
 	}
 	c.Method, c.Op, c.Request, c.Origin = info.FullMethod, op, req, o
+	if err := c.nameOrganisation(ctx); err != nil {
+		return response{}, err
+	}
 	return p.decide(ctx, c, handler)
 }
 

@@ -1,6 +1,12 @@
 package rpc
 
-import "github.com/remit-io/remit/server/internal/problem"
+import (
+	"context"
+
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/internal/adminauth"
+	"github.com/remit-io/remit/server/internal/problem"
+)
 
 // decides reports whether applications act on the call's result as on that of a check. Stored grants are no decision, and repairs
 // read them.
@@ -12,22 +18,41 @@ func (c *Call) decides() bool {
 	return !canAsk || !request.GetStored()
 }
 
-// checkLocalHold rejects a decision on a node that runs with Config.Hold.
-func (p *Pipeline) checkLocalHold(c *Call) error {
-	if p.isHolding && c.decides() {
-		return problem.NodeOnHold.With()
+// checkHold rejects a decision while the cluster is on hold, unless an operator is testing the data. It must look at the state that the
+// call reads: a call that has waited for a newer state may have arrived before the hold.
+func (c *Call) checkHold(ctx context.Context) error {
+	if !c.State.IsHeld() || !c.decides() || c.Op.DuringHold {
+		return nil
 	}
+	allowsStale, err := c.allowsStale(ctx)
+	if err != nil || allowsStale {
+		return err
+	}
+	return problem.ClusterOnHold.With()
+}
+
+// nameOrganisation lets a cluster key act in the organisation that its metadata names.
+func (c *Call) nameOrganisation(ctx context.Context) error {
+	text, err := single(ctx, MetadataOrganisation)
+	if err != nil || text == "" {
+		return err
+	}
+	id, isID := fsm.ParseID(text)
+	if !isID {
+		return problem.HeaderMalformed.With(MetadataOrganisation)
+	}
+	guest, denied := c.Caller.ActingIn(id)
+	if denied != nil {
+		return denied
+	}
+	c.Caller = guest
 	return nil
 }
 
-// checkClusterHold rejects a decision while the cluster is on hold. It must look at the state that the call reads: a call that has
-// waited for a newer state may have arrived before the hold.
-func (c *Call) checkClusterHold() error {
-	if c.State.IsHeld() && c.decides() && !c.Op.DuringHold {
-		return problem.ClusterOnHold.With()
+// confineUnverified lets a caller that a restore may have brought back do nothing but take access away.
+func (c *Call) confineUnverified(trial *fsm.Trial, body fsm.Body) error {
+	if c.Caller.IsUnverified() && !trial.OnlyRestricts(c.Caller, body) {
+		return adminauth.Unverified.With()
 	}
 	return nil
 }
-
-// IsHeld reports whether this node rejects decisions, for its own hold or the cluster's.
-func (p *Pipeline) IsHeld() bool { return p.isHolding || p.States.Store.State().IsHeld() }

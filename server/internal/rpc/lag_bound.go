@@ -30,10 +30,14 @@ func (c *Call) checkLagBound(ctx context.Context) error {
 	if p == nil || !p.HasStaleMapping() { // the handler reports an unknown project
 		return nil
 	}
-	if m := p.StaleMapping(freshMappings(ctx)); m != nil {
+	switch m := p.StaleMapping(freshMappings(ctx)); {
+	case m == nil:
+		return nil
+	case m.Lag.AwaitsRepair():
+		return problem.MappingUnrepaired.With(m.Title())
+	default:
 		return problem.MappingStale.With(m.Title(), MaxLagOf(m))
 	}
-	return nil
 }
 
 // allowsStale reports whether an operator wants a decision whatever the state of the data. It validates the key even while the data is

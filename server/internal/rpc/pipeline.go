@@ -84,8 +84,6 @@ type Config struct {
 	MinLevel uint32
 	// MemoryLimit is how many bytes of memory the node may use; 0 if it does not know.
 	MemoryLimit uint64
-	// Hold rejects checks, lists of access and local replicas, while the data may lack revocations.
-	Hold bool
 	// Urgent, if it has room, gets a value after each write that a backup should have at once. It may be nil.
 	Urgent chan<- struct{}
 }
@@ -110,7 +108,6 @@ type Pipeline struct {
 	LargeWrites *fairqueue.Queue // which last until the write is applied
 
 	minLevel   uint32
-	isHolding  bool
 	lastHeader atomic.Pointer[tokenHeader]
 }
 
@@ -119,7 +116,7 @@ func New(cfg Config) *Pipeline {
 	cores := max(runtime.GOMAXPROCS(0)-1, 1) // one stays free for what is cheap
 	counted, started, all := usage.New(cfg.MemoryLimit), time.Now(), Operations{adminauth.Reflection: {}}
 	p := &Pipeline{
-		Operations: all, isHolding: cfg.Hold, minLevel: cmp.Or(cfg.MinLevel, fsm.MinLevel),
+		Operations: all, minLevel: cmp.Or(cfg.MinLevel, fsm.MinLevel),
 		Boundary: &boundary{
 			operations: all, Logger: cfg.Logger, observer: cfg.Observer, tracer: cfg.Tracer, usage: counted, Compared: shadow.New(cfg.MemoryLimit),
 		},

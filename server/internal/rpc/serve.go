@@ -47,7 +47,7 @@ func (p *Pipeline) serve(ctx context.Context, req any, info *grpc.UnaryServerInf
 	if err != nil {
 		return response{}, err
 	}
-	if err := cmp.Or(p.rates.take(ctx, c), c.nameOrigin(ctx), p.checkLocalHold(c)); err != nil {
+	if err := cmp.Or(p.rates.take(ctx, c), c.nameOrigin(ctx)); err != nil {
 		return response{call: c}, err
 	}
 	switch {
@@ -100,6 +100,9 @@ func (p *Pipeline) authenticate(ctx context.Context, method string, op *Operatio
 	if err := p.checkLevelFor(op); err != nil {
 		return nil, err
 	}
+	if err := c.nameOrganisation(ctx); err != nil {
+		return nil, err
+	}
 	c.nameProject()
 	return c, cmp.Or(c.readWildcards(ctx), c.namePrincipals())
 }
@@ -110,7 +113,7 @@ func (p *Pipeline) run(ctx context.Context, c *Call, handler grpc.UnaryHandler) 
 	if err := p.Peers.requireSoundState(c.Op); err != nil { // since the call came, or another node forwarded it
 		return nil, err
 	}
-	if err := c.checkClusterHold(); err != nil {
+	if err := c.checkHold(ctx); err != nil {
 		return nil, err
 	}
 	if c.Requires, err = p.authorize(ctx, c); err != nil {

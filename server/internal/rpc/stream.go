@@ -47,7 +47,7 @@ func (p *Pipeline) authorized(ctx context.Context, stream grpc.ServerStream, inf
 	if err := p.checkLevelFor(op); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(p.checkLocalHold(c), c.checkClusterHold()); err != nil {
+	if err := cmp.Or(c.nameOrganisation(ctx), c.checkHold(ctx)); err != nil {
 		return nil, err
 	}
 	authorized := &authorizedStream{ServerStream: stream, pipeline: p, call: c, ctx: WithCall(ctx, c)}

@@ -208,6 +208,9 @@ func (cs *Writer) dryRun(ctx context.Context, c *Call, command *fsm.Command) (*f
 	if err := cs.Memory.mayGrow(c, command.Body, dryRun.Growth()); err != nil {
 		return nil, err
 	}
+	if err := c.confineUnverified(dryRun, command.Body); err != nil {
+		return nil, err
+	}
 	return dryRun, c.MayRevokeOwnKey(command.Body)
 }
 

@@ -362,14 +362,15 @@ NODE_ID_IN_USE: >-
 NODE_NOT_READY: >-
   The node cannot serve requests, for example because it has not heard from the leader since it started. Retry, or use another node.
 MAPPING_STALE: >-
-  No relay has made progress within a mapping's [lag bound](../operations/relay.md#the-lag-bound), so the decision could lack a revocation.
+  No relay has made progress within a mapping's [lag bound](../operations/relay.md#the-lag-bound), or has repaired it after a restore,
+  so the decision could lack a revocation.
   Other nodes respond the same. Deny the request, and bring a relay back. Over HTTP, the status is 503.
 OWNER_REQUIRED: >-
   The request has the header `Remit-Allow-Stale`, which needs an owner's or cluster key. Use such a key, or omit the header.
 INVALID_MAX_LAG: >-
   A lag bound must be between 5 seconds and 30 days.
 NODE_ON_HOLD: >-
-  An operator has put the node or cluster [on hold](../operations/backup.md#hold-the-cluster), so it serves no checks while its data is
+  An operator or a restore has put the cluster [on hold](../operations/backup.md#hold-the-cluster), so it serves no checks while its data is
   repaired. Retry after the hold is released.
 NODE_REMOVED: >-
   The node is no longer a member of its cluster. Use another node, and take this one out of your load balancer or address list.
@@ -475,6 +476,16 @@ REASON_OF_CHANGE: >-
   of its changes.
 RELAY_TOO_OLD: >-
   The mapping has redirects, which nodes no longer follow. Upgrade its relay, which migrates them.
+REPAIR_PENDING: >-
+  A restore or recovery has lost removals that have not been repeated. Run `remit recover revocations`, or
+  [release without the repair](../operations/disaster-recovery.md#release-without-the-repair).
+RESTORED_AGAIN: >-
+  The cluster was restored while `remit recover revocations` was running. Run that command again.
+HOLD_REQUIRED: >-
+  A cluster key can act in another organisation only during a [hold](../operations/backup.md#hold-the-cluster). Use that organisation's key.
+CALLER_UNVERIFIED: >-
+  A restore may have brought back this [key or user](../operations/backup.md#keys-after-a-restore), so it can only take access away.
+  Nothing was changed. Retry once an operator has run `remit recover revocations`.
 RELEASED_AGAIN: >-
   Your hold was committed, but the cluster has since been released. See `remit history`, and repeat the hold if you still need it.
 REPLICA_KEY_INVALID: >-

@@ -36,6 +36,7 @@ func (h *Holds) Operations() rpc.Operations {
 	return rpc.Operations{
 		"HoldCluster":    {Runs: rpc.AsWrite, ExplainsQuorum: true, Finish: h.confirmHold},
 		"ReleaseCluster": {Runs: rpc.AsWrite, ExplainsQuorum: true, Finish: h.awaitRelease},
+		"ConfirmRepair":  {Runs: rpc.AsWrite},
 	}
 }
 
@@ -46,9 +47,28 @@ func (h *Holds) HoldCluster(ctx context.Context, _ *clusterv1.HoldClusterRequest
 }
 
 // ReleaseCluster ends the hold.
-func (h *Holds) ReleaseCluster(ctx context.Context, _ *clusterv1.ReleaseClusterRequest) (*clusterv1.ReleaseClusterResponse, error) {
-	revision, changed, err := h.write(ctx, &fsm.ReleaseCluster{}, "the cluster is no longer on hold")
+func (h *Holds) ReleaseCluster(ctx context.Context, req *clusterv1.ReleaseClusterRequest) (*clusterv1.ReleaseClusterResponse, error) {
+	release := &fsm.ReleaseCluster{WaivesRepair: req.AcceptRestoredAccess && rpc.CallOf(ctx).State.TracksRepairs()}
+	revision, changed, err := h.write(ctx, release, "the cluster is no longer on hold")
 	return &clusterv1.ReleaseClusterResponse{Revision: revision, Changed: changed}, err
+}
+
+// ConfirmRepair records that the lost removals of the caller's organisation have been repeated.
+func (h *Holds) ConfirmRepair(ctx context.Context, req *clusterv1.ConfirmRepairRequest) (*clusterv1.ConfirmRepairResponse, error) {
+	c := rpc.CallOf(ctx)
+	epoch, err := convert.ParseID(req.Epoch, problem.EpochWrong)
+	if err != nil {
+		return nil, err
+	}
+	lostEpoch, err := convert.ParseID(req.LostEpoch, problem.EpochWrong)
+	if err != nil {
+		return nil, err
+	}
+	confirm := &fsm.ConfirmRepair{Organisation: c.Caller.Organisation.ID, Epoch: epoch, LostEpoch: lostEpoch}
+	if _, _, err := h.writer.Write(ctx, c, confirm); err != nil {
+		return nil, err
+	}
+	return &clusterv1.ConfirmRepairResponse{}, nil
 }
 
 // write commits the command, and logs the message if it changed anything. For a retry that is unknown, so changed is nil.

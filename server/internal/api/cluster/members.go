@@ -52,6 +52,7 @@ func (s *Service) GetStatus(ctx context.Context, _ *clusterv1.GetStatusRequest) 
 	}
 	state := rpc.CallOf(ctx).State
 	resp := &clusterv1.GetStatusResponse{ClusterId: state.Cluster.String(), Epoch: state.Epoch.String(), HeldSince: heldSince(state)}
+	resp.UnrepairedOrganisations = int32(len(state.Unrepaired()))
 	for _, m := range Assess(members) {
 		if m.Id == s.cluster.ID() {
 			resp.Node = m

@@ -67,6 +67,7 @@ func (s *Service) CommitRestore(ctx context.Context, req *clusterv1.CommitRestor
 		return nil, rpc.NotApplied("too few voters reported their time, so it is unknown which access in the backup has expired")
 	}
 	commit := &fsm.CommitRestore{ID: id, SHA256: [32]byte(req.Sha256), Epoch: c.Origin.Seed.ID("epoch"), Time: now}
+	commit.Hold = !req.NoHold && c.State.TracksRepairs()
 	revision, err := s.writeAt(ctx, c, commit)
 	if err != nil {
 		return nil, err

@@ -182,7 +182,10 @@ func (s *Service) WhoAmI(ctx context.Context, req *organisationv1.WhoAmIRequest)
 	}
 	if ancestors := c.State.Ancestors(); len(ancestors) > 0 {
 		resp.Lineage = &organisationv1.Lineage{Ancestors: convert.All(ancestors, func(a fsm.Ancestor) *organisationv1.Ancestor {
-			return &organisationv1.Ancestor{ClusterId: a.Cluster.String(), Epoch: a.Epoch.String(), Revision: a.Revision, Time: convert.Timestamp(a.Time)}
+			return &organisationv1.Ancestor{
+				ClusterId: a.Cluster.String(), Epoch: a.Epoch.String(), Revision: a.Revision, Time: convert.Timestamp(a.Time),
+				NeedsRepair: needsRepair(c, a),
+			}
 		})}
 	}
 	if person := c.Caller.Person(); person != nil {
@@ -222,4 +225,15 @@ func keyAgain(c *rpc.Call, id fsm.ID) (*organisationv1.APIKey, error) {
 		return nil, problem.SecretShownOnce.With("key", id)
 	}
 	return newKeyMessage(k, secret), nil
+}
+
+// needsRepair tells only a cluster key about other organisations.
+func needsRepair(c *rpc.Call, lost fsm.Ancestor) bool {
+	if !c.Caller.IsOperator() || c.Caller.IsGuest() {
+		return lost.NeedsRepair(c.Caller.Organisation.ID)
+	}
+	return slices.ContainsFunc(lost.Unrepaired, func(id fsm.ID) bool {
+		_, exists := c.State.Organisation(id)
+		return exists
+	})
 }

@@ -1,0 +1,126 @@
+package revocations_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/internal/testing/clitest"
+	"github.com/remit-io/remit/server/node"
+)
+
+// createOrganisation returns the flags for its owner, and the ID of that key. Its user carl can read /a.
+func createOrganisation(t *testing.T, name string) (flags, keyID string) {
+	var created struct {
+		APIKey struct{ ID, Key string } `json:"api_key"`
+	}
+	clitest.Decode(t, "organisation create "+name, &created)
+	flags = " --project default --key " + created.APIKey.Key
+	clitest.Stage(t, "permission create read"+flags, "grant carl --permission read --on /a"+flags)
+	return flags, created.APIKey.ID
+}
+
+func TestOneRunRepairsAllOrganisations(t *testing.T) {
+	t.Parallel()
+	i := newIncident(t, "")
+	second, _ := createOrganisation(t, "second")
+	stage(t, "snapshot save --replace "+i.snapshot+"; principal remove ben --yes; principal remove carl --yes"+second)
+	third, _ := createOrganisation(t, "third")
+	stage(t, "principal remove carl --yes"+third+"; snapshot restore --yes "+i.snapshot)
+
+	clitest.Mentions(t, cli.ExitError, "on hold", "check carl read --on /a"+second)
+	clitest.Mentions(t, cli.ExitOK, "allowed", "check carl read --on /a --allow-stale"+second)
+	clitest.Mentions(t, cli.ExitOK, "remit recover revocations for 2 organisations", "status")
+	says(t, cli.ExitOK, "--dry-run", "to carl on /a (project default of organisation second)")
+	says(t, cli.ExitError, "", "--yes")
+	clitest.Mentions(t, cli.ExitError, "(2 in all)", "release")
+
+	says(t, cli.ExitOK, "--yes", "repeated 3 of 3", "recorded the repair of 2 organisations")
+	clitest.Stage(t, "release")
+	clitest.ExpectAccess(t, "anna read /ws/1; !ben read /ws/1/doc")
+	clitest.Mentions(t, cli.ExitDenied, "denied", "check carl read --on /a"+second)
+	says(t, cli.ExitOK, "--yes", "nothing to repeat", "shows only the organisation default")
+}
+
+func TestOwnersRepairTheirOwnOrganisations(t *testing.T) {
+	t.Parallel()
+	i := newIncident(t, "")
+	second, _ := createOrganisation(t, "second")
+	_, editor := clitest.CreateKey(t, "key create editor --project remit --admin-role editor")
+	_, owner := clitest.CreateKey(t, "key create owner --project remit --admin-role owner")
+	stage(t, "snapshot save --replace "+i.snapshot+"; principal remove ben --yes")
+	audit := clitest.Saved(t, "audit", i.settle())
+	stage(t, "snapshot restore --yes "+i.snapshot)
+	says(t, cli.ExitOK, "--yes"+strings.TrimPrefix(second, " --project default"), "recorded the repair of 1 organisation")
+	says(t, cli.ExitOK, "--yes --key "+editor+" "+audit, "repeated 2 of 2", "this key cannot confirm the repair")
+	clitest.Mentions(t, cli.ExitError, `"default" (1 in all)`, "release")
+	says(t, cli.ExitOK, "--yes --key "+owner, "nothing to repeat")
+	clitest.Stage(t, "release")
+}
+
+func TestFailedRepairNeedsAWaiver(t *testing.T) {
+	t.Parallel()
+	for name, flags := range map[string]func(*incident) string{
+		"no source":      func(*incident) string { return "--yes" },
+		"a gap":          func(i *incident) string { return "--yes " + clitest.Saved(i.t, "empty", "") },
+		"manual removal": func(i *incident) string { return "--yes " + i.audit },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			i := newIncident(t, "project create old")
+			stage(t, "project delete old --yes")
+			i.recover()
+			says(t, cli.ExitError, flags(i))
+			clitest.Mentions(t, cli.ExitError, "--accept-restored-access", "release")
+			clitest.Stage(t, "release --accept-restored-access")
+			clitest.ExpectAccess(t, "anna read /ws/1")
+		})
+	}
+}
+
+func TestRestoredKeysOnlyTakeAccessAway(t *testing.T) {
+	t.Parallel()
+	i := newIncident(t, "")
+	second, formerOwner := createOrganisation(t, "second")
+	leakedID, leaked := clitest.CreateKey(t, "admin key create leaked --cluster --admin-role owner")
+	_, app := clitest.CreateKey(t, "key create app --admin-role editor")
+	stage(t, "snapshot save --replace "+i.snapshot+"; admin key invalidate "+leakedID)
+	_, successor := clitest.CreateKey(t, "key create successor --admin-role owner"+strings.Replace(second, "default", "remit", 1))
+	stage(t, "admin key invalidate "+formerOwner+" --key "+successor)
+	i.settle()
+	stage(t, "recover snapshot "+i.snapshot+" --data-dir "+i.data)
+	clitest.StartEmptyNode(t, func(c *node.Config) { c.DataDir = i.data })
+
+	for _, command := range []string{
+		"grant eve --role viewer --on /ws/1 --key " + app,
+		"group add eng@/ws/1 eve --key " + app,
+		"key create another --key " + leaked,
+		"release --accept-restored-access --key " + leaked,
+		"snapshot save " + t.TempDir() + "/copy --key " + leaked,
+		"grant eve --permission read --on /a" + second,
+	} {
+		clitest.Mentions(t, cli.ExitError, "can therefore only take access away", command)
+	}
+	clitest.Stage(t, "principal remove anna --yes --key "+app, "stop ben --key "+app)
+
+	var out struct {
+		NewOwners []struct{ Key string } `json:"new_owner_keys"`
+	}
+	clitest.Decode(t, "recover revocations --yes "+i.audit, &out) // with the root key, which was restored too
+	if len(out.NewOwners) != 1 {
+		t.Fatalf("the new owner keys are %v", out.NewOwners)
+	}
+	clitest.Stage(t, "grant eve --role viewer --on /ws/1 --key "+app, "release")
+	clitest.Stage(t, "grant eve --permission read --on /a --project default --key "+out.NewOwners[0].Key)
+	clitest.Mentions(t, cli.ExitError, "not valid", "whoami --key "+leaked)
+	clitest.Mentions(t, cli.ExitError, "not valid", "whoami"+strings.TrimPrefix(second, " --project default"))
+}
+
+func TestReleaseDoesNotWaitForMappings(t *testing.T) {
+	t.Parallel()
+	i := newIncident(t, "project create plain; permission create read --project plain")
+	i.RegisterMapping()
+	stage(t, "snapshot save --replace "+i.snapshot+"; snapshot restore --yes "+i.snapshot+"; recover revocations --yes; release")
+	clitest.Mentions(t, cli.ExitError, "no relay has repaired", "check anna read --on /ws/1")
+	clitest.Mentions(t, cli.ExitDenied, "denied", "check anna read --on /ws/1 --project plain")
+}
