@@ -89,7 +89,7 @@ func Sign(template *x509.Certificate, authority *tls.Certificate) (made tls.Cert
 // ReadAuthority reads the key of an authority, and finds its certificate in a file that may hold others too. If an
 // authority was renewed with the same key, it takes the certificate that ends last.
 func ReadAuthority(certFile, keyFile string) (*tls.Certificate, error) {
-	certificates, err := readCertificates(certFile)
+	certificates, err := ReadCertificates(certFile)
 	if err != nil {
 		return nil, err
 	}
@@ -120,8 +120,8 @@ func ReadAuthority(certFile, keyFile string) (*tls.Certificate, error) {
 	return found, nil
 }
 
-// readCertificates reads a file of authorities. Two of them in one file let all nodes go from one to the next.
-func readCertificates(file string) (found []*x509.Certificate, err error) {
+// ReadCertificates reads a file of authorities. Two of them in one file let all nodes go from one to the next.
+func ReadCertificates(file string) (found []*x509.Certificate, err error) {
 	b, err := fileutil.ReadPEM(file)
 	if err != nil {
 		return nil, fmt.Errorf("read the CA certificate: %w", err)

@@ -125,7 +125,7 @@ func NodeIDIn(certFile string) (uuid.UUID, error) {
 	if _, err := os.Stat(certFile); err != nil {
 		return uuid.Nil, err
 	}
-	chain, err := readCertificates(certFile)
+	chain, err := ReadCertificates(certFile)
 	if err != nil {
 		return uuid.Nil, err
 	}
@@ -248,7 +248,7 @@ func (t *TLS) read() (*certificates, error) {
 	case t.CertFile == "" || t.KeyFile == "" || t.CAFile == "":
 		return nil, errors.New("TLS requires three files: the node's certificate (--tls-cert), its key (--tls-key) and the CA certificate (--tls-ca)")
 	}
-	authorities, err := readCertificates(t.CAFile)
+	authorities, err := ReadCertificates(t.CAFile)
 	if err != nil {
 		return nil, err
 	}

@@ -142,6 +142,7 @@ var fileProposals = []proposal{
 	{site: "setup/cert.go cert ca", ask: "cert node --name n3 --host localhost --dir NAME.none",
 		before: "hint: ", after: " creates one", shows: "wrote"},
 	{site: "setup/cert.go serve", ask: "cert node --name n2 --host localhost --dir NAME", before: "next: ", after: atEnd},
+	{site: "setup/rotate.go rotate", ask: "rotate ca use --dir NAME", before: "start one with ", after: atEnd, shows: "the new CA"},
 	{site: "setup/setup.go members", ask: "setup 10.0.0.1 --dir NAME.new", before: "nodes are running: ", after: atEnd, shows: "leader"},
 }
 

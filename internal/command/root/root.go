@@ -50,7 +50,9 @@ func sections() []section {
 		return func() *cobra.Command { return f(&api.Connection{Patient: true}) }
 	}
 	return []section{
-		{"Server setup:", commands{"serve": newServeCommand, "setup": setup.NewCommand, "cert": setup.NewCertCommand}},
+		{"Server setup:", commands{
+			"serve": newServeCommand, "setup": setup.NewCommand, "cert": setup.NewCertCommand, "rotate": setup.NewRotateCommand,
+		}},
 		{"Development and deployment:", commands{
 			"dev": newDevCommand, "deploy": func() *cobra.Command { return deploy.NewCommand(&api.Connection{}, generate.File) },
 			"deployment": with(deploy.NewDeploymentCommand),

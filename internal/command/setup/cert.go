@@ -72,7 +72,7 @@ authentication, and must contain exactly one URI, remit://node/ID, where ID is t
 		Example: `  remit cert ca
   remit cert node --name node1 --host node1.example.com --host 192.0.2.1`,
 	}
-	return cli.CommandGroup(cmd, newCertAuthorityCommand(), newCertNodeCommand(), newCertClientCommand())
+	return cli.CommandGroup(cmd, newCertAuthorityCommand(), newCertNodeCommand(), newCertClientCommand(), newCertRenewCommand())
 }
 
 func newCertAuthorityCommand() *cobra.Command {
@@ -118,11 +118,10 @@ func newCertNodeCommand() *cobra.Command {
 contains the node's ID, and a new node adopts that ID. For a node that already has data, pass its
 existing ID with --id; remit members shows it.
 
-To renew a certificate, create one with the same --id and a different --name, then move both files
-over the old ones. The node reloads them within a second, without a restart. Without --host, the new
-certificate has the hosts of that node's latest certificate in --dir or its subdirectories.`,
+With --id and without --host, the certificate has the hosts of that node's latest certificate in --dir
+or its subdirectories. To replace a certificate that is in --dir, use remit cert renew.`,
 		Example: `  remit cert node --name node1 --host node1.example.com --host 192.0.2.1
-  remit cert node --name node1-next --id 6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11`,
+  remit cert node --name node2 --host 192.0.2.2 --id 6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11`,
 		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			template, err := f.signedTemplate(name)
@@ -228,10 +227,14 @@ func (f *certificateFiles) latestHosts(node uuid.UUID) (file string, hosts []str
 	if latest == nil {
 		return "", nil
 	}
-	for _, ip := range latest.IPAddresses {
+	return file, hostsOf(latest)
+}
+
+func hostsOf(certificate *x509.Certificate) (hosts []string) {
+	for _, ip := range certificate.IPAddresses {
 		hosts = append(hosts, ip.String())
 	}
-	return file, append(hosts, latest.DNSNames...)
+	return append(hosts, certificate.DNSNames...)
 }
 
 func day(t time.Time) string { return t.UTC().Format(time.DateOnly) }
@@ -249,15 +252,23 @@ func (f *certificateFiles) template(subject string) (*x509.Certificate, error) {
 
 // writeAuthority makes the authority of the folder, and says until when it is valid.
 func (f *certificateFiles) writeAuthority() (end time.Time, err error) {
-	template, err := f.template("remit authority")
+	template, err := f.authorityTemplate()
 	if err != nil {
 		return end, err
+	}
+	return template.NotAfter, f.write(authorityName, template, nil)
+}
+
+func (f *certificateFiles) authorityTemplate() (*x509.Certificate, error) {
+	template, err := f.template("remit authority")
+	if err != nil {
+		return nil, err
 	}
 	template.IsCA = true
 	template.BasicConstraintsValid = true
 	template.MaxPathLenZero = true // it signs no other authority
 	template.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
-	return template.NotAfter, f.write(authorityName, template, nil)
+	return template, nil
 }
 
 // signedTemplate is template for a certificate that the authority signs.
