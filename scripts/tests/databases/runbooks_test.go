@@ -17,6 +17,7 @@ import (
 
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/scripts/framework/harness"
+	"github.com/remit-io/remit/scripts/framework/machines"
 	"github.com/remit-io/remit/scripts/framework/seaweedfs"
 )
 
@@ -49,6 +50,7 @@ type drill struct {
 	mappingRelay          syncRelay
 	random                *rand.Rand
 	dir                   string
+	site                  *machines.Site
 	// words replace those in the pages' commands.
 	words    map[string]string
 	removals []drillRemoval
@@ -78,6 +80,7 @@ func TestRunbooks(t *testing.T) {
 	lostDisks := readRunbook(t, "disaster-recovery", "Lose all disks")
 	for name, run := range map[string]func(*drill){
 		"all-disks": func(d *drill) {
+			retired := d.rotateSecrets()
 			d.removeSome()
 			must(d.t, s3.Pause())
 			d.removeSome()
@@ -85,7 +88,9 @@ func TestRunbooks(t *testing.T) {
 			d.removeSome()
 			d.destroy(d.nodes...)
 			must(d.t, s3.Resume())
+			d.prepareNewMachines()
 			d.follow(lostDisks)
+			d.verifyRetired(retired)
 		},
 		"survivor": func(d *drill) {
 			d.removeSome()
@@ -148,20 +153,22 @@ func newDrill(t *testing.T, pg *postgresServer, s3 *seaweedfs.Server, name strin
 	d := &drill{random: rand.New(rand.NewPCG(seed, uint64(len(name)))), dir: t.TempDir()}
 	publicKey, err := exec.Command("../../../bin/remit", "backup", "keygen", d.dir+"/backup.key").Output()
 	must(t, err)
-	replicaKey := "REMIT_REPLICA_KEY=" + harness.NewKey()
+	d.setUpSite(t)
 	d.nodes = startSyncCluster(t, d.dir, func(n *harness.Node) {
-		n.Env = append(s3.Env(), replicaKey)
+		must(t, d.site.Add(n))
+		n.Env = s3.Env()
 		n.Flags = []string{"--backup-url", s3.URL(name), "--backup-public-key", strings.TrimSpace(string(publicKey)), "--audit-log", n.Data + ".jsonl"}
 	})
 	d.mappingRig = newMappingRig(t, pg, d.nodes...)
 	must(t, d.node.CreatePermissions(t.Context(), harness.Permission))
 	d.env = slices.Concat(d.env, s3.Env(), []string{"REMIT_BACKUP_PRIVATE_KEY_FILE=" + d.dir + "/backup.key"})
+	d.env = append(d.env, "REMIT_TLS_CA="+d.node.CA, "REMIT_TLS_CERT="+d.site.File(d.node, "node1.pem"))
 	d.words = map[string]string{
 		"s3://bucket/remit": s3.URL(name), "/var/lib/remit": d.node.Data, "audit.jsonl": d.dir + "/audit.jsonl",
 		"node1:7603": d.node.Gossip,
 	}
 	d.permanent = d.newReplica("permanent", "REMIT_REPLICA=true")
-	d.disposable = d.newReplica("disposable", "REMIT_DISPOSABLE=true", replicaKey)
+	d.disposable = d.newReplica("disposable", "REMIT_DISPOSABLE=true")
 	d.disposable.Seeds = []string{d.node.Gossip}
 	d.join("join "+d.node.Gossip+" --addr node2:7601", d.permanent, d.disposable)
 	d.startMapping()
@@ -182,6 +189,7 @@ func newDrill(t *testing.T, pg *postgresServer, s3 *seaweedfs.Server, name strin
 func (d *drill) newReplica(name string, env ...string) *harness.Node {
 	n := &harness.Node{Binary: d.node.Binary, Name: name, Data: d.dir + "/" + name, Env: env, Client: harness.NewClient(d.node.Key)}
 	must(d.t, n.Reserve())
+	must(d.t, d.site.Add(n))
 	d.t.Cleanup(n.Kill)
 	return n
 }
