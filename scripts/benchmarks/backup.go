@@ -62,7 +62,7 @@ func (s settings) makeBackup(ctx context.Context, binary, name string, populate 
 func (c *cluster) restoreAndRestart(ctx context.Context, backup string) (metrics, error) {
 	progress("restoring and restarting")
 	n := c.leader
-	restoring, _, err := c.timeCLI(ctx, "snapshot", "restore", backup, "--yes")
+	restoring, _, err := c.timeCLI(ctx, "snapshot", "restore", backup, "--yes", "--hold=false")
 	if err != nil {
 		return nil, err
 	}

@@ -21,7 +21,7 @@ func measureReload(ctx context.Context, s settings) error {
 	}
 	defer c.stop()
 	progress("restoring")
-	if _, _, err := c.timeCLI(ctx, "snapshot", "restore", backup, "--yes"); err != nil {
+	if _, _, err := c.timeCLI(ctx, "snapshot", "restore", backup, "--yes", "--hold=false"); err != nil {
 		return err
 	}
 	// From here on, the replica starts from its own snapshot, and does not read the backup from its log again.
@@ -46,7 +46,7 @@ func measureReload(ctx context.Context, s settings) error {
 			if err := replica.StartReady(ctx); err != nil {
 				return nil, err
 			}
-			if _, _, err := c.timeCLI(ctx, "snapshot", "restore", backup, "--yes"); err != nil {
+			if _, _, err := c.timeCLI(ctx, "snapshot", "restore", backup, "--yes", "--hold=false"); err != nil {
 				return nil, err
 			}
 			return c.peakMemory(ctx, replica)

@@ -72,7 +72,7 @@ func measureReplica(ctx context.Context, s settings, tenants int) error {
 		return err
 	}
 	defer c.stop()
-	if _, err := c.leader.CLI(ctx, "snapshot", "restore", backup, "--yes"); err != nil {
+	if _, err := c.leader.CLI(ctx, "snapshot", "restore", backup, "--yes", "--hold=false"); err != nil {
 		return err
 	}
 	remote, err := c.sdk(false)

@@ -26,6 +26,7 @@ const (
 	Imports      Guarantee = "imports"      // each part of an import is applied atomically, and in order
 	Undone       Guarantee = "undo"         // an undo applies the inverse, and nothing else
 	Ends         Guarantee = "ends"         // access does not expire early or late, and does not return
+	Holds        Guarantee = "holds"        // no check is answered between a restore and its release
 	Watchers     Guarantee = "watchers"     // receive each event once, in order
 	Audit        Guarantee = "audit"        // files have each event once, in order
 	Backups      Guarantee = "backups"      // the continuous backup restores the state at each revision, and has no gap without a reason
@@ -67,6 +68,7 @@ type checker struct {
 	writes       map[string]*Call   // by label, without repetitions
 	events       map[string][]Event // by label
 	noOps        []*Call            // the undos that were recorded without a change, and so have no event
+	firstHold    *Call              // the first restore that may have placed a hold
 	timeline     timeline
 	epochs       epochs
 }
@@ -84,6 +86,9 @@ func Verify(r *Record) Report {
 		if call.Label != "" && !call.Repeats {
 			c.writes[call.Label] = call
 		}
+		if call.Holds && (c.firstHold == nil || call.Begin < c.firstHold.Begin) {
+			c.firstHold = call
+		}
 	}
 	for _, e := range r.History {
 		c.events[e.Label] = append(c.events[e.Label], e)
@@ -99,6 +104,7 @@ func Verify(r *Record) Report {
 	c.checkWrites()
 	c.checkOperations()
 	c.checkReads()
+	c.checkHolds()
 	c.checkLateExpiries()
 	c.checkFeeds(Watchers, r.Watchers)
 	c.checkFeeds(Audit, r.AuditLogs)

@@ -44,7 +44,7 @@ func (c *checker) checkErrors() {
 		}
 		for _, reason := range reasons {
 			expected := slices.Contains(expectedReasons, reason) || c.Upgraded && slices.Contains(upgradeReasons, reason) ||
-				call.Local && slices.Contains(replicaReasons, reason)
+				call.Local && slices.Contains(replicaReasons, reason) || c.isExplainedByHold(call, reason)
 			c.expect(Errors, expected, "%s got "+reason+": %s", call, call.Error)
 		}
 	}

@@ -47,6 +47,7 @@ const (
 	Import  Kind = "import"  // rows, in one part or in several
 	Undo    Kind = "undo"    // of the event at Target
 	Restore Kind = "restore" // of the backup that was made at Target
+	Release Kind = "release" // of the hold that a restore has placed
 	Check   Kind = "check"
 	Export  Kind = "export"
 	Backup  Kind = "backup"
@@ -84,6 +85,7 @@ type Call struct {
 	Parts      [][]Change `json:",omitempty"` // each is applied atomically
 	Target     uint64     `json:",omitempty"`
 	Everywhere bool       `json:",omitempty"`
+	Holds      bool       `json:",omitempty"` // a restore puts the cluster on hold
 	Repeats    bool       `json:",omitempty"` // a write that was done is sent again, with its request id
 	Mode       Mode       `json:",omitempty"`
 	AtLeast    Token      `json:",omitzero"`

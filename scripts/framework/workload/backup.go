@@ -41,7 +41,8 @@ func (w *Workload) Backup(ctx context.Context, node Node) error {
 	return err
 }
 
-// Restore replaces all data by the last backup, through a node.
+// Restore replaces all data by the last backup, through a node. Every other restore puts the cluster on hold, which Run ends. The others
+// show that local replicas reload without one.
 func (w *Workload) Restore(ctx context.Context, node Node) error {
 	w.mu.Lock()
 	saved, since := w.backup, time.Since(w.restored)
@@ -54,6 +55,10 @@ func (w *Workload) Restore(ctx context.Context, node Node) error {
 	}
 	ctx = w.withKey(ctx)
 	cluster := clusterv1.NewClusterServiceClient(node.GRPC)
+	status, err := cluster.GetStatus(ctx, &clusterv1.GetStatusRequest{})
+	if err != nil {
+		return err
+	}
 	begun, err := cluster.BeginRestore(ctx, &clusterv1.BeginRestoreRequest{Size: uint64(len(saved.data)), StateBytes: uint64(len(saved.data))})
 	if err != nil {
 		return err
@@ -62,6 +67,9 @@ func (w *Workload) Restore(ctx context.Context, node Node) error {
 		return err
 	}
 	call, sum := &checker.Call{Kind: checker.Restore, Label: begun.RestoreId, Target: saved.revision}, sha256.Sum256(saved.data)
+	isTurnOfHold := (w.restores.Add(1)+w.Seed)%2 == 0
+	call.Holds = isTurnOfHold && status.GetNode().GetLevel() >= levelOfRepairs
+	commit := &clusterv1.CommitRestoreRequest{RestoreId: begun.RestoreId, Sha256: sum[:], NoHold: !call.Holds}
 	defer func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -71,7 +79,7 @@ func (w *Workload) Restore(ctx context.Context, node Node) error {
 	c.attempt(ctx, call, c.requestID(), attempts, func(ctx context.Context, _ grpc.ClientConnInterface) (string, error) {
 		call.Node, call.REST = node.Name, false
 		var response *clusterv1.CommitRestoreResponse
-		response, err = cluster.CommitRestore(ctx, &clusterv1.CommitRestoreRequest{RestoreId: begun.RestoreId, Sha256: sum[:]})
+		response, err = cluster.CommitRestore(ctx, commit)
 		call.Token.Revision = response.GetRevision()
 		return "", err
 	})

@@ -61,7 +61,8 @@ type Config struct {
 type Workload struct {
 	Config
 	watchers []*watcher
-	calm     atomic.Bool // a call of Calm is running
+	calm     atomic.Bool   // a call of Calm is running
+	restores atomic.Uint64 // how many have come to their last step
 
 	mu       sync.Mutex
 	record   checker.Record
@@ -179,6 +180,7 @@ func (w *Workload) Run(ctx context.Context) {
 	for _, r := range w.Replicas {
 		running.Go(func() { (&replicaReader{client: w.client(r.Name), replica: r}).run(ctx) })
 	}
+	running.Go(func() { w.client("operator").endHolds(ctx) })
 	running.Wait()
 }
 

@@ -54,7 +54,7 @@ backup:
 recovery:
   enabled: false # stops all nodes, and inspects their volumes
   from: "" # the pod whose volume the cluster continues with, for example remit-1
-  hold: true # the recovered cluster serves no checks until remit release
+  hold: true # serve no checks until remit recover revocations and remit release; with false, revoked access is allowed at once
 
 # The nodes' service account, for access to the bucket without static credentials. remit does not call the Kubernetes API.
 serviceAccount:

@@ -23,6 +23,6 @@ func (t *tenant) populate(ctx context.Context, principals int, name string) erro
 	if err != nil {
 		return err
 	}
-	_, err = t.node.CLI(ctx, "snapshot", "restore", path, "--yes")
+	_, err = t.node.CLI(ctx, "snapshot", "restore", path, "--yes", "--hold=false")
 	return err
 }

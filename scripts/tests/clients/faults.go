@@ -341,13 +341,23 @@ func (c *cluster) restore(ctx context.Context, all troupe, backup string) (strin
 	if _, err := c.operator().remit(ctx, rootKey, "snapshot", "restore", backup, "--yes"); err != nil {
 		return "", err
 	}
-	return "clients and caches go on, also with old tokens", all.play(func(p *puppet) {
+	err = all.play(func(p *puppet) {
+		p.until(patience, "the client does not notice the hold", func() bool {
+			return p.do(mayWrite(p.name+"-restored")).reason() == "NODE_ON_HOLD"
+		})
+	})
+	_, releaseErr := c.operator().remit(ctx, rootKey, "release", "--accept-restored-access") // in any case, for the later faults
+	if err := cmp.Or(err, releaseErr); err != nil {
+		return "", err
+	}
+	return "clients and caches go on after the hold, also with old tokens", all.play(func(p *puppet) {
 		ask := mayWrite(p.name + "-restored")
-		p.until(patience, "the client does not notice", func() bool { return p.must(ask) == false })
+		isDenied := func() bool { return p.do(ask).Result == false } // a node may not have the release yet
+		p.until(patience, "the client does not notice", isDenied)
 		ask.Token = tokens[slices.Index(all, p)]
 		p.want(ask, false)
 		p.open(c.settings()) // which has no token of its own
-		p.until(patience, "a node does not have the backup", func() bool { return p.must(ask) == false })
+		p.until(patience, "a node does not have the backup", isDenied)
 		p.must(writeOf("grant", ask.Principal))
 		p.want(ask, true)
 	})

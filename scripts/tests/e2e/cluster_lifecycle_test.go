@@ -112,11 +112,12 @@ func TestClusterLifecycle(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	other.nodes[1].must("snapshot", "restore", underLoad, "--yes")
+	other.nodes[1].must("snapshot", "restore", underLoad, "--yes", "--hold=false")
 	for _, n := range other.nodes {
 		writers.checkBetween(n.client(), least, most)
 	}
 	other.nodes[1].must("snapshot", "restore", final, "--yes")
+	other.nodes[1].must("release", "--accept-restored-access")
 	for _, n := range other.nodes {
 		writers.check(n.client())
 		_, err := n.client().GetPermission(t.Context(), &permissionsv1.GetPermissionRequest{ProjectName: project, Name: "only.before", Consistency: permissionsv1.Consistency_FULLY_CONSISTENT})

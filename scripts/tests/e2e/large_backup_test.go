@@ -162,6 +162,7 @@ func TestClusterFromBackup(t *testing.T) {
 	}
 	start(first)
 	patiently("the first node is ready", isReady(first))
+	run(first.ClientEnv(), "release", "--accept-restored-access")
 	start(second)
 	patiently("the second node joins", func() error {
 		_, err := second.CLI(ctx, "join", first.Gossip, "--timeout", "30m")

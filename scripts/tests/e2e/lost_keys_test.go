@@ -63,7 +63,7 @@ func TestLastKeyThatWorks(t *testing.T) {
 }
 
 // TestRestoreFromBeforeRotation restores a backup whose only cluster key was replaced
-// since. Nobody has its secret any more, and the key that restores goes on working.
+// since. That key stays invalid, and the key that restores goes on working.
 func TestRestoreFromBeforeRotation(t *testing.T) {
 	t.Parallel()
 	node := serve(t.TempDir()).start(t).ready()
@@ -72,9 +72,6 @@ func TestRestoreFromBeforeRotation(t *testing.T) {
 	next := node.newOperator(rootKey, "next")
 	root, id := node.keyID(rootKey), node.keyID(next)
 	node.mustAs(next, "key", "invalidate", root, "--project", "remit")
-
-	later := filepath.Join(t.TempDir(), "later")
-	node.mustAs(next, "snapshot", "save", later)
 
 	_, err := node.as(next, "snapshot", "restore", backup)
 	wantRefused(t, "a restore that is not confirmed", err, "Your key is not one of them. It is added")
@@ -88,15 +85,14 @@ func TestRestoreFromBeforeRotation(t *testing.T) {
 	if got := node.keyID(next); got != id {
 		t.Errorf("the key has the id %s, and had %s", got, id)
 	}
-	// The old key works again, and goes on working when it restores a backup in which it
-	// has ended.
-	node.mustAs(rootKey, "snapshot", "restore", later, "--yes")
-	root = node.keyID(rootKey)
-	// The new key can do all that the old one could, such as to end that again.
-	node.newOperator(next, "another")
-	node.mustAs(next, "key", "invalidate", root, "--project", "remit")
 	_, err = node.as(rootKey, "whoami")
-	wantRefused(t, "the old key", err, "not valid")
+	wantRefused(t, "the old key during the hold", err, "not valid")
+	node.mustAs(next, "recover", "revocations", "--yes")
+	node.mustAs(next, "release")
+	_, err = node.as(rootKey, "whoami")
+	wantRefused(t, "the old key after the release", err, "not valid")
+	// The new key can do all that the old one could.
+	node.newOperator(next, "another")
 }
 
 // TestRecoverKey gets back in where nobody has a key: through the data folder of a node

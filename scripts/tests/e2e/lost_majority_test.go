@@ -29,6 +29,9 @@ func TestLostMajority(t *testing.T) {
 	}
 	f.start(survivor).ready()
 	expectMembers(t, survivor, 1, 0)
+	_, err := survivor.remit("release")
+	wantRefused(t, "a release before the repair", err, "remit recover revocations")
+	survivor.must("release", "--accept-restored-access") // the cluster has neither a backup nor an audit log
 	if _, err := survivor.client().GetPermission(t.Context(), &permissionsv1.GetPermissionRequest{ProjectName: project, Name: "before.loss"}); err != nil {
 		t.Errorf("what was written before: %v", err)
 	}
@@ -96,6 +99,9 @@ func TestRecoverFromReplica(t *testing.T) {
 	added.must("join", replica.gossip)
 	added.ready()
 	expectMembers(t, replica, 2, 0)
+	_, err = added.remit("check", "anna", "read", "--on", "/a", "--consistent")
+	wantRefused(t, "a check at a node that joined during the hold", err, "on hold")
+	replica.must("release", "--accept-restored-access")
 	for _, principal := range []string{"anna", "ben"} {
 		added.must("check", principal, "read", "--on", "/a", "--consistent")
 	}

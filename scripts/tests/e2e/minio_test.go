@@ -50,5 +50,8 @@ func TestRecoveryFromMinIO(t *testing.T) {
 	_, err = runRemit(t, env, "recover", "snapshot", url, "--data-dir", f.nodes[0].data)
 	noError(t, err)
 	f.form(inOrder(1))
+	_, err = runRemit(t, env, "recover", "revocations", "--from", url, "--yes", "--addr", f.nodes[0].GRPC)
+	noError(t, err)
+	f.nodes[0].must("release")
 	f.nodes[0].must("check", "anna", "read", "--on", "/a")
 }

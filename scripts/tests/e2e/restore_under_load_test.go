@@ -87,7 +87,9 @@ func TestRestoreUnderLoad(t *testing.T) {
 	if status := follower.must("status", "-o", "json"); !strings.Contains(status, restored.Epoch) {
 		t.Errorf("the node that was asked is not in the new epoch %s: %s", restored.Epoch, status)
 	}
-	more()
+	more() // writes continue during the hold
+	follower.must("recover", "revocations", "--yes")
+	follower.must("release")
 	end()
 
 	before, after := 0, 0

@@ -182,6 +182,9 @@ func TestBackupToS3(t *testing.T) {
 	_, err = b.remit(t, "recover", "snapshot", b.url, "--data-dir", n.data)
 	noError(t, err)
 	f.form(inOrder(1))
+	_, err = b.remit(t, "recover", "revocations", "--from", b.url, "--yes", "--addr", n.GRPC)
+	noError(t, err)
+	n.must("release")
 	writers.checkBetween(n.client(), acknowledged, writers.begun())
 
 	t.Log("the new cluster has its own backup, and only it can tell that the newest object is missing")

@@ -215,6 +215,9 @@ func (r *recovery) repeatRevocations(ctx context.Context) error {
 	if err := os.WriteFile(filepath.Join(p.volumeDir(volume{Name: "tmp"}), "backup.key"), r.privateKey, 0o640); err != nil {
 		return err
 	}
+	if _, err := p.remit(ctx, "release"); err == nil {
+		return errors.New("the cluster was released before the lost revocation was repeated")
+	}
 	if _, err := p.remit(ctx, "recover", "revocations", "--from", backupDir, "--private-key", "/tmp/backup.key", "--yes"); err != nil {
 		return err
 	}

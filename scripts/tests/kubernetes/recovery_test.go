@@ -9,7 +9,7 @@ import (
 
 const (
 	endRecovery = "recovery.enabled=false,recovery.from="
-	recoverJob  = "recover --data-dir=/var/lib/remit/data --yes --hold"
+	recoverJob  = "recover --data-dir=/var/lib/remit/data --yes --hold=true"
 )
 
 // No order of steps starts the old volumes beside the recovered one, or recovers a volume twice.
@@ -107,7 +107,7 @@ func testAbandonedRecovery(_ *testing.T, r *release) {
 	r.set("recovery.enabled=true")
 	r.settle(0, 3)
 	r.set("recovery.from=remit-2,recovery.hold=false")
-	r.expectJobs("recover --data-dir=/var/lib/remit/data --yes")
+	r.expectJobs("recover --data-dir=/var/lib/remit/data --yes --hold=false")
 	r.send(http.MethodDelete, corePath(r.namespace, "persistentvolumeclaims/data-remit-2"), "")
 	r.rejects("the recovered volume data-remit-2 is deleted", r.changing(endRecovery)...)
 }

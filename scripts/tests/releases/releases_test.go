@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/metadata"
+
 	"github.com/remit-io/remit/scripts/framework/harness"
 	"github.com/remit-io/remit/scripts/framework/replay"
 	"github.com/remit-io/remit/scripts/framework/testsize"
@@ -22,6 +24,9 @@ var afterRecovery = regexp.MustCompile(`^ListEvents .*\.comes_back is false, was
 
 // afterRestore matches the limits of the history, which a running cluster keeps.
 var afterRestore = regexp.MustCompile(`^GetHistoryLimits \{\}: limits\.max_bytes is `)
+
+// unrepaired matches the checks of keys that cannot allow stale data, as the root key does. A node authorizes them before it says that.
+var unrepaired = regexp.MustCompile(`^Check .*"no relay has repaired the mapping app since a restore`)
 
 // derived matches what a node works out from the data: estimates of memory, which depend on the level, and whether a mapping's relay has
 // reported lately.
@@ -68,12 +73,12 @@ func (r *release) openDirectory() {
 }
 
 func (r *release) recoverDirectory() {
-	r.run("recover", "--data-dir", r.path(dataDir), "--yes")
+	r.run("recover", "--data-dir", r.path(dataDir), "--yes", "--hold=false")
 	r.expectContent(r.start(dataDir), derived, afterRecovery)
 }
 
 func (r *release) recoverOnHold() {
-	r.run("recover", "--data-dir", r.path(dataDir), "--yes", "--hold")
+	r.run("recover", "--data-dir", r.path(dataDir), "--yes")
 	n := r.start(dataDir)
 	allowed := r.reads[slices.IndexFunc(r.reads, func(e exchange) bool { return e.Method == "Check" })]
 	response, err := r.api(n).call(r.t.Context(), n, allowed)
@@ -81,8 +86,7 @@ func (r *release) recoverOnHold() {
 	if !strings.Contains(replay.Text(response), "NODE_ON_HOLD") {
 		r.t.Errorf("a check during the hold: got %s, want NODE_ON_HOLD", replay.Text(response))
 	}
-	_, err = n.CLI(r.t.Context(), "release")
-	must(r.t, err)
+	r.endHold(n)
 	r.expectContent(n, derived, afterRecovery)
 }
 
@@ -91,15 +95,25 @@ func (r *release) restore(source ...string) {
 	n := r.start("new", "--bootstrap-expect", "1")
 	_, err := n.CLI(r.t.Context(), append([]string{"snapshot", "restore", "--yes"}, source...)...)
 	must(r.t, err)
+	r.endHold(n)
 	r.restored = true
-	r.expectContent(n, derived, afterRecovery, afterRestore)
+	r.expectContent(n, derived, afterRecovery, afterRestore, unrepaired)
 }
 
 // recoverFrom starts a new cluster from a snapshot or a backup.
 func (r *release) recoverFrom(source ...string) {
 	r.run(append([]string{"recover", "snapshot", "--data-dir", r.path("new"), "--root-key", rootKey}, source...)...)
+	n := r.start("new")
+	r.endHold(n)
 	r.restored = true
-	r.expectContent(r.start("new"), derived, afterRecovery)
+	r.expectContent(n, derived, afterRecovery, unrepaired)
+}
+
+// endHold releases the cluster without a repair, since nothing was revoked after the archive was written.
+func (r *release) endHold(n *harness.Node) {
+	r.t.Helper()
+	_, err := n.CLI(r.t.Context(), "release", "--accept-restored-access")
+	must(r.t, err)
 }
 
 func (r *release) verifyBackup() {
@@ -127,7 +141,7 @@ type release struct {
 	binary string // of this tree
 	dir    string
 	reads  []exchange
-	// restored says that the history has one more event, the restore.
+	// restored says that the history has one more event, the restore, and that the mappings are stale, since no relay repairs them.
 	restored bool
 }
 
@@ -191,7 +205,11 @@ func (r *release) differences(n *harness.Node, expected ...*regexp.Regexp) []str
 	methods := r.api(n)
 	var all []string
 	for _, e := range r.reads {
-		response, err := methods.call(r.t.Context(), n, e)
+		ctx := r.t.Context()
+		if r.restored && e.Key == rootKey {
+			ctx = metadata.AppendToOutgoingContext(ctx, "remit-allow-stale", "true")
+		}
+		response, err := methods.call(ctx, n, e)
 		must(r.t, err)
 		fields := response.(map[string]any)
 		if events, _ := fields["events"].([]any); r.restored && len(events) > 0 {

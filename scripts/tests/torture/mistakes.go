@@ -103,6 +103,9 @@ var mistakes = []mistake{
 	{checker.Checks, "the updates of a local replica omit revocations", "handover", []mutant.Edit{
 		edit("fsm/internal/project/replica_delta.go", "w.Add(key.kind, a, b, value)", "if len(value) > 0 || !MISTAKE {\nOLD\n}"),
 	}},
+	{checker.Holds, "a restore places no hold", "restore", []mutant.Edit{
+		edit("server/internal/api/cluster/restore.go", "!req.NoHold", "OLD && !MISTAKE"),
+	}},
 	{checker.Checks, "a local replica is not reloaded after a restore", "restore", []mutant.Edit{
 		edit("fsm/replica_source.go", "entries, complete := s.HistoryAfter(", "if MISTAKE && since.Epoch != s.Epoch {\nsince.Epoch, since.Revision = s.Epoch, s.Revision\n}\nOLD"),
 	}},

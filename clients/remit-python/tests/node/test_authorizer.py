@@ -415,6 +415,8 @@ def test_a_restore_fails_until_it_is_repaired(s, tmp_path):
     assert reads(s.remit, s.db) is False
     with undelivered(s, "SELECT"):
         s.node.cli("snapshot", "restore", "--yes", backup)
+        s.node.cli("recover", "revocations", "--yes")
+        s.node.cli("release")  # which does not wait for the relay
         assert [reads(s.remit, s.db, wait=0) for _ in range(2)] == ["RELAY_BEHIND"] * 2
         assert reads(s.remit, s.db, wait=0, max_staleness=3600) == "RELAY_BEHIND"
     deadline = time.monotonic() + 60

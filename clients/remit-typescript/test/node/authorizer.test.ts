@@ -321,6 +321,8 @@ test('after a restore, checks fail until the relay has repaired it', async () =>
   await node.cli('snapshot', 'save', backup);
   await deliver('DELETE FROM members');
   await node.cli('snapshot', 'restore', '--yes', backup);
+  await node.cli('recover', 'revocations', '--yes');
+  await node.cli('release'); // which does not wait for the relay
   assert.deepEqual([await reads(node.client, pool), await reads(node.client, pool)], ['RELAY_BEHIND', 'RELAY_BEHIND']);
   assert.equal(await reads(node.client, pool, issue(), { maxStalenessMs: 3_600_000 }), 'RELAY_BEHIND');
   await deliver('INSERT INTO bans VALUES (9, 9)');

@@ -35,7 +35,8 @@ data:
 
 {{- if $recovers }}
 {{- $flags := list "--yes" }}
-{{- if dig "hold" true .Values.recovery }}{{ $flags = append $flags "--hold" }}{{ end }}
+{{- /* Always explicit, because the default depends on the image's version. */}}
+{{- $flags = append $flags (printf "--hold=%t" (dig "hold" true .Values.recovery)) }}
 {{- /* Still a hook, so that Helm deletes the earlier Job. */}}
 {{- if eq $from (include "remit.unrecordedRecovery" .) }}{{ $flags = list "--dry-run" }}{{ end }}
 ---

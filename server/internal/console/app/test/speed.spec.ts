@@ -46,7 +46,7 @@ test('first content with a million grants', async ({ page }) => {
       env,
       cwd: join(remit, '../..'),
     });
-    execFileSync(remit, ['snapshot', 'restore', snapshot, '--yes'], { env });
+    execFileSync(remit, ['snapshot', 'restore', snapshot, '--yes', '--hold=false'], { env });
     await signIn(page, node);
     const times: Record<string, number[]> = {};
     for (let round = 0; round < 5; round++) {

@@ -240,6 +240,8 @@ class AuthorizerTest {
     assertThat(builder().build().check(READ)).isFalse();
     killRelay();
     node.cli("snapshot", "restore", directory + "/snapshot", "--yes");
+    node.cli("recover", "revocations", "--yes");
+    node.cli("release"); // which does not wait for the relay
     for (int i = 0; i < 2; i++) { // before and after the client has a token of the new epoch
       assertThat(reasonOf(() -> builder().build().check(READ))).isEqualTo("RELAY_BEHIND");
     }
