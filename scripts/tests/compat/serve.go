@@ -31,7 +31,7 @@ var examples = map[string]string{
 	"forward-auth-routes": "$dir/routes.yaml", "raft-multiplier": "2", "max-level": "33",
 	"backup-url": "$dir", "backup-public-key": "age1x0sf5f25jlfvjrk5tg8hws6qvpn0te35qkzve553tcgg2hytwg0qvsr2le",
 	"backup-retention": "2d", "backup-snapshot-interval": "1h", "backup-buffer": "8",
-	"hold": "false", "disposable": "false", "disposable-timeout": "30s", "replica-key": gossipKey, "pprof-addr": "127.0.0.1:0",
+	"disposable": "false", "disposable-timeout": "30s", "replica-key": gossipKey, "pprof-addr": "127.0.0.1:0",
 	"root-key-hash": "", // empty, because it cannot be combined with --root-key
 }
 
@@ -80,6 +80,9 @@ func (c *comparison) serve(ctx context.Context) error {
 	given := map[string]string{}
 	for flag := range c.tree["serve"] {
 		if slices.Contains(append(always, "dev", "replica"), flag) {
+			continue
+		}
+		if _, remains := c.treeToday["serve"][flag]; !remains { // the part "commands" reports it
 			continue
 		}
 		value, ok := examples[flag]
