@@ -34,5 +34,8 @@ var ErrMismatches = errors.New("remit and the other system disagree")
 // ErrUnmanaged is the error of a check that has found access which no row and no file accounts for.
 var ErrUnmanaged = errors.New("there is unmanaged access")
 
+// ErrFindings is the error of remit lint if it has found anything.
+var ErrFindings = errors.New("there are findings")
+
 // ErrDiffers is the error of a comparison with a file that says something else.
 var ErrDiffers = errors.New("the policy file does not match")

@@ -66,3 +66,11 @@ func literalWarning(c fsm.Condition) string {
 	}
 	return fmt.Sprintf("condition %s is one comparison with literal text, so %s: %s", shown(c.String()), effect, advice)
 }
+
+// DoubtAbout says why a stored condition may not mean what its author thought, or returns "".
+func DoubtAbout(stored string) string {
+	if _, warnings := OfRole([]string{stored}); len(warnings) > 0 {
+		return warnings[0]
+	}
+	return ""
+}

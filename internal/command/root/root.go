@@ -17,6 +17,7 @@ import (
 	"github.com/remit-io/remit/internal/command/generate"
 	"github.com/remit-io/remit/internal/command/group"
 	"github.com/remit-io/remit/internal/command/history"
+	"github.com/remit-io/remit/internal/command/lint"
 	"github.com/remit-io/remit/internal/command/login"
 	"github.com/remit-io/remit/internal/command/operate"
 	"github.com/remit-io/remit/internal/command/organisation"
@@ -81,7 +82,7 @@ func sections() []section {
 		{"Single sign-on:", commands{"login": login.NewCommand, "logout": login.NewLogoutCommand}},
 		{"Administration:", commands{
 			"key": with(organisation.NewKeyCommand), "project": with(organisation.NewProjectCommand), "organisation": with(organisation.NewCommand),
-			"limits": with(organisation.NewLimitsCommand), "admin": newAdminCommand,
+			"limits": with(organisation.NewLimitsCommand), "admin": newAdminCommand, "lint": with(lint.NewCommand),
 		}},
 		{"Cluster operations:", commands{
 			"health": operate.NewHealthCommand, "members": with(operate.NewMembersCommand), "status": with(operate.NewStatusCommand),

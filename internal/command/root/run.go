@@ -28,7 +28,7 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	case err == nil:
 		return cli.ExitOK
 	case errors.Is(err, cli.ErrDenied), errors.Is(err, cli.ErrDisagree), errors.Is(err, cli.ErrUnhealthy), errors.Is(err, cli.ErrDiffers),
-		errors.Is(err, cli.ErrMismatches), errors.Is(err, cli.ErrUnmanaged):
+		errors.Is(err, cli.ErrMismatches), errors.Is(err, cli.ErrUnmanaged), errors.Is(err, cli.ErrFindings):
 		return cli.ExitDenied
 	}
 	report(cmd.ErrOrStderr(), cmd, err)
