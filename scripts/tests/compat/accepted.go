@@ -19,7 +19,8 @@ var acceptedFile string
 type accepted struct {
 	steps       []string // headings in the changelog
 	differences []*difference
-	edits       []edit
+	edits       []edit // for today's SDKs
+	patches     []edit // for today's binary
 }
 
 type difference struct {
@@ -70,14 +71,18 @@ func (a *accepted) add(word, rest string) error {
 		a.differences = append(a.differences, &difference{pattern: pattern})
 	case "delete":
 		a.edits = append(a.edits, edit{file: rest})
-	case "replace":
+	case "replace", "patch":
 		var e edit
 		if _, err := fmt.Sscanf(rest, "%s %q %q", &e.file, &e.old, &e.new); err != nil || e.old == "" {
 			return errors.New("expected a file and two quoted texts")
 		}
-		a.edits = append(a.edits, e)
+		if word == "patch" {
+			a.patches = append(a.patches, e)
+		} else {
+			a.edits = append(a.edits, e)
+		}
 	default:
-		return errors.New("expected step, because, accept, delete or replace")
+		return errors.New("expected step, because, accept, delete, replace or patch")
 	}
 	return nil
 }
@@ -99,6 +104,16 @@ func (a *accepted) adapt(tree, path string) error {
 		if !strings.HasPrefix(e.file, path) {
 			continue
 		}
+		if err := e.apply(tree); err != nil {
+			return fmt.Errorf("accepted.txt: %w", err)
+		}
+	}
+	return nil
+}
+
+// patch prepares a tree of the previous release for today's binary.
+func (a *accepted) patch(tree string) error {
+	for _, e := range a.patches {
 		if err := e.apply(tree); err != nil {
 			return fmt.Errorf("accepted.txt: %w", err)
 		}

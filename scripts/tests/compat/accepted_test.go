@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -35,6 +36,24 @@ func TestInvalidAcceptedLines(t *testing.T) {
 		if _, err := parseAccepted(content); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", content, err, want)
 		}
+	}
+}
+
+func TestPatchesAreOnlyForTodaysBinary(t *testing.T) {
+	tree := t.TempDir()
+	path := filepath.Join(tree, "test.sh")
+	if err := os.WriteFile(path, []byte("restore"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	a, err := parseAccepted("step Holds\n" + `patch test.sh "restore" "restore --hold=false"`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(a.adapt(tree, ""), a.patch(tree)); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := os.ReadFile(path); string(got) != "restore --hold=false" {
+		t.Errorf("the test has %q: %v", got, err)
 	}
 }
 

@@ -31,6 +31,9 @@ func (c *comparison) mixedTrees(ctx context.Context) (*mixedTrees, error) {
 	if err := harness.Extract(ctx, ".", c.commit, trees.releasedSDKs); err != nil {
 		return nil, err
 	}
+	if err := c.accepted.patch(trees.releasedSDKs); err != nil {
+		return nil, err
+	}
 	if err := copySources(ctx, ".", trees.currentSDKs); err != nil {
 		return nil, err
 	}
