@@ -1,4 +1,5 @@
 // The nodes, for those who run them.
+import { type Api, Problem } from '../api';
 import type { Member } from '../messages';
 import { Fact, Head } from '../parts/layout';
 import { Name } from '../parts/names';
@@ -8,6 +9,22 @@ import { useSession } from '../session';
 import { bytes, command, count, fullTime, number } from '../words';
 
 const clusterPause = 2000;
+
+/** A Lineage has the states that restores and recoveries have continued from. */
+interface Lineage {
+  ancestors: { needs_repair: boolean }[];
+}
+
+/** readNeedsRepair says whether lost revocations are still to be repeated. For a cluster key, that covers all organisations. */
+async function readNeedsRepair(api: Api, signal: AbortSignal): Promise<boolean> {
+  try {
+    const me = await api.get<{ lineage?: Lineage | null }>('/organisation-service/v1/whoami', {}, signal);
+    return !!me.lineage?.ancestors.some((ancestor) => ancestor.needs_repair);
+  } catch (problem) {
+    if (problem instanceof Problem && problem.status === 503) return false; // without a quorum, the members matter more
+    throw problem;
+  }
+}
 
 export function useMembers() {
   const { api, me, kept } = useSession();
@@ -21,7 +38,8 @@ export function useMembers() {
         signal,
       );
       kept.set('members', cluster.members); // for when this node does not answer any more
-      return cluster;
+      const needsRepair = !!cluster.held_since && (await readNeedsRepair(api, signal));
+      return { ...cluster, needsRepair };
     },
     { every: clusterPause },
   );
@@ -50,7 +68,7 @@ export function ClusterView() {
   return (
     <>
       <Head title="Cluster" hint="Live status of every node." />
-      <Hold since={members.data?.held_since} />
+      <Hold since={members.data?.held_since} needsRepair={members.data?.needsRepair} />
       <Shown reading={members}>
         {(all) => (all ? <Nodes members={all.members} /> : <Empty title="Cluster status requires a cluster key" />)}
       </Shown>
@@ -59,12 +77,21 @@ export function ClusterView() {
 }
 
 /** Hold is the banner of a cluster that is on hold. */
-export function Hold({ since }: { since: string | undefined }) {
+export function Hold({ since, needsRepair }: { since?: string; needsRepair?: boolean }) {
   if (!since) return null;
   return (
     <p class="banner bad" role="status">
-      The cluster has been on hold since {fullTime(since)}, so every node rejects checks. Changes still work. When the
-      data is repaired, run <code>remit release</code>.
+      The cluster has been on hold since {fullTime(since)}, so every node rejects checks.{' '}
+      {needsRepair ? (
+        <>
+          A restore or recovery has lost revocations that are still to be repeated. Run{' '}
+          <code>remit recover revocations</code>, and then <code>remit release</code>.
+        </>
+      ) : (
+        <>
+          Changes still work. When the data is repaired, run <code>remit release</code>.
+        </>
+      )}
     </p>
   );
 }

@@ -107,7 +107,7 @@ function State() {
   const troubled = members.data?.members.filter((member) => !member.healthy) ?? [];
   return (
     <>
-      <Hold since={members.data?.held_since} />
+      <Hold since={members.data?.held_since} needsRepair={members.data?.needsRepair} />
       {troubled.length > 0 && (
         <p class="banner warn">
           <Names all={troubled.map((member) => member.name || member.id)} /> {troubled.length === 1 ? 'is' : 'are'}{' '}
