@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
+	grpcpeer "google.golang.org/grpc/peer"
 
 	"github.com/remit-io/remit/cluster/gossip"
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
@@ -76,6 +77,9 @@ func (s nodeService) Admit(ctx context.Context, request *nodev1.AdmitRequest) (*
 		}
 		defer done()
 	}
+	if from, ok := grpcpeer.FromContext(ctx); ok {
+		ctx = withRequester(ctx, &nodev1.Requester{Address: from.Addr.String()})
+	}
 	return &nodev1.AdmitResponse{}, n.changes.admit(ctx, caller, request)
 }
 
@@ -96,7 +100,7 @@ func (c *memberChanges) admit(ctx context.Context, id uuid.UUID, request *nodev1
 	case request.GetNew() && lease != nil && lease.GetDeclaredNs() != is.GetStalenessBound().GetDeclaredNs():
 		// The earlier holder of its certificate may still serve, and this one would confirm stops in its place.
 		if isMember {
-			err = c.change(ctx, c.removeServer, id)
+			err = c.change(ctx, c.removeServer, MemberChange{Action: Removed, ID: id, Detail: "a disposable replica that is being replaced"})
 		}
 		return cmp.Or(err, reason.NotApplied.With("an earlier replica with this ID may serve until its staleness bound has passed"))
 	case isMember:
@@ -121,9 +125,10 @@ func (c *memberChanges) admit(ctx context.Context, id uuid.UUID, request *nodev1
 		return err
 	}
 	mark := raft.ServerAddress(disposableMark + time.Duration(request.GetTimeoutNs()).String())
+	added := MemberChange{Action: Added, ID: id, Name: is.GetName(), Detail: "as a disposable replica, with the replica key"}
 	if err := c.change(ctx, func(id raft.ServerID, address raft.ServerAddress, previous uint64, timeout time.Duration) raft.IndexFuture {
 		return c.raft.AddNonvoter(id, address+mark, previous, timeout)
-	}, id); err != nil {
+	}, added); err != nil {
 		return err
 	}
 	c.log.Info("disposable replica added", "member", id, "name", is.GetName())

@@ -136,6 +136,8 @@ func (s nodeService) Propose(ctx context.Context, request *nodev1.ProposeRequest
 	if err != nil {
 		return nil, err
 	}
-	s.node.log.Warn("replicated a command proposed by another member", "member", caller, "revision", revision)
+	if isRoutine := s.node.cfg.IsRoutine; isRoutine == nil || !isRoutine(request.GetCommand()) {
+		s.node.log.Warn("replicated a command proposed by another member", "member", caller, "revision", revision)
+	}
 	return &nodev1.ProposeResponse{Revision: revision}, nil
 }

@@ -22,6 +22,7 @@ import (
 // change after the other.
 type memberChanges struct {
 	*peers
+	cfg     *Config
 	storage *disk.Storage
 	gossip  *gossip.Gossip
 	bounds  *boundsRegister
@@ -90,7 +91,8 @@ func (c *memberChanges) add(ctx context.Context, node *clusterv1.AddMemberReques
 	}
 	switch {
 	case !isMember || replaced == id:
-		if err := c.change(ctx, c.raft.AddNonvoter, id); err != nil {
+		added := MemberChange{Action: Added, ID: id, Name: is.GetName(), Detail: additionDetail(node)}
+		if err := c.change(ctx, c.raft.AddNonvoter, added); err != nil {
 			return nil, uuid.Nil, err
 		}
 		// So that the bound is known even if the node fails before its first read index. Until it is recorded, it counts as unknown.
@@ -98,7 +100,7 @@ func (c *memberChanges) add(ctx context.Context, node *clusterv1.AddMemberReques
 		c.log.Info("node added as a nonvoter", "member", id, "replica", node.GetReplica())
 		server = raft.Server{ID: raft.ServerID(id.String()), Suffrage: raft.Nonvoter}
 	case server.Suffrage != raft.Voter && !node.GetReplica() && c.hasCaughtUp(is):
-		if err := c.change(ctx, c.addVoter, id); err != nil {
+		if err := c.change(ctx, c.addVoter, MemberChange{Action: Promoted, ID: id, Name: is.GetName()}); err != nil {
 			return nil, uuid.Nil, err
 		}
 		server.Suffrage = raft.Voter
@@ -171,7 +173,7 @@ func (c *memberChanges) promote(ctx context.Context, id string) error {
 	case !c.hasCaughtUp(is):
 		return notCaughtUp.With(id, is.GetLastIndex(), is.GetAppliedRevision(), c.raft.LastIndex(), c.fsm.Revision())
 	}
-	return c.change(ctx, c.addVoter, target)
+	return c.change(ctx, c.addVoter, MemberChange{Action: Promoted, ID: target, Name: is.GetName()})
 }
 
 func (c *memberChanges) addVoter(id raft.ServerID, address raft.ServerAddress, previous uint64, timeout time.Duration) raft.IndexFuture {
@@ -179,10 +181,13 @@ func (c *memberChanges) addVoter(id raft.ServerID, address raft.ServerAddress, p
 	return c.raft.AddVoter(id, address, previous, timeout)
 }
 
-// change changes the configuration on the leader, and waits until that is committed. If the
+// A configurationFunc asks Raft for one change of the configuration.
+type configurationFunc func(id raft.ServerID, address raft.ServerAddress, previous uint64, timeout time.Duration) raft.IndexFuture
+
+// change changes the configuration on the leader, waits until that is committed, and reports it. If the
 // log takes the change only after the end of the context, it is not made any more, since the
 // next change has begun by then.
-func (c *memberChanges) change(ctx context.Context, f func(raft.ServerID, raft.ServerAddress, uint64, time.Duration) raft.IndexFuture, id uuid.UUID) error {
+func (c *memberChanges) change(ctx context.Context, f configurationFunc, what MemberChange) error {
 	if err := c.bounds.sync(ctx); err != nil {
 		return err
 	}
@@ -193,8 +198,12 @@ func (c *memberChanges) change(ctx context.Context, f func(raft.ServerID, raft.S
 	}
 	err := c.await(ctx, func() error {
 		// Addresses are no part of the configuration.
-		return f(raft.ServerID(id.String()), raft.ServerAddress(id.String()), 0, left).Error()
+		return f(raft.ServerID(what.ID.String()), raft.ServerAddress(what.ID.String()), 0, left).Error()
 	})
+	if !errors.Is(err, raft.ErrNotLeader) { // after any other error, the change may be in the log
+		what.IsUnconfirmed = err != nil
+		c.report(ctx, what)
+	}
 	switch {
 	case err == nil:
 		return nil

@@ -18,6 +18,7 @@ import (
 	"github.com/remit-io/remit/cluster/mismatch"
 	"github.com/remit-io/remit/cluster/wire"
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
+	nodev1 "github.com/remit-io/remit/proto/node/v1"
 )
 
 // FSM is the state machine the node replicates commands to.
@@ -109,6 +110,12 @@ type Config struct {
 	// OnLeave is told true when the node begins to leave its cluster, so that no new
 	// clients come, and false if it then stays.
 	OnLeave func(leaving bool)
+	// OnMemberChange hears of each change that this node makes as the leader. It must not block, and may be nil.
+	OnMemberChange func(MemberChange)
+	// Requester returns who has made the API call that a context belongs to, or nil. It may be nil itself.
+	Requester func(ctx context.Context) *nodev1.Requester
+	// IsRoutine, unless nil, reports whether members propose such a command in normal operation. The leader warns of all others.
+	IsRoutine func(command []byte) bool
 	// FSM receives the commands. It may also be a raft.BatchingFSM.
 	FSM FSM
 	// Logger receives the node's log lines; nil discards them.

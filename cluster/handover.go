@@ -27,6 +27,10 @@ const (
 // low is given no leadership.
 func (n *Node) Transfer(ctx context.Context, id string) (leader string, err error) {
 	leader, err = n.changes.transfer(ctx, id)
+	isMoved := err == nil && leader != n.ID()
+	if isMoved && n.changes.requesterOf(ctx) != nil {
+		n.changes.report(ctx, MemberChange{Action: MadeLeader, ID: uuid.MustParse(leader)})
+	}
 	return leader, withReason(err)
 }
 
@@ -46,7 +50,7 @@ func (c *memberChanges) transfer(ctx context.Context, id string) (string, error)
 	}
 	defer end()
 	if target == c.id {
-		return id, nil
+		return c.ID(), nil
 	}
 	leader, err := c.handOverTo(ctx, servers, target)
 	if err != nil {

@@ -38,7 +38,7 @@ func (n *Node) Leave(ctx context.Context, id string, force bool, step func(strin
 	if err != nil {
 		return invalidNodeID.With(id)
 	}
-	stream, err := n.nodeClient(target).Leave(ctx, &nodev1.LeaveRequest{Force: force})
+	stream, err := n.nodeClient(target).Leave(ctx, &nodev1.LeaveRequest{Force: force, Requester: n.changes.requesterOf(ctx)})
 	if err != nil {
 		return fmt.Errorf("node %s: %w", id, unreachable(err))
 	}
@@ -133,7 +133,8 @@ func (s nodeService) Leave(request *nodev1.LeaveRequest, stream grpc.ServerStrea
 	if !s.node.HasState() { // it lost its data: the node that was a member is away for good
 		return reason.NodeRemoved.With("it no longer belongs to a cluster")
 	}
-	return s.node.leave(stream.Context(), request.GetForce(), func(step string) {
+	ctx := withRequester(stream.Context(), request.GetRequester())
+	return s.node.leave(ctx, request.GetForce(), func(step string) {
 		_ = stream.Send(&nodev1.LeaveResponse{Step: step}) // whoever asked may be gone
 	})
 }

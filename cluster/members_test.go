@@ -408,7 +408,7 @@ func TestLateChanges(t *testing.T) {
 	late, cancel := context.WithTimeout(t.Context(), 0)
 	defer cancel()
 	other := c.others(leader)[0]
-	if err := leader.changes.change(late, leader.changes.removeServer, other.id); !errors.Is(err, context.DeadlineExceeded) {
+	if err := leader.changes.change(late, leader.changes.removeServer, MemberChange{Action: Removed, ID: other.id}); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a change whose time is over: %v", err)
 	}
 	_, unlock, err := leader.changes.begin(t.Context())

@@ -203,7 +203,7 @@ func (n *Node) connect(opts options) error {
 	n.formation = &formation{peers: n.peers, identity: n.identity, gossip: n.gossip, cfg: &n.cfg, seeds: &n.joiner.seeds, step: opts.step}
 	n.callers = &callerCheck{peers: n.peers}
 	n.changes = &memberChanges{
-		peers: n.peers, storage: n.storage, gossip: n.gossip, fsm: n.cfg.FSM, admits: len(n.cfg.ReplicaKeys) > 0,
+		peers: n.peers, cfg: &n.cfg, storage: n.storage, gossip: n.gossip, fsm: n.cfg.FSM, admits: len(n.cfg.ReplicaKeys) > 0,
 		applying: n.applying, lock: make(chan struct{}, 1), missed: map[uuid.UUID]time.Time{},
 	}
 	n.inbox = newEvidenceInbox(n.cfg.MemoryLimit)

@@ -64,7 +64,8 @@ func (r *reaper) reap(server raft.Server) error {
 	// A follower goes on asking for read indexes until it misses the leader's heartbeats.
 	r.bounds.lastHeard.Store(id.String(), time.Now().Add(min(r.scaled(leaderlessTimeout)-r.silent[server.ID], 0)))
 	defer r.bounds.lastHeard.Delete(id.String())
-	if err := r.change(ctx, r.removeServer, id); err != nil {
+	detail := "a disposable replica that was unreachable for " + timeoutOf(server).String()
+	if err := r.change(ctx, r.removeServer, MemberChange{Action: Removed, ID: id, Detail: detail}); err != nil {
 		return err
 	}
 	_ = r.bounds.sync(ctx) // otherwise the next update records the gap, with a later end

@@ -42,6 +42,7 @@ func (n *Node) Demote(ctx context.Context, id string, force bool) error {
 func (c *memberChanges) askForRemoval(ctx context.Context, request *nodev1.RemoveRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
+	request.Requester = c.requesterOf(ctx)
 	for {
 		changed := c.leaders.changed()
 		err := c.tryRemoval(ctx, request)
@@ -124,13 +125,13 @@ func (c *memberChanges) remove(ctx context.Context, request *nodev1.RemoveReques
 		return errLeaderMoved
 	}
 	if request.GetVoteOnly() {
-		if err := c.change(ctx, c.demoteVoter, id); err != nil {
+		if err := c.change(ctx, c.demoteVoter, MemberChange{Action: Demoted, ID: id, Detail: removalDetail(request)}); err != nil {
 			return err
 		}
 		c.log.Info("member demoted to nonvoter", "member", id, "forced", request.GetForce())
 		return nil
 	}
-	if err := c.change(ctx, c.removeServer, id); err != nil {
+	if err := c.change(ctx, c.removeServer, MemberChange{Action: Removed, ID: id, Detail: removalDetail(request)}); err != nil {
 		return err
 	}
 	c.addresses.Remove(id)
@@ -202,7 +203,7 @@ func (s nodeService) Remove(ctx context.Context, request *nodev1.RemoveRequest) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
-	if err := s.node.changes.remove(ctx, request); err != nil {
+	if err := s.node.changes.remove(withRequester(ctx, request.GetRequester()), request); err != nil {
 		return nil, err
 	}
 	return &nodev1.RemoveResponse{}, nil
@@ -282,7 +283,7 @@ func (c *memberChanges) removeLost(ctx context.Context, servers []raft.Server, i
 			return err
 		}
 	}
-	if err := c.change(ctx, c.removeServer, id); err != nil {
+	if err := c.change(ctx, c.removeServer, MemberChange{Action: Removed, ID: id, Detail: "it lost its data, and is rejoining"}); err != nil {
 		return err
 	}
 	c.log.Warn("removing a member that lost its data, because its node is rejoining", "member", id)

@@ -52,6 +52,13 @@ const (
 	Linked               = journal.Linked
 	Unlinked             = journal.Unlinked
 	Requested            = journal.Requested
+	Joined               = journal.Joined
+	Left                 = journal.Left
+	Promoted             = journal.Promoted
+	Demoted              = journal.Demoted
+	Transferred          = journal.Transferred
+	Downloaded           = journal.Downloaded
+	Recovered            = journal.Recovered
 	TypeCluster          = journal.TypeCluster
 	TypeOrganisation     = journal.TypeOrganisation
 	TypeProject          = journal.TypeProject
@@ -86,6 +93,8 @@ const (
 	TypeResourceTypes = journal.TypeResourceTypes
 	// TypePrincipalName is the display name of a principal, which is created, updated and deleted.
 	TypePrincipalName = journal.TypePrincipalName
+	// TypeNode is a node of the cluster.
+	TypeNode = journal.TypeNode
 )
 
 // NewHistoryQuery returns an empty query.

@@ -78,7 +78,7 @@ const (
 	KindRevokeAll
 	KindUpdateDeployment
 	KindMarkMappingStale
-	_
+	KindRecordNodeEvent
 	KindConfirmRepair
 )
 
@@ -168,6 +168,7 @@ var commandTypes = [...]struct {
 	KindRevokeAll:           {new(RevokeAll), inTransaction | withExpiry},
 	KindUpdateDeployment:    {new(UpdateDeployment), inTransaction},
 	KindMarkMappingStale:    {new(MarkMappingStale), 0},
+	KindRecordNodeEvent:     {new(RecordNodeEvent), 0},
 	KindConfirmRepair:       {new(ConfirmRepair), 0},
 }
 

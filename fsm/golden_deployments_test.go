@@ -68,6 +68,8 @@ func goldenLogs(t *testing.T) (all []namedLog) {
 			all = append(all, namedLog{"log_of_deployments", level, commands})
 			commands = slices.Concat(commands, goldenLogOfSteps(goldenStepsOfLagBounds(), 0xc2))
 			all = append(all, namedLog{"log_of_lag_bounds", level, commands})
+			commands = slices.Concat(commands, goldenLogOfSteps(goldenStepsOfNodeEvents(), 0xc3))
+			all = append(all, namedLog{"log_of_node_events", level, commands})
 		}
 	}
 	return all

@@ -176,6 +176,7 @@ var goldenCommands = map[string]Body{
 	"65_set_mapping_lag":           &SetMapping{Scope: goldenScope, Cursor: "mapping", ActiveUntil: new(int64(1_800_000_000_000)), MaxLagSeconds: 300},
 	"65_set_mapping_suspended":     &SetMapping{Scope: goldenScope, Cursor: "mapping", ActiveUntil: new(int64(0))},
 	"71_mark_mapping_stale":        &MarkMappingStale{Scope: goldenScope, Cursor: "mapping", Time: 1_800_000_300_001},
+	"72_record_node_event":         goldenNodeEvent(1, Joined),
 	"40_change_grants": &ChangeGrants{
 		Scope: goldenScope,
 		Rights: []SharedRights{
@@ -533,7 +534,7 @@ func TestGoldenSnapshots(t *testing.T) {
 		"_of_level_27": goldenStateOfLevel27(t), "_of_level_28": goldenStateOfLevel28(t), "_of_level_29": goldenStateOfSplits(t),
 		"_of_level_30": machineWithClaims(t).store.State(), "_of_level_31": goldenStateOfAlternatives(t), "_of_level_32": goldenStateOfExactRoles(t),
 		"_of_level_33": goldenStateOfMappings(t), "_of_level_34": goldenStateOfWriters(t), "_of_deployments": goldenStateOfDeployments(t),
-		"_of_lag_bounds": goldenStateOfLagBounds(t),
+		"_of_lag_bounds": goldenStateOfLagBounds(t), "_of_node_events": goldenStateOfNodeEvents(t),
 	} {
 		newest = max(newest, want.Level)
 		written := snapshotOf(t, want)

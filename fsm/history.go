@@ -122,6 +122,9 @@ func (b *batch) record(c *Command, changes []Change) {
 			e.KeyOrganisation = home
 		}
 	}
+	if event, ok := c.Body.(*RecordNodeEvent); ok {
+		event.attribute(e)
+	}
 	var encoded []byte
 	if b.prepared != nil {
 		e.Changes, encoded = nil, b.prepared.encoded

@@ -8,6 +8,7 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
+	nodev1 "github.com/remit-io/remit/proto/node/v1"
 	"github.com/remit-io/remit/server/internal/api/cluster"
 	"github.com/remit-io/remit/server/internal/codec"
 	"github.com/remit-io/remit/server/internal/leader"
@@ -60,6 +61,9 @@ func UnknownMethod(srv any, stream grpc.ServerStream) error { return rpc.Unknown
 
 // IsLocal reports whether the caller is on this machine.
 func IsLocal(ctx context.Context) bool { return rpc.IsLocal(ctx) }
+
+// RequesterOf describes the call that a context belongs to, for the history. It returns nil outside of an authenticated call.
+func RequesterOf(ctx context.Context) *nodev1.Requester { return rpc.RequesterOf(ctx) }
 
 // AskWithKey asks with a cluster key to be added to a cluster, for a node that joins by itself.
 func AskWithKey(key string, tell func(step string)) cluster.AddFunc {

@@ -103,12 +103,13 @@ type record struct {
 	Quotas        *quotas        `json:"quotas,omitempty"`
 	HistoryLimits *historyLimits `json:"history_limits,omitempty"`
 	RateLimits    *rateLimits    `json:"rate_limits,omitempty"`
-	Conditions    []string       `json:"conditions,omitempty"` // of a role
-	Actor         string         `json:"actor,omitempty"`      // who acts with a key
-	Until         string         `json:"until,omitempty"`      // when a grant, a membership or a key ends by itself
-	Parent        string         `json:"parent,omitempty"`     // of a link
-	Backup        bool           `json:"backup,omitempty"`     // of a key
-	Like          string         `json:"like,omitempty"`       // what a permission was split from
+	Conditions    []string       `json:"conditions,omitempty"`  // of a role
+	Actor         string         `json:"actor,omitempty"`       // who acts with a key
+	Until         string         `json:"until,omitempty"`       // when a grant, a membership or a key ends by itself
+	Parent        string         `json:"parent,omitempty"`      // of a link
+	Backup        bool           `json:"backup,omitempty"`      // of a key
+	Like          string         `json:"like,omitempty"`        // what a permission was split from
+	OccurredAt    string         `json:"occurred_at,omitempty"` // when something happened to a node
 	// These are the rules of a permission. A requirement is the required permission's name, followed by " on " and its pattern if it has one.
 	Requirements []string `json:"requirements,omitempty"`
 	Reserved     bool     `json:"reserved,omitempty"`
@@ -208,6 +209,9 @@ func recordOf(r *historyv1.Record) record {
 	}
 	if until := r.GetUntil(); until != nil {
 		all.Until = Time(until.AsTime())
+	}
+	if at := r.GetOccurredAt(); at != nil {
+		all.OccurredAt = Time(at.AsTime())
 	}
 	if q := r.GetQuotas(); q != nil {
 		all.Quotas = &quotas{Grants: q.GetGrants(), Bytes: q.GetBytes(), Keys: q.GetKeys(), Projects: q.GetProjects()}

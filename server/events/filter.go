@@ -105,6 +105,8 @@ func (f *Filter) matches(e *fsm.Entry, c *fsm.Change) bool {
 		return len(f.Principals) == 0 && (f.Resource == "" || index.Covers(f.Resource, c.Grant.URI))
 	case c.Type == fsm.TypePrincipalName: // likewise
 		return f.Resource == "" && (len(f.Principals) == 0 || slices.Contains(f.Principals, c.Grant.Principal))
+	case c.Type == fsm.TypeNode: // likewise
+		return len(f.Principals) == 0 && f.Resource == ""
 	case c.Type == fsm.TypeLink:
 		return (len(f.Principals) == 0 || f.Following) && (f.Resource == "" || f.concernsResource(c) || index.Covers(f.Resource, c.Parent))
 	case c.Type == fsm.TypeResourceStop:

@@ -87,8 +87,22 @@ var calls = map[fsm.Kind]string{
 	fsm.KindDeletePushed:        "DeleteEntry",
 }
 
+// nodeCalls names the call that stands for each action on a node.
+var nodeCalls = map[fsm.Action]string{
+	fsm.Joined:      "AddMember",
+	fsm.Left:        "RemoveMember",
+	fsm.Promoted:    "Promote",
+	fsm.Demoted:     "Demote",
+	fsm.Transferred: "TransferLeadership",
+	fsm.Downloaded:  "SaveSnapshot",
+	fsm.Recovered:   "RecoverCluster",
+}
+
 // callOf names the call of an entry.
 func callOf(e *fsm.Entry) string {
+	if e.Call == fsm.KindRecordNodeEvent && len(e.Changes) > 0 {
+		return nodeCalls[e.Changes[0].Action]
+	}
 	if len(e.Changes) > 0 && e.Changes[0].Action == fsm.Requested { // which never lifts a restriction
 		return calls[e.Call]
 	}
@@ -187,6 +201,9 @@ func recordMessage(c fsm.Content) *historyv1.Record {
 	}
 	if c.Parent != "" {
 		m.ParentUri = new(c.Parent)
+	}
+	if c.OccurredAt != 0 {
+		m.OccurredAt = convert.Timestamp(c.OccurredAt)
 	}
 	if c.Conditions != "" {
 		m.Conditions = strings.Split(c.Conditions, "\n")

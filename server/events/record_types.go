@@ -18,6 +18,7 @@ var recordTypes = map[fsm.RecordType]struct {
 }{
 	fsm.TypeCluster:          {historyv1.RecordType_CLUSTER, nil, false},
 	fsm.TypeBackup:           {historyv1.RecordType_BACKUP, nil, false},
+	fsm.TypeNode:             {historyv1.RecordType_NODE, nil, false},
 	fsm.TypeOrganisation:     {historyv1.RecordType_ORGANISATION, onOrganisation("organisation.get"), false},
 	fsm.TypeProject:          {historyv1.RecordType_PROJECT, onProject("project.get"), false},
 	fsm.TypeKey:              {historyv1.RecordType_API_KEY, onProject("apiKeys.list"), false},

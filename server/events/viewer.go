@@ -117,6 +117,8 @@ func (v *Viewer) mayRead(c *fsm.Change) bool {
 		return false
 	case c.Action == fsm.Restored:
 		return true // so that it reads everything again
+	case c.Type == fsm.TypeCluster && c.Name == fsm.RemovalsRepeated: // which names an organisation
+		return false
 	case c.Type == fsm.TypeCluster && c.Action == fsm.Updated && c.RateLimits == c.Before.RateLimits: // how much history is kept
 		return v.holds(auditRight)
 	case c.Organisation != v.Organisation.ID, !v.ActsOn(c.Project) && !c.Type.IsOfProvider():

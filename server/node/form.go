@@ -89,6 +89,9 @@ func (n *Node) Form(ctx context.Context) error {
 			n.logger.Debug("the initial rate limits are not set yet; the leader will set them", "reason", err)
 		}
 	}
+	if n.StartedCluster() && n.cfg.Expect > 1 {
+		n.noteFounders(ctx)
+	}
 	for n.server.Load().Ready() != nil {
 		if !wait.Sleep(ctx, pollInterval) {
 			return fmt.Errorf("wait until the node is ready: %w", ctx.Err())

@@ -27,6 +27,7 @@ import (
 	"github.com/remit-io/remit/server"
 	"github.com/remit-io/remit/server/auditlog"
 	"github.com/remit-io/remit/server/internal/metrics"
+	"github.com/remit-io/remit/server/internal/nodeevents"
 	"github.com/remit-io/remit/server/internal/rest"
 	"github.com/remit-io/remit/server/internal/routes"
 	"github.com/remit-io/remit/server/signin"
@@ -58,6 +59,7 @@ type Node struct {
 	unconfirmed unconfirmedLog
 	skipped     atomic.Pointer[skippedSpan] // for the backup
 	urgent      chan struct{}               // see UrgentSource
+	events      *nodeevents.Outbox
 
 	stop    context.CancelFunc // ends what runs in the background
 	running sync.WaitGroup
@@ -69,6 +71,7 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 	n := &Node{cfg: cfg, logger: cfg.Logger, metrics: metrics.New(cmp.Or(cfg.Version, "unknown")), calls: lateHandler{open: make(chan struct{})}}
 	n.evidence.node = n
 	n.unconfirmed.node = n
+	n.events = nodeevents.New(cfg.DataDir, cfg.Logger)
 	if cfg.ForwardAuthRoutes != "" {
 		if n.routes, err = routes.Open(cfg.ForwardAuthRoutes, cfg.Logger); err != nil {
 			return nil, err
@@ -103,7 +106,7 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 	api := server.Config{
 		Log: n.cluster, Store: n.store, Logger: cfg.Logger, Observer: n, Unconfirmed: n.unconfirmed.state,
 		Cluster: n.cluster, Level: cfg.heldLevel(), StalenessBound: cfg.StalenessBound, MemoryLimit: cfg.MemoryLimit, People: n.people,
-		Urgent: n.urgent, MinLevel: cfg.minLevel,
+		Urgent: n.urgent, OnDownload: n.noteDownload, MinLevel: cfg.minLevel,
 	}
 	if cfg.TraceEndpoint != "" {
 		about := tracing.Config{Endpoint: cfg.TraceEndpoint, Node: cmp.Or(cfg.NodeName, n.cluster.ID()), Version: cmp.Or(cfg.Version, "unknown"), Logger: cfg.Logger}
@@ -119,6 +122,8 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 	background, stop := context.WithCancel(context.Background())
 	n.stop = stop
 	n.running.Go(func() { s.Run(background) })
+	n.events.Load()
+	n.running.Go(func() { n.events.Run(background, n.commitEvent) })
 	n.running.Go(func() { n.takeKeyRequests(background) })
 	n.running.Go(func() { n.unconfirmed.releaseWhenConfirmed(background) })
 	n.running.Go(func() {
@@ -169,6 +174,7 @@ func (n *Node) openCluster() (err error) {
 		OnCommit: n.metrics.Committed, OnApply: n.metrics.Applied, RaftMultiplier: cfg.RaftMultiplier,
 		Disposable: cfg.Disposable, DisposableTimeout: cfg.DisposableTimeout, ReplicaKeys: cfg.ReplicaKeys, Admit: n.admit,
 		Heir: &n.evidence, BootstrapRecord: cfg.BootstrapRecord,
+		OnMemberChange: n.noteMemberChange, Requester: server.RequesterOf, IsRoutine: isNodeEvent,
 	}
 	if cfg.JoinKey != "" {
 		own.Expect = cfg.Expect
@@ -267,6 +273,9 @@ func (n *Node) Close() error {
 	}
 	handoverDeadline := time.Now().Add(handoverTimeout)
 	errs := []error{n.servers.close()}
+	if n.stop != nil {
+		n.flushEvents()
+	}
 	if audit := n.audit.Load(); audit != nil {
 		audit.Close()
 	}
@@ -287,6 +296,7 @@ func (n *Node) Close() error {
 		n.evidence.close(handoverDeadline)
 		n.withdraw()
 		n.releaseLease()
+		n.warnOfLostEvents()
 		errs = append(errs, n.cluster.Close())
 	}
 	return errors.Join(errs...)

@@ -26,5 +26,6 @@ func Recover(cfg RecoverConfig) (*fsm.State, error) {
 	if err := cluster.Recover(cluster.RecoverConfig{DataDir: cfg.DataDir, FSM: r, Logger: cfg.Logger}); err != nil {
 		return nil, err
 	}
+	noteRecovery(cfg.DataDir, cfg.Logger)
 	return r.recovered()
 }

@@ -81,6 +81,7 @@ func (n *Node) onLeave(leaving bool) {
 	if leaving {
 		n.turnAway()
 		n.drain.wait()
+		n.flushEvents() // only a member can commit them
 	} else {
 		n.comeBack()
 	}

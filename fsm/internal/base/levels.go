@@ -87,6 +87,8 @@ const (
 	// LevelOfRepairs adds ConfirmRepair, and lets a cluster key act in any organisation during a hold. A restore can place the hold, keeps
 	// keys invalid, makes mappings stale, and records what has to be repaired before a release.
 	LevelOfRepairs = 34
+
+	LevelOfNodeEvents = 34 // RecordNodeEvent
 )
 
 // RequireLevel fails if the current level is below the required one.

@@ -82,6 +82,15 @@ const (
 	Unlinked    Action = "unlinked"
 	// Requested is a removal or restriction that was asked for, and that no change shows. Only Entry.WithRequests has it.
 	Requested Action = "requested"
+
+	// These happen to a node.
+	Joined      Action = "joined"
+	Left        Action = "left"
+	Promoted    Action = "promoted"
+	Demoted     Action = "demoted"
+	Transferred Action = "transferred" // leadership, to the node
+	Downloaded  Action = "downloaded"  // a snapshot, from the node
+	Recovered   Action = "recovered"   // the cluster, from the node's data directory
 )
 
 // A RecordType says what kind of record changed.
@@ -126,6 +135,8 @@ const (
 	TypeResourceTypes RecordType = "resource types"
 	// TypePrincipalName is like TypeDisplayName for the principal that Grant has.
 	TypePrincipalName RecordType = "principal name"
+	// TypeNode is a node of the cluster. Content has its name, the circumstances as the description, and the time.
+	TypeNode RecordType = "node"
 )
 
 // A recordType declares how the history and conflict detection treat one type of record.
@@ -181,6 +192,7 @@ var recordTypes = []recordType{
 	{TypeResourceStop, ofOrganisation, ByPrincipal},
 	{TypeResourceTypes, ofOrganisation, ByID},
 	{TypePrincipalName, ofOrganisation, ByPrincipal},
+	{TypeNode, ofCluster, ByID},
 }
 
 func (t RecordType) index() int {

@@ -101,6 +101,7 @@ func (c *Cause) stored() [7]any {
 // storedActions has the actions by the index under which they are stored, so only append to it.
 var storedActions = []Action{
 	"", Created, Updated, Deleted, Invalidated, Granted, Revoked, Restored, Closed, Opened, Stopped, Started, Linked, Unlinked, Requested,
+	Joined, Left, Promoted, Demoted, Transferred, Downloaded, Recovered,
 }
 
 // A fieldWriter appends fields. It omits those with the zero value.

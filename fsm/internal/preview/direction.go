@@ -32,7 +32,7 @@ var directions = map[journal.RecordType]struct {
 	journal.TypeGroup:        {removing: journal.Deleted},
 
 	// No decision reads these.
-	journal.TypeDisplayName: {}, journal.TypePrincipalName: {}, journal.TypeReview: {}, journal.TypeResourceTypes: {},
+	journal.TypeDisplayName: {}, journal.TypePrincipalName: {}, journal.TypeReview: {}, journal.TypeResourceTypes: {}, journal.TypeNode: {},
 
 	// These reach beyond one project.
 	journal.TypeCluster:          {others: eitherWay},

@@ -22,6 +22,7 @@ type Content struct {
 	Backup       bool   // of a key
 	Types        string // the JSON form of resource types: see ParseSchema
 	Like         string // of a permission that a split has created: see SplitFrom
+	OccurredAt   int64  // of a node: when it happened, in Unix milliseconds
 }
 
 func (p *Permission) content() Content {
@@ -38,12 +39,12 @@ func (o *OrganisationDraft) Content() Content {
 }
 
 // StoredContent returns pointers to the fields of a Content. A field's stored number is its index plus one, so only append to the list.
-func StoredContent(c *Content) [25]any {
+func StoredContent(c *Content) [26]any {
 	return [...]any{
 		&c.Name, &c.Description, &c.Sensitive, &c.Quotas.Grants, &c.Quotas.Bytes, &c.Quotas.Keys, &c.Quotas.Projects,
 		&c.History.Bytes, &c.History.Age, &c.RateLimits.Checks, &c.RateLimits.Management, &c.RateLimits.Bulk,
 		&c.Review.Report, &c.Review.Kept, &c.Review.Removed, &c.Until, &c.Conditions, &c.Actor, &c.Parent,
-		&c.Requirements, &c.Reserved, &c.Types, &c.Enforced, &c.Backup, &c.Like,
+		&c.Requirements, &c.Reserved, &c.Types, &c.Enforced, &c.Backup, &c.Like, &c.OccurredAt,
 	}
 }
 

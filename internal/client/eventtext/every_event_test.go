@@ -116,6 +116,14 @@ var eventWords = map[string]string{
 	"lift a stop on a resource that a mapping keeps": "withdrew from the stop of anna on /docs/1, which a mapping keeps",
 	"open a resource that a mapping keeps closed":    "withdrew from closing /docs/1, which a mapping keeps closed",
 	"start a principal whom a mapping keeps stopped": "withdrew from the stop of anna, which a mapping keeps",
+
+	"add a node":          "added node node4 (as a replica)",
+	"demote a node":       "demoted node node4 to a replica",
+	"download a snapshot": "downloaded a snapshot from node node4 (revision 7)",
+	"promote a node":      "promoted node node4 to a voter",
+	"recover the cluster": "recovered the cluster from the data directory of node node4",
+	"remove a node":       "removed node node4 (forced)",
+	"transfer leadership": "transferred leadership to node node4",
 }
 
 func TestRemovalOfScopeHasWords(t *testing.T) {

@@ -52,6 +52,7 @@ func changeLines(e *historyv1.Event, changes []*historyv1.Change, project string
 		if e.GetReason() != "" {
 			line += fmt.Sprintf(" %q", e.GetReason())
 		}
+		line += originWords(e, c)
 		lines = append(lines, line)
 	}
 	return lines
@@ -198,10 +199,10 @@ func whatChanged(c *historyv1.Change) string {
 		return typeWords(c)
 	case c.GetType() == historyv1.RecordType_RESOURCE_STOP:
 		return resourceStopWords(c)
-	case c.GetType() == historyv1.RecordType_CLUSTER && c.GetAction() == historyv1.Action_STOPPED:
-		return "put the cluster on hold"
-	case c.GetType() == historyv1.RecordType_CLUSTER && c.GetAction() == historyv1.Action_STARTED:
-		return "released the cluster from its hold"
+	case c.GetType() == historyv1.RecordType_NODE:
+		return nodeWords(c)
+	case holdWords(c) != "":
+		return holdWords(c)
 	}
 	isGrant, isMembership := c.GetType() == historyv1.RecordType_GRANT, c.GetType() == historyv1.RecordType_MEMBERSHIP
 	if c.GetAction() == historyv1.Action_UPDATED && (isGrant || isMembership) {

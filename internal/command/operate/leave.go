@@ -62,6 +62,7 @@ standard error. Requires a cluster key.`,
 		RunE: c.AboutNode(func(args []string) bool { return len(args) > 0 }, l.run),
 	}
 	c.AddNodeFlags(cmd)
+	c.AddReasonFlags(cmd)
 	cmd.Flags().BoolVar(&l.force, "force", false, "proceed even if the cluster loses quorum and can no longer accept writes")
 	cmd.Flags().BoolVar(&l.shutDown, "shut-down", false, "confirm that an unreachable or already removed NODE is shut down for good")
 	cmd.Flags().BoolVar(&l.missingIsFine, "ignore-not-found", false, "ignore a NODE that is not a member of the cluster")

@@ -85,6 +85,7 @@ to standard error.`,
 		})),
 	}
 	c.AddNodeFlags(cmd)
+	c.AddReasonFlags(cmd)
 	return cmd
 }
 
@@ -117,6 +118,7 @@ up-to-date voter. Writes pause briefly during the transfer. Requires a cluster k
 		}),
 	}
 	c.AddNodeFlags(cmd)
+	c.AddReasonFlags(cmd)
 	return cmd
 }
 
@@ -138,6 +140,7 @@ but each write waits for more nodes. Requires a cluster key.`,
 		}),
 	}
 	c.AddNodeFlags(cmd)
+	c.AddReasonFlags(cmd)
 	return cmd
 }
 
@@ -161,6 +164,7 @@ cluster key.`,
 		}),
 	}
 	c.AddNodeFlags(cmd)
+	c.AddReasonFlags(cmd)
 	cmd.Flags().BoolVar(&force, "force", false, "proceed even if the cluster loses quorum and can no longer accept writes")
 	return cmd
 }

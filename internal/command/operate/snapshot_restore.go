@@ -152,6 +152,7 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 		}),
 	}
 	c.AddNodeFlags(cmd)
+	c.AddReasonFlags(cmd)
 	confirm.AddFlag(cmd)
 	source.AddFlags(cmd)
 	addHoldFlag(cmd, &hold)

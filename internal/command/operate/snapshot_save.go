@@ -110,6 +110,7 @@ Requires a cluster key or a backup key.`,
 		}),
 	}
 	c.AddNodeFlags(cmd)
+	c.AddReasonFlags(cmd)
 	cmd.Flags().BoolVar(&s.replace, "replace", false, "overwrite the file if it exists")
 	cmd.Flags().BoolVar(&stale, "stale", false, "save the local node's data even if the cluster has no quorum")
 	return cmd

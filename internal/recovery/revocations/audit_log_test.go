@@ -34,7 +34,7 @@ func FuzzAuditLog(f *testing.F) {
 }
 
 func TestEveryRecordTypeIsDecided(t *testing.T) {
-	givesNoAccess := strings.Fields("RECORD_TYPE_UNSPECIFIED CLUSTER BACKUP REVIEW DISPLAY_NAME PRINCIPAL_NAME RESOURCE_TYPES")
+	givesNoAccess := strings.Fields("RECORD_TYPE_UNSPECIFIED CLUSTER BACKUP REVIEW DISPLAY_NAME PRINCIPAL_NAME RESOURCE_TYPES NODE")
 	for number, name := range historyv1.RecordType_name {
 		l := newLoss(fsm.Ancestor{}, api.Position{Epoch: fsm.Epoch{1}}, nil)
 		l.add(place{Position: api.Position{Revision: 1}}, "o", &historyv1.Change{

@@ -710,7 +710,11 @@ func (x *GetStatusResponse) GetUnrepairedOrganisations() int32 {
 type JoinRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The gossip address of any node in the cluster, as host:port.
-	Address       string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	Address string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	// The reason for the call, up to 256 bytes. Recorded in the history.
+	Reason *string `protobuf:"bytes,112,opt,name=reason,proto3,oneof" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    *string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3,oneof" json:"on_behalf_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -748,6 +752,20 @@ func (*JoinRequest) Descriptor() ([]byte, []int) {
 func (x *JoinRequest) GetAddress() string {
 	if x != nil {
 		return x.Address
+	}
+	return ""
+}
+
+func (x *JoinRequest) GetReason() string {
+	if x != nil && x.Reason != nil {
+		return *x.Reason
+	}
+	return ""
+}
+
+func (x *JoinRequest) GetOnBehalfOf() string {
+	if x != nil && x.OnBehalfOf != nil {
+		return *x.OnBehalfOf
 	}
 	return ""
 }
@@ -831,7 +849,11 @@ type AddMemberRequest struct {
 	New bool `protobuf:"varint,5,opt,name=new,proto3" json:"new,omitempty"`
 	// Whether the node is joining automatically. If so, it replaces a lost member with the same name,
 	// regardless of that member's address.
-	ByItself      bool `protobuf:"varint,6,opt,name=by_itself,json=byItself,proto3" json:"by_itself,omitempty"`
+	ByItself bool `protobuf:"varint,6,opt,name=by_itself,json=byItself,proto3" json:"by_itself,omitempty"`
+	// The reason for the call, up to 256 bytes. Recorded in the history.
+	Reason *string `protobuf:"bytes,112,opt,name=reason,proto3,oneof" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    *string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3,oneof" json:"on_behalf_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -906,6 +928,20 @@ func (x *AddMemberRequest) GetByItself() bool {
 		return x.ByItself
 	}
 	return false
+}
+
+func (x *AddMemberRequest) GetReason() string {
+	if x != nil && x.Reason != nil {
+		return *x.Reason
+	}
+	return ""
+}
+
+func (x *AddMemberRequest) GetOnBehalfOf() string {
+	if x != nil && x.OnBehalfOf != nil {
+		return *x.OnBehalfOf
+	}
+	return ""
 }
 
 // AddMemberResponse reports the node's progress.
@@ -1001,7 +1037,11 @@ type LeaveRequest struct {
 	// Confirm that the node, if it is unreachable, is shut down for good. Stops and writes with
 	// everywhere then no longer wait for its staleness bound. A node that was removed earlier can be
 	// named by its ID.
-	ShutDown      bool `protobuf:"varint,3,opt,name=shut_down,json=shutDown,proto3" json:"shut_down,omitempty"`
+	ShutDown bool `protobuf:"varint,3,opt,name=shut_down,json=shutDown,proto3" json:"shut_down,omitempty"`
+	// The reason for the call, up to 256 bytes. Recorded in the history.
+	Reason *string `protobuf:"bytes,112,opt,name=reason,proto3,oneof" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    *string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3,oneof" json:"on_behalf_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1055,6 +1095,20 @@ func (x *LeaveRequest) GetShutDown() bool {
 		return x.ShutDown
 	}
 	return false
+}
+
+func (x *LeaveRequest) GetReason() string {
+	if x != nil && x.Reason != nil {
+		return *x.Reason
+	}
+	return ""
+}
+
+func (x *LeaveRequest) GetOnBehalfOf() string {
+	if x != nil && x.OnBehalfOf != nil {
+		return *x.OnBehalfOf
+	}
+	return ""
 }
 
 // LeaveResponse reports the progress of a removal.
@@ -1113,7 +1167,11 @@ type RemoveMemberRequest struct {
 	// Confirm that the node is shut down for good. Stops and writes with
 	// everywhere then no longer wait for its staleness bound. A node that was removed earlier can be
 	// named by its ID.
-	ShutDown      bool `protobuf:"varint,3,opt,name=shut_down,json=shutDown,proto3" json:"shut_down,omitempty"`
+	ShutDown bool `protobuf:"varint,3,opt,name=shut_down,json=shutDown,proto3" json:"shut_down,omitempty"`
+	// The reason for the call, up to 256 bytes. Recorded in the history.
+	Reason *string `protobuf:"bytes,112,opt,name=reason,proto3,oneof" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    *string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3,oneof" json:"on_behalf_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1169,6 +1227,20 @@ func (x *RemoveMemberRequest) GetShutDown() bool {
 	return false
 }
 
+func (x *RemoveMemberRequest) GetReason() string {
+	if x != nil && x.Reason != nil {
+		return *x.Reason
+	}
+	return ""
+}
+
+func (x *RemoveMemberRequest) GetOnBehalfOf() string {
+	if x != nil && x.OnBehalfOf != nil {
+		return *x.OnBehalfOf
+	}
+	return ""
+}
+
 // RemoveMemberResponse confirms that the node is no longer a member.
 type RemoveMemberResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1210,7 +1282,11 @@ func (*RemoveMemberResponse) Descriptor() ([]byte, []int) {
 type TransferLeadershipRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The node's ID or name. Defaults to the most up-to-date voter.
-	Node          string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	// The reason for the call, up to 256 bytes. Recorded in the history.
+	Reason *string `protobuf:"bytes,112,opt,name=reason,proto3,oneof" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    *string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3,oneof" json:"on_behalf_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1248,6 +1324,20 @@ func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
 func (x *TransferLeadershipRequest) GetNode() string {
 	if x != nil {
 		return x.Node
+	}
+	return ""
+}
+
+func (x *TransferLeadershipRequest) GetReason() string {
+	if x != nil && x.Reason != nil {
+		return *x.Reason
+	}
+	return ""
+}
+
+func (x *TransferLeadershipRequest) GetOnBehalfOf() string {
+	if x != nil && x.OnBehalfOf != nil {
+		return *x.OnBehalfOf
 	}
 	return ""
 }
@@ -1311,7 +1401,11 @@ func (x *TransferLeadershipResponse) GetLeaderName() string {
 type PromoteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The node's ID or name.
-	Node          string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	// The reason for the call, up to 256 bytes. Recorded in the history.
+	Reason *string `protobuf:"bytes,112,opt,name=reason,proto3,oneof" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    *string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3,oneof" json:"on_behalf_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1349,6 +1443,20 @@ func (*PromoteRequest) Descriptor() ([]byte, []int) {
 func (x *PromoteRequest) GetNode() string {
 	if x != nil {
 		return x.Node
+	}
+	return ""
+}
+
+func (x *PromoteRequest) GetReason() string {
+	if x != nil && x.Reason != nil {
+		return *x.Reason
+	}
+	return ""
+}
+
+func (x *PromoteRequest) GetOnBehalfOf() string {
+	if x != nil && x.OnBehalfOf != nil {
+		return *x.OnBehalfOf
 	}
 	return ""
 }
@@ -1396,7 +1504,11 @@ type DemoteRequest struct {
 	// The node's ID or name.
 	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	// Proceed even if the cluster would lose quorum.
-	Force         bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
+	Force bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
+	// The reason for the call, up to 256 bytes. Recorded in the history.
+	Reason *string `protobuf:"bytes,112,opt,name=reason,proto3,oneof" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    *string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3,oneof" json:"on_behalf_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1445,6 +1557,20 @@ func (x *DemoteRequest) GetForce() bool {
 	return false
 }
 
+func (x *DemoteRequest) GetReason() string {
+	if x != nil && x.Reason != nil {
+		return *x.Reason
+	}
+	return ""
+}
+
+func (x *DemoteRequest) GetOnBehalfOf() string {
+	if x != nil && x.OnBehalfOf != nil {
+		return *x.OnBehalfOf
+	}
+	return ""
+}
+
 // DemoteResponse confirms that the node is now a replica.
 type DemoteResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1487,7 +1613,11 @@ type SaveSnapshotRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// If no quorum can confirm that the node is up to date, use its possibly stale data anyway. The
 	// caller must be on the same machine as the node.
-	Stale         bool `protobuf:"varint,1,opt,name=stale,proto3" json:"stale,omitempty"`
+	Stale bool `protobuf:"varint,1,opt,name=stale,proto3" json:"stale,omitempty"`
+	// The reason for the call, up to 256 bytes. Recorded in the history.
+	Reason *string `protobuf:"bytes,112,opt,name=reason,proto3,oneof" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    *string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3,oneof" json:"on_behalf_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1527,6 +1657,20 @@ func (x *SaveSnapshotRequest) GetStale() bool {
 		return x.Stale
 	}
 	return false
+}
+
+func (x *SaveSnapshotRequest) GetReason() string {
+	if x != nil && x.Reason != nil {
+		return *x.Reason
+	}
+	return ""
+}
+
+func (x *SaveSnapshotRequest) GetOnBehalfOf() string {
+	if x != nil && x.OnBehalfOf != nil {
+		return *x.OnBehalfOf
+	}
+	return ""
 }
 
 // SaveSnapshotResponse is the next chunk of the snapshot.
@@ -1600,7 +1744,11 @@ type BeginRestoreRequest struct {
 	// The size of the snapshot, in bytes.
 	Size uint64 `protobuf:"varint,1,opt,name=size,proto3" json:"size,omitempty"`
 	// The approximate size of the data in memory, in bytes.
-	StateBytes    uint64 `protobuf:"varint,2,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
+	StateBytes uint64 `protobuf:"varint,2,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
+	// The reason for the call, up to 256 bytes. Recorded in the history.
+	Reason *string `protobuf:"bytes,112,opt,name=reason,proto3,oneof" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    *string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3,oneof" json:"on_behalf_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1647,6 +1795,20 @@ func (x *BeginRestoreRequest) GetStateBytes() uint64 {
 		return x.StateBytes
 	}
 	return 0
+}
+
+func (x *BeginRestoreRequest) GetReason() string {
+	if x != nil && x.Reason != nil {
+		return *x.Reason
+	}
+	return ""
+}
+
+func (x *BeginRestoreRequest) GetOnBehalfOf() string {
+	if x != nil && x.OnBehalfOf != nil {
+		return *x.OnBehalfOf
+	}
+	return ""
 }
 
 // BeginRestoreResponse identifies the restore.
@@ -1823,7 +1985,11 @@ type CommitRestoreRequest struct {
 	Sha256 []byte `protobuf:"bytes,2,opt,name=sha256,proto3" json:"sha256,omitempty"`
 	// Serve checks from the restored data at once, although it may allow revoked access. By default,
 	// the commit puts the cluster on hold. Below level 34, call HoldCluster first instead.
-	NoHold        bool `protobuf:"varint,3,opt,name=no_hold,json=noHold,proto3" json:"no_hold,omitempty"`
+	NoHold bool `protobuf:"varint,3,opt,name=no_hold,json=noHold,proto3" json:"no_hold,omitempty"`
+	// The reason for the call, up to 256 bytes. Recorded in the history.
+	Reason *string `protobuf:"bytes,112,opt,name=reason,proto3,oneof" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    *string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3,oneof" json:"on_behalf_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1877,6 +2043,20 @@ func (x *CommitRestoreRequest) GetNoHold() bool {
 		return x.NoHold
 	}
 	return false
+}
+
+func (x *CommitRestoreRequest) GetReason() string {
+	if x != nil && x.Reason != nil {
+		return *x.Reason
+	}
+	return ""
+}
+
+func (x *CommitRestoreRequest) GetOnBehalfOf() string {
+	if x != nil && x.OnBehalfOf != nil {
+		return *x.OnBehalfOf
+	}
+	return ""
 }
 
 // CommitRestoreResponse describes the restored data.
@@ -2751,60 +2931,105 @@ const file_proto_cluster_v1_cluster_service_proto_rawDesc = "" +
 	"held_since\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampH\x00R\theldSince\x88\x01\x01\x129\n" +
 	"\x18unrepaired_organisations\x18\x14 \x01(\x05R\x17unrepairedOrganisationsB\r\n" +
-	"\v_held_since\"'\n" +
+	"\v_held_since\"\x87\x01\n" +
 	"\vJoinRequest\x12\x18\n" +
-	"\aaddress\x18\x01 \x01(\tR\aaddress\"v\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x1b\n" +
+	"\x06reason\x18p \x01(\tH\x00R\x06reason\x88\x01\x01\x12%\n" +
+	"\fon_behalf_of\x18q \x01(\tH\x01R\n" +
+	"onBehalfOf\x88\x01\x01B\t\n" +
+	"\a_reasonB\x0f\n" +
+	"\r_on_behalf_of\"v\n" +
 	"\fJoinResponse\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12)\n" +
 	"\x10applied_revision\x18\x02 \x01(\x04R\x0fappliedRevision\x12'\n" +
-	"\x0ftarget_revision\x18\x03 \x01(\x04R\x0etargetRevision\"\xb7\x01\n" +
+	"\x0ftarget_revision\x18\x03 \x01(\x04R\x0etargetRevision\"\x97\x02\n" +
 	"\x10AddMemberRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\areplica\x18\x02 \x01(\bR\areplica\x12'\n" +
 	"\x0fsupported_level\x18\x03 \x01(\rR\x0esupportedLevel\x12!\n" +
 	"\fraft_address\x18\x04 \x01(\tR\vraftAddress\x12\x10\n" +
 	"\x03new\x18\x05 \x01(\bR\x03new\x12\x1b\n" +
-	"\tby_itself\x18\x06 \x01(\bR\bbyItself\"\xad\x01\n" +
+	"\tby_itself\x18\x06 \x01(\bR\bbyItself\x12\x1b\n" +
+	"\x06reason\x18p \x01(\tH\x00R\x06reason\x88\x01\x01\x12%\n" +
+	"\fon_behalf_of\x18q \x01(\tH\x01R\n" +
+	"onBehalfOf\x88\x01\x01B\t\n" +
+	"\a_reasonB\x0f\n" +
+	"\r_on_behalf_of\"\xad\x01\n" +
 	"\x11AddMemberResponse\x12\x1a\n" +
 	"\bsuffrage\x18\x01 \x01(\tR\bsuffrage\x12)\n" +
 	"\x10applied_revision\x18\x02 \x01(\x04R\x0fappliedRevision\x12'\n" +
 	"\x0fleader_revision\x18\x03 \x01(\x04R\x0eleaderRevision\x12\x12\n" +
 	"\x04done\x18\x04 \x01(\bR\x04done\x12\x14\n" +
-	"\x05notes\x18\x05 \x03(\tR\x05notes\"U\n" +
+	"\x05notes\x18\x05 \x03(\tR\x05notes\"\xb5\x01\n" +
 	"\fLeaveRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x1b\n" +
-	"\tshut_down\x18\x03 \x01(\bR\bshutDown\"#\n" +
+	"\tshut_down\x18\x03 \x01(\bR\bshutDown\x12\x1b\n" +
+	"\x06reason\x18p \x01(\tH\x00R\x06reason\x88\x01\x01\x12%\n" +
+	"\fon_behalf_of\x18q \x01(\tH\x01R\n" +
+	"onBehalfOf\x88\x01\x01B\t\n" +
+	"\a_reasonB\x0f\n" +
+	"\r_on_behalf_of\"#\n" +
 	"\rLeaveResponse\x12\x12\n" +
-	"\x04step\x18\x01 \x01(\tR\x04step\"\\\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\"\xbc\x01\n" +
 	"\x13RemoveMemberRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x1b\n" +
-	"\tshut_down\x18\x03 \x01(\bR\bshutDown\"\x16\n" +
-	"\x14RemoveMemberResponse\"/\n" +
+	"\tshut_down\x18\x03 \x01(\bR\bshutDown\x12\x1b\n" +
+	"\x06reason\x18p \x01(\tH\x00R\x06reason\x88\x01\x01\x12%\n" +
+	"\fon_behalf_of\x18q \x01(\tH\x01R\n" +
+	"onBehalfOf\x88\x01\x01B\t\n" +
+	"\a_reasonB\x0f\n" +
+	"\r_on_behalf_of\"\x16\n" +
+	"\x14RemoveMemberResponse\"\x8f\x01\n" +
 	"\x19TransferLeadershipRequest\x12\x12\n" +
-	"\x04node\x18\x01 \x01(\tR\x04node\"Z\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\x1b\n" +
+	"\x06reason\x18p \x01(\tH\x00R\x06reason\x88\x01\x01\x12%\n" +
+	"\fon_behalf_of\x18q \x01(\tH\x01R\n" +
+	"onBehalfOf\x88\x01\x01B\t\n" +
+	"\a_reasonB\x0f\n" +
+	"\r_on_behalf_of\"Z\n" +
 	"\x1aTransferLeadershipResponse\x12\x1b\n" +
 	"\tleader_id\x18\x01 \x01(\tR\bleaderId\x12\x1f\n" +
 	"\vleader_name\x18\x02 \x01(\tR\n" +
-	"leaderName\"$\n" +
+	"leaderName\"\x84\x01\n" +
 	"\x0ePromoteRequest\x12\x12\n" +
-	"\x04node\x18\x01 \x01(\tR\x04node\"\x11\n" +
-	"\x0fPromoteResponse\"9\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\x1b\n" +
+	"\x06reason\x18p \x01(\tH\x00R\x06reason\x88\x01\x01\x12%\n" +
+	"\fon_behalf_of\x18q \x01(\tH\x01R\n" +
+	"onBehalfOf\x88\x01\x01B\t\n" +
+	"\a_reasonB\x0f\n" +
+	"\r_on_behalf_of\"\x11\n" +
+	"\x0fPromoteResponse\"\x99\x01\n" +
 	"\rDemoteRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
-	"\x05force\x18\x02 \x01(\bR\x05force\"\x10\n" +
-	"\x0eDemoteResponse\"+\n" +
+	"\x05force\x18\x02 \x01(\bR\x05force\x12\x1b\n" +
+	"\x06reason\x18p \x01(\tH\x00R\x06reason\x88\x01\x01\x12%\n" +
+	"\fon_behalf_of\x18q \x01(\tH\x01R\n" +
+	"onBehalfOf\x88\x01\x01B\t\n" +
+	"\a_reasonB\x0f\n" +
+	"\r_on_behalf_of\"\x10\n" +
+	"\x0eDemoteResponse\"\x8b\x01\n" +
 	"\x13SaveSnapshotRequest\x12\x14\n" +
-	"\x05stale\x18\x01 \x01(\bR\x05stale\"]\n" +
+	"\x05stale\x18\x01 \x01(\bR\x05stale\x12\x1b\n" +
+	"\x06reason\x18p \x01(\tH\x00R\x06reason\x88\x01\x01\x12%\n" +
+	"\fon_behalf_of\x18q \x01(\tH\x01R\n" +
+	"onBehalfOf\x88\x01\x01B\t\n" +
+	"\a_reasonB\x0f\n" +
+	"\r_on_behalf_of\"]\n" +
 	"\x14SaveSnapshotResponse\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x15\n" +
-	"\x06age_ms\x18\x03 \x01(\x03R\x05ageMs\"J\n" +
+	"\x06age_ms\x18\x03 \x01(\x03R\x05ageMs\"\xaa\x01\n" +
 	"\x13BeginRestoreRequest\x12\x12\n" +
 	"\x04size\x18\x01 \x01(\x04R\x04size\x12\x1f\n" +
 	"\vstate_bytes\x18\x02 \x01(\x04R\n" +
-	"stateBytes\"V\n" +
+	"stateBytes\x12\x1b\n" +
+	"\x06reason\x18p \x01(\tH\x00R\x06reason\x88\x01\x01\x12%\n" +
+	"\fon_behalf_of\x18q \x01(\tH\x01R\n" +
+	"onBehalfOf\x88\x01\x01B\t\n" +
+	"\a_reasonB\x0f\n" +
+	"\r_on_behalf_of\"V\n" +
 	"\x14BeginRestoreResponse\x12\x1d\n" +
 	"\n" +
 	"restore_id\x18\x01 \x01(\tR\trestoreId\x12\x1f\n" +
@@ -2816,12 +3041,17 @@ const file_proto_cluster_v1_cluster_service_proto_rawDesc = "" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\"2\n" +
 	"\x14RestoreChunkResponse\x12\x1a\n" +
-	"\breceived\x18\x01 \x01(\x04R\breceived\"f\n" +
+	"\breceived\x18\x01 \x01(\x04R\breceived\"\xc6\x01\n" +
 	"\x14CommitRestoreRequest\x12\x1d\n" +
 	"\n" +
 	"restore_id\x18\x01 \x01(\tR\trestoreId\x12\x16\n" +
 	"\x06sha256\x18\x02 \x01(\fR\x06sha256\x12\x17\n" +
-	"\ano_hold\x18\x03 \x01(\bR\x06noHold\"\x81\x01\n" +
+	"\ano_hold\x18\x03 \x01(\bR\x06noHold\x12\x1b\n" +
+	"\x06reason\x18p \x01(\tH\x00R\x06reason\x88\x01\x01\x12%\n" +
+	"\fon_behalf_of\x18q \x01(\tH\x01R\n" +
+	"onBehalfOf\x88\x01\x01B\t\n" +
+	"\a_reasonB\x0f\n" +
+	"\r_on_behalf_of\"\x81\x01\n" +
 	"\x15CommitRestoreResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x126\n" +
@@ -3023,6 +3253,16 @@ func file_proto_cluster_v1_cluster_service_proto_init() {
 	file_proto_cluster_v1_cluster_service_proto_msgTypes[0].OneofWrappers = []any{}
 	file_proto_cluster_v1_cluster_service_proto_msgTypes[3].OneofWrappers = []any{}
 	file_proto_cluster_v1_cluster_service_proto_msgTypes[5].OneofWrappers = []any{}
+	file_proto_cluster_v1_cluster_service_proto_msgTypes[6].OneofWrappers = []any{}
+	file_proto_cluster_v1_cluster_service_proto_msgTypes[8].OneofWrappers = []any{}
+	file_proto_cluster_v1_cluster_service_proto_msgTypes[10].OneofWrappers = []any{}
+	file_proto_cluster_v1_cluster_service_proto_msgTypes[12].OneofWrappers = []any{}
+	file_proto_cluster_v1_cluster_service_proto_msgTypes[14].OneofWrappers = []any{}
+	file_proto_cluster_v1_cluster_service_proto_msgTypes[16].OneofWrappers = []any{}
+	file_proto_cluster_v1_cluster_service_proto_msgTypes[18].OneofWrappers = []any{}
+	file_proto_cluster_v1_cluster_service_proto_msgTypes[20].OneofWrappers = []any{}
+	file_proto_cluster_v1_cluster_service_proto_msgTypes[22].OneofWrappers = []any{}
+	file_proto_cluster_v1_cluster_service_proto_msgTypes[26].OneofWrappers = []any{}
 	file_proto_cluster_v1_cluster_service_proto_msgTypes[35].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

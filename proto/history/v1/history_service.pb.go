@@ -63,6 +63,20 @@ const (
 	// nothing to change. With a cause, it stands for all that the cause removes. With the type PROJECT,
 	// it says that the event had too many to record. Returned only with include_requests.
 	Action_REQUESTED Action = 14
+	// A node was added to the cluster, and receives all data.
+	Action_JOINED Action = 15
+	// A node was removed from the cluster.
+	Action_LEFT Action = 16
+	// A node became a voter.
+	Action_PROMOTED Action = 17
+	// A voter became a replica.
+	Action_DEMOTED Action = 18
+	// Leadership was transferred to a node on request.
+	Action_TRANSFERRED Action = 19
+	// A node began to send a snapshot of all data to a caller.
+	Action_DOWNLOADED Action = 20
+	// The cluster was recovered from a node's data directory, with that node as its only member.
+	Action_RECOVERED Action = 21
 )
 
 // Enum value maps for Action.
@@ -83,6 +97,13 @@ var (
 		12: "LINKED",
 		13: "UNLINKED",
 		14: "REQUESTED",
+		15: "JOINED",
+		16: "LEFT",
+		17: "PROMOTED",
+		18: "DEMOTED",
+		19: "TRANSFERRED",
+		20: "DOWNLOADED",
+		21: "RECOVERED",
 	}
 	Action_value = map[string]int32{
 		"ACTION_UNSPECIFIED": 0,
@@ -100,6 +121,13 @@ var (
 		"LINKED":             12,
 		"UNLINKED":           13,
 		"REQUESTED":          14,
+		"JOINED":             15,
+		"LEFT":               16,
+		"PROMOTED":           17,
+		"DEMOTED":            18,
+		"TRANSFERRED":        19,
+		"DOWNLOADED":         20,
+		"RECOVERED":          21,
 	}
 )
 
@@ -136,7 +164,9 @@ type RecordType int32
 const (
 	// Never sent.
 	RecordType_RECORD_TYPE_UNSPECIFIED RecordType = 0
-	// The cluster itself.
+	// The cluster itself. STOPPED is a hold, and STARTED a release. The record's name is "unrepaired"
+	// for a release before the lost removals were repeated. An update with the name "repaired" says
+	// that those of the organisation with the change's ID were repeated.
 	RecordType_CLUSTER RecordType = 1
 	// An organisation.
 	RecordType_ORGANISATION RecordType = 2
@@ -187,6 +217,9 @@ const (
 	RecordType_RESOURCE_TYPES RecordType = 21
 	// The display name of principal_id, which is the name of the record.
 	RecordType_PRINCIPAL_NAME RecordType = 22
+	// A node of the cluster. The record contains its name, and the circumstances as the description.
+	// Recorded from cluster feature level 34, and shown only to cluster keys.
+	RecordType_NODE RecordType = 23
 )
 
 // Enum value maps for RecordType.
@@ -215,6 +248,7 @@ var (
 		20: "RESOURCE_STOP",
 		21: "RESOURCE_TYPES",
 		22: "PRINCIPAL_NAME",
+		23: "NODE",
 	}
 	RecordType_value = map[string]int32{
 		"RECORD_TYPE_UNSPECIFIED": 0,
@@ -240,6 +274,7 @@ var (
 		"RESOURCE_STOP":           20,
 		"RESOURCE_TYPES":          21,
 		"PRINCIPAL_NAME":          22,
+		"NODE":                    23,
 	}
 )
 
@@ -817,7 +852,10 @@ type Record struct {
 	Backup *bool `protobuf:"varint,16,opt,name=backup,proto3,oneof" json:"backup,omitempty"`
 	// For a permission that a split created, the permission that it copies. It is in all roles, grants
 	// and stops that had that one, which have no changes of their own.
-	Like          *NamedRecord `protobuf:"bytes,17,opt,name=like,proto3,oneof" json:"like,omitempty"`
+	Like *NamedRecord `protobuf:"bytes,17,opt,name=like,proto3,oneof" json:"like,omitempty"`
+	// For a node, when it happened. The event's own time is when it was recorded, which is later if
+	// the cluster had no quorum.
+	OccurredAt    *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=occurred_at,json=occurredAt,proto3,oneof" json:"occurred_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -967,6 +1005,13 @@ func (x *Record) GetBackup() bool {
 func (x *Record) GetLike() *NamedRecord {
 	if x != nil {
 		return x.Like
+	}
+	return nil
+}
+
+func (x *Record) GetOccurredAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.OccurredAt
 	}
 	return nil
 }
@@ -2912,7 +2957,7 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\x05Cause\x12)\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x15.history.v1.CauseTypeR\x04type\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
-	"\x02to\x18\x03 \x01(\tR\x02to\"\xaa\x06\n" +
+	"\x02to\x18\x03 \x01(\tR\x02to\"\xfc\x06\n" +
 	"\x06Record\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x1c\n" +
@@ -2935,14 +2980,17 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\x0eresource_types\x18\x0e \x01(\tH\x03R\rresourceTypes\x88\x01\x01\x12\x1f\n" +
 	"\benforced\x18\x0f \x01(\bH\x04R\benforced\x88\x01\x01\x12\x1b\n" +
 	"\x06backup\x18\x10 \x01(\bH\x05R\x06backup\x88\x01\x01\x120\n" +
-	"\x04like\x18\x11 \x01(\v2\x17.history.v1.NamedRecordH\x06R\x04like\x88\x01\x01B\b\n" +
+	"\x04like\x18\x11 \x01(\v2\x17.history.v1.NamedRecordH\x06R\x04like\x88\x01\x01\x12@\n" +
+	"\voccurred_at\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampH\aR\n" +
+	"occurredAt\x88\x01\x01B\b\n" +
 	"\x06_untilB\r\n" +
 	"\v_parent_uriB\v\n" +
 	"\t_reservedB\x11\n" +
 	"\x0f_resource_typesB\v\n" +
 	"\t_enforcedB\t\n" +
 	"\a_backupB\a\n" +
-	"\x05_like\"H\n" +
+	"\x05_likeB\x0e\n" +
+	"\f_occurred_at\"H\n" +
 	"\x12RequiredPermission\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x0e\n" +
@@ -3132,7 +3180,7 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"fromOldest\"g\n" +
 	"\x18PollTenantEventsResponse\x12/\n" +
 	"\x06events\x18\x01 \x03(\v2\x17.history.v1.TenantEventR\x06events\x12\x1a\n" +
-	"\bposition\x18\x02 \x01(\tR\bposition*\xdb\x01\n" +
+	"\bposition\x18\x02 \x01(\tR\bposition*\xbc\x02\n" +
 	"\x06Action\x12\x16\n" +
 	"\x12ACTION_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aCREATED\x10\x01\x12\v\n" +
@@ -3152,7 +3200,16 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\n" +
 	"\x06LINKED\x10\f\x12\f\n" +
 	"\bUNLINKED\x10\r\x12\r\n" +
-	"\tREQUESTED\x10\x0e*\xfc\x02\n" +
+	"\tREQUESTED\x10\x0e\x12\n" +
+	"\n" +
+	"\x06JOINED\x10\x0f\x12\b\n" +
+	"\x04LEFT\x10\x10\x12\f\n" +
+	"\bPROMOTED\x10\x11\x12\v\n" +
+	"\aDEMOTED\x10\x12\x12\x0f\n" +
+	"\vTRANSFERRED\x10\x13\x12\x0e\n" +
+	"\n" +
+	"DOWNLOADED\x10\x14\x12\r\n" +
+	"\tRECOVERED\x10\x15*\x86\x03\n" +
 	"\n" +
 	"RecordType\x12\x1b\n" +
 	"\x17RECORD_TYPE_UNSPECIFIED\x10\x00\x12\v\n" +
@@ -3182,7 +3239,8 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\fDISPLAY_NAME\x10\x13\x12\x11\n" +
 	"\rRESOURCE_STOP\x10\x14\x12\x12\n" +
 	"\x0eRESOURCE_TYPES\x10\x15\x12\x12\n" +
-	"\x0ePRINCIPAL_NAME\x10\x16*\xd2\x01\n" +
+	"\x0ePRINCIPAL_NAME\x10\x16\x12\b\n" +
+	"\x04NODE\x10\x17*\xd2\x01\n" +
 	"\tCauseType\x12\x1a\n" +
 	"\x16CAUSE_TYPE_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eRESOURCE_MOVED\x10\x01\x12\x14\n" +
@@ -3277,51 +3335,52 @@ var file_proto_history_v1_history_service_proto_depIdxs = []int32{
 	29, // 16: history.v1.Record.until:type_name -> google.protobuf.Timestamp
 	7,  // 17: history.v1.Record.requirements:type_name -> history.v1.RequiredPermission
 	9,  // 18: history.v1.Record.like:type_name -> history.v1.NamedRecord
-	29, // 19: history.v1.NamedRecord.until:type_name -> google.protobuf.Timestamp
-	33, // 20: history.v1.ListEventsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	29, // 21: history.v1.ListEventsRequest.since:type_name -> google.protobuf.Timestamp
-	29, // 22: history.v1.ListEventsRequest.until:type_name -> google.protobuf.Timestamp
-	34, // 23: history.v1.ListEventsRequest.consistency:type_name -> organisation.v1.Consistency
-	3,  // 24: history.v1.ListEventsResponse.events:type_name -> history.v1.Event
-	35, // 25: history.v1.ListEventsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	29, // 26: history.v1.ListEventsResponse.begins:type_name -> google.protobuf.Timestamp
-	3,  // 27: history.v1.WatchEventsResponse.events:type_name -> history.v1.Event
-	3,  // 28: history.v1.PollEventsResponse.events:type_name -> history.v1.Event
-	29, // 29: history.v1.Refusal.first_time:type_name -> google.protobuf.Timestamp
-	29, // 30: history.v1.Refusal.last_time:type_name -> google.protobuf.Timestamp
-	28, // 31: history.v1.Refusal.error_metadata:type_name -> history.v1.Refusal.ErrorMetadataEntry
-	18, // 32: history.v1.ListRefusalsResponse.refusals:type_name -> history.v1.Refusal
-	29, // 33: history.v1.TenantEvent.time:type_name -> google.protobuf.Timestamp
-	4,  // 34: history.v1.TenantEvent.changes:type_name -> history.v1.Change
-	29, // 35: history.v1.ListTenantEventsRequest.since:type_name -> google.protobuf.Timestamp
-	29, // 36: history.v1.ListTenantEventsRequest.until:type_name -> google.protobuf.Timestamp
-	33, // 37: history.v1.ListTenantEventsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	21, // 38: history.v1.ListTenantEventsResponse.events:type_name -> history.v1.TenantEvent
-	35, // 39: history.v1.ListTenantEventsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	29, // 40: history.v1.ListTenantEventsResponse.begins:type_name -> google.protobuf.Timestamp
-	21, // 41: history.v1.WatchTenantEventsResponse.events:type_name -> history.v1.TenantEvent
-	21, // 42: history.v1.PollTenantEventsResponse.events:type_name -> history.v1.TenantEvent
-	10, // 43: history.v1.HistoryService.ListEvents:input_type -> history.v1.ListEventsRequest
-	12, // 44: history.v1.HistoryService.WatchEvents:input_type -> history.v1.WatchEventsRequest
-	14, // 45: history.v1.HistoryService.PollEvents:input_type -> history.v1.PollEventsRequest
-	16, // 46: history.v1.HistoryService.AwaitChange:input_type -> history.v1.AwaitChangeRequest
-	19, // 47: history.v1.HistoryService.ListRefusals:input_type -> history.v1.ListRefusalsRequest
-	22, // 48: history.v1.HistoryService.ListTenantEvents:input_type -> history.v1.ListTenantEventsRequest
-	24, // 49: history.v1.HistoryService.WatchTenantEvents:input_type -> history.v1.WatchTenantEventsRequest
-	26, // 50: history.v1.HistoryService.PollTenantEvents:input_type -> history.v1.PollTenantEventsRequest
-	11, // 51: history.v1.HistoryService.ListEvents:output_type -> history.v1.ListEventsResponse
-	13, // 52: history.v1.HistoryService.WatchEvents:output_type -> history.v1.WatchEventsResponse
-	15, // 53: history.v1.HistoryService.PollEvents:output_type -> history.v1.PollEventsResponse
-	17, // 54: history.v1.HistoryService.AwaitChange:output_type -> history.v1.AwaitChangeResponse
-	20, // 55: history.v1.HistoryService.ListRefusals:output_type -> history.v1.ListRefusalsResponse
-	23, // 56: history.v1.HistoryService.ListTenantEvents:output_type -> history.v1.ListTenantEventsResponse
-	25, // 57: history.v1.HistoryService.WatchTenantEvents:output_type -> history.v1.WatchTenantEventsResponse
-	27, // 58: history.v1.HistoryService.PollTenantEvents:output_type -> history.v1.PollTenantEventsResponse
-	51, // [51:59] is the sub-list for method output_type
-	43, // [43:51] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	29, // 19: history.v1.Record.occurred_at:type_name -> google.protobuf.Timestamp
+	29, // 20: history.v1.NamedRecord.until:type_name -> google.protobuf.Timestamp
+	33, // 21: history.v1.ListEventsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	29, // 22: history.v1.ListEventsRequest.since:type_name -> google.protobuf.Timestamp
+	29, // 23: history.v1.ListEventsRequest.until:type_name -> google.protobuf.Timestamp
+	34, // 24: history.v1.ListEventsRequest.consistency:type_name -> organisation.v1.Consistency
+	3,  // 25: history.v1.ListEventsResponse.events:type_name -> history.v1.Event
+	35, // 26: history.v1.ListEventsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	29, // 27: history.v1.ListEventsResponse.begins:type_name -> google.protobuf.Timestamp
+	3,  // 28: history.v1.WatchEventsResponse.events:type_name -> history.v1.Event
+	3,  // 29: history.v1.PollEventsResponse.events:type_name -> history.v1.Event
+	29, // 30: history.v1.Refusal.first_time:type_name -> google.protobuf.Timestamp
+	29, // 31: history.v1.Refusal.last_time:type_name -> google.protobuf.Timestamp
+	28, // 32: history.v1.Refusal.error_metadata:type_name -> history.v1.Refusal.ErrorMetadataEntry
+	18, // 33: history.v1.ListRefusalsResponse.refusals:type_name -> history.v1.Refusal
+	29, // 34: history.v1.TenantEvent.time:type_name -> google.protobuf.Timestamp
+	4,  // 35: history.v1.TenantEvent.changes:type_name -> history.v1.Change
+	29, // 36: history.v1.ListTenantEventsRequest.since:type_name -> google.protobuf.Timestamp
+	29, // 37: history.v1.ListTenantEventsRequest.until:type_name -> google.protobuf.Timestamp
+	33, // 38: history.v1.ListTenantEventsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	21, // 39: history.v1.ListTenantEventsResponse.events:type_name -> history.v1.TenantEvent
+	35, // 40: history.v1.ListTenantEventsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	29, // 41: history.v1.ListTenantEventsResponse.begins:type_name -> google.protobuf.Timestamp
+	21, // 42: history.v1.WatchTenantEventsResponse.events:type_name -> history.v1.TenantEvent
+	21, // 43: history.v1.PollTenantEventsResponse.events:type_name -> history.v1.TenantEvent
+	10, // 44: history.v1.HistoryService.ListEvents:input_type -> history.v1.ListEventsRequest
+	12, // 45: history.v1.HistoryService.WatchEvents:input_type -> history.v1.WatchEventsRequest
+	14, // 46: history.v1.HistoryService.PollEvents:input_type -> history.v1.PollEventsRequest
+	16, // 47: history.v1.HistoryService.AwaitChange:input_type -> history.v1.AwaitChangeRequest
+	19, // 48: history.v1.HistoryService.ListRefusals:input_type -> history.v1.ListRefusalsRequest
+	22, // 49: history.v1.HistoryService.ListTenantEvents:input_type -> history.v1.ListTenantEventsRequest
+	24, // 50: history.v1.HistoryService.WatchTenantEvents:input_type -> history.v1.WatchTenantEventsRequest
+	26, // 51: history.v1.HistoryService.PollTenantEvents:input_type -> history.v1.PollTenantEventsRequest
+	11, // 52: history.v1.HistoryService.ListEvents:output_type -> history.v1.ListEventsResponse
+	13, // 53: history.v1.HistoryService.WatchEvents:output_type -> history.v1.WatchEventsResponse
+	15, // 54: history.v1.HistoryService.PollEvents:output_type -> history.v1.PollEventsResponse
+	17, // 55: history.v1.HistoryService.AwaitChange:output_type -> history.v1.AwaitChangeResponse
+	20, // 56: history.v1.HistoryService.ListRefusals:output_type -> history.v1.ListRefusalsResponse
+	23, // 57: history.v1.HistoryService.ListTenantEvents:output_type -> history.v1.ListTenantEventsResponse
+	25, // 58: history.v1.HistoryService.WatchTenantEvents:output_type -> history.v1.WatchTenantEventsResponse
+	27, // 59: history.v1.HistoryService.PollTenantEvents:output_type -> history.v1.PollTenantEventsResponse
+	52, // [52:60] is the sub-list for method output_type
+	44, // [44:52] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_proto_history_v1_history_service_proto_init() }

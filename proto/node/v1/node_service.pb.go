@@ -1356,7 +1356,9 @@ func (x *Sum) GetValue() uint64 {
 type LeaveRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Whether to do it even if the cluster loses its quorum.
-	Force         bool `protobuf:"varint,1,opt,name=force,proto3" json:"force,omitempty"`
+	Force bool `protobuf:"varint,1,opt,name=force,proto3" json:"force,omitempty"`
+	// Who has asked for it.
+	Requester     *Requester `protobuf:"bytes,2,opt,name=requester,proto3" json:"requester,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1398,6 +1400,96 @@ func (x *LeaveRequest) GetForce() bool {
 	return false
 }
 
+func (x *LeaveRequest) GetRequester() *Requester {
+	if x != nil {
+		return x.Requester
+	}
+	return nil
+}
+
+// Requester is who has asked for a change to the cluster, as the history records it. The node that
+// received the call has authorized it.
+type Requester struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of the API key. Empty if the change takes none.
+	KeyId string `protobuf:"bytes,1,opt,name=key_id,json=keyId,proto3" json:"key_id,omitempty"`
+	// The name of that key.
+	KeyName string `protobuf:"bytes,2,opt,name=key_name,json=keyName,proto3" json:"key_name,omitempty"`
+	// The network address of the caller.
+	Address string `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`
+	// The reason that the caller gave.
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The person on whose behalf the call was made, as given by the caller.
+	OnBehalfOf    string `protobuf:"bytes,5,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Requester) Reset() {
+	*x = Requester{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Requester) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Requester) ProtoMessage() {}
+
+func (x *Requester) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Requester.ProtoReflect.Descriptor instead.
+func (*Requester) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *Requester) GetKeyId() string {
+	if x != nil {
+		return x.KeyId
+	}
+	return ""
+}
+
+func (x *Requester) GetKeyName() string {
+	if x != nil {
+		return x.KeyName
+	}
+	return ""
+}
+
+func (x *Requester) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *Requester) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Requester) GetOnBehalfOf() string {
+	if x != nil {
+		return x.OnBehalfOf
+	}
+	return ""
+}
+
 // LeaveResponse is a step of leaving.
 type LeaveResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1409,7 +1501,7 @@ type LeaveResponse struct {
 
 func (x *LeaveResponse) Reset() {
 	*x = LeaveResponse{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[20]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1421,7 +1513,7 @@ func (x *LeaveResponse) String() string {
 func (*LeaveResponse) ProtoMessage() {}
 
 func (x *LeaveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[20]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1434,7 +1526,7 @@ func (x *LeaveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveResponse.ProtoReflect.Descriptor instead.
 func (*LeaveResponse) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{20}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *LeaveResponse) GetStep() string {
@@ -1459,13 +1551,15 @@ type RemoveRequest struct {
 	MayReturn bool `protobuf:"varint,5,opt,name=may_return,json=mayReturn,proto3" json:"may_return,omitempty"`
 	// With shut_down: the declared_ns of its process, if that has handed over its evidence.
 	HandedOverProcess int64 `protobuf:"varint,6,opt,name=handed_over_process,json=handedOverProcess,proto3" json:"handed_over_process,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// Who has asked the member to leave, if anybody has.
+	Requester     *Requester `protobuf:"bytes,7,opt,name=requester,proto3" json:"requester,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[21]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1477,7 +1571,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[21]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1490,7 +1584,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{21}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -1535,6 +1629,13 @@ func (x *RemoveRequest) GetHandedOverProcess() int64 {
 	return 0
 }
 
+func (x *RemoveRequest) GetRequester() *Requester {
+	if x != nil {
+		return x.Requester
+	}
+	return nil
+}
+
 // RemoveResponse says that it is done.
 type RemoveResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1544,7 +1645,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[22]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1556,7 +1657,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[22]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1569,7 +1670,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{22}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{23}
 }
 
 // StalenessBound is how long a node serves reads after it has requested a read index.
@@ -1586,7 +1687,7 @@ type StalenessBound struct {
 
 func (x *StalenessBound) Reset() {
 	*x = StalenessBound{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[23]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1598,7 +1699,7 @@ func (x *StalenessBound) String() string {
 func (*StalenessBound) ProtoMessage() {}
 
 func (x *StalenessBound) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[23]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1611,7 +1712,7 @@ func (x *StalenessBound) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StalenessBound.ProtoReflect.Descriptor instead.
 func (*StalenessBound) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{23}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *StalenessBound) GetBoundNs() int64 {
@@ -1649,7 +1750,7 @@ type BoundsRecord struct {
 
 func (x *BoundsRecord) Reset() {
 	*x = BoundsRecord{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[24]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1661,7 +1762,7 @@ func (x *BoundsRecord) String() string {
 func (*BoundsRecord) ProtoMessage() {}
 
 func (x *BoundsRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[24]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1674,7 +1775,7 @@ func (x *BoundsRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoundsRecord.ProtoReflect.Descriptor instead.
 func (*BoundsRecord) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{24}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *BoundsRecord) GetTerm() uint64 {
@@ -1736,7 +1837,7 @@ type EvidenceGap struct {
 
 func (x *EvidenceGap) Reset() {
 	*x = EvidenceGap{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[25]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1748,7 +1849,7 @@ func (x *EvidenceGap) String() string {
 func (*EvidenceGap) ProtoMessage() {}
 
 func (x *EvidenceGap) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[25]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1761,7 +1862,7 @@ func (x *EvidenceGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvidenceGap.ProtoReflect.Descriptor instead.
 func (*EvidenceGap) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{25}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *EvidenceGap) GetNodeId() string {
@@ -1805,7 +1906,7 @@ type LoadBoundsRequest struct {
 
 func (x *LoadBoundsRequest) Reset() {
 	*x = LoadBoundsRequest{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[26]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1817,7 +1918,7 @@ func (x *LoadBoundsRequest) String() string {
 func (*LoadBoundsRequest) ProtoMessage() {}
 
 func (x *LoadBoundsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[26]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1830,7 +1931,7 @@ func (x *LoadBoundsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadBoundsRequest.ProtoReflect.Descriptor instead.
 func (*LoadBoundsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{26}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *LoadBoundsRequest) GetTerm() uint64 {
@@ -1858,7 +1959,7 @@ type LoadBoundsResponse struct {
 
 func (x *LoadBoundsResponse) Reset() {
 	*x = LoadBoundsResponse{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[27]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1870,7 +1971,7 @@ func (x *LoadBoundsResponse) String() string {
 func (*LoadBoundsResponse) ProtoMessage() {}
 
 func (x *LoadBoundsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[27]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1883,7 +1984,7 @@ func (x *LoadBoundsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadBoundsResponse.ProtoReflect.Descriptor instead.
 func (*LoadBoundsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *LoadBoundsResponse) GetRecord() *BoundsRecord {
@@ -1904,7 +2005,7 @@ type StoreBoundsRequest struct {
 
 func (x *StoreBoundsRequest) Reset() {
 	*x = StoreBoundsRequest{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[28]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1916,7 +2017,7 @@ func (x *StoreBoundsRequest) String() string {
 func (*StoreBoundsRequest) ProtoMessage() {}
 
 func (x *StoreBoundsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[28]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1929,7 +2030,7 @@ func (x *StoreBoundsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreBoundsRequest.ProtoReflect.Descriptor instead.
 func (*StoreBoundsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *StoreBoundsRequest) GetRecord() *BoundsRecord {
@@ -1948,7 +2049,7 @@ type StoreBoundsResponse struct {
 
 func (x *StoreBoundsResponse) Reset() {
 	*x = StoreBoundsResponse{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[29]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1960,7 +2061,7 @@ func (x *StoreBoundsResponse) String() string {
 func (*StoreBoundsResponse) ProtoMessage() {}
 
 func (x *StoreBoundsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[29]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1973,7 +2074,7 @@ func (x *StoreBoundsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreBoundsResponse.ProtoReflect.Descriptor instead.
 func (*StoreBoundsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{30}
 }
 
 // LeasesRequest asks which nodes may be serving stale reads.
@@ -1985,7 +2086,7 @@ type LeasesRequest struct {
 
 func (x *LeasesRequest) Reset() {
 	*x = LeasesRequest{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[30]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1997,7 +2098,7 @@ func (x *LeasesRequest) String() string {
 func (*LeasesRequest) ProtoMessage() {}
 
 func (x *LeasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[30]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2010,7 +2111,7 @@ func (x *LeasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesRequest.ProtoReflect.Descriptor instead.
 func (*LeasesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{31}
 }
 
 // LeasesResponse lists all members, and the removed nodes that may still be serving reads.
@@ -2024,7 +2125,7 @@ type LeasesResponse struct {
 
 func (x *LeasesResponse) Reset() {
 	*x = LeasesResponse{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[31]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2036,7 +2137,7 @@ func (x *LeasesResponse) String() string {
 func (*LeasesResponse) ProtoMessage() {}
 
 func (x *LeasesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[31]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2049,7 +2150,7 @@ func (x *LeasesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesResponse.ProtoReflect.Descriptor instead.
 func (*LeasesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{31}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *LeasesResponse) GetLeases() []*Lease {
@@ -2076,7 +2177,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[32]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2088,7 +2189,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[32]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2101,7 +2202,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Lease) GetNodeId() string {
@@ -2149,7 +2250,7 @@ type AdmitRequest struct {
 
 func (x *AdmitRequest) Reset() {
 	*x = AdmitRequest{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[33]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2161,7 +2262,7 @@ func (x *AdmitRequest) String() string {
 func (*AdmitRequest) ProtoMessage() {}
 
 func (x *AdmitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[33]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2174,7 +2275,7 @@ func (x *AdmitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitRequest.ProtoReflect.Descriptor instead.
 func (*AdmitRequest) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{33}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AdmitRequest) GetKey() string {
@@ -2216,7 +2317,7 @@ type AdmitResponse struct {
 
 func (x *AdmitResponse) Reset() {
 	*x = AdmitResponse{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[34]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2228,7 +2329,7 @@ func (x *AdmitResponse) String() string {
 func (*AdmitResponse) ProtoMessage() {}
 
 func (x *AdmitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[34]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2241,7 +2342,7 @@ func (x *AdmitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitResponse.ProtoReflect.Descriptor instead.
 func (*AdmitResponse) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{34}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AdmitResponse) GetLeaderId() string {
@@ -2260,7 +2361,7 @@ type OfferEvidenceRequest struct {
 
 func (x *OfferEvidenceRequest) Reset() {
 	*x = OfferEvidenceRequest{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[35]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2272,7 +2373,7 @@ func (x *OfferEvidenceRequest) String() string {
 func (*OfferEvidenceRequest) ProtoMessage() {}
 
 func (x *OfferEvidenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[35]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2285,7 +2386,7 @@ func (x *OfferEvidenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferEvidenceRequest.ProtoReflect.Descriptor instead.
 func (*OfferEvidenceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{35}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{36}
 }
 
 // OfferEvidenceResponse means yes.
@@ -2297,7 +2398,7 @@ type OfferEvidenceResponse struct {
 
 func (x *OfferEvidenceResponse) Reset() {
 	*x = OfferEvidenceResponse{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[36]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2309,7 +2410,7 @@ func (x *OfferEvidenceResponse) String() string {
 func (*OfferEvidenceResponse) ProtoMessage() {}
 
 func (x *OfferEvidenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[36]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2322,7 +2423,7 @@ func (x *OfferEvidenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferEvidenceResponse.ProtoReflect.Descriptor instead.
 func (*OfferEvidenceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{36}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{37}
 }
 
 // HandOverEvidenceRequest is a part of an encoded Evidence.
@@ -2338,7 +2439,7 @@ type HandOverEvidenceRequest struct {
 
 func (x *HandOverEvidenceRequest) Reset() {
 	*x = HandOverEvidenceRequest{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[37]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2350,7 +2451,7 @@ func (x *HandOverEvidenceRequest) String() string {
 func (*HandOverEvidenceRequest) ProtoMessage() {}
 
 func (x *HandOverEvidenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[37]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2363,7 +2464,7 @@ func (x *HandOverEvidenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandOverEvidenceRequest.ProtoReflect.Descriptor instead.
 func (*HandOverEvidenceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{37}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *HandOverEvidenceRequest) GetSize() int64 {
@@ -2389,7 +2490,7 @@ type HandOverEvidenceResponse struct {
 
 func (x *HandOverEvidenceResponse) Reset() {
 	*x = HandOverEvidenceResponse{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[38]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2401,7 +2502,7 @@ func (x *HandOverEvidenceResponse) String() string {
 func (*HandOverEvidenceResponse) ProtoMessage() {}
 
 func (x *HandOverEvidenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[38]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2414,7 +2515,7 @@ func (x *HandOverEvidenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandOverEvidenceResponse.ProtoReflect.Descriptor instead.
 func (*HandOverEvidenceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{38}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{39}
 }
 
 // Evidence is what a node has counted, in the formats of its files.
@@ -2432,7 +2533,7 @@ type Evidence struct {
 
 func (x *Evidence) Reset() {
 	*x = Evidence{}
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[39]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2444,7 +2545,7 @@ func (x *Evidence) String() string {
 func (*Evidence) ProtoMessage() {}
 
 func (x *Evidence) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_node_v1_node_service_proto_msgTypes[39]
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2457,7 +2558,7 @@ func (x *Evidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evidence.ProtoReflect.Descriptor instead.
 func (*Evidence) Descriptor() ([]byte, []int) {
-	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{39}
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Evidence) GetUsage() []byte {
@@ -2586,11 +2687,19 @@ const file_proto_node_v1_node_service_proto_rawDesc = "" +
 	"wrongState\"7\n" +
 	"\x03Sum\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x06R\x05value\"$\n" +
+	"\x05value\x18\x02 \x01(\x06R\x05value\"V\n" +
 	"\fLeaveRequest\x12\x14\n" +
-	"\x05force\x18\x01 \x01(\bR\x05force\"#\n" +
+	"\x05force\x18\x01 \x01(\bR\x05force\x120\n" +
+	"\trequester\x18\x02 \x01(\v2\x12.node.v1.RequesterR\trequester\"\x91\x01\n" +
+	"\tRequester\x12\x15\n" +
+	"\x06key_id\x18\x01 \x01(\tR\x05keyId\x12\x19\n" +
+	"\bkey_name\x18\x02 \x01(\tR\akeyName\x12\x18\n" +
+	"\aaddress\x18\x03 \x01(\tR\aaddress\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12 \n" +
+	"\fon_behalf_of\x18\x05 \x01(\tR\n" +
+	"onBehalfOf\"#\n" +
 	"\rLeaveResponse\x12\x12\n" +
-	"\x04step\x18\x01 \x01(\tR\x04step\"\xbe\x01\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\"\xf0\x01\n" +
 	"\rRemoveRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x1b\n" +
@@ -2598,7 +2707,8 @@ const file_proto_node_v1_node_service_proto_rawDesc = "" +
 	"\tshut_down\x18\x04 \x01(\bR\bshutDown\x12\x1d\n" +
 	"\n" +
 	"may_return\x18\x05 \x01(\bR\tmayReturn\x12.\n" +
-	"\x13handed_over_process\x18\x06 \x01(\x03R\x11handedOverProcess\"\x10\n" +
+	"\x13handed_over_process\x18\x06 \x01(\x03R\x11handedOverProcess\x120\n" +
+	"\trequester\x18\a \x01(\v2\x12.node.v1.RequesterR\trequester\"\x10\n" +
 	"\x0eRemoveResponse\"L\n" +
 	"\x0eStalenessBound\x12\x19\n" +
 	"\bbound_ns\x18\x01 \x01(\x03R\aboundNs\x12\x1f\n" +
@@ -2688,7 +2798,7 @@ func file_proto_node_v1_node_service_proto_rawDescGZIP() []byte {
 	return file_proto_node_v1_node_service_proto_rawDescData
 }
 
-var file_proto_node_v1_node_service_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
+var file_proto_node_v1_node_service_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_proto_node_v1_node_service_proto_goTypes = []any{
 	(*TermRequest)(nil),              // 0: node.v1.TermRequest
 	(*TermResponse)(nil),             // 1: node.v1.TermResponse
@@ -2710,82 +2820,85 @@ var file_proto_node_v1_node_service_proto_goTypes = []any{
 	(*SumsResponse)(nil),             // 17: node.v1.SumsResponse
 	(*Sum)(nil),                      // 18: node.v1.Sum
 	(*LeaveRequest)(nil),             // 19: node.v1.LeaveRequest
-	(*LeaveResponse)(nil),            // 20: node.v1.LeaveResponse
-	(*RemoveRequest)(nil),            // 21: node.v1.RemoveRequest
-	(*RemoveResponse)(nil),           // 22: node.v1.RemoveResponse
-	(*StalenessBound)(nil),           // 23: node.v1.StalenessBound
-	(*BoundsRecord)(nil),             // 24: node.v1.BoundsRecord
-	(*EvidenceGap)(nil),              // 25: node.v1.EvidenceGap
-	(*LoadBoundsRequest)(nil),        // 26: node.v1.LoadBoundsRequest
-	(*LoadBoundsResponse)(nil),       // 27: node.v1.LoadBoundsResponse
-	(*StoreBoundsRequest)(nil),       // 28: node.v1.StoreBoundsRequest
-	(*StoreBoundsResponse)(nil),      // 29: node.v1.StoreBoundsResponse
-	(*LeasesRequest)(nil),            // 30: node.v1.LeasesRequest
-	(*LeasesResponse)(nil),           // 31: node.v1.LeasesResponse
-	(*Lease)(nil),                    // 32: node.v1.Lease
-	(*AdmitRequest)(nil),             // 33: node.v1.AdmitRequest
-	(*AdmitResponse)(nil),            // 34: node.v1.AdmitResponse
-	(*OfferEvidenceRequest)(nil),     // 35: node.v1.OfferEvidenceRequest
-	(*OfferEvidenceResponse)(nil),    // 36: node.v1.OfferEvidenceResponse
-	(*HandOverEvidenceRequest)(nil),  // 37: node.v1.HandOverEvidenceRequest
-	(*HandOverEvidenceResponse)(nil), // 38: node.v1.HandOverEvidenceResponse
-	(*Evidence)(nil),                 // 39: node.v1.Evidence
-	nil,                              // 40: node.v1.BoundsRecord.BoundsEntry
-	nil,                              // 41: node.v1.BoundsRecord.MembersEntry
-	(*v1.BackupStatus)(nil),          // 42: cluster.v1.BackupStatus
+	(*Requester)(nil),                // 20: node.v1.Requester
+	(*LeaveResponse)(nil),            // 21: node.v1.LeaveResponse
+	(*RemoveRequest)(nil),            // 22: node.v1.RemoveRequest
+	(*RemoveResponse)(nil),           // 23: node.v1.RemoveResponse
+	(*StalenessBound)(nil),           // 24: node.v1.StalenessBound
+	(*BoundsRecord)(nil),             // 25: node.v1.BoundsRecord
+	(*EvidenceGap)(nil),              // 26: node.v1.EvidenceGap
+	(*LoadBoundsRequest)(nil),        // 27: node.v1.LoadBoundsRequest
+	(*LoadBoundsResponse)(nil),       // 28: node.v1.LoadBoundsResponse
+	(*StoreBoundsRequest)(nil),       // 29: node.v1.StoreBoundsRequest
+	(*StoreBoundsResponse)(nil),      // 30: node.v1.StoreBoundsResponse
+	(*LeasesRequest)(nil),            // 31: node.v1.LeasesRequest
+	(*LeasesResponse)(nil),           // 32: node.v1.LeasesResponse
+	(*Lease)(nil),                    // 33: node.v1.Lease
+	(*AdmitRequest)(nil),             // 34: node.v1.AdmitRequest
+	(*AdmitResponse)(nil),            // 35: node.v1.AdmitResponse
+	(*OfferEvidenceRequest)(nil),     // 36: node.v1.OfferEvidenceRequest
+	(*OfferEvidenceResponse)(nil),    // 37: node.v1.OfferEvidenceResponse
+	(*HandOverEvidenceRequest)(nil),  // 38: node.v1.HandOverEvidenceRequest
+	(*HandOverEvidenceResponse)(nil), // 39: node.v1.HandOverEvidenceResponse
+	(*Evidence)(nil),                 // 40: node.v1.Evidence
+	nil,                              // 41: node.v1.BoundsRecord.BoundsEntry
+	nil,                              // 42: node.v1.BoundsRecord.MembersEntry
+	(*v1.BackupStatus)(nil),          // 43: cluster.v1.BackupStatus
 }
 var file_proto_node_v1_node_service_proto_depIdxs = []int32{
-	23, // 0: node.v1.ReadIndexRequest.staleness_bound:type_name -> node.v1.StalenessBound
-	23, // 1: node.v1.StatusResponse.staleness_bound:type_name -> node.v1.StalenessBound
-	42, // 2: node.v1.StatusResponse.backup:type_name -> cluster.v1.BackupStatus
+	24, // 0: node.v1.ReadIndexRequest.staleness_bound:type_name -> node.v1.StalenessBound
+	24, // 1: node.v1.StatusResponse.staleness_bound:type_name -> node.v1.StalenessBound
+	43, // 2: node.v1.StatusResponse.backup:type_name -> cluster.v1.BackupStatus
 	9,  // 3: node.v1.StatusResponse.level_hold:type_name -> node.v1.LevelHold
 	8,  // 4: node.v1.StatusResponse.member_addresses:type_name -> node.v1.MemberAddress
 	18, // 5: node.v1.SumsResponse.sums:type_name -> node.v1.Sum
-	40, // 6: node.v1.BoundsRecord.bounds:type_name -> node.v1.BoundsRecord.BoundsEntry
-	41, // 7: node.v1.BoundsRecord.members:type_name -> node.v1.BoundsRecord.MembersEntry
-	25, // 8: node.v1.BoundsRecord.gaps:type_name -> node.v1.EvidenceGap
-	24, // 9: node.v1.LoadBoundsResponse.record:type_name -> node.v1.BoundsRecord
-	24, // 10: node.v1.StoreBoundsRequest.record:type_name -> node.v1.BoundsRecord
-	32, // 11: node.v1.LeasesResponse.leases:type_name -> node.v1.Lease
-	7,  // 12: node.v1.AdmitRequest.status:type_name -> node.v1.StatusResponse
-	23, // 13: node.v1.BoundsRecord.BoundsEntry.value:type_name -> node.v1.StalenessBound
-	0,  // 14: node.v1.NodeService.Term:input_type -> node.v1.TermRequest
-	2,  // 15: node.v1.NodeService.ReadIndex:input_type -> node.v1.ReadIndexRequest
-	4,  // 16: node.v1.NodeService.Propose:input_type -> node.v1.ProposeRequest
-	6,  // 17: node.v1.NodeService.Status:input_type -> node.v1.StatusRequest
-	10, // 18: node.v1.NodeService.ConfirmBootstrap:input_type -> node.v1.ConfirmBootstrapRequest
-	12, // 19: node.v1.NodeService.Digest:input_type -> node.v1.DigestRequest
-	14, // 20: node.v1.NodeService.Await:input_type -> node.v1.AwaitRequest
-	16, // 21: node.v1.NodeService.Sums:input_type -> node.v1.SumsRequest
-	19, // 22: node.v1.NodeService.Leave:input_type -> node.v1.LeaveRequest
-	21, // 23: node.v1.NodeService.Remove:input_type -> node.v1.RemoveRequest
-	26, // 24: node.v1.NodeService.LoadBounds:input_type -> node.v1.LoadBoundsRequest
-	28, // 25: node.v1.NodeService.StoreBounds:input_type -> node.v1.StoreBoundsRequest
-	30, // 26: node.v1.NodeService.Leases:input_type -> node.v1.LeasesRequest
-	33, // 27: node.v1.NodeService.Admit:input_type -> node.v1.AdmitRequest
-	35, // 28: node.v1.NodeService.OfferEvidence:input_type -> node.v1.OfferEvidenceRequest
-	37, // 29: node.v1.NodeService.HandOverEvidence:input_type -> node.v1.HandOverEvidenceRequest
-	1,  // 30: node.v1.NodeService.Term:output_type -> node.v1.TermResponse
-	3,  // 31: node.v1.NodeService.ReadIndex:output_type -> node.v1.ReadIndexResponse
-	5,  // 32: node.v1.NodeService.Propose:output_type -> node.v1.ProposeResponse
-	7,  // 33: node.v1.NodeService.Status:output_type -> node.v1.StatusResponse
-	11, // 34: node.v1.NodeService.ConfirmBootstrap:output_type -> node.v1.ConfirmBootstrapResponse
-	13, // 35: node.v1.NodeService.Digest:output_type -> node.v1.DigestResponse
-	15, // 36: node.v1.NodeService.Await:output_type -> node.v1.AwaitResponse
-	17, // 37: node.v1.NodeService.Sums:output_type -> node.v1.SumsResponse
-	20, // 38: node.v1.NodeService.Leave:output_type -> node.v1.LeaveResponse
-	22, // 39: node.v1.NodeService.Remove:output_type -> node.v1.RemoveResponse
-	27, // 40: node.v1.NodeService.LoadBounds:output_type -> node.v1.LoadBoundsResponse
-	29, // 41: node.v1.NodeService.StoreBounds:output_type -> node.v1.StoreBoundsResponse
-	31, // 42: node.v1.NodeService.Leases:output_type -> node.v1.LeasesResponse
-	34, // 43: node.v1.NodeService.Admit:output_type -> node.v1.AdmitResponse
-	36, // 44: node.v1.NodeService.OfferEvidence:output_type -> node.v1.OfferEvidenceResponse
-	38, // 45: node.v1.NodeService.HandOverEvidence:output_type -> node.v1.HandOverEvidenceResponse
-	30, // [30:46] is the sub-list for method output_type
-	14, // [14:30] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	20, // 6: node.v1.LeaveRequest.requester:type_name -> node.v1.Requester
+	20, // 7: node.v1.RemoveRequest.requester:type_name -> node.v1.Requester
+	41, // 8: node.v1.BoundsRecord.bounds:type_name -> node.v1.BoundsRecord.BoundsEntry
+	42, // 9: node.v1.BoundsRecord.members:type_name -> node.v1.BoundsRecord.MembersEntry
+	26, // 10: node.v1.BoundsRecord.gaps:type_name -> node.v1.EvidenceGap
+	25, // 11: node.v1.LoadBoundsResponse.record:type_name -> node.v1.BoundsRecord
+	25, // 12: node.v1.StoreBoundsRequest.record:type_name -> node.v1.BoundsRecord
+	33, // 13: node.v1.LeasesResponse.leases:type_name -> node.v1.Lease
+	7,  // 14: node.v1.AdmitRequest.status:type_name -> node.v1.StatusResponse
+	24, // 15: node.v1.BoundsRecord.BoundsEntry.value:type_name -> node.v1.StalenessBound
+	0,  // 16: node.v1.NodeService.Term:input_type -> node.v1.TermRequest
+	2,  // 17: node.v1.NodeService.ReadIndex:input_type -> node.v1.ReadIndexRequest
+	4,  // 18: node.v1.NodeService.Propose:input_type -> node.v1.ProposeRequest
+	6,  // 19: node.v1.NodeService.Status:input_type -> node.v1.StatusRequest
+	10, // 20: node.v1.NodeService.ConfirmBootstrap:input_type -> node.v1.ConfirmBootstrapRequest
+	12, // 21: node.v1.NodeService.Digest:input_type -> node.v1.DigestRequest
+	14, // 22: node.v1.NodeService.Await:input_type -> node.v1.AwaitRequest
+	16, // 23: node.v1.NodeService.Sums:input_type -> node.v1.SumsRequest
+	19, // 24: node.v1.NodeService.Leave:input_type -> node.v1.LeaveRequest
+	22, // 25: node.v1.NodeService.Remove:input_type -> node.v1.RemoveRequest
+	27, // 26: node.v1.NodeService.LoadBounds:input_type -> node.v1.LoadBoundsRequest
+	29, // 27: node.v1.NodeService.StoreBounds:input_type -> node.v1.StoreBoundsRequest
+	31, // 28: node.v1.NodeService.Leases:input_type -> node.v1.LeasesRequest
+	34, // 29: node.v1.NodeService.Admit:input_type -> node.v1.AdmitRequest
+	36, // 30: node.v1.NodeService.OfferEvidence:input_type -> node.v1.OfferEvidenceRequest
+	38, // 31: node.v1.NodeService.HandOverEvidence:input_type -> node.v1.HandOverEvidenceRequest
+	1,  // 32: node.v1.NodeService.Term:output_type -> node.v1.TermResponse
+	3,  // 33: node.v1.NodeService.ReadIndex:output_type -> node.v1.ReadIndexResponse
+	5,  // 34: node.v1.NodeService.Propose:output_type -> node.v1.ProposeResponse
+	7,  // 35: node.v1.NodeService.Status:output_type -> node.v1.StatusResponse
+	11, // 36: node.v1.NodeService.ConfirmBootstrap:output_type -> node.v1.ConfirmBootstrapResponse
+	13, // 37: node.v1.NodeService.Digest:output_type -> node.v1.DigestResponse
+	15, // 38: node.v1.NodeService.Await:output_type -> node.v1.AwaitResponse
+	17, // 39: node.v1.NodeService.Sums:output_type -> node.v1.SumsResponse
+	21, // 40: node.v1.NodeService.Leave:output_type -> node.v1.LeaveResponse
+	23, // 41: node.v1.NodeService.Remove:output_type -> node.v1.RemoveResponse
+	28, // 42: node.v1.NodeService.LoadBounds:output_type -> node.v1.LoadBoundsResponse
+	30, // 43: node.v1.NodeService.StoreBounds:output_type -> node.v1.StoreBoundsResponse
+	32, // 44: node.v1.NodeService.Leases:output_type -> node.v1.LeasesResponse
+	35, // 45: node.v1.NodeService.Admit:output_type -> node.v1.AdmitResponse
+	37, // 46: node.v1.NodeService.OfferEvidence:output_type -> node.v1.OfferEvidenceResponse
+	39, // 47: node.v1.NodeService.HandOverEvidence:output_type -> node.v1.HandOverEvidenceResponse
+	32, // [32:48] is the sub-list for method output_type
+	16, // [16:32] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_proto_node_v1_node_service_proto_init() }
@@ -2799,7 +2912,7 @@ func file_proto_node_v1_node_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_node_v1_node_service_proto_rawDesc), len(file_proto_node_v1_node_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   42,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -52,6 +52,13 @@ const (
 	cleanUp      = "it cleans up after a deletion, whose event says it all"
 )
 
+func nodeEvent(action fsm.Action, description string) fsm.Body {
+	return &fsm.RecordNodeEvent{
+		ID: fsm.ID{0xd1}, Action: action, Time: logTime.UnixMilli(), Node: fsm.ID{0xd0}, NodeName: "node4", Description: description,
+		Key: rootKey, KeyName: "root",
+	}
+}
+
 var recordTypes = map[fsm.RecordType]recordType{
 	fsm.TypeGrant: {
 		readWith: []string{"principal.list", "principal.assignment.get"},
@@ -265,6 +272,18 @@ var recordTypes = map[fsm.RecordType]recordType{
 			}},
 			{"limit the rates of the cluster", fsm.Updated, same, nil, &fsm.SetRateLimits{Limits: fsm.DefaultRateLimits},
 				exceptions{visibility: "only operators see it"}},
+		},
+	},
+	fsm.TypeNode: {
+		except: exceptions{export: notInProject, undo: notInProject, visibility: "only operators see it"},
+		scenarios: []scenario{
+			{"add a node", fsm.Joined, same, nil, nodeEvent(fsm.Joined, "as a replica"), nil},
+			{"remove a node", fsm.Left, same, nil, nodeEvent(fsm.Left, "forced"), nil},
+			{"promote a node", fsm.Promoted, same, nil, nodeEvent(fsm.Promoted, ""), nil},
+			{"demote a node", fsm.Demoted, same, nil, nodeEvent(fsm.Demoted, ""), nil},
+			{"transfer leadership", fsm.Transferred, same, nil, nodeEvent(fsm.Transferred, ""), nil},
+			{"download a snapshot", fsm.Downloaded, same, nil, nodeEvent(fsm.Downloaded, "revision 7"), nil},
+			{"recover the cluster", fsm.Recovered, same, nil, nodeEvent(fsm.Recovered, ""), nil},
 		},
 	},
 	fsm.TypeBackup: {

@@ -23,7 +23,7 @@ var tenantSees = map[fsm.RecordType]bool{
 	fsm.TypeReview:  false, // the operator signs it, and its counts include access from above
 	fsm.TypeBackup:  false, // except for a restore
 	fsm.TypeCluster: false, fsm.TypeOrganisation: false, fsm.TypeProject: false, fsm.TypeKey: false, fsm.TypePermission: false,
-	fsm.TypePrincipal: false, fsm.TypePrincipalName: false, fsm.TypeResourceTypes: false,
+	fsm.TypePrincipal: false, fsm.TypePrincipalName: false, fsm.TypeResourceTypes: false, fsm.TypeNode: false,
 	fsm.TypeProvider: false, fsm.TypePushedUser: false, fsm.TypePushedGroup: false, fsm.TypePushedMembership: false,
 }
 
@@ -41,7 +41,7 @@ var tenantFields = map[protoreflect.Name]struct{ shown, withheld []protoreflect.
 		[]protoreflect.Name{"name", "description", "until", "conditions", "parent_uri"},
 		[]protoreflect.Name{
 			"sensitive", "quotas", "history_limits", "rate_limits", "review", "actor_id", "requirements", "reserved", "resource_types",
-			"enforced", "backup", "like",
+			"enforced", "backup", "like", "occurred_at",
 		},
 	},
 	"NamedRecord": {[]protoreflect.Name{"id", "name"}, []protoreflect.Name{"until", "conditions"}},

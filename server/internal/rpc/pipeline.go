@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/remit-io/remit/fsm"
+	nodev1 "github.com/remit-io/remit/proto/node/v1"
 	"github.com/remit-io/remit/server/internal/adminauth"
 	"github.com/remit-io/remit/server/internal/fairqueue"
 	"github.com/remit-io/remit/server/internal/mux"
@@ -86,7 +87,12 @@ type Config struct {
 	MemoryLimit uint64
 	// Urgent, if it has room, gets a value after each write that a backup should have at once. It may be nil.
 	Urgent chan<- struct{}
+	// OnDownload hears of each snapshot that the node begins to send. It must not block, and may be nil.
+	OnDownload DownloadFunc
 }
+
+// A DownloadFunc is told who downloads a snapshot, and what that is.
+type DownloadFunc func(by *nodev1.Requester, description string)
 
 // A Pipeline takes calls to their handlers and back. Each of its parts does one thing for a call; serve shows in which order.
 type Pipeline struct {
@@ -103,6 +109,7 @@ type Pipeline struct {
 	Versions      *Versions      // keeps states for the next pages of lists
 	Memory        *memoryWatch
 	Clock         *Clock
+	OnDownload    DownloadFunc // may be nil
 
 	Reflections chan struct{}    // holds one for each reflection stream
 	LargeWrites *fairqueue.Queue // which last until the write is applied
@@ -127,6 +134,7 @@ func New(cfg Config) *Pipeline {
 		Clock:       &Clock{cluster: cfg.Cluster, logger: cfg.Logger, Read: clocksSince(started)},
 		Reflections: make(chan struct{}, maxReflections),
 		LargeWrites: fairqueue.New(largeWrites * cores),
+		OnDownload:  cfg.OnDownload,
 	}
 	if cfg.Cluster != nil {
 		p.Peers.self = cfg.Cluster.ID()

@@ -38,7 +38,21 @@ func (s *Service) Join(req *clusterv1.JoinRequest, stream grpc.ServerStreamingSe
 		reached = response
 		steps.step(step)
 	})
-	return cmp.Or(s.cluster.Join(ctx, req.Address, add, steps.step), steps.err())
+	return cmp.Or(s.cluster.Join(ctx, req.Address, withReason(ctx, req, add), steps.step), steps.err())
+}
+
+// withReason passes the reason of a join on to the cluster, which validates and records it.
+func withReason(call context.Context, req *clusterv1.JoinRequest, add AddFunc) AddFunc {
+	return func(ctx context.Context, conn grpc.ClientConnInterface, node *clusterv1.AddMemberRequest) (bool, error) {
+		node.Reason = req.Reason
+		node.OnBehalfOf = req.OnBehalfOf
+		for _, header := range []string{rpc.MetadataReason, rpc.MetadataOnBehalfOf} {
+			for _, value := range metadata.ValueFromIncomingContext(call, header) {
+				ctx = metadata.AppendToOutgoingContext(ctx, header, value)
+			}
+		}
+		return add(ctx, conn, node)
+	}
 }
 
 // An AddFunc asks the cluster at a connection to take a node in. It reports whether the node is what it wants to be.
@@ -77,6 +91,9 @@ func askToJoin(credential string, tell func(step string, response *clusterv1.Add
 // Leave makes a node leave the cluster and end.
 func (s *Service) Leave(req *clusterv1.LeaveRequest, stream grpc.ServerStreamingServer[clusterv1.LeaveResponse]) error {
 	ctx := stream.Context()
+	if err := rpc.ReadReason(ctx); err != nil {
+		return err
+	}
 	// A node that leaves asks for its own removal, without the caller's credential. So
 	// it is authorized here, at the newest state, whether that may still ask for it.
 	state, err := s.ReadNewest(ctx)
@@ -147,6 +164,10 @@ func (s *Service) tryRemoveAtLeader(ctx context.Context, req *clusterv1.RemoveMe
 	if err != nil {
 		return err
 	}
+	requester := rpc.RequesterOf(ctx)
+	req.Reason = &requester.Reason
+	req.OnBehalfOf = &requester.OnBehalfOf
+	ctx = rpc.WithCallerAddress(ctx, requester.Address)
 	_, err = clusterv1.NewClusterServiceClient(conn).RemoveMember(metadata.AppendToOutgoingContext(ctx, rpc.MetadataAuthorization, credential), req)
 	return err
 }

@@ -13,18 +13,21 @@ import (
 type Service struct {
 	*rpc.States
 	*rpc.Writer
-	cluster  rpc.Cluster
-	peers    *rpc.Peers
-	levels   *leader.Levels
-	clock    *rpc.Clock
-	tooLarge atomic.Pointer[rejectedRestore] // the last one
+	cluster    rpc.Cluster
+	peers      *rpc.Peers
+	levels     *leader.Levels
+	clock      *rpc.Clock
+	onDownload rpc.DownloadFunc                // may be nil
+	tooLarge   atomic.Pointer[rejectedRestore] // the last one
 }
 
 var _ clusterv1.ClusterServiceServer = (*Service)(nil)
 
 // New returns the service.
 func New(p *rpc.Pipeline, levels *leader.Levels) *Service {
-	return &Service{States: p.States, Writer: p.Writer, cluster: p.Peers.Cluster, peers: p.Peers, levels: levels, clock: p.Clock}
+	return &Service{
+		States: p.States, Writer: p.Writer, cluster: p.Peers.Cluster, peers: p.Peers, levels: levels, clock: p.Clock, onDownload: p.OnDownload,
+	}
 }
 
 // Operations declares the methods of the service.

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"fmt"
 	"time"
 
 	"google.golang.org/grpc"
@@ -23,18 +24,26 @@ const SavePiece = 256 << 10
 // on its machine, who could as well read its data directory.
 func (s *Service) SaveSnapshot(req *clusterv1.SaveSnapshotRequest, stream grpc.ServerStreamingServer[clusterv1.SaveSnapshotResponse]) error {
 	ctx := stream.Context()
+	if err := rpc.ReadReason(ctx); err != nil {
+		return err
+	}
 	var age time.Duration
+	remark := ""
 	state, err := s.ReadNewest(ctx)
 	switch {
 	case err != nil && req.Stale && !rpc.IsLocal(ctx):
 		return problem.StaleNotLocal.With(rpc.MessageOf(err))
 	case err != nil && req.Stale:
 		state, age = s.Store.State(), s.Age()
+		remark = ", without a quorum"
 	case err != nil:
 		return err
 	}
 	if err := rpc.CallOf(ctx).AllowedAt(state); err != nil {
 		return err
+	}
+	if s.onDownload != nil { // before the first byte, because a download that is cut short has data too
+		s.onDownload(rpc.RequesterOf(ctx), fmt.Sprintf("revision %d%s", state.Revision, remark))
 	}
 	pieces := bufio.NewWriterSize(&snapshotPieces{stream: stream, first: &clusterv1.SaveSnapshotResponse{Revision: state.Revision, AgeMs: age.Milliseconds()}}, SavePiece)
 	if err := state.Backup().WriteSnapshot(pieces); err != nil {

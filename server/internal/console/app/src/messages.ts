@@ -61,7 +61,14 @@ export interface Change {
     | 'STOPPED'
     | 'STARTED'
     | 'LINKED'
-    | 'UNLINKED';
+    | 'UNLINKED'
+    | 'JOINED'
+    | 'LEFT'
+    | 'PROMOTED'
+    | 'DEMOTED'
+    | 'TRANSFERRED'
+    | 'DOWNLOADED'
+    | 'RECOVERED';
   type:
     | 'CLUSTER'
     | 'ORGANISATION'
@@ -84,7 +91,8 @@ export interface Change {
     | 'DISPLAY_NAME'
     | 'RESOURCE_STOP'
     | 'RESOURCE_TYPES'
-    | 'PRINCIPAL_NAME';
+    | 'PRINCIPAL_NAME'
+    | 'NODE';
   project_name: string;
   id: string;
   record: HistoryRecord | null;

@@ -62,6 +62,7 @@ const kinds: Record<Change['type'], string> = {
   RESOURCE_STOP: 'stop',
   RESOURCE_TYPES: 'type declaration',
   PRINCIPAL_NAME: 'display name',
+  NODE: 'node',
 };
 
 /** The verbs for those actions that are not worded as their own names. */
@@ -313,9 +314,37 @@ function typed({ action, record, before }: Change): ComponentChildren {
   );
 }
 
+const nodeVerbs: Verbs = {
+  JOINED: 'Added',
+  LEFT: 'Removed',
+  TRANSFERRED: 'Transferred leadership to',
+  DOWNLOADED: 'Downloaded a snapshot from',
+  RECOVERED: 'Recovered the cluster from',
+};
+
+function ofNode({ action, id, record }: Change): ComponentChildren {
+  return (
+    <>
+      {nodeVerbs[action] ?? capitalized(action)} node <BoldName name={record?.name || id} />
+      {record?.description && ` (${record.description})`}
+    </>
+  );
+}
+
+/** held words a hold, a release or a repair. It returns nothing for other changes to the cluster. */
+function held({ action, id, record }: Change): string | undefined {
+  if (action === 'STOPPED') return 'Put the cluster on hold';
+  if (action === 'STARTED' && record?.name === 'unrepaired')
+    return 'Released the cluster from its hold without repeating the lost removals';
+  if (action === 'STARTED') return 'Released the cluster from its hold';
+  if (record?.name === 'repaired') return `Repeated the lost removals of organisation ${record.description || id}`;
+  return undefined;
+}
+
 function deed(change: Change, hasEnded: boolean): ComponentChildren {
   const { record, before } = change;
   if (change.type === 'LINK') return linked(change);
+  if (change.type === 'NODE') return ofNode(change);
   if (change.type === 'DISPLAY_NAME' || change.type === 'PRINCIPAL_NAME') return named(change);
   if (change.type === 'RESOURCE_TYPES') return typed(change);
   if (change.type.startsWith('PROVIDER_')) return pushed(change);
@@ -377,8 +406,7 @@ function deed(change: Change, hasEnded: boolean): ComponentChildren {
       <>Restored inheritance at {where} (opened)</>
     );
   }
-  if (change.type === 'CLUSTER' && change.action === 'STOPPED') return <>Put the cluster on hold</>;
-  if (change.type === 'CLUSTER' && change.action === 'STARTED') return <>Released the cluster from its hold</>;
+  if (change.type === 'CLUSTER' && held(change)) return held(change);
   if (change.type === 'PRINCIPAL' && isWithdrawn) return <>Withdrew from the stop of {who}, which a mapping keeps</>;
   if (change.type === 'PRINCIPAL')
     return change.action === 'STOPPED' ? (
