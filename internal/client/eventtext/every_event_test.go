@@ -56,6 +56,7 @@ var eventWords = map[string]string{
 	"invalidate a key":                   "invalidated key ci",
 	"hold the cluster":                   "put the cluster on hold",
 	"release the cluster":                "released the cluster from its hold",
+	"confirm a repair":                   "repeated the lost removals of organisation 10000000-0000-0000-0000-000000000000",
 	"limit the history":                  "limited the history to 2.0 MiB",
 	"limit the rate of a key":            "set the rate limits of key ci to bulk 7 per minute",
 	"limit the rates of the cluster":     "set the rate limits of the cluster to checks 10000, management 1000, bulk 100 per minute",

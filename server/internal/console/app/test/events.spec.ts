@@ -23,6 +23,7 @@ const words: Record<string, string> = {
   'recover the cluster': 'Recovered the cluster from node node4',
   'hold the cluster': 'Put the cluster on hold',
   'release the cluster': 'Released the cluster from its hold',
+  'confirm a repair': 'Repeated the lost removals of organisation 10000000-0000-0000-0000-000000000000',
   'limit the history': 'Updated the cluster escalation',
   'limit the rates of the cluster': 'Updated the cluster',
   grant: 'Granted role reader to anna on /docs',
