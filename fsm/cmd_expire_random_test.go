@@ -3,6 +3,7 @@ package fsm
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -100,6 +101,11 @@ func (h *expiryHistory) next() clusterOperation {
 // restore brings back an earlier state, without what has expired by now.
 func (h *expiryHistory) restore() error {
 	now, id := h.clock(), h.id()
+	before := h.model.clone()
+	maps.DeleteFunc(before.keys, func(id ID, _ *keyModel) bool { // the model does not know when those of deleted projects are swept
+		_, isKnown := h.store.State().keys.ids.Get(base.MapKey(id))
+		return !isKnown
+	})
 	h.must(&BeginRestore{id, uint64(len(h.backup))})
 	for i := 0; i < len(h.backup); i += MaxChunkBytes {
 		h.must(&RestoreChunk{id, uint64(i), h.backup[i:min(i+MaxChunkBytes, len(h.backup))]})
@@ -114,6 +120,9 @@ func (h *expiryHistory) restore() error {
 		for _, p := range o.projects {
 			h.model.expire(Scope{Organisation: o.id, Project: p.id}, now)
 		}
+	}
+	if level >= base.LevelOfRepairs {
+		h.model.keepKeyRestrictions(before)
 	}
 	h.total.restored++
 	return nil

@@ -59,7 +59,9 @@ func TestStartCluster(t *testing.T) {
 
 		m := newMachine(t)
 		m.must(&SetRateLimits{Limits: DefaultRateLimits})
-		restored := m.store.State().AfterRestore(backup, c.Time)
+		current := *m.store.State()
+		current.Revision = 1 // as in a new cluster, since mappings are stale from the revision of the restore
+		restored := current.AfterRestore(backup, c.Time)
 		for was := range restored.Organisations(ID{}) {
 			for p := range was.Projects("") {
 				if is := s.projectIn(Scope{Organisation: was.ID, Project: p.ID}); !p.IsBuiltIn() && !bytes.Equal(projectRecords(p), projectRecords(is)) {
