@@ -1,7 +1,7 @@
 version: v2
 # go run heeds GOFLAGS. With go tool, a build with -trimpath would compile the standard library once more for each plugin.
 plugins:
-  - local: [go, run, -modfile=scripts/tools/go.mod, google.golang.org/protobuf/cmd/protoc-gen-go]
+  - local: [go, -C, scripts/tools, run, ./protoc-gen-remit]
     out: .
     opt:
       - paths=source_relative

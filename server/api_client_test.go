@@ -10,12 +10,12 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	permioorganisationv1 "github.com/remit-io/remit/proto/permio/organisation/v1"
 	permiov1 "github.com/remit-io/remit/proto/permio/permissions/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/proto/registry"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
 
@@ -137,7 +137,7 @@ func newRequest(m protoreflect.MethodDescriptor) proto.Message { return newMessa
 
 // newMessage returns an empty message.
 func newMessage(m protoreflect.MessageDescriptor) proto.Message {
-	kind, err := protoregistry.GlobalTypes.FindMessageByName(m.FullName())
+	kind, err := registry.Types.FindMessageByName(m.FullName())
 	if err != nil {
 		panic(err)
 	}
@@ -153,7 +153,7 @@ func (api *apiClient) fullName(m protoreflect.MethodDescriptor) string {
 
 // call makes the one call that takes the request.
 func (api *apiClient) call(ctx context.Context, req proto.Message, opts ...grpc.CallOption) (proto.Message, error) {
-	kind, err := protoregistry.GlobalTypes.FindMessageByName(methodFor(req).Output().FullName())
+	kind, err := registry.Types.FindMessageByName(methodFor(req).Output().FullName())
 	if err != nil {
 		panic(err)
 	}

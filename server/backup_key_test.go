@@ -8,11 +8,11 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"github.com/remit-io/remit/fsm"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/proto/registry"
 	"github.com/remit-io/remit/server/internal/adminauth"
 )
 
@@ -24,7 +24,7 @@ func TestBackupKeyOnlyTakesSnapshots(t *testing.T) {
 	key := api.caller(do(api, api.CreateBackupKey, createBackupKey).ApiKey)
 	var allowed []string
 	denied := 0
-	protoregistry.GlobalFiles.RangeFiles(func(file protoreflect.FileDescriptor) bool {
+	registry.Files.RangeFiles(func(file protoreflect.FileDescriptor) bool {
 		for i := range file.Services().Len() {
 			service := file.Services().Get(i)
 			for j := range service.Methods().Len() {

@@ -305,11 +305,7 @@ func TestStaleness(t *testing.T) {
 				for _, req := range readRequests() {
 					api.refuse(t, api.ctx, req, "STATE_TOO_OLD")
 					api.refuse(t, api.ctx, with(req, "consistency", minimizeLatency), "STATE_TOO_OLD")
-					if _, err := api.call(api.ctx, with(req, "token", written)); err != nil {
-						t.Errorf("%T at a state that is there: %v", req, err)
-					}
-					api.refuse(t, withKey(ctx, metadataBounded, "true"), with(req, "token", written), "STATE_TOO_OLD")
-					api.refuse(t, withKey(ctx, metadataBounded, "yes"), with(req, "token", written), "INVALID_HEADER")
+					api.refuse(t, api.ctx, with(req, "token", written), "STATE_TOO_OLD")
 				}
 				if err := n.server.Ready(); err == nil || !strings.Contains(err.Error(), "old") {
 					t.Errorf("ready: %v", err)

@@ -10,12 +10,12 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/proto/registry"
 	"github.com/remit-io/remit/server/internal/adminauth"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
@@ -116,7 +116,7 @@ func TestNothingNamesEveryone(t *testing.T) {
 				} else {
 					values["GetGroup name"], values["ListGroupMembers name"] = "group:staff", "group:staff"
 				}
-				found, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(full))
+				found, err := registry.Files.FindDescriptorByName(protoreflect.FullName(full))
 				if err != nil {
 					t.Fatal(err)
 				}

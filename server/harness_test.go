@@ -18,7 +18,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/reflection"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 
@@ -303,7 +302,7 @@ func (n *node) listenOn(listener *bufconn.Listener, wrapped net.Listener, more .
 	s := grpc.NewServer(grpc.ForceServerCodecV2(codec.Codec()), grpc.UnknownServiceHandler(rpc.UnknownMethod), grpc.UnaryInterceptor(n.server.Interceptor),
 		grpc.StreamInterceptor(n.server.StreamInterceptor), grpc.MaxRecvMsgSize(rpc.MaxRequestBytes))
 	n.server.RegisterForClients(s)
-	reflection.Register(s)
+	RegisterReflection(s)
 	for _, register := range more {
 		register(s)
 	}

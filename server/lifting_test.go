@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -14,6 +13,7 @@ import (
 	identityv1 "github.com/remit-io/remit/proto/identity/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/proto/registry"
 	"github.com/remit-io/remit/server/internal/adminauth"
 )
 
@@ -66,7 +66,7 @@ func TestSCIMKeyOnlyProvisions(t *testing.T) {
 	scim := c.pushing()
 	c.administers("key:"+c.provider.ScimKeyId, fsm.RoleEditor)
 	allowed, tried := " WhoAmI PushEntry DeleteEntry ListEntries ", 0
-	protoregistry.GlobalFiles.RangeFiles(func(file protoreflect.FileDescriptor) bool {
+	registry.Files.RangeFiles(func(file protoreflect.FileDescriptor) bool {
 		for i := range file.Services().Len() {
 			service := file.Services().Get(i)
 			for j := range service.Methods().Len() {

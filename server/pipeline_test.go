@@ -4,7 +4,6 @@ import "time"
 
 // The metadata of the pipeline, as clients and nodes of other releases know it.
 const (
-	metadataBounded         = "remit-bounded-staleness"
 	metadataConsistency     = "remit-consistency"
 	metadataForwarded       = "remit-forwarded"
 	metadataNode            = "remit-node"

@@ -16,13 +16,13 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/proto/registry"
 	"github.com/remit-io/remit/scripts/framework/testsize"
 	"github.com/remit-io/remit/server/internal/adminauth"
 )
@@ -178,7 +178,7 @@ func shortMethod(m protoreflect.MethodDescriptor) string {
 
 // everyMethod returns the methods that have admin permissions, those of the permio packages last.
 func everyMethod() (all []protoreflect.MethodDescriptor) {
-	protoregistry.GlobalFiles.RangeFiles(func(file protoreflect.FileDescriptor) bool {
+	registry.Files.RangeFiles(func(file protoreflect.FileDescriptor) bool {
 		for i := 0; i < file.Services().Len() && strings.HasPrefix(file.Path(), "proto/"); i++ {
 			for methods, j := file.Services().Get(i).Methods(), 0; j < methods.Len(); j++ {
 				if _, ok := adminauth.Rules[shortMethod(methods.Get(j))]; ok {

@@ -16,11 +16,11 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/proto/registry"
 	"github.com/remit-io/remit/proto/revision"
 )
 
@@ -81,8 +81,8 @@ func inWorld(t *testing.T, test func(t *testing.T, w *world)) {
 
 func (w *world) serve(node string, stream grpc.ServerStream) error {
 	name, _ := grpc.MethodFromServerStream(stream)
-	method, _ := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(strings.ReplaceAll(name[1:], "/", ".")))
-	kind, _ := protoregistry.GlobalTypes.FindMessageByName(method.(protoreflect.MethodDescriptor).Input().FullName())
+	method, _ := registry.Files.FindDescriptorByName(protoreflect.FullName(strings.ReplaceAll(name[1:], "/", ".")))
+	kind, _ := registry.Types.FindMessageByName(method.(protoreflect.MethodDescriptor).Input().FullName())
 	s := seen{ctx: stream.Context(), node: node, request: kind.New().Interface()}
 	s.headers, _ = metadata.FromIncomingContext(s.ctx)
 	if err := stream.RecvMsg(s.request); err != nil {

@@ -33,7 +33,7 @@ const (
 	askTimeout = 500 * time.Millisecond
 	// A node that starts tries so long to compare all that it has, with a pause between two
 	// tries.
-	startTimeout = 300 * time.Millisecond
+	startTimeout = 2 * time.Second
 	startPause   = 10 * time.Millisecond
 )
 

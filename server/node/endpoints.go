@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/peer"
-	"google.golang.org/grpc/reflection"
 	"google.golang.org/grpc/tap"
 
 	"github.com/remit-io/remit/server"
@@ -103,7 +102,7 @@ func (n *Node) newClientServer(api *server.Server) *grpc.Server {
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPing, PermitWithoutStream: true}),
 	)...)
 	api.RegisterForClients(s)
-	reflection.Register(s)
+	server.RegisterReflection(s)
 	return s
 }
 

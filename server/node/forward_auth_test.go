@@ -224,7 +224,7 @@ func TestForwardAuthDialects(t *testing.T) {
 
 		// remit's own headers would fail the call, or change it, if they reached it.
 		{"200 corp/anna", "wiki", "GET /wiki/1", []string{
-			anna, "Remit-Consistency: wrong", "Remit-Token: wrong", "Remit-Bounded-Staleness: wrong", "Remit-Request-Id: a", "Remit-Request-Id: b",
+			anna, "Remit-Consistency: wrong", "Remit-Token: wrong", "Remit-Request-Id: a", "Remit-Request-Id: b",
 			"Remit-On-Behalf-Of: \xff", "Content-Encoding: wrong",
 		}},
 		{noCredentials, "wiki", "GET /wiki/1", []string{"Remit-Console: 1", "Origin: https://a.example", "Cookie: remit-session=" + p.idp.Token(nil)}},

@@ -19,10 +19,10 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/proto/registry"
 )
 
 // A Proxy stands in front of a real node, and records the calls. A test that needs what one healthy node of this release cannot do,
@@ -69,7 +69,7 @@ func StartProxyFor(t *testing.T, n *Node, options ...grpc.ServerOption) *Proxy {
 func (p *Proxy) handle(_ any, stream grpc.ServerStream) error {
 	ctx := stream.Context()
 	method, _ := grpc.Method(ctx)
-	found, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(strings.ReplaceAll(method[1:], "/", ".")))
+	found, err := registry.Files.FindDescriptorByName(protoreflect.FullName(strings.ReplaceAll(method[1:], "/", ".")))
 	if err != nil {
 		return status.Error(codes.Unimplemented, "unknown method")
 	}
@@ -114,7 +114,7 @@ func (p *Proxy) handle(_ any, stream grpc.ServerStream) error {
 }
 
 func newMessage(described protoreflect.MessageDescriptor) proto.Message {
-	kind, _ := protoregistry.GlobalTypes.FindMessageByName(described.FullName()) // generated with its service
+	kind, _ := registry.Types.FindMessageByName(described.FullName()) // generated with its service
 	return kind.New().Interface()
 }
 

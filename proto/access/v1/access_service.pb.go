@@ -12,6 +12,7 @@ import (
 	v11 "github.com/remit-io/remit/proto/history/v1"
 	v12 "github.com/remit-io/remit/proto/pagination/v1"
 	v1 "github.com/remit-io/remit/proto/permissions/v1"
+	registry "github.com/remit-io/remit/proto/registry"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
@@ -5340,7 +5341,7 @@ type StopReceipt struct {
 	// was out of touch.
 	AppliedAt *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=applied_at,json=appliedAt,proto3,oneof" json:"applied_at,omitempty"`
 	// Whether the node failed to acknowledge the stop within its staleness bound. Until it catches
-	// up, it serves only requests that read at an older revision token.
+	// up, it serves no checks.
 	OutOfTouch bool `protobuf:"varint,3,opt,name=out_of_touch,json=outOfTouch,proto3" json:"out_of_touch,omitempty"`
 	// The staleness bound of an out-of-touch node, in milliseconds. Unset for other nodes.
 	StalenessBoundMs *int64 `protobuf:"varint,4,opt,name=staleness_bound_ms,json=stalenessBoundMs,proto3,oneof" json:"staleness_bound_ms,omitempty"`
@@ -11510,7 +11511,9 @@ func file_proto_access_v1_access_service_proto_init() {
 	file_proto_access_v1_access_service_proto_msgTypes[109].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: registry.Types,
 		File: protoimpl.DescBuilder{
+			FileRegistry:  registry.Files,
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_access_v1_access_service_proto_rawDesc), len(file_proto_access_v1_access_service_proto_rawDesc)),
 			NumEnums:      4,

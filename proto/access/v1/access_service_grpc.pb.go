@@ -128,9 +128,9 @@ type AccessServiceClient interface {
 	// StopPrincipal stops (suspends) a principal or an API key. Every check for the principal is
 	// denied regardless of its current or future grants, including checks in which it acts for
 	// someone else. A stopped key cannot make calls, and neither can keys bound to a stopped
-	// principal. The call succeeds once no node allows access any longer, except to requests that read
-	// at an older revision token. If that cannot be confirmed, it fails with NOT_EVERYWHERE, and the
-	// stop remains committed. It does not wait for local replicas or client caches.
+	// principal. The call succeeds once no node allows access any longer. If that cannot be
+	// confirmed, it fails with NOT_EVERYWHERE, and the stop remains committed. It does not wait for
+	// local replicas or client caches.
 	StopPrincipal(ctx context.Context, in *StopPrincipalRequest, opts ...grpc.CallOption) (*StopPrincipalResponse, error)
 	// StartPrincipal lifts the stop on a principal or an API key.
 	StartPrincipal(ctx context.Context, in *StartPrincipalRequest, opts ...grpc.CallOption) (*StartPrincipalResponse, error)
@@ -666,9 +666,9 @@ type AccessServiceServer interface {
 	// StopPrincipal stops (suspends) a principal or an API key. Every check for the principal is
 	// denied regardless of its current or future grants, including checks in which it acts for
 	// someone else. A stopped key cannot make calls, and neither can keys bound to a stopped
-	// principal. The call succeeds once no node allows access any longer, except to requests that read
-	// at an older revision token. If that cannot be confirmed, it fails with NOT_EVERYWHERE, and the
-	// stop remains committed. It does not wait for local replicas or client caches.
+	// principal. The call succeeds once no node allows access any longer. If that cannot be
+	// confirmed, it fails with NOT_EVERYWHERE, and the stop remains committed. It does not wait for
+	// local replicas or client caches.
 	StopPrincipal(context.Context, *StopPrincipalRequest) (*StopPrincipalResponse, error)
 	// StartPrincipal lifts the stop on a principal or an API key.
 	StartPrincipal(context.Context, *StartPrincipalRequest) (*StartPrincipalResponse, error)

@@ -14,6 +14,7 @@ import (
 	v13 "github.com/remit-io/remit/proto/organisation/v1"
 	v1 "github.com/remit-io/remit/proto/pagination/v1"
 	v11 "github.com/remit-io/remit/proto/permissions/v1"
+	registry "github.com/remit-io/remit/proto/registry"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
@@ -49,8 +50,7 @@ type ApplyRequest struct {
 	// Wait until no node can serve data from before the changes: every node has either applied them
 	// or been unreachable for longer than its own staleness bound, 10 seconds by default. If that
 	// cannot be confirmed, the call fails with NOT_EVERYWHERE, and the changes remain committed. Local
-	// replicas, client caches and checks that read at an older revision token can still see the
-	// earlier state.
+	// replicas and client caches can still see the earlier state.
 	Everywhere bool `protobuf:"varint,7,opt,name=everywhere,proto3" json:"everywhere,omitempty"`
 	// A name, up to 256 bytes, that groups the changes of several calls into one operation. Use the
 	// same name in each call and a new one, such as a UUID, for each operation. It is recorded in the
@@ -8076,7 +8076,9 @@ func file_proto_changes_v1_changes_service_proto_init() {
 	file_proto_changes_v1_changes_service_proto_msgTypes[53].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: registry.Types,
 		File: protoimpl.DescBuilder{
+			FileRegistry:  registry.Files,
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_changes_v1_changes_service_proto_rawDesc), len(file_proto_changes_v1_changes_service_proto_rawDesc)),
 			NumEnums:      0,

@@ -9,6 +9,7 @@
 package clusterv1
 
 import (
+	registry "github.com/remit-io/remit/proto/registry"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
@@ -3266,7 +3267,9 @@ func file_proto_cluster_v1_cluster_service_proto_init() {
 	file_proto_cluster_v1_cluster_service_proto_msgTypes[35].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: registry.Types,
 		File: protoimpl.DescBuilder{
+			FileRegistry:  registry.Files,
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_cluster_v1_cluster_service_proto_rawDesc), len(file_proto_cluster_v1_cluster_service_proto_rawDesc)),
 			NumEnums:      0,

@@ -76,8 +76,9 @@ type ClusterServiceClient interface {
 	BeginRestore(ctx context.Context, in *BeginRestoreRequest, opts ...grpc.CallOption) (*BeginRestoreResponse, error)
 	// RestoreChunk uploads the next chunk of the snapshot.
 	RestoreChunk(ctx context.Context, in *RestoreChunkRequest, opts ...grpc.CallOption) (*RestoreChunkResponse, error)
-	// CommitRestore replaces all data with the snapshot, atomically on all nodes. From then on, the
-	// API keys in the snapshot are valid. Other keys and older revision tokens are not.
+	// CommitRestore replaces all data with the snapshot, atomically on all nodes, and puts the
+	// cluster on hold. From then on, the API keys in the snapshot are valid, unless they have been
+	// invalidated since. Older revision tokens are not.
 	CommitRestore(ctx context.Context, in *CommitRestoreRequest, opts ...grpc.CallOption) (*CommitRestoreResponse, error)
 	// Verify compares the data of all nodes at the same revision.
 	Verify(ctx context.Context, in *VerifyRequest, opts ...grpc.CallOption) (*VerifyResponse, error)
@@ -320,8 +321,9 @@ type ClusterServiceServer interface {
 	BeginRestore(context.Context, *BeginRestoreRequest) (*BeginRestoreResponse, error)
 	// RestoreChunk uploads the next chunk of the snapshot.
 	RestoreChunk(context.Context, *RestoreChunkRequest) (*RestoreChunkResponse, error)
-	// CommitRestore replaces all data with the snapshot, atomically on all nodes. From then on, the
-	// API keys in the snapshot are valid. Other keys and older revision tokens are not.
+	// CommitRestore replaces all data with the snapshot, atomically on all nodes, and puts the
+	// cluster on hold. From then on, the API keys in the snapshot are valid, unless they have been
+	// invalidated since. Older revision tokens are not.
 	CommitRestore(context.Context, *CommitRestoreRequest) (*CommitRestoreResponse, error)
 	// Verify compares the data of all nodes at the same revision.
 	Verify(context.Context, *VerifyRequest) (*VerifyResponse, error)

@@ -7,6 +7,7 @@
 package clusterv1
 
 import (
+	registry "github.com/remit-io/remit/proto/registry"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
@@ -150,7 +151,7 @@ type HoldReceipt struct {
 	// was out of touch.
 	AppliedAt *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=applied_at,json=appliedAt,proto3,oneof" json:"applied_at,omitempty"`
 	// Whether the node failed to acknowledge the hold within its staleness bound. Until it catches
-	// up, it serves only requests that read at an older revision token.
+	// up, it serves no checks.
 	OutOfTouch bool `protobuf:"varint,3,opt,name=out_of_touch,json=outOfTouch,proto3" json:"out_of_touch,omitempty"`
 	// The staleness bound of an out-of-touch node, in milliseconds.
 	StalenessBoundMs *int64 `protobuf:"varint,4,opt,name=staleness_bound_ms,json=stalenessBoundMs,proto3,oneof" json:"staleness_bound_ms,omitempty"`
@@ -544,7 +545,9 @@ func file_proto_cluster_v1_hold_service_proto_init() {
 	file_proto_cluster_v1_hold_service_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: registry.Types,
 		File: protoimpl.DescBuilder{
+			FileRegistry:  registry.Files,
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_cluster_v1_hold_service_proto_rawDesc), len(file_proto_cluster_v1_hold_service_proto_rawDesc)),
 			NumEnums:      0,

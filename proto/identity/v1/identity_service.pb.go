@@ -10,6 +10,7 @@ package identityv1
 
 import (
 	v1 "github.com/remit-io/remit/proto/permissions/v1"
+	registry "github.com/remit-io/remit/proto/registry"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
@@ -1861,7 +1862,9 @@ func file_proto_identity_v1_identity_service_proto_init() {
 	file_proto_identity_v1_identity_service_proto_msgTypes[15].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: registry.Types,
 		File: protoimpl.DescBuilder{
+			FileRegistry:  registry.Files,
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_identity_v1_identity_service_proto_rawDesc), len(file_proto_identity_v1_identity_service_proto_rawDesc)),
 			NumEnums:      1,

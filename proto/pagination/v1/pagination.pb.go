@@ -9,6 +9,7 @@
 package paginationv1
 
 import (
+	registry "github.com/remit-io/remit/proto/registry"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -174,7 +175,9 @@ func file_proto_pagination_v1_pagination_proto_init() {
 	file_proto_pagination_v1_pagination_proto_msgTypes[0].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: registry.Types,
 		File: protoimpl.DescBuilder{
+			FileRegistry:  registry.Files,
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_pagination_v1_pagination_proto_rawDesc), len(file_proto_pagination_v1_pagination_proto_rawDesc)),
 			NumEnums:      0,

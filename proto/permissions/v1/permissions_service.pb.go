@@ -12,6 +12,7 @@ package permissionsv1
 
 import (
 	v1 "github.com/remit-io/remit/proto/pagination/v1"
+	registry "github.com/remit-io/remit/proto/registry"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
@@ -4813,7 +4814,9 @@ func file_proto_permissions_v1_permissions_service_proto_init() {
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[41].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: registry.Types,
 		File: protoimpl.DescBuilder{
+			FileRegistry:  registry.Files,
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_permissions_v1_permissions_service_proto_rawDesc), len(file_proto_permissions_v1_permissions_service_proto_rawDesc)),
 			NumEnums:      1,

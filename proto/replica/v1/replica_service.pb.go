@@ -10,6 +10,7 @@ package replicav1
 
 import (
 	v1 "github.com/remit-io/remit/proto/permissions/v1"
+	registry "github.com/remit-io/remit/proto/registry"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -532,7 +533,9 @@ func file_proto_replica_v1_replica_service_proto_init() {
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: registry.Types,
 		File: protoimpl.DescBuilder{
+			FileRegistry:  registry.Files,
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_replica_v1_replica_service_proto_rawDesc), len(file_proto_replica_v1_replica_service_proto_rawDesc)),
 			NumEnums:      0,

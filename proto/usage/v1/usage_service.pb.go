@@ -10,6 +10,7 @@ import (
 	v11 "github.com/remit-io/remit/proto/access/v1"
 	v1 "github.com/remit-io/remit/proto/pagination/v1"
 	v12 "github.com/remit-io/remit/proto/permissions/v1"
+	registry "github.com/remit-io/remit/proto/registry"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
@@ -1691,7 +1692,9 @@ func file_proto_usage_v1_usage_service_proto_init() {
 	file_proto_usage_v1_usage_service_proto_msgTypes[1].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: registry.Types,
 		File: protoimpl.DescBuilder{
+			FileRegistry:  registry.Files,
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_usage_v1_usage_service_proto_rawDesc), len(file_proto_usage_v1_usage_service_proto_rawDesc)),
 			NumEnums:      0,

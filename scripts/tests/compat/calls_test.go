@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	_ "github.com/remit-io/remit/proto/access/v1"
@@ -19,6 +18,7 @@ import (
 	_ "github.com/remit-io/remit/proto/permio/organisation/v1"
 	_ "github.com/remit-io/remit/proto/permio/permissions/v1"
 	_ "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/proto/registry"
 	_ "github.com/remit-io/remit/proto/replica/v1"
 	_ "github.com/remit-io/remit/proto/usage/v1"
 )
@@ -27,7 +27,7 @@ import (
 // would leave out a mistake, too.
 func TestCalls(t *testing.T) {
 	methods := map[string]protoreflect.MethodDescriptor{}
-	protoregistry.GlobalFiles.RangeFiles(func(f protoreflect.FileDescriptor) bool {
+	registry.Files.RangeFiles(func(f protoreflect.FileDescriptor) bool {
 		for i := range f.Services().Len() {
 			for k := range f.Services().Get(i).Methods().Len() {
 				m := f.Services().Get(i).Methods().Get(k)

@@ -15,7 +15,6 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/remit-io/remit/fsm"
@@ -25,6 +24,7 @@ import (
 	_ "github.com/remit-io/remit/proto/identity/v1"
 	_ "github.com/remit-io/remit/proto/mappings/v1"
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/proto/registry"
 	"github.com/remit-io/remit/server/signin/signintest"
 )
 
@@ -171,7 +171,7 @@ var harmlessCalls = regexp.MustCompile(`^(Get|List|Describe|Check|BatchCheck|Wat
 // apiMethods returns those of the public services by name.
 func apiMethods() map[string]protoreflect.MethodDescriptor {
 	all := map[string]protoreflect.MethodDescriptor{}
-	protoregistry.GlobalFiles.RangeFiles(func(f protoreflect.FileDescriptor) bool {
+	registry.Files.RangeFiles(func(f protoreflect.FileDescriptor) bool {
 		isPublic := strings.HasPrefix(f.Path(), "proto/") && !regexp.MustCompile(`^proto/(node|replica|permio)/`).MatchString(f.Path())
 		for i := 0; isPublic && i < f.Services().Len(); i++ {
 			methods := f.Services().Get(i).Methods()

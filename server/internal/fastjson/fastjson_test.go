@@ -11,7 +11,6 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/dynamicpb"
 	_ "google.golang.org/protobuf/types/known/structpb"
 
@@ -23,12 +22,13 @@ import (
 	_ "github.com/remit-io/remit/proto/mappings/v1"
 	_ "github.com/remit-io/remit/proto/organisation/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/proto/registry"
 	_ "github.com/remit-io/remit/proto/usage/v1"
 )
 
 // allTypes returns the messages of the API and the well-known types, by name.
 func allTypes() (all []protoreflect.MessageType) {
-	for t := range protoregistry.GlobalTypes.RangeMessages {
+	for t := range registry.Types.RangeMessages {
 		all = append(all, t)
 	}
 	slices.SortFunc(all, func(a, b protoreflect.MessageType) int {

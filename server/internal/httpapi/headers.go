@@ -13,7 +13,7 @@ import (
 // forwarded are the headers that go on as metadata. Everything else stays here:
 // metadata may carry what only nodes may say to each other.
 var forwarded = []string{
-	"Authorization", "Remit-Consistency", "Remit-Token", "Remit-Bounded-Staleness", "Remit-Request-Id", "Remit-Reason", "Remit-On-Behalf-Of",
+	"Authorization", "Remit-Consistency", "Remit-Token", "Remit-Request-Id", "Remit-Reason", "Remit-On-Behalf-Of",
 	"Remit-Wildcard", "Remit-Fresh-Mapping", "Remit-Allow-Stale",
 }
 

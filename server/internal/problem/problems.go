@@ -73,7 +73,7 @@ var (
 var (
 	HeaderRepeated  = reason.New(codes.InvalidArgument, "INVALID_HEADER", "header %s appears %s times: send it once", "header", "")
 	HeaderEncoding  = reason.New(codes.InvalidArgument, "INVALID_HEADER", "malformed %s: percent-encode it as UTF-8, with %%25 for a percent sign", "header")
-	BoundedWrong    = reason.New(codes.InvalidArgument, "INVALID_HEADER", "invalid %s %q: expected true or false", "header", "")
+	BooleanWrong    = reason.New(codes.InvalidArgument, "INVALID_HEADER", "invalid %s %q: expected true or false", "header", "")
 	HeaderMalformed = reason.New(codes.InvalidArgument, "INVALID_HEADER", "malformed %s: run the same release on all nodes", "header")
 	RequestIDWrong  = reason.New(codes.InvalidArgument, "INVALID_REQUEST_ID",
 		"invalid remit-request-id %q: expected a UUID, or 16 random bytes as 32 hexadecimal digits", "request_id")

@@ -8,11 +8,11 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/proto/registry"
 )
 
 // withEnd makes a method of a generated client's function, for a change that can end by itself. Its request has one field more,
@@ -55,7 +55,7 @@ func withUntil(request protoreflect.MessageDescriptor) protoreflect.MessageType 
 		Proto3Optional: proto.Bool(true), OneofIndex: proto.Int32(int32(len(message.OneofDecl))),
 	})
 	message.OneofDecl = append(message.OneofDecl, &descriptorpb.OneofDescriptorProto{Name: proto.String("_until")})
-	wider, err := protodesc.NewFile(file, protoregistry.GlobalFiles)
+	wider, err := protodesc.NewFile(file, registry.Files)
 	if err != nil {
 		panic(err) // at the first call, and so in its test
 	}

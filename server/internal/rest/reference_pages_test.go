@@ -13,7 +13,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"github.com/remit-io/remit/proto/registry"
 )
 
 // A documentedService has a page in docs/reference/api.
@@ -95,7 +96,7 @@ func (p *servicePage) grpcOnly() []string {
 // addPages writes the calls of all services, and then the records that those use.
 func (r *reference) addPages() {
 	for _, service := range documentedServices {
-		descriptor, err := protoregistry.GlobalFiles.FindDescriptorByName(service.name)
+		descriptor, err := registry.Files.FindDescriptorByName(service.name)
 		if err != nil {
 			r.t.Fatalf("documentedServices has %s: %v", service.name, err)
 		}

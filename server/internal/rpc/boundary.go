@@ -12,12 +12,12 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/proto/registry"
 	"github.com/remit-io/remit/server/internal/adminauth"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/shadow"
@@ -76,7 +76,7 @@ func isTraced(method string) bool {
 		return false
 	}
 	name := strings.ReplaceAll(strings.TrimPrefix(method, "/"), "/", ".")
-	_, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(name))
+	_, err := registry.Files.FindDescriptorByName(protoreflect.FullName(name))
 	return err == nil
 }
 

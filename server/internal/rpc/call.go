@@ -26,7 +26,6 @@ const (
 	MetadataOrganisation  = "remit-organisation"
 	metadataConsistency   = "remit-consistency"
 	metadataToken         = "remit-token"
-	metadataBounded       = "remit-bounded-staleness"
 	metadataFreshMapping  = "remit-fresh-mapping"
 	metadataAllowStale    = "remit-allow-stale"
 	MetadataRequestID     = "remit-request-id"

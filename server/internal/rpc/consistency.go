@@ -45,7 +45,7 @@ func (s *States) Choose(ctx context.Context, req any) (state *fsm.State, mode pe
 	}
 	switch mode {
 	case permissionsv1.Consistency_AT_LEAST_AS_FRESH:
-		if err = s.checkBound(ctx); err == nil {
+		if err = s.Fresh.check(); err == nil { // an old token must not let a node that is cut off allow a stopped user
 			state, err = s.readAtLeast(ctx, text)
 		}
 	case permissionsv1.Consistency_FULLY_CONSISTENT:
@@ -55,17 +55,6 @@ func (s *States) Choose(ctx context.Context, req any) (state *fsm.State, mode pe
 		state = s.Store.State()
 	}
 	return state, mode, err
-}
-
-// checkBound fails if the caller wants the staleness bound to hold beside its token, and the state is older.
-func (s *States) checkBound(ctx context.Context) error {
-	switch text, err := single(ctx, metadataBounded); {
-	case err != nil || text == "" || text == "false":
-		return err
-	case text != "true":
-		return problem.BoundedWrong.With(metadataBounded, text)
-	}
-	return s.Fresh.check()
 }
 
 // consistencyField reads the field: each service has an enum of its own, with

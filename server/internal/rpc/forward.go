@@ -15,9 +15,9 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
 	nodev1 "github.com/remit-io/remit/proto/node/v1"
+	"github.com/remit-io/remit/proto/registry"
 	"github.com/remit-io/remit/server/internal/adminauth"
 	"github.com/remit-io/remit/server/internal/mux"
 	"github.com/remit-io/remit/server/internal/problem"
@@ -115,11 +115,11 @@ func responseHeader(header metadata.MD) metadata.MD {
 // NewReply returns an empty message of the kind that the method answers.
 func NewReply(method string) (proto.Message, error) {
 	name := protoreflect.FullName(strings.ReplaceAll(strings.TrimPrefix(method, "/"), "/", "."))
-	found, err := protoregistry.GlobalFiles.FindDescriptorByName(name)
+	found, err := registry.Files.FindDescriptorByName(name)
 	if err != nil {
 		return nil, err
 	}
-	kind, err := protoregistry.GlobalTypes.FindMessageByName(found.(protoreflect.MethodDescriptor).Output().FullName())
+	kind, err := registry.Types.FindMessageByName(found.(protoreflect.MethodDescriptor).Output().FullName())
 	if err != nil {
 		return nil, err
 	}

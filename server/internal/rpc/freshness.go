@@ -45,14 +45,14 @@ func (f *freshness) run(ctx context.Context, log Log, store Store, tell func()) 
 
 func (f *freshness) Round(ctx context.Context, log Log, store Store) error {
 	// Shorter than the bound: a round that hangs must not make the node stale.
-	ctx, cancel := context.WithTimeout(ctx, f.Bound/4)
+	round, cancel := context.WithTimeout(ctx, f.Bound/4)
 	defer cancel()
 	sent := time.Since(f.start)
-	revision, err := log.ReadIndex(ctx)
+	revision, err := log.ReadIndex(round)
 	if err != nil {
 		return err
 	}
-	state, err := store.Wait(ctx, revision)
+	state, err := store.Wait(round, revision)
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (f *freshness) Round(ctx context.Context, log Log, store Store) error {
 		return fmt.Errorf("the cluster is not initialised yet")
 	}
 	if f.compare != nil && f.Started() != nil {
-		f.compare(ctx)
+		f.compare(ctx) // with its own time limit: what the round has left may be too little to notice a wrong state
 	}
 	f.Newest.Store(max(int64(sent), 1))
 	return nil

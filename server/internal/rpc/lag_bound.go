@@ -48,7 +48,7 @@ func (c *Call) allowsStale(ctx context.Context) (bool, error) {
 	case err != nil || text == "" || text == "false":
 		return false, err
 	case text != "true":
-		return false, problem.BoundedWrong.With(metadataAllowStale, text)
+		return false, problem.BooleanWrong.With(metadataAllowStale, text)
 	case !c.Caller.IsOperator() && c.Caller.RequireOwnership() != nil:
 		return false, problem.StaleNotAllowed.With()
 	}

@@ -147,7 +147,7 @@ func (h *handler) route(c *httpapi.Call, w http.ResponseWriter, r *http.Request)
 // forManyCalls drops the headers that are made for a single call. One request makes several, and chooses these itself.
 func forManyCalls(ctx context.Context) context.Context {
 	md, _ := metadata.FromOutgoingContext(ctx)
-	for _, name := range []string{"remit-request-id", "remit-consistency", "remit-token", "remit-bounded-staleness", "remit-reason"} {
+	for _, name := range []string{"remit-request-id", "remit-consistency", "remit-token", "remit-reason"} {
 		delete(md, name)
 	}
 	return metadata.NewOutgoingContext(ctx, md)

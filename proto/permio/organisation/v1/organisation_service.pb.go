@@ -10,6 +10,7 @@ package permioorganisationv1
 
 import (
 	v1 "github.com/remit-io/remit/proto/organisation/v1"
+	registry "github.com/remit-io/remit/proto/registry"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -687,7 +688,9 @@ func file_proto_permio_organisation_v1_organisation_service_proto_init() {
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: registry.Types,
 		File: protoimpl.DescBuilder{
+			FileRegistry:  registry.Files,
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_permio_organisation_v1_organisation_service_proto_rawDesc), len(file_proto_permio_organisation_v1_organisation_service_proto_rawDesc)),
 			NumEnums:      0,

@@ -14,6 +14,7 @@ import (
 	v12 "github.com/remit-io/remit/proto/organisation/v1"
 	v11 "github.com/remit-io/remit/proto/pagination/v1"
 	v1 "github.com/remit-io/remit/proto/permissions/v1"
+	registry "github.com/remit-io/remit/proto/registry"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -3074,7 +3075,9 @@ func file_proto_permio_permissions_v1_permissions_service_proto_init() {
 	file_proto_permio_permissions_v1_permissions_service_proto_msgTypes[29].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: registry.Types,
 		File: protoimpl.DescBuilder{
+			FileRegistry:  registry.Files,
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_permio_permissions_v1_permissions_service_proto_rawDesc), len(file_proto_permio_permissions_v1_permissions_service_proto_rawDesc)),
 			NumEnums:      3,
