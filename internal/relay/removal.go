@@ -44,6 +44,8 @@ type Removal struct {
 	isFeeding bool
 	// isLoading means that records which fit the patterns can be somebody else's, since a relay of level 33 stores them before its load.
 	isLoading bool
+	// isUnrepaired means that a restore may have brought back records whose rows are gone. It is known only without a database.
+	isUnrepaired bool
 	// digests are those by which the project remembers the mapping, so that it can be reinstalled.
 	digests []string
 }
@@ -63,11 +65,15 @@ func NewRemoval(ctx context.Context, project *remote.Project, name string) (*Rem
 		if m.Name == name {
 			texts := append(m.Report.GetProblems(), m.Report.GetActivity())
 			digests := slices.DeleteFunc([]string{m.Digest, deployed}, func(digest string) bool { return digest == "" })
-			return &Removal{project: project, name: name, isLoading: slices.ContainsFunc(texts, isOfLoad), digests: digests}, nil
+			isLoading := slices.ContainsFunc(texts, isOfLoad)
+			return &Removal{project: project, name: name, isLoading: isLoading, isUnrepaired: m.Unrepaired, digests: digests}, nil
 		}
 	}
 	return nil, fmt.Errorf("the project has no mapping %q: remit sync list shows their names", name)
 }
+
+// IsUnrepaired reports whether keeping the records would keep access that a restore has brought back.
+func (r *Removal) IsUnrepaired() bool { return r.isUnrepaired }
 
 // NewRemovalOf is for the mapping of a database. It fails for a copy, which must not retire the original.
 func NewRemovalOf(ctx context.Context, project *remote.Project, db *store.Database) (*Removal, error) {

@@ -23,10 +23,11 @@ const maxListedDeletions = 20
 
 type removeFlags struct {
 	*endpoints
-	confirm        cli.Confirmation
-	keeps, deletes bool
-	name           string
-	wait           time.Duration
+	confirm         cli.Confirmation
+	keeps, deletes  bool
+	acceptsRestored bool
+	name            string
+	wait            time.Duration
 }
 
 func (e *endpoints) newRemoveCommand() *cobra.Command {
@@ -60,6 +61,8 @@ If the database is gone, use --name instead of --database. If the command is int
 	cmd.Flags().BoolVar(&f.keeps, "keep", false, "keep the mapping's records")
 	cmd.Flags().BoolVar(&f.deletes, "delete", false, "delete the mapping's records")
 	cmd.Flags().StringVar(&f.name, "name", "", "remove the mapping with this `name` from remit, without a database; pass an empty name if the mapping file has none")
+	cmd.Flags().BoolVar(&f.acceptsRestored, "accept-restored-access", false,
+		"with --keep and --name, keep the records although no relay has repaired them since a restore")
 	cmd.Flags().DurationVar(&f.wait, "wait", time.Minute, "with --keep, maximum time to wait for remit to catch up")
 	f.confirm.AddFlag(cmd)
 	e.AddReasonFlags(cmd)
@@ -70,6 +73,12 @@ func (f *removeFlags) removeByName(cmd *cobra.Command, conn grpc.ClientConnInter
 	removal, err := relay.NewRemoval(cmd.Context(), &remote.Project{Conn: conn, Name: f.Project}, f.name)
 	if err != nil {
 		return err
+	}
+	if f.keeps && removal.IsUnrepaired() && !f.acceptsRestored {
+		return &cli.Failure{
+			Message: "no relay has repaired the mapping since a restore, so its records may allow revoked access: nothing was removed",
+			Hint:    "let a relay repair it, use --delete, or add --accept-restored-access",
+		}
 	}
 	if err := f.review(cmd, removal, f.Project); err != nil {
 		return err

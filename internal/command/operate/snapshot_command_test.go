@@ -297,7 +297,7 @@ func TestSnapshotRestore(t *testing.T) {
 	const keys = `The snapshot has these cluster keys:
   root (06000000-0000-0000-0000-000000000006) of organisation default
 Your key is one of them.
-Other keys that are not in the snapshot stop working, and invalidated keys stay invalid.
+Other keys that are not in the snapshot stop working.
 The restore puts the cluster on hold: all nodes reject checks until you run remit release.
 `
 	clitest.Fails(t, fmt.Sprintf(keys+`remit: not confirmed, so nothing changed: this replaces all of the cluster's data with %s (revision 40 of cluster 01000000-0000-0000-0000-000000000001, 1 organisations, 1 keys)

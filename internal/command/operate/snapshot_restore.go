@@ -98,7 +98,7 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 			} else {
 				fmt.Fprintln(cmd.ErrOrStderr(), "Your key is not one of them. It is added, so that you can still use it.")
 			}
-			fmt.Fprintln(cmd.ErrOrStderr(), "Other keys that are not in the snapshot stop working, and invalidated keys stay invalid.")
+			fmt.Fprintln(cmd.ErrOrStderr(), "Other keys that are not in the snapshot stop working.")
 			preview, err := previewRestore(cmd.Context(), client, b.state, hash)
 			if err != nil && dryRun { // which has no other result
 				return err

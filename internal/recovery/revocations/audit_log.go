@@ -110,9 +110,11 @@ type auditReader struct {
 	// covered is the revision of the base's epoch up to which no log is needed. isJoined says that one goes back that far.
 	covered  uint64
 	isJoined bool
-	missing  map[api.Position]int // by lost event, how many of its lines are still to come
-	seen     map[lineID]bool
-	gapAfter *uint64 // set by a gap record, until the next line shows whether it matters
+	// reachesBase says that one goes on at least to the last change that was not lost.
+	reachesBase bool
+	missing     map[api.Position]int // by lost event, how many of its lines are still to come
+	seen        map[lineID]bool
+	gapAfter    *uint64 // set by a gap record, until the next line shows whether it matters
 }
 
 type lineID struct {
@@ -186,6 +188,7 @@ func (a *auditReader) readLine(name string, text []byte) (isValid bool) {
 		a.gap("%s lacks the events between revisions %d and %d", name, *a.gapAfter, at.Revision)
 	}
 	a.gapAfter, a.isJoined = nil, a.isJoined || a.loss.isBefore(at) || at.Epoch == a.loss.base.Epoch && at.Revision <= a.covered+1
+	a.reachesBase = a.reachesBase || a.loss.has(at) || at.Epoch == a.loss.base.Epoch && at.time.UnixMilli() >= a.loss.base.Time
 	if line.Mapped {
 		a.loss.addMapped(at, line.Organisation, c)
 	} else {
@@ -208,6 +211,8 @@ func (a *auditReader) readLine(name string, text []byte) (isValid bool) {
 func (a *auditReader) findGaps() {
 	if !a.isJoined {
 		a.gap("no audit log goes back to revision %d of epoch %s", a.covered, a.LostEpoch)
+	} else if !a.reachesBase && a.From == "" {
+		a.gap("the audit logs end before revision %d of epoch %s, so they have none of the lost changes", a.LostAfter, a.LostEpoch)
 	}
 	var partial, skipped, holes []string
 	previous := a.covered

@@ -70,6 +70,8 @@ type decision struct {
 	renamed string
 	// isCarried means that the change named the other end of a move or rename.
 	isCarried bool
+	// isByRelay means that a mapping made the change, so it counts only where the restored project has none that would repeat it.
+	isByRelay bool
 }
 
 // A loss has the net effect of the changes after a base. They can arrive in any order, and more than once.
@@ -86,8 +88,8 @@ type loss struct {
 	requests map[request]decision
 	// mapped has the last time that a mapping gave each record.
 	mapped map[scopedSubject]place
-	// hasMapped means that changes by a mapping were lost too.
-	hasMapped bool
+	// byRelays has the lost changes of mappings, or is nil.
+	byRelays *loss
 }
 
 // A move is that of a resource, or the rename of a principal.
@@ -133,13 +135,17 @@ func (l *loss) addEvent(at api.Position, e *historyv1.Event) {
 	}
 }
 
-// addMapped is for a change by a mapping's relay, which repeats that itself. Repeated here, a restriction would be an operator's, and would
-// outlive its row.
+// addMapped is for a change by a mapping's relay, which repeats that itself if the mapping still exists. Repeated here, a
+// restriction would be an operator's, and would outlive its row.
 func (l *loss) addMapped(at place, organisation string, c *historyv1.Change) {
 	if !l.has(at) {
 		return
 	}
-	l.hasMapped = true
+	if l.byRelays == nil {
+		l.byRelays = newLoss(l.base, l.here, l.except)
+		l.byRelays.names = l.names
+	}
+	l.byRelays.add(at, organisation, c)
 	l.noteMapped(at, scope{organisation, c.ProjectName}, c)
 	l.except.use(at.Position)
 	if at.compare(l.last[at.Epoch]) > 0 {

@@ -67,6 +67,9 @@ func (r *repair) plan() error {
 			return err
 		}
 	}
+	for in := range r.loss.relayDecisions() {
+		r.loss.in(in)
+	}
 	byName := func(a, b scope) int {
 		return cmp.Or(cmp.Compare(a.organisation, b.organisation), cmp.Compare(a.project, b.project))
 	}
@@ -81,7 +84,7 @@ func (r *repair) plan() error {
 			return err
 		}
 	}
-	if r.loss.hasMapped {
+	if r.loss.byRelays != nil {
 		r.Notes = append(r.Notes, "a mapping's changes were lost too, and its relay repeats those: wait for that with remit sync status --wait")
 	}
 	if len(r.Except) > 0 && r.From == "" {
@@ -124,6 +127,9 @@ func (p *projectPlan) add(d decision, description, problem string) *removal {
 }
 
 func (p *projectPlan) plan() error {
+	if err := p.adoptRelayDecisions(); err != nil {
+		return err
+	}
 	var subjects []subject
 	for s, d := range p.decisions {
 		if d.until != planner.Never {
@@ -226,6 +232,11 @@ func (p *projectPlan) compare(subjects []subject) error {
 	if err != nil {
 		return err
 	}
+	maps.DeleteFunc(p.causes, func(r planner.Record, d decision) bool { return d.isByRelay && mappings.Keeps(r) })
+	maps.DeleteFunc(current.Records, func(r planner.Record, _ planner.Value) bool {
+		_, hasCause := p.causes[r]
+		return !hasCause
+	})
 	c := &planner.Comparison{Stored: current.State, Desired: planner.NewState()}
 	for r, d := range p.causes {
 		if v, isStored := current.Records[r]; r.Kind.IsRestriction() {

@@ -1,11 +1,14 @@
 package revocations_test
 
 import (
+	"crypto/rand"
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/testing/clitest"
+	mappingsv1 "github.com/remit-io/remit/proto/mappings/v1"
 	"github.com/remit-io/remit/server/node"
 )
 
@@ -123,4 +126,70 @@ func TestReleaseDoesNotWaitForMappings(t *testing.T) {
 	stage(t, "snapshot save --replace "+i.snapshot+"; snapshot restore --yes "+i.snapshot+"; recover revocations --yes; release")
 	clitest.Mentions(t, cli.ExitError, "no relay has repaired", "check anna read --on /ws/1")
 	clitest.Mentions(t, cli.ExitDenied, "denied", "check anna read --on /ws/1 --project plain")
+
+	i.SetMapping(&mappingsv1.SetMappingRequest{ExpectedCursor: "1", Progress: mappingsv1.RelayProgress_HANDED_OVER})
+	i.SetMapping(&mappingsv1.SetMappingRequest{ExpectedCursor: "1", Report: &mappingsv1.MappingReport{}}) // as by a relay of the previous release
+	clitest.Mentions(t, cli.ExitError, "no relay has repaired", "check anna read --on /ws/1")
+	clitest.Mentions(t, cli.ExitError, "--accept-restored-access", "sync remove --keep --name= --yes")
+	clitest.Stage(t, "sync remove --keep --name= --accept-restored-access --yes")
+	clitest.ExpectAccess(t, "anna read /ws/1")
+}
+
+// Each of these sources is valid, but does not have the removal.
+func TestRepairNeedsASourceOfTheLostChanges(t *testing.T) {
+	t.Parallel()
+	replace := func(i *incident) {
+		clitest.StartEmptyNode(i.t)
+		stage(i.t, "permission create other; snapshot restore --yes "+i.snapshot)
+	}
+	for name, run := range map[string]func(i *incident, earlyAudit string) (flags string){
+		"a replacement's history": func(i *incident, _ string) string { replace(i); return "" },
+		"the restored snapshot":   func(i *incident, _ string) string { i.recover(); return "--from " + i.snapshot },
+		"an older audit log":      func(i *incident, earlyAudit string) string { i.recover(); return earlyAudit },
+		"a restore after a recovery": func(i *incident, _ string) string {
+			i.recover()
+			stage(i.t, "permission create other; snapshot restore --yes "+i.snapshot)
+			return ""
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			i := newIncident(t, "")
+			first, _, _ := strings.Cut(i.settle(), "\n")
+			stage(t, "permission create later; snapshot save --replace "+i.snapshot+"; principal remove ben --yes")
+			says(t, cli.ExitError, "--yes "+run(i, clitest.Saved(t, "early", first+"\n")))
+			clitest.Mentions(t, cli.ExitError, "have not been repeated", "release")
+		})
+	}
+}
+
+func TestOtherSourceMustReachATrimmedHistory(t *testing.T) {
+	t.Parallel()
+	i := newIncident(t, "history limits --max-size 1MiB --yes")
+	stage(t, "permission create later; snapshot save "+i.snapshot+".early; principal remove ben --yes")
+	for part := range 12 {
+		var rows strings.Builder
+		rows.WriteString("principal,permission,resource\n")
+		for range 1000 {
+			rows.WriteString(rand.Text() + rand.Text() + ",read,/" + rand.Text() + rand.Text() + "\n")
+		}
+		stage(t, "import --yes "+clitest.Saved(t, fmt.Sprint(part, ".csv"), rows.String()))
+	}
+	clitest.AwaitBackup(t)
+	stage(t, "snapshot restore --yes "+i.snapshot)
+	says(t, cli.ExitError, "--yes", "no longer goes back")
+	says(t, cli.ExitError, "--yes --from "+i.snapshot+".early", "where the cluster's history begins")
+	clitest.Mentions(t, cli.ExitError, "have not been repeated", "release")
+	says(t, cli.ExitOK, "--yes --from "+i.backup.Dir, "repeated 2 of 2")
+	clitest.Stage(t, "release")
+}
+
+func TestRemovalsOfANewerMappingAreRepeated(t *testing.T) {
+	t.Parallel()
+	i := newIncident(t, "grant user:1 --role viewer --on /ws/1; grant user:2 --role viewer --on /ws/1; grant user:3 --role viewer --on /ws/1")
+	i.RegisterMapping()
+	i.Deliver(clitest.RevokeRole("user:2", "viewer", "/ws/1"), clitest.RevokeRole("user:3", "viewer", "/ws/1"))
+	i.Deliver(clitest.GrantRole("user:3", "viewer", "/ws/1"))
+	stage(t, "snapshot restore --yes "+i.snapshot+"; recover revocations --yes; release")
+	clitest.ExpectAccess(t, "user:1 read /ws/1; !user:2 read /ws/1; user:3 read /ws/1")
 }

@@ -97,7 +97,7 @@ func (r *repair) findLoss() error {
 	if r.Epoch == "" { // a backup can be from the middle of an earlier repair
 		i = max(i, slices.IndexFunc(lineage, (*organisationv1.Ancestor).GetNeedsRepair))
 	}
-	r.needsRepair = i >= 0 && lineage[i].NeedsRepair && r.After <= lineage[i].Revision
+	r.needsRepair = i >= 0 && lineage[i].NeedsRepair && r.After == 0
 	switch {
 	case r.Epoch != "" && (!isID || epoch == here.Epoch):
 		return cli.Usagef("invalid --epoch %s: expected the ID of an earlier epoch, from remit backup list or the audit log", cli.ShellWord(r.Epoch))

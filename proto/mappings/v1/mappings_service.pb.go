@@ -301,7 +301,9 @@ type Mapping struct {
 	Bounded bool `protobuf:"varint,8,opt,name=bounded,proto3" json:"bounded,omitempty"`
 	// Whether no relay has made progress for longer than the lag bound. The project's checks and
 	// lists then fail with MAPPING_STALE.
-	Stale         bool `protobuf:"varint,9,opt,name=stale,proto3" json:"stale,omitempty"`
+	Stale bool `protobuf:"varint,9,opt,name=stale,proto3" json:"stale,omitempty"`
+	// Whether it is stale because no relay has repaired it since a restore or recovery.
+	Unrepaired    bool `protobuf:"varint,10,opt,name=unrepaired,proto3" json:"unrepaired,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -395,6 +397,13 @@ func (x *Mapping) GetBounded() bool {
 func (x *Mapping) GetStale() bool {
 	if x != nil {
 		return x.Stale
+	}
+	return false
+}
+
+func (x *Mapping) GetUnrepaired() bool {
+	if x != nil {
+		return x.Unrepaired
 	}
 	return false
 }
@@ -1540,7 +1549,7 @@ const file_proto_mappings_v1_mappings_service_proto_rawDesc = "" +
 	"\x05token\x18o \x01(\tR\x05token\"^\n" +
 	"\x14ListMappingsResponse\x120\n" +
 	"\bmappings\x18\x01 \x03(\v2\x14.mappings.v1.MappingR\bmappings\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05token\"\xcd\x02\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\"\xed\x02\n" +
 	"\aMapping\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\tR\x06digest\x12/\n" +
@@ -1551,7 +1560,11 @@ const file_proto_mappings_v1_mappings_service_proto_rawDesc = "" +
 	"\tredirects\x18\x06 \x01(\x05R\tredirects\x12&\n" +
 	"\x0fmax_lag_seconds\x18\a \x01(\x05R\rmaxLagSeconds\x12\x18\n" +
 	"\abounded\x18\b \x01(\bR\abounded\x12\x14\n" +
-	"\x05stale\x18\t \x01(\bR\x05stale\"\xc9\x02\n" +
+	"\x05stale\x18\t \x01(\bR\x05stale\x12\x1e\n" +
+	"\n" +
+	"unrepaired\x18\n" +
+	" \x01(\bR\n" +
+	"unrepaired\"\xc9\x02\n" +
 	"\rMappingReport\x12\x14\n" +
 	"\x05relay\x18\x01 \x01(\tR\x05relay\x12\x1a\n" +
 	"\bactivity\x18\x02 \x01(\tR\bactivity\x12\x1a\n" +

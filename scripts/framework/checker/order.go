@@ -15,7 +15,7 @@ func (c *checker) checkOrder() {
 		notOlder := func(guarantee Guarantee, than *Call) {
 			c.expect(guarantee, revision >= than.Token.Revision, "%s has revision %d, but %s had %d", call, revision, than, than.Token.Revision)
 		}
-		if call.Mode != FullyConsistent || call.Local { // a token does not lift the bound
+		if call.Mode == MinimizeLatency || call.Mode == AtLeastAsFresh || call.Local { // a token does not lift the bound
 			notOlder(Staleness, c.seen.before(call.Begin-c.StalenessBound))
 		}
 		switch {

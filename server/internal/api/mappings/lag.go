@@ -52,6 +52,8 @@ func (s *Service) activeUntil(ctx context.Context, req *mappingsv1.SetMappingReq
 	switch {
 	case req.Progress == mappingsv1.RelayProgress_DELIVERING, req.Progress == mappingsv1.RelayProgress_RELOADING && !isStale:
 		return new(s.clock.Now(ctx).Add(progressInterval(m)).UnixMilli())
+	case m != nil && m.Lag.AwaitsRepair(): // suspending the bound would serve the restored records
+		return nil
 	case req.Progress == mappingsv1.RelayProgress_HANDED_OVER:
 		return new(suspended)
 	case req.Progress == mappingsv1.RelayProgress_RELAY_PROGRESS_UNSPECIFIED && req.Report != nil:

@@ -82,7 +82,7 @@ func firstAccess(p *fsm.Project, m *fsm.Mapping, principal string) (fsm.MappedRe
 func describe(m *fsm.Mapping, tenant string, now time.Time) *mappingsv1.Mapping {
 	described := &mappingsv1.Mapping{
 		Name: m.Name(), Digest: m.Digest, State: mappingsv1.MappingState_NOT_REPORTING,
-		MaxLagSeconds: m.Lag.BoundSeconds(), Bounded: m.Lag.IsBounded(), Stale: m.Lag.IsStale(),
+		MaxLagSeconds: m.Lag.BoundSeconds(), Bounded: m.Lag.IsBounded(), Stale: m.Lag.IsStale(), Unrepaired: m.Lag.AwaitsRepair(),
 	}
 	if tenant == "" {
 		described.Redirects = int32(m.RedirectCount())
