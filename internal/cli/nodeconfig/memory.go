@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math"
 	"runtime/debug"
+	"sync"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
@@ -27,6 +28,9 @@ func ValidateMemoryLimit(mib uint64) error {
 // and files too, and the collector may be late.
 const softPart = 6
 
+// goMemLimit returns GOMEMLIMIT, or math.MaxInt64. It is read once, because LimitMemory replaces it, and tests call that repeatedly.
+var goMemLimit = sync.OnceValue(func() int64 { return debug.SetMemoryLimit(-1) })
+
 // LimitMemory returns how many bytes of memory the process may use: as many as given,
 // or else the least of what the machine has, what its cgroup allows and GOMEMLIMIT; 0 if
 // none is known. Close to it the garbage collector runs more often. Otherwise it would
@@ -37,7 +41,7 @@ func LimitMemory(given uint64, logger *slog.Logger) uint64 {
 		logger.Warn("--memory-limit exceeds the machine's memory: note that it is in MiB", "given_mib", given>>20, "machine_mib", machine>>20)
 	}
 	if limit == 0 {
-		limit = uint64(debug.SetMemoryLimit(-1)) // math.MaxInt64 without GOMEMLIMIT
+		limit = uint64(goMemLimit())
 		for _, provider := range []memlimit.Provider{memlimit.FromCgroup, memlimit.FromSystem} {
 			switch found, err := provider(); {
 			case err == nil:

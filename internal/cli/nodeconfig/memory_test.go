@@ -13,8 +13,10 @@ func TestLimitMemory(t *testing.T) {
 	t.Cleanup(func() { debug.SetMemoryLimit(before) })
 	logger := slog.New(slog.DiscardHandler)
 	debug.SetMemoryLimit(120 << 20) // as GOMEMLIMIT does
-	if got := LimitMemory(0, logger); got != 120<<20 {
-		t.Errorf("the limit is %d", got)
+	for range 2 {
+		if got := LimitMemory(0, logger); got != 120<<20 {
+			t.Errorf("the limit is %d", got)
+		}
 	}
 	if got := LimitMemory(1200<<20, logger); got != 1200<<20 {
 		t.Errorf("the limit given is %d", got)
