@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/remit-io/remit/scripts/framework/checker"
@@ -44,7 +45,12 @@ func runSchedule(seed uint64, end func(outcome)) {
 	calling, stop := context.WithCancel(context.Background())
 	go func() {
 		defer stop()
+		var restoring sync.WaitGroup
+		if seed%restoreEvery == 0 {
+			restoring.Go(func() { w.backUpAndRestore(seed, clients) })
+		}
 		harm(&faults{world: w, clients: clients})
+		restoring.Wait()
 		d.withPatience("the cluster is not well again after the last fault", w.awaitHealth)
 	}()
 	clients.Run(calling)

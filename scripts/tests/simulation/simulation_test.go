@@ -52,7 +52,9 @@ func TestSchedules(t *testing.T) {
 	if c := all.checked; c.Elections == 0 || c.Terms == 0 || c.Entries == 0 {
 		t.Errorf("the probe has missed steps of Raft: %+v", c)
 	}
-	for _, guarantee := range []checker.Guarantee{checker.Linearizable, checker.Tokens, checker.Staleness, checker.Durable, checker.Once, checker.Checks, checker.Watchers} {
+	for _, guarantee := range []checker.Guarantee{
+		checker.Linearizable, checker.Tokens, checker.Staleness, checker.Durable, checker.Once, checker.Checks, checker.Holds, checker.Watchers,
+	} {
 		if all.guarantees[guarantee] == 0 {
 			t.Errorf("nothing has put %q to the test", guarantee)
 		}
