@@ -4,6 +4,7 @@ from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from contextvars import ContextVar
 from typing import Any
+from weakref import WeakKeyDictionary, WeakMethod
 
 from django.core.exceptions import ValidationError
 from django.db.models.signals import pre_save
@@ -11,7 +12,9 @@ from django.db.models.signals import pre_save
 SaveCheck = Callable[[Any, str], None]
 """Receives a model instance and the alias of its database, and raises an error to prevent the save."""
 
-_check: ContextVar[SaveCheck | None] = ContextVar("remit_save_check", default=None)
+_handler_checks: ContextVar[tuple[SaveCheck, ...]] = ContextVar("remit_save_checks", default=())
+# The key is a row's _state, because rows compare by primary key. An attribute of the row would be pickled with it.
+_row_checks: WeakKeyDictionary[object, list[WeakMethod[SaveCheck]]] = WeakKeyDictionary()
 
 
 def checking_saves(handler: Callable[..., Any], check: SaveCheck) -> Callable[..., Any]:
@@ -19,19 +22,26 @@ def checking_saves(handler: Callable[..., Any], check: SaveCheck) -> Callable[..
     pre_save.connect(_before_save)
 
     def checked_handler(*args: object, **kwargs: object) -> Any:
-        previous = _check.set(check)
+        previous = _handler_checks.set((*_handler_checks.get(), check))
         try:
             return handler(*args, **kwargs)
         finally:
-            _check.reset(previous)
+            _handler_checks.reset(previous)
 
     return checked_handler
 
 
+def check_saves_of(instance: Any, method: SaveCheck) -> None:
+    """Check the saves of one instance, for as long as the method's object lives."""
+    pre_save.connect(_before_save)
+    _row_checks.setdefault(instance._state, []).append(WeakMethod(method))
+
+
 def _before_save(instance: Any, using: str, **_: object) -> None:
-    check = _check.get()
-    if check is not None:
-        check(instance, using)
+    of_row = [reference() for reference in _row_checks.get(instance._state, ())]
+    for check in dict.fromkeys([*_handler_checks.get(), *of_row]):
+        if check is not None:
+            check(instance, using)
 
 
 def stored_row(instance: Any, using: str) -> Any:

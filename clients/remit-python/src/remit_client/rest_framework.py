@@ -2,20 +2,22 @@
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from functools import partial
 from typing import Any, ClassVar, Generic, TypeVar
 
 from django.core.exceptions import ImproperlyConfigured
 from django.http import Http404
-from rest_framework.exceptions import NotFound
+from rest_framework.exceptions import APIException, NotFound
 from rest_framework.permissions import SAFE_METHODS, BasePermission
 
 from ._authorization import require_flags
 from ._authorizer import Authorizer
-from ._caller import is_translated, response_status
+from ._caller import NotAuthenticatedError, is_translated, response_status
 from ._django_authorization import Authorization
-from ._django_saves import checking_saves, row_from, stored_row
+from ._django_saves import check_saves_of, checking_saves, row_from, stored_row
 from ._model_table import _mentions
 from ._rest_errors import api_error
+from ._rest_hooks import before_success, collecting_object_checks, deny_with
 from .typed import AccessDeniedError, ResourceType
 
 __all__ = ["ViewPermissions"]
@@ -34,6 +36,8 @@ class ViewPermissions(Generic[P]):
         class Pages(ModelViewSet):
             permission_classes = [pages.permission_class]
             filter_backends = [pages.filter_backend]
+
+    `permission_class` combines with other classes through `|`, `&` and `~`. The filter backend applies in any case.
 
     Args:
         create: It is checked on each new row, and in the new place of a row whose path or parents change.
@@ -101,6 +105,20 @@ class ViewPermissions(Generic[P]):
             raise authorizer._caller.denial(AccessDeniedError(f"a permission for {action or request.method}", ""))
         return permission
 
+    def _admits(self, request: Any, view: Any) -> bool:
+        """`|` asks again from inside `get_object`, which the check itself calls, so the view remembers the decision."""
+        decisions = vars(view).setdefault("_remit_decisions", {})
+        key = (self, request.method)  # the browsable API and OPTIONS also ask about other methods
+        if key in decisions:
+            return bool(decisions[key])
+        loaded: list[object] = []
+        with collecting_object_checks(view, loaded):
+            is_admitted = _passes(view, partial(self._check_view, request, view))
+        decisions[key] = is_admitted
+        for row in loaded:
+            view.check_object_permissions(request, row)
+        return is_admitted
+
     def _check_view(self, request: Any, view: Any) -> None:
         with self._authorizing(request) as authorizer:
             permission = self._permission_for(authorizer, request, view)
@@ -124,12 +142,28 @@ class ViewPermissions(Generic[P]):
                     f"{name}.{action} has no row on which to check {permission}: "
                     "give it its own permission_classes, and protect it with Authorization.requires"
                 )
-            elif _lists_rows(request, view) and self.filter_backend not in view.filter_backends:
-                raise ImproperlyConfigured(f"{name} would list all rows: add filter_backend to its filter_backends")
+            elif _lists_rows(request, view):
+                if self.filter_backend not in view.filter_backends:
+                    raise ImproperlyConfigured(f"{name} would list all rows: add filter_backend to its filter_backends")
+                before_success(view, partial(self._require_filtered, view, permission))
+
+    def _require_filtered(self, view: Any, permission: str) -> None:
+        """Only the filter checks the permission of a list."""
+        if any(key[:2] == (self, permission) for key in _conditions_of(view)):
+            return
+        handler = getattr(view, "action", None) or "get"
+        raise ImproperlyConfigured(
+            f"{type(view).__name__}.{handler} has not checked {permission}: pass its rows through filter_queryset, "
+            "or if it lists none, give it its own permission_classes, and protect it with Authorization.requires"
+        )
 
     def _check_row(self, request: Any, view: Any, row: object) -> None:
         with self._authorizing(request) as authorizer:
             authorizer.require(self._kind, self._permission_for(authorizer, request, view), row)
+        # In `IsOwner | permission_class`, the first check comes from inside the handler, too late to wrap that.
+        writes = _writes_of(view).get((self, request.method))
+        if writes is not None and hasattr(row, "_meta"):
+            writes.watch_row(row)
 
     def _new_rows(self, request: Any, view: Any) -> list[Mapping[str, object]]:
         serializer = view.get_serializer(data=request.data)
@@ -145,7 +179,7 @@ class ViewPermissions(Generic[P]):
             if not _is_detail(view):
                 permission = self._actions.get(getattr(view, "action", ""), permission)
             # A view lives for one request, in which get_object can filter several times.
-            conditions = vars(view).setdefault("_remit_conditions", {})
+            conditions = _conditions_of(view)
             key = (self, permission, queryset.model)
             if key not in conditions:
                 conditions[key] = authorizer.where(self._kind, permission, queryset.model)
@@ -165,9 +199,13 @@ class _Writes:
 
     def watch(self, view: Any) -> None:
         """REST framework looks up the handler after it has checked the permissions."""
+        _writes_of(view)[self._rules, self._request.method] = self
         method = self._request.method.lower()
         if hasattr(view, method):
             setattr(view, method, checking_saves(getattr(view, method), self._check_save))
+
+    def watch_row(self, row: object) -> None:
+        check_saves_of(row, self._check_save)
 
     def check_new(self, data: Mapping[str, object]) -> None:
         self._require_create(row_from(self._model, data, self._columns))
@@ -210,12 +248,10 @@ class _Permission(BasePermission):  # type: ignore[misc]
     rules: ClassVar[ViewPermissions[Any]]
 
     def has_permission(self, request: Any, view: Any) -> bool:
-        self.rules._check_view(request, view)
-        return True
+        return self.rules._admits(request, view)
 
     def has_object_permission(self, request: Any, view: Any, obj: object) -> bool:
-        self.rules._check_row(request, view, obj)
-        return True
+        return _passes(view, partial(self.rules._check_row, request, view, obj))
 
 
 class _Filter:
@@ -231,6 +267,30 @@ class _Filter:
 
     def get_schema_fields(self, view: Any) -> list[object]:
         return []
+
+
+def _passes(view: Any, check: Callable[[], None]) -> bool:
+    """Only a denial is False. A failure stays an error, or `~` would allow requests during an outage."""
+    try:
+        check()
+    except APIException as error:
+        if not isinstance(error.__cause__, AccessDeniedError | NotAuthenticatedError):
+            raise
+        deny_with(view, error)
+        return False
+    return True
+
+
+def _conditions_of(view: Any) -> dict[tuple[object, str, object], Any]:
+    """Return the conditions that have filtered the view's rows, by their rules, permission and model."""
+    conditions: dict[tuple[object, str, object], Any] = vars(view).setdefault("_remit_conditions", {})
+    return conditions
+
+
+def _writes_of(view: Any) -> dict[tuple[object, str], _Writes]:
+    """Return what watches the view's saves, by its rules and the request's method."""
+    writes: dict[tuple[object, str], _Writes] = vars(view).setdefault("_remit_writes", {})
+    return writes
 
 
 def _is_detail(view: Any) -> bool:
@@ -257,12 +317,14 @@ def _has_own_lookup(view: Any) -> bool:
 
 
 def _load_row(authorizer: Authorizer, permission: str, view: Any) -> Any:
+    """Without a row, the request ends, whatever other permission classes say."""
     try:
         return view.get_object()
     except Http404 as error:
         caller = authorizer._caller
         if caller.is_anonymous or caller.not_found:  # a response that differs from a denial would tell which rows exist
-            raise caller.denial(AccessDeniedError(permission, "")) from None
+            denial = caller.denial(AccessDeniedError(permission, ""))
+            raise api_error(response_status(denial)) from None
         raise NotFound(*error.args) from error  # the browsable API checks again, and does not catch Http404
 
 

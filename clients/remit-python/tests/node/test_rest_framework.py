@@ -12,6 +12,7 @@ from rest_framework import generics, serializers
 from rest_framework.authentication import BaseAuthentication
 from rest_framework.decorators import action
 from rest_framework.exceptions import NotFound
+from rest_framework.permissions import BasePermission
 from rest_framework.renderers import JSONRenderer
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -19,6 +20,7 @@ from rest_framework.routers import SimpleRouter
 from rest_framework.viewsets import ModelViewSet
 from tracker_site import Issue, User, authorization, client_of, execute, remit
 
+from remit_client import UnavailableError
 from remit_client.rest_framework import ViewPermissions
 from resource_types import ISSUE
 
@@ -30,7 +32,7 @@ rules = ViewPermissions(
     read="issue.read",
     create="issue.edit",
     update="issue.edit",
-    actions={"close": "issue.edit", "editable": "issue.edit", "upload": "issue.edit"},
+    actions={"close": "issue.edit", "editable": "issue.edit", "upload": "issue.edit", "newest": "issue.read"},
     new_columns=lambda request, ws, **_: {"workspace_id": ws},
 )
 
@@ -77,6 +79,12 @@ class Issues(Protected, ModelViewSet):
     @action(detail=False)
     def editable(self, request, **_):
         return self.list(request)
+
+    @action(detail=False)
+    def newest(self, request, **_):
+        if "invalid" in request.GET:
+            return Response(status=400)
+        return Response([row.id for row in self.get_queryset()])
 
     @action(detail=False, methods=["post"])
     def upload(self, request, **_):
@@ -127,11 +135,61 @@ class Derived(Open):
         serializer.instance.save()
 
 
+class OwnList(Issues):
+    def list(self, request, **_):
+        return Response([row.id for row in Issue.objects.all()])
+
+
+class IsStaff(BasePermission):
+    def has_permission(self, request, view):
+        return request.user == User(7)
+
+
+class IsOwner(BasePermission):
+    """Like many such classes, it admits every request until it sees the row."""
+
+    message = "not the owner"
+
+    def has_object_permission(self, request, view, obj):
+        return request.user == User(8)
+
+
+ours = rules.permission_class
+editors = ViewPermissions(authorization(), ISSUE, read="issue.edit", update="issue.edit").permission_class
+COMBINED = {
+    "ours-or-staff": [ours | IsStaff],
+    "staff-or-ours": [IsStaff | ours],
+    "ours-or-owner": [ours | IsOwner],
+    "owner-or-ours": [IsOwner | ours],
+    "editors-or-ours": [editors | ours],
+    "hidden-or-staff": [hidden.permission_class | IsStaff],
+    "ours-and-staff": [ours & IsStaff],
+    "ours-and-editors": [ours & editors],
+    "not-ours": [~ours],
+    "ours-and-not-editors": [ours & ~editors],
+    "not-ours-or-staff": [~ours | IsStaff],
+    "either-then-owner": [editors | ours, IsOwner],
+}
+
+
+def combined(name, classes):
+    options = {"permission_classes": classes, "serializer_class": OpenSerializer}
+    unfiltered = options | {"filter_backends": ()}
+    detail = {"get": "retrieve", "patch": "partial_update", "delete": "destroy", "post": "close"}
+    return [
+        path(f"{name}/<int:pk>", Issues.as_view(detail, detail=True, **unfiltered)),
+        path(f"{name}/ws/<int:ws>", Issues.as_view({"get": "list", "post": "create"}, **options)),
+        path(f"{name}/ws/<int:ws>/newest", Issues.as_view({"get": "newest"}, detail=False, **options)),
+    ]
+
+
 router = SimpleRouter(trailing_slash=False)
 router.register("issues", Issues)
 urlpatterns = [
     path("ws/<int:ws>/", include(router.urls)),
     path("any/<ws>/issues", Issues.as_view({"get": "list"})),
+    path("ws/<int:ws>/own-list", OwnList.as_view({"get": "list"})),
+    *(route for name, classes in COMBINED.items() for route in combined(name, classes)),
     path("ws/<int:ws>/create", Create.as_view()),
     path("ws/<int:ws>/unfiltered", Unfiltered.as_view()),
     path("issues/<int:pk>/unfiltered", Unfiltered.as_view()),
@@ -207,6 +265,78 @@ def test_a_list_needs_the_filter_backend(url):
 )
 def test_statuses(user, method, url, status):
     assert client_of(user).generic(method.upper(), url, "{}", JSON).status_code == status
+
+
+@pytest.mark.parametrize("method", ["GET", "HEAD"])
+@pytest.mark.parametrize("url", ["/ws/1/issues/newest", "/ws/1/own-list", "/staff-or-ours/ws/1/newest"])
+def test_a_list_that_skips_the_filter_fails(method, url):
+    with pytest.raises(ImproperlyConfigured, match=r"has not checked issue\.read"):
+        client_of(9).generic(method, url)
+
+
+def test_an_error_response_needs_no_filter():
+    assert client_of(1).get("/ws/1/issues/newest?invalid").status_code == 400
+
+
+@pytest.mark.parametrize(
+    ("name", "statuses"),
+    [
+        ("ours-or-staff", [200, 200, 200, 403, 403, 401]),
+        ("staff-or-ours", [200, 200, 200, 403, 403, 401]),
+        ("ours-or-owner", [200, 200, 403, 200, 403, 401]),
+        ("owner-or-ours", [200, 200, 403, 200, 403, 401]),
+        ("editors-or-ours", [200, 200, 403, 403, 403, 401]),
+        ("hidden-or-staff", [200, 200, 200, 404, 404, 401]),
+        ("ours-and-staff", [403, 403, 403, 403, 403, 401]),
+        ("ours-and-editors", [403, 200, 403, 403, 403, 401]),
+        ("not-ours", [403, 403, 200, 200, 200, 200]),
+        ("ours-and-not-editors", [200, 403, 403, 403, 403, 401]),
+        ("not-ours-or-staff", [403, 403, 200, 200, 200, 200]),
+    ],
+)
+def test_combined_classes(name, statuses):
+    """The users are a reader, an editor, staff, the owner, an outsider, and an anonymous one."""
+    assert [client_of(user).get(f"/{name}/101").status_code for user in (1, 2, 7, 8, 9, None)] == statuses
+
+
+def test_another_class_can_allow_an_operation_without_a_permission():
+    assert [client_of(user).delete("/ours-or-staff/101").status_code for user in (2, 7)] == [403, 204]
+
+
+def test_combined_classes_check_the_row_of_a_handler_that_never_loads_it():
+    assert [client_of(user).post("/ours-or-owner/101").status_code for user in (2, 8, 9)] == [200, 200, 403]
+
+
+def test_another_class_keeps_its_message():
+    assert client_of(1).get("/either-then-owner/101").json() == {"detail": IsOwner.message}
+
+
+def test_the_filter_applies_whichever_class_allows():
+    assert [listed(user, "/staff-or-ours/ws/1") for user in (1, 7)] == [[101], []]
+
+
+@pytest.mark.parametrize("name", ["ours-or-staff", "staff-or-ours", "owner-or-ours", "ours-and-editors"])
+def test_combined_classes_check_a_move(name):
+    assert client_of(2).patch(f"/{name}/101", {"confidential": True}, JSON).status_code == 200
+    assert client_of(2).patch(f"/{name}/101", {"workspace_id": 2}, JSON).status_code == 403
+    assert Issue.objects.get(pk=101).workspace_id == 1
+
+
+def test_each_of_two_classes_checks_a_move():
+    execute("INSERT INTO members VALUES (3, 2, 'a', 'reporter')")
+    assert client_of(2).patch("/ours-and-editors/101", {"workspace_id": 3}, JSON).status_code == 403
+
+
+@pytest.mark.parametrize(("user", "status"), [(7, 201), (9, 403)])
+def test_another_class_can_allow_creating(user, status):
+    data = {"workspace_id": 1, "team_id": "a"}
+    assert client_of(user).post("/ours-or-staff/ws/1", data, JSON).status_code == status
+
+
+@pytest.mark.parametrize("name", ["not-ours", "ours-or-staff"])
+def test_a_failure_is_no_denial_that_could_be_negated(name):
+    with patch.object(remit, "check_many", side_effect=UnavailableError("NO_ANSWER", "no node responds")):
+        assert client_of(9).get(f"/{name}/101").status_code == 503
 
 
 def test_an_action_that_writes_without_a_row_cannot_be_checked():
