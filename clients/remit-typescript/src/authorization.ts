@@ -55,7 +55,7 @@ export class AuthorizationError extends Error {
 }
 
 export interface AuthorizationOptions<Request> extends Omit<AuthorizerOptions, 'tenant' | 'values'> {
-  /** Returns the authenticated caller, or nothing for an anonymous one. */
+  /** Returns the authenticated caller, or nothing for an anonymous one. Each guard and handler calls it again. */
   subject: (request: Request) => Awaitable<Subject | null | undefined>;
   /** The path to which lists are limited: a template such as `/ws/{ws}`, or a function if some routes have none. */
   tenant?: string | ((request: Request) => Awaitable<string | undefined>) | undefined;
@@ -112,9 +112,22 @@ type Requirement<Args extends unknown[]> = (authorizer: Authorizer, args: Args) 
 
 /** What all scopes of one request share. It starts empty. */
 export interface Caller {
-  /** Resolves to undefined for an anonymous user. */
-  subject?: Promise<Subject | undefined>;
+  identity?: Identity;
+}
+
+/** The latest subject of a request. Middleware can replace it, and its decisions then no longer apply. */
+interface Identity {
+  /** A copy, because the application can change its object. */
+  readonly names: readonly unknown[];
   firstAuthorizer?: Authorizer;
+}
+
+function identityOf(caller: Caller, subject: Subject): Identity {
+  const names = typeof subject === 'object' ? [subject.principal, subject.actor, subject.groups].flat() : [subject];
+  const latest = caller.identity;
+  const isSame = latest?.names.length === names.length && names.every((name, i) => name === latest.names[i]);
+  caller.identity = isSame ? latest : { names };
+  return caller.identity;
 }
 
 interface ScopeOptions<Request> {
@@ -134,7 +147,7 @@ export class RequestScope<Request> {
   #denial: 403 | 404;
   #admitsAnonymous = false;
   #isAnonymous = false;
-  #authorizer: Promise<Authorizer> | undefined;
+  #current: { identity: Identity; authorizer: Promise<Authorizer> } | undefined;
 
   constructor(setup: Setup<Request>, options: ScopeOptions<Request>) {
     this.#setup = setup;
@@ -146,18 +159,22 @@ export class RequestScope<Request> {
   async authorizer({ denial, anonymous }: RouteOptions = {}): Promise<Authorizer> {
     this.#denial = denial ?? this.#denial;
     this.#admitsAnonymous = anonymous ?? this.#admitsAnonymous;
-    this.#caller.subject ??= this.#setup.subjectOf(this.#options.request);
-    const subject = await this.#caller.subject.catch((error: unknown) => this.#rejectUnlessOwn(error));
+    const { request } = this.#options;
+    const subject = await this.#setup.subjectOf(request).catch((error: unknown) => this.#rejectUnlessOwn(error));
     this.#isAnonymous = subject === undefined;
     // Before the tenant and the values, whose functions may need a user.
     if (this.#isAnonymous && !this.#admitsAnonymous) this.#reject(401);
-    this.#authorizer ??= this.#create(subject ?? everyone).catch((error: unknown) => this.#rejectUnlessOwn(error));
-    return this.#authorizer;
+    const identity = identityOf(this.#caller, subject ?? everyone);
+    if (this.#current?.identity !== identity) {
+      const created = this.#create(subject ?? everyone, identity);
+      this.#current = { identity, authorizer: created.catch((error: unknown) => this.#rejectUnlessOwn(error)) };
+    }
+    return this.#current.authorizer;
   }
 
   /** Makes the next authorizer look for the tenant and the values again. It keeps the decisions. */
   enterRoute(): void {
-    this.#authorizer = undefined;
+    this.#current = undefined;
   }
 
   /** Runs a guard, which admits anonymous users only if it says so itself. */
@@ -167,13 +184,13 @@ export class RequestScope<Request> {
     return authorizer;
   }
 
-  async #create(subject: Subject): Promise<Authorizer> {
+  async #create(subject: Subject, identity: Identity): Promise<Authorizer> {
     const { request, params } = this.#options;
     const tenant = await this.#setup.tenantOf(request, params);
     const values = await this.#setup.options.values?.(request);
-    const owner = { translate: (error: unknown) => this.#translate(error), sibling: this.#caller.firstAuthorizer };
+    const owner = { translate: (error: unknown) => this.#translate(error), sibling: identity.firstAuthorizer };
     const authorizer = this.#setup.authorizer(subject, { tenant, values }, owner);
-    this.#caller.firstAuthorizer ??= authorizer;
+    identity.firstAuthorizer ??= authorizer;
     return authorizer;
   }
 

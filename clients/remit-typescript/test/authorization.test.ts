@@ -201,6 +201,42 @@ test("Express: a list has its route's tenant, also after a guard of the whole ap
   assert.equal(checks.mock.callCount(), 1);
 });
 
+const impersonations: [name: string, replace: (session: { user?: { principal: string } }) => void, status: number][] = [
+  ['an equal user', (session) => (session.user = { principal: 'anna' }), 200],
+  ['another user', (session) => (session.user = { principal: 'ben' }), 403],
+  ['a changed user', (session) => Object.assign(session.user ?? {}, { principal: 'ben' }), 403],
+  ['an actor', (session) => Object.assign(session.user ?? {}, { actor: 'agent:helper' }), 403],
+  ['no user', (session) => delete session.user, 401],
+];
+
+for (const [name, replace, status] of impersonations) {
+  test(`guards and handlers follow middleware that leaves ${name}`, async (t) => {
+    const remit = fake(grants);
+    const checks = t.mock.method(remit, 'checkMany');
+    const session = { user: { principal: 'anna' } };
+    const impersonate = (_request: unknown, _response: unknown, next: () => void) => {
+      replace(session);
+      next();
+    };
+
+    const ofExpress = new forExpress.Authorization(remit, noMapping, { subject: () => session.user });
+    const handler = ofExpress.handler(async (_, response, authorizer) =>
+      response.json(await requires('1')(authorizer)),
+    );
+    const createApp: typeof express = createRequire(import.meta.url)('express');
+    const app = createApp().get('/doc/:id', ofExpress.guard('read', '/doc/{id}'), impersonate, handler);
+    const get = getFrom(await listen(t, http.createServer(app)));
+    assert.equal((await get('/doc/1', '')).status, status);
+
+    session.user = { principal: 'anna' };
+    const ofFastify = new forFastify.Authorization(remit, noMapping, { subject: () => session.user });
+    const mayRead = ofFastify.guard('read', '/doc/{id}');
+    const other = fastify().get('/doc/:id', { preHandler: [mayRead, impersonate, mayRead] }, async () => 'secret');
+    assert.equal((await other.inject('/doc/1')).statusCode, status);
+    assert.equal(checks.mock.callCount(), status === 403 ? 4 : 2);
+  });
+}
+
 const rejecting = (reason: string) => new Remit({ key, fetch: () => Promise.resolve(failure(3, reason)) });
 const listDocs = (authorizer: Authorizer) => authorizer.listFilter(docType, 'read');
 

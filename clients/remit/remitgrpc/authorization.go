@@ -3,7 +3,6 @@ package remitgrpc
 import (
 	"context"
 	"errors"
-	"sync"
 	"sync/atomic"
 
 	"google.golang.org/grpc"
@@ -20,7 +19,8 @@ type Authorization struct {
 	Client *remit.Client
 	// Database is [remit.SQL] or [remit.Pgx] with your pool, or [remit.NoMapping].
 	Database remit.Database
-	// Subject identifies the caller. For an anonymous one, it returns the zero Subject.
+	// Subject identifies the caller. For an anonymous one, it returns the zero Subject. [Authorizer] calls it again, so it
+	// should only read what your authentication has stored.
 	Subject func(context.Context) (remit.Subject, error)
 	// Rules maps full method names, such as "/documents.v1.Documents/Get", to their rules. A method without one is denied.
 	Rules map[string]Rule
@@ -82,30 +82,26 @@ func (z *Authorization) Job(who remit.Subject, tenant string) *remit.Authorizer 
 	return z.core().Job(who, tenant)
 }
 
-// Authorizer returns that of a call. In a stream, each received message gets a new one, so call it after receiving. It
-// panics if the server has no [Authorization].
+// Authorizer returns that of the context's user. In a stream, each received message gets a new one, so call it after
+// receiving. It panics if the server has no [Authorization].
 func Authorizer(ctx context.Context) *remit.Authorizer {
 	c, ok := ctx.Value(callKey{}).(*call)
 	if !ok {
 		panic("remit: the call has no authorizer: pass the ServerOptions of an Authorization to grpc.NewServer")
 	}
-	return c.request().Authorizer
+	return c.request(ctx).Authorizer
 }
 
 func (z *Authorization) core() remit.Authorization {
 	return remit.Authorization{Client: z.Client, Database: z.Database, Config: z.Config, NoFailFast: z.NoFailFast}
 }
 
-func (z *Authorization) callerOf(ctx context.Context, request any) (caller remit.Caller, err error) {
-	caller.Subject, err = z.Subject(ctx)
-	if err != nil {
-		return caller, err
-	}
-	caller.Tenant, err = z.tenantOf(ctx, request)
+func (z *Authorization) describe(ctx context.Context, request any) (tenant string, values map[string]string, err error) {
+	tenant, err = z.tenantOf(ctx, request)
 	if err == nil && z.Values != nil {
-		caller.Values, err = z.Values(ctx)
+		values, err = z.Values(ctx)
 	}
-	return caller, err
+	return tenant, values, err
 }
 
 func (z *Authorization) tenantOf(ctx context.Context, request any) (string, error) {
@@ -169,14 +165,25 @@ type callKey struct{}
 
 // A call is one unary call or stream.
 type call struct {
-	owner   *Authorization
-	rule    Rule
-	current atomic.Pointer[func() route.Request] // lazy, so that a public method need not identify its caller
+	owner  *Authorization
+	rule   Rule
+	latest atomic.Pointer[message]
 }
 
-func (c *call) request() route.Request {
-	identify := *c.current.Load()
-	return identify()
+// A message is a request of a call, or nil when a stream begins. Its caller is identified lazily, which a public method may not need.
+type message struct {
+	request any
+	current route.Current
+}
+
+func (c *call) request(ctx context.Context) route.Request {
+	z := c.owner
+	m := c.latest.Load()
+	return m.current.Request(z.core(), route.Identity{
+		Subject:        func() (remit.Subject, error) { return z.Subject(ctx) },
+		Describe:       func() (string, map[string]string, error) { return z.describe(ctx, m.request) },
+		AllowAnonymous: c.rule.options.AllowAnonymous,
+	})
 }
 
 func (z *Authorization) begin(ctx context.Context, method string) (context.Context, *call, error) {
@@ -192,14 +199,11 @@ func (z *Authorization) begin(ctx context.Context, method string) (context.Conte
 // nil when a stream begins.
 func (c *call) admit(ctx context.Context, request any) error {
 	rule := c.rule
-	identify := sync.OnceValue(func() route.Request {
-		return route.NewRequest(c.owner.core(), rule.options.AllowAnonymous, func() (remit.Caller, error) { return c.owner.callerOf(ctx, request) })
-	})
-	c.current.Store(&identify)
+	c.latest.Store(&message{request: request})
 	if rule.isPublic {
 		return nil
 	}
-	r := identify()
+	r := c.request(ctx)
 	if err := r.RequireCaller(rule.options); err != nil {
 		return c.translate(ctx, err)
 	}
@@ -228,6 +232,6 @@ func (c *call) translate(ctx context.Context, err error) error {
 	if own := rejectionOf(err); own != nil {
 		return own
 	}
-	code := c.request().Code(ctx, err, c.owner.HideDenials || c.rule.options.HideDenials)
+	code := c.request(ctx).Code(ctx, err, c.owner.HideDenials || c.rule.options.HideDenials)
 	return status.Error(code, messages[code])
 }

@@ -20,7 +20,8 @@ type Authorization struct {
 	Client *remit.Client
 	// Database is [remit.SQL] or [remit.Pgx] with your pool, or [remit.NoMapping].
 	Database remit.Database
-	// Subject identifies the sender of a request. For an anonymous one, it returns the zero Subject.
+	// Subject identifies the sender of a request. For an anonymous one, it returns the zero Subject. Each guard, Handle and
+	// [Authorizer] call it again, so it should only read what your authentication has stored.
 	Subject func(*http.Request) (remit.Subject, error)
 	// Tenant is a template such as /ws/{ws}, to which lists are limited. A route without its parameters has no tenant.
 	Tenant string
@@ -115,12 +116,14 @@ func (z *Authorization) Job(who remit.Subject, tenant string) *remit.Authorizer 
 	return z.core().Job(who, tenant)
 }
 
-// Authorizer returns that of a request which has passed a guard or [Authorization.Handle]. It panics for any other.
+// Authorizer returns that of the context's user, in a request which has passed a guard or [Authorization.Handle]. It panics
+// for any other.
 func Authorizer(ctx context.Context) *remit.Authorizer {
 	s, ok := ctx.Value(stateKey{}).(state)
 	if !ok {
 		panic("remit: the request has no authorizer: wrap its handler with Require or Handle of an Authorization")
 	}
+	s.identify(s.latest.WithContext(ctx))
 	return s.Authorizer
 }
 
@@ -152,11 +155,14 @@ type stateKey struct{}
 type state struct {
 	route.Request
 	route.Options
-	owner  *Authorization
-	tenant string
+	owner   *Authorization
+	tenant  string
+	current *route.Current
+	latest  *http.Request // as the last guard has seen it
 }
 
-// enter gives a request its authorizer, unless an earlier guard has done so. One outside the router has not seen the tenant.
+// enter gives a request its authorizer, unless an earlier guard has done so for the same user. One outside the router has not
+// seen the tenant.
 func (z *Authorization) enter(r *http.Request, o options) (*http.Request, state) {
 	s, _ := r.Context().Value(stateKey{}).(state)
 	if s.owner != z {
@@ -164,18 +170,31 @@ func (z *Authorization) enter(r *http.Request, o options) (*http.Request, state)
 	}
 	s.HideDenials = s.HideDenials || o.HideDenials
 	s.AllowAnonymous = s.AllowAnonymous || o.AllowAnonymous
+	s.owner = z
+	s.identify(r)
+	return r.WithContext(context.WithValue(r.Context(), stateKey{}, s)), s
+}
+
+// identify finds the request's user and tenant, and keeps the authorizer if they are the same as before.
+func (s *state) identify(r *http.Request) {
+	z := s.owner
 	tenant, tenantErr := z.tenantOf(r)
 	tenant = cmp.Or(tenant, s.tenant) // an inner router drops the outer one's parameters
-	if s.owner == nil || s.tenant != tenant || tenantErr != nil {
-		s.owner = z
-		s.tenant = tenant
-		s.Request = route.NewRequest(z.core(), s.AllowAnonymous, func() (remit.Caller, error) {
-			caller, err := z.callerOf(r)
-			caller.Tenant = tenant
-			return caller, errors.Join(err, tenantErr)
-		})
+	if s.current == nil || s.tenant != tenant || tenantErr != nil {
+		s.current = &route.Current{}
 	}
-	return r.WithContext(context.WithValue(r.Context(), stateKey{}, s)), s
+	s.tenant = tenant
+	s.latest = r
+	s.Request = s.current.Request(z.core(), route.Identity{
+		Subject: func() (remit.Subject, error) { return z.Subject(r) },
+		Describe: func() (_ string, values map[string]string, err error) {
+			if z.Values != nil {
+				values, err = z.Values(r)
+			}
+			return tenant, values, errors.Join(err, tenantErr)
+		},
+		AllowAnonymous: s.AllowAnonymous,
+	})
 }
 
 func (z *Authorization) tenantOf(r *http.Request) (string, error) {
@@ -188,14 +207,6 @@ func (z *Authorization) tenantOf(r *http.Request) (string, error) {
 		}
 		return r.PathValue(name), nil
 	})
-}
-
-func (z *Authorization) callerOf(r *http.Request) (caller remit.Caller, err error) {
-	caller.Subject, err = z.Subject(r)
-	if err == nil && z.Values != nil {
-		caller.Values, err = z.Values(r)
-	}
-	return caller, err
 }
 
 func (s state) statusOf(ctx context.Context, err error) int {

@@ -40,6 +40,7 @@ _View = TypeVar("_View", bound=Callable[..., Any])
 @dataclass(frozen=True)
 class _Created:
     authorizer: Authorizer
+    subject: Who | None
     user: object
     route: object
 
@@ -101,15 +102,16 @@ class Authorization:
     def authorizer(
         self, request: HttpRequest, *, anonymous: bool | None = None, not_found: bool | None = None
     ) -> Authorizer:
-        """Return the request's authorizer. The options are those of `requires`."""
+        """Return the authorizer of the request's current user. The options are those of `requires`."""
         plain = getattr(request, "_request", request)  # REST framework wraps Django's request
         created: dict[Authorization, _Created] = vars(plain).setdefault("_remit_authorizers", {})
         # Signing in and REST framework's authentication replace the user, and middleware runs before routing.
         user = getattr(request, "user", None)
         route = request.resolver_match
+        subject = call(self._subject, request) if self._subject else self._subject_of(request.user)
         found = created.get(self)
-        if found is None or found.user is not user or found.route is not route:
-            found = _Created(self._create(request), user, route)
+        if found is None or found.subject != subject or found.user is not user or found.route is not route:
+            found = _Created(self._create(request, subject), subject, user, route)
             created[self] = found
         setattr(plain, SIGN_IN, self._sign_in)
         set_route_options(found.authorizer, anonymous, not_found)
@@ -213,9 +215,8 @@ class Authorization:
 
         return partial(protect, refusal=refusal)
 
-    def _create(self, request: HttpRequest) -> Authorizer:
+    def _create(self, request: HttpRequest, subject: Who | None) -> Authorizer:
         warn_if_missing()
-        subject = call(self._subject, request) if self._subject else self._subject_of(request.user)
         tenant = self._tenant if isinstance(self._tenant, Template) else call(self._tenant, request)
         values = call(self._values, request) if self._values else None
         parameters = request.resolver_match.kwargs if request.resolver_match else {}

@@ -67,7 +67,7 @@ class Authorization(Generic[C]):
         find_tenant = _constant(Template(tenant)) if isinstance(tenant, str) else _depends("tenant", tenant)
         find_values = _constant(None) if values is None else _depends("values", values)
 
-        # FastAPI calls a dependency once for each request, however many others depend on it.
+        # FastAPI would cache its result, even if the subject's dependency is not cached and returns another user.
         async def shared(
             request: HTTPConnection,
             _: Annotated[None, Depends(translate_errors)],
@@ -76,10 +76,16 @@ class Authorization(Generic[C]):
             values: Annotated[Any, find_values],
             db: Annotated[Any, find_db],
         ) -> Any:
-            parameters = path_parameters(request) if isinstance(tenant, Template) else {}
-            return self._authorizers.for_request(self._kind, db, subject, tenant, parameters, values)
+            created = request.scope.setdefault("remit.authorizers", {})
+            inputs = (subject, tenant, values, db)
+            earlier_inputs, authorizer = created.get(self, (None, None))
+            if earlier_inputs != inputs:
+                parameters = path_parameters(request) if isinstance(tenant, Template) else {}
+                authorizer = self._authorizers.for_request(self._kind, db, subject, tenant, parameters, values)
+                created[self] = (inputs, authorizer)
+            return authorizer
 
-        self._shared = Depends(shared)
+        self._shared = Depends(shared, use_cache=False)
 
     @property
     def client(self) -> C:
@@ -93,7 +99,7 @@ class Authorization(Generic[C]):
             set_route_options(found, anonymous, not_found)
             return found
 
-        return Depends(authorizer)
+        return Depends(authorizer, use_cache=False)
 
     def requires(
         self,

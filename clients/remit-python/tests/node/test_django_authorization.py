@@ -11,7 +11,7 @@ from django.http import HttpResponse, JsonResponse
 from django.test import RequestFactory, override_settings
 from django.urls import path
 from django.views import View
-from tracker_site import Issue, User, authorization, client_of, execute, remit
+from tracker_site import Issue, User, authorization, client_of, connection, execute, remit
 
 from remit_client import UnavailableError
 from remit_client.django import Authorization
@@ -121,6 +121,18 @@ def test_a_list_is_limited_to_its_tenant():
 
 def test_another_user_gets_another_authorizer():
     assert client_of(1).get("/signs-in/101").json() == [True, False]
+
+
+def test_another_subject_of_the_same_user_gets_another_authorizer():
+    impersonating = Authorization(remit, db=connection, subject=lambda request: request.acts_as)
+    request = RequestFactory().get("/")
+    request.user = User(1)
+    request.acts_as = "user:1"
+    first = impersonating.authorizer(request)
+    assert first.check(ISSUE, "issue.read", Issue.objects.get(pk=101))
+    assert impersonating.authorizer(request) is first
+    request.acts_as = "user:9"
+    assert not impersonating.authorizer(request).check(ISSUE, "issue.read", Issue.objects.get(pk=101))
 
 
 def test_a_missing_middleware_is_reported():

@@ -206,3 +206,13 @@ def test_no_mapping_works_with_the_fake():
 def test_mistakes_fail_at_start_up(options, message):
     with pytest.raises((TypeError, ValueError), match=message):
         Authorization(remit, **{"db": NO_MAPPING, "subject": current_user, **options})
+
+
+@pytest.mark.parametrize(("acts_as", "status"), [("user:1", 200), ("user:9", 403)])
+def test_guards_follow_a_subject_that_is_not_cached(db, acts_as, status):
+    users = ["user:1"]
+    authz = Authorization(remit, db=lambda: db, subject=Depends(lambda: users[-1], use_cache=False))
+    first, second = (authz.requires("issue.read", ISSUE, row=lambda: db.get(Issue, 1)) for _ in range(2))
+    app = FastAPI()
+    app.get("/", dependencies=[first, Depends(lambda: users.append(acts_as)), second])(lambda: None)
+    assert TestClient(app).get("/").status_code == status

@@ -74,8 +74,8 @@ func servePages(t *testing.T, client *remit.Client) *grpc.ClientConn {
 	return serveGRPC(t, z, &service)
 }
 
-func serveGRPC(t *testing.T, z *remitgrpc.Authorization, service *grpc.ServiceDesc) *grpc.ClientConn {
-	server := grpc.NewServer(z.ServerOptions()...)
+func serveGRPC(t *testing.T, z *remitgrpc.Authorization, service *grpc.ServiceDesc, later ...grpc.ServerOption) *grpc.ClientConn {
+	server := grpc.NewServer(append(z.ServerOptions(), later...)...)
 	server.RegisterService(service, nil)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -157,5 +157,29 @@ func TestPublicMethodDoesNotIdentifyItsCaller(t *testing.T) {
 	streamed := openEcho(t.Context(), t, conn, "Public")(new(request))
 	if unary != codes.OK || streamed != codes.OK {
 		t.Errorf("got %v, and %v in a stream", unary, streamed)
+	}
+}
+
+func TestCallFollowsItsCurrentUser(t *testing.T) {
+	type actsAsKey struct{}
+	z := &remitgrpc.Authorization{Client: pagesClient(t), Database: remit.NoMapping()}
+	z.Rules = map[string]remitgrpc.Rule{"/Test/Get": remitgrpc.Require("read", "/ws/1/page/1")}
+	z.Subject = func(ctx context.Context) (remit.Subject, error) {
+		if user, ok := ctx.Value(actsAsKey{}).(string); ok {
+			return remit.Principal(user), nil
+		}
+		return remit.Principal("anna"), nil
+	}
+	impersonate := func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+		return next(context.WithValue(ctx, actsAsKey{}, metadata.ValueFromIncomingContext(ctx, "as")[0]), r)
+	}
+	service := &grpc.ServiceDesc{ServiceName: "Test", Methods: []grpc.MethodDesc{unaryMethod("Get")}}
+	conn := serveGRPC(t, z, service, grpc.ChainUnaryInterceptor(impersonate))
+	for user, want := range map[string]codes.Code{"anna": codes.OK, "ben": codes.PermissionDenied} {
+		ctx := metadata.AppendToOutgoingContext(t.Context(), "as", user)
+		err := conn.Invoke(ctx, "/Test/Get", &request{Token: "1"}, new(request))
+		if status.Code(err) != want {
+			t.Errorf("as %s: got %v, want %v", user, err, want)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -112,6 +113,49 @@ func TestGuardAndHandlerShareAnAuthorizerForOneRequest(t *testing.T) {
 	}
 	if allowed, err := z.Job(remit.Principal("anna"), "/ws/1").Check(t.Context(), "read", "/ws/1/page/1"); allowed || err != nil {
 		t.Errorf("a job: got %t, %v", allowed, err)
+	}
+}
+
+func TestRequestFollowsItsCurrentUser(t *testing.T) {
+	type actsAsKey struct{}
+	z := &remithttp.Authorization{Client: pagesClient(t), Database: remit.NoMapping()}
+	z.Subject = func(r *http.Request) (remit.Subject, error) {
+		if user, ok := r.Context().Value(actsAsKey{}).(string); ok {
+			return remit.Subject{Principal: user}, nil
+		}
+		return signedIn(r)
+	}
+	guard := z.Require("read", "/ws/1/page/{id}")
+	impersonate := func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), actsAsKey{}, r.FormValue("as"))))
+		})
+	}
+	plain := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		a := remithttp.Authorizer(r.Context())
+		if remithttp.Authorizer(r.Context()) != a {
+			t.Error("the same user has got a second authorizer")
+		}
+		if err := requirePage(w, r, a); err != nil {
+			w.WriteHeader(http.StatusForbidden)
+		}
+	})
+	mux := http.NewServeMux()
+	mux.Handle("/guard/{id}", guard(impersonate(guard(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))))
+	mux.Handle("/handler/{id}", guard(impersonate(z.Handle(requirePage))))
+	mux.Handle("/context/{id}", guard(impersonate(plain)))
+	for path, want := range map[string]int{
+		"/guard/1?as=anna":   200,
+		"/guard/1?as=ben":    403,
+		"/guard/1?as=":       401,
+		"/handler/1?as=anna": 200,
+		"/handler/1?as=ben":  403,
+		"/context/1?as=anna": 200,
+		"/context/1?as=ben":  403,
+	} {
+		if got := serve(mux, "anna", path).Code; got != want {
+			t.Errorf("%s: got %d, want %d", path, got, want)
+		}
 	}
 }
 

@@ -43,8 +43,8 @@ type Request struct {
 	isAnonymous  bool  // also if the application's subject is everyone
 }
 
-// NewRequest identifies the caller.
-func NewRequest(z remit.Authorization, allowAnonymous bool, identify func() (remit.Caller, error)) Request {
+// newRequest identifies the caller.
+func newRequest(z remit.Authorization, allowAnonymous bool, identify func() (remit.Caller, error)) Request {
 	var r Request
 	r.Authorizer = z.Request(func() (remit.Caller, error) {
 		caller, err := identify()
