@@ -2,7 +2,6 @@ package remit
 
 import (
 	"context"
-	"log/slog"
 
 	"google.golang.org/grpc/codes"
 )
@@ -52,9 +51,10 @@ func (a *Authorizer) validateConnection(ctx context.Context, db Database) error 
 	case err != nil:
 		return explainSQLite(ctx, db, err)
 	case state == "standby":
-		return a.rejectInFixture(ctx, "the database is a standby: use the primary, or set AllowStandby")
+		return unusableConnection("the database is a standby: use the primary, or set AllowStandby")
 	case state != "read committed" && db.begin == nil:
-		return a.rejectInFixture(ctx, "this transaction is "+state+", and not READ COMMITTED: pass the pool, and make the first check before the transaction")
+		return unusableConnection("this transaction is " + state + ", and not READ COMMITTED: " +
+			"pass the pool, and make the first check before the transaction")
 	}
 	return nil
 }
@@ -67,19 +67,13 @@ func (a *Authorizer) validateTables(ctx context.Context, db Database) error {
 	if err != nil || table == "" {
 		return err
 	}
-	return a.rejectInFixture(ctx, "this transaction has altered or truncated the mapped table "+table+": commit that first")
+	return unusableConnection("this transaction has altered or truncated the mapped table " + table + ": commit that first")
 }
 
-// rejectInFixture rejects what would fail with a relay. For [NewAuthorizer], it only warns, so that existing tests still pass.
-func (a *Authorizer) rejectInFixture(ctx context.Context, problem string) error {
+// unusableConnection is the error for a connection that the fixture can read, but a relay's authorizer could not.
+func unusableConnection(problem string) error {
 	message := "with a relay, the freshness query would fail, because " + problem
-	if a.isOfAuthorization && a.client.shadow == nil {
-		return &Error{Code: codes.Unavailable, Reason: FreshnessUnknown, Message: message}
-	}
-	if a.client.connectionWarnings.isDue() {
-		slog.WarnContext(ctx, "remit: "+message)
-	}
-	return nil
+	return &Error{Code: codes.Unavailable, Reason: FreshnessUnknown, Message: message}
 }
 
 func explainSQLite(ctx context.Context, db Database, queryErr error) error {

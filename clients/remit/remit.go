@@ -90,7 +90,7 @@ type Client struct {
 	failsFast  bool // also outside an authorization
 	agreements agreements
 
-	stalenessWarnings, mappingReports, connectionWarnings logLimit
+	stalenessWarnings, mappingReports logLimit
 
 	life  context.Context
 	close context.CancelFunc

@@ -118,10 +118,16 @@ test('list filters work with the required, mapped and enum fields of a client fr
       { select: { id: true }, orderBy: { id: 'asc' } },
       ['slug'],
     ] as const;
-    const options = { columns: { folderId: 'folder_id' } };
-    const raw = permittedSql(filter, Prisma, 'postgresql', options);
-    const classicRaw: classic.Prisma.Sql = permittedSql(filter, classic.Prisma, 'postgresql', options);
-    const classicLiteRaw = permittedSql(filter, classicSQLite.Prisma, 'sqlite', options);
+    const columns = { folderId: 'folder_id' };
+    const raw = permittedSql(filter, Prisma, 'postgresql', { columns, models: [pg.post] });
+    const classicRaw: classic.Prisma.Sql = permittedSql(filter, classic.Prisma, 'postgresql', {
+      columns,
+      models: [classicPg.post],
+    });
+    const classicLiteRaw = permittedSql(filter, classicSQLite.Prisma, 'sqlite', {
+      columns,
+      models: [classicLite.post],
+    });
     for (const query of [
       pg.post.findMany({ where: permitted(filter, pg.post, 'postgresql', { exactText }), ...page }),
       lite.post.findMany({ where: { OR: [permitted(filter, lite.post, 'sqlite', { exactText })] }, ...page }),

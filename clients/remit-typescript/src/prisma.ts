@@ -13,7 +13,7 @@ import type { ResourceList } from './list.js';
 import { type Database, filterCondition, validDatabase } from './render/condition.js';
 import type { Parameter } from './render/dialect.js';
 import { type ColumnOptions, identifier } from './render/names.js';
-import { withEnumGuards, withMemberNames } from './render/prisma-enums.js';
+import { withMemberNames } from './render/prisma-enums.js';
 import { anyOf, type Where } from './render/prisma-paths.js';
 import { storedModel } from './render/prisma-schema.js';
 import { type FieldReference, PrismaWhere } from './render/prisma-where.js';
@@ -78,10 +78,10 @@ function cursorKey(
 
 export interface PrismaSqlOptions extends ColumnOptions {
   /**
-   * The models whose columns the templates name, such as `[prisma.doc]`. An enum with `@map` is then compared by the
-   * names of its members, as `findMany` returns them.
+   * The models whose columns the templates name, such as `[prisma.doc]`. They are needed to compare an enum with
+   * `@map` by the names of its members, as `findMany` returns them.
    */
-  models?: readonly { readonly fields: object }[] | undefined;
+  models: readonly { readonly fields: object }[];
 }
 
 interface Namespace<Sql> {
@@ -99,15 +99,14 @@ export function permittedSql<Sql>(
   filter: ListFilter,
   namespace: Pick<Namespace<Sql>, 'Sql'> | Pick<Namespace<Sql>, 'sql'>,
   provider: Database,
-  options: PrismaSqlOptions = {},
+  options: PrismaSqlOptions,
 ): Sql {
   const texts = [''];
   const values: Parameter[] = [];
   const condition = filterCondition(filter, provider);
-  const pieces = options.models
-    ? withMemberNames(condition, provider, options.models, options)
-    : withEnumGuards(condition, provider, expressionOf(filter));
-  for (const piece of pieces) {
+  if (!options?.models)
+    throw unsupportedFilter('missing models: pass those of the query to permittedSql, as in { models: [prisma.doc] }');
+  for (const piece of withMemberNames(condition, provider, options.models, options)) {
     if (typeof piece === 'string') texts[values.length] += piece;
     else if ('column' in piece) texts[values.length] += identifier(piece.column, provider, options);
     else texts[values.push(piece.value)] = '';

@@ -93,12 +93,12 @@ export class RelayState {
 
   /** Waits for the tenants that it has not yet waited for. Concurrent calls share a query. */
   cover(db: Driver | undefined, paths: readonly string[], needed: Coverage): Promise<ReadPoint> {
-    const { session, allowStandby, isOwned } = this.#settings;
+    const { session, allowStandby } = this.#settings;
     const covered = this.#previous.then(async () => {
       if (!db && session.follow) throw mappingInFixture();
       if (!db) return { token: session.token?.text, freshMapping: undefined };
       if (session.follow) {
-        this.#token ??= await session.follow(db, { allowStandby, isStrict: isOwned });
+        this.#token ??= await session.follow(db, { allowStandby });
         return { token: this.#token, freshMapping: undefined };
       }
       for (const path of paths) {

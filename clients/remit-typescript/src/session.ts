@@ -46,8 +46,6 @@ export interface SessionLimits extends Limits {
 
 export interface FollowOptions {
   readonly allowStandby: boolean;
-  /** Whether a connection that would fail in production fails the test. Otherwise it is a warning. */
-  readonly isStrict: boolean;
 }
 
 export function sessionOf(client: object): Session {

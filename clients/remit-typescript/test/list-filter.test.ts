@@ -23,6 +23,12 @@ const description = { resource: '/doc/{id:int}' };
 const docs = pgTable('docs', { id: integer(), folderId: integer('folder_id') });
 const field = (name: string, typeName: string) => ({ name, typeName, isList: false });
 const model = { fields: { id: field('id', 'Int'), slug: field('slug', 'String'), price: field('price', 'Decimal') } };
+const inlineSchema = `
+  model Doc {
+    id       Int @id
+    folderId Int @map("folder_id")
+  }`;
+const models = [{ ...model, $name: 'Doc', $parent: { _engineConfig: { inlineSchema } } }];
 
 function leaf(name: string, type: ColumnType, operator: Comparison['operator'], values: string[] = []): ListFilter {
   return { expression: { operator, columns: [{ name, type }], values } };
@@ -84,7 +90,7 @@ test('no renderer takes an unknown or malformed tree', () => {
     assert.throws(() => knex.permitted(filter, createKnex({ client: 'pg' })), expected);
     assert.throws(() => kysely.permitted(filter, 'sqlite'), expected);
     assert.throws(() => prisma.permitted(filter, model, 'sqlite'), expected);
-    assert.throws(() => prisma.permittedSql(filter, { Sql }, 'sqlite'), expected);
+    assert.throws(() => prisma.permittedSql(filter, { Sql }, 'sqlite', { models }), expected);
   }
 });
 
@@ -94,7 +100,8 @@ test('plain SQL maps names, and continues the numbering', () => {
     text: '("d"."folder""id" = $3::bigint)',
     values: ['7'],
   });
-  assert.equal(prisma.permittedSql(seven('folderId'), { Sql }, 'mysql', options).sql, '(`d`.`folder"id` = ?)');
+  const renamed = { models, columns: { folderId: 'd.folder_id' } };
+  assert.equal(prisma.permittedSql(seven('folderId'), { Sql }, 'mysql', renamed).sql, '(`d`.`folder_id` = ?)');
   assert.deepEqual(permitted(leaf('a', 'BOOL', 'IN', ['true']), 'postgresql').values, [true]);
 });
 
@@ -170,9 +177,18 @@ test('Knex and Kysely map names, and number the parameters with those of the que
 test('permittedSql takes the namespace of prisma-client-js, which has no Sql', () => {
   const filter = leaf('id', 'INT', 'IN', ids(25_000));
   assert.deepEqual(
-    prisma.permittedSql(filter, { sql: sqltag }, 'mysql'),
-    prisma.permittedSql(filter, { Sql }, 'mysql'),
+    prisma.permittedSql(filter, { sql: sqltag }, 'mysql', { models }),
+    prisma.permittedSql(filter, { Sql }, 'mysql', { models }),
   );
+});
+
+test('permittedSql needs the models, without which it would compare a mapped enum by its stored names', () => {
+  for (const options of [undefined, {}, { models: [] }]) {
+    assert.throws(() => prisma.permittedSql(seven('id'), { Sql }, 'mysql', untyped(options)), {
+      reason: 'UNSUPPORTED_FILTER',
+      message: /models/,
+    });
+  }
 });
 
 test('100,000 IDs take a few parameters', () => {

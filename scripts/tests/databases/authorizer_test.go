@@ -290,7 +290,7 @@ func TestMappingFixture(t *testing.T) {
 		t.Run(fmt.Sprint(ws), func(t *testing.T) {
 			t.Parallel()
 			s := &syncRig{t: t, db: db}
-			tx := s.begin(`SET TRANSACTION ISOLATION LEVEL REPEATABLE READ`)
+			tx := s.begin(`SET TRANSACTION ISOLATION LEVEL READ COMMITTED`)
 			for _, step := range [][2]string{
 				{`INSERT INTO members SELECT WS, generate_series(1, 100); SAVEPOINT a`, "true"},
 				{`INSERT INTO bans VALUES (WS, 1)`, "false"},

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -96,20 +95,14 @@ func (r *rig) testAlteredTables(t *testing.T, fixture *remittest.Fixture) {
 			tx := r.begin(t, sql.LevelReadCommitted)
 			_, err := tx.ExecContext(t.Context(), statement)
 			must(t, err)
-			client, err := remit.New(fixture.Config) // each client warns only once a minute
-			must(t, err)
-			defer client.Close()
-			err = remit.Authorization{Client: client, Database: remit.SQL(tx)}.Job(who, "/ws/1").Require(t.Context(), "page.read", "/ws/1/page/1")
-			if strings.Contains(fmt.Sprint(err), "has altered") != isRejected || (err != nil) != isRejected {
-				t.Errorf("an Authorization: got %v", err)
-			}
-
-			var output strings.Builder
-			log.SetOutput(&output)
-			defer log.SetOutput(os.Stderr)
-			expect(t, remit.NewAuthorizer(client, remit.SQL(tx), who, remit.AuthorizerConfig{}).Require(t.Context(), "page.read", "/ws/1/page/1"))
-			if strings.Contains(output.String(), "has altered") != isRejected {
-				t.Errorf("NewAuthorizer has logged %q", &output)
+			for name, a := range map[string]*remit.Authorizer{
+				"an Authorization": remit.Authorization{Client: fixture.Client, Database: remit.SQL(tx)}.Job(who, "/ws/1"),
+				"NewAuthorizer":    remit.NewAuthorizer(fixture.Client, remit.SQL(tx), who, remit.AuthorizerConfig{}),
+			} {
+				err := a.Require(t.Context(), "page.read", "/ws/1/page/1")
+				if strings.Contains(fmt.Sprint(err), "has altered") != isRejected || (err != nil) != isRejected {
+					t.Errorf("%s: got %v", name, err)
+				}
 			}
 		})
 	}
@@ -136,12 +129,9 @@ func (r *rig) testConnections(t *testing.T, client *remit.Client) {
 		}
 	}
 
-	var output strings.Builder
-	log.SetOutput(&output)
-	defer log.SetOutput(os.Stderr)
-	expect(t, remit.NewAuthorizer(client, snapshot, who, remit.AuthorizerConfig{}).Require(t.Context(), "page.read", "/ws/1/page/1"))
-	if !strings.Contains(output.String(), "not READ COMMITTED") {
-		t.Errorf("NewAuthorizer has logged %q, want a warning", &output)
+	err = remit.NewAuthorizer(client, snapshot, who, remit.AuthorizerConfig{}).Require(t.Context(), "page.read", "/ws/1/page/1")
+	if remit.Reason(err) != remit.FreshnessUnknown {
+		t.Errorf("NewAuthorizer in a repeatable read transaction: got %v", err)
 	}
 }
 

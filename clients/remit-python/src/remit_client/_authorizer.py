@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import threading
 import time
-import warnings
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, TypeVar
@@ -339,8 +338,6 @@ class Authorizer:
 
     def _vet_for_fixture(self, follower: Follower) -> None:
         """Reject a connection on which the freshness query would fail, although the fixture could read its rows."""
-        if not self._caller.is_managed and not is_plain_connection(self._db):
-            return  # it can open a second connection, and existing tests count its queries
         try:
             is_standby = read_committed(self._db, IS_STANDBY) == "true"
             if is_standby and not self._state.allow_standby:
@@ -349,9 +346,7 @@ class Authorizer:
                 reject_altered_tables(read_own_rows(self._db, ALTERED_TABLES), follower)
         except Exception as error:
             message = f"with a relay, checks would fail on this connection: {error}"
-            if self._caller.is_managed and not self._client._shadow:
-                raise UnavailableError("FRESHNESS_UNKNOWN", message) from error
-            warnings.warn(message, RuntimeWarning, stacklevel=2)
+            raise UnavailableError("FRESHNESS_UNKNOWN", message) from error
 
     def _wait(self, state: RelayState, path: str, needed: Coverage) -> None:
         while True:

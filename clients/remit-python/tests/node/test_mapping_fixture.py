@@ -65,10 +65,9 @@ def begin_serializable(db):
 def test_a_transaction_without_a_second_connection(url, name):
     with connect(name, url) as db:
         begin_serializable(db)
-        with pytest.raises(RemitError, match=r"with a relay, .*not READ COMMITTED.*FRESHNESS_UNKNOWN"):
-            reads(job(db))
-        with pytest.warns(RuntimeWarning, match="with a relay"):
-            assert reads(Authorizer(remit, db, "user:1"))
+        for authorizer in job(db), Authorizer(remit, db, "user:1"):
+            with pytest.raises(RemitError, match=r"with a relay, .*not READ COMMITTED.*FRESHNESS_UNKNOWN"):
+                reads(authorizer)
 
 
 @pytest.mark.parametrize("name", ["session", "connection", "django"])
@@ -97,12 +96,9 @@ def test_an_async_transaction_without_a_second_connection(node, url):
 def test_uncommitted_ddl_without_a_second_connection(url, name, sql):
     with connect(name, url) as db:
         execute(db, f"INSERT INTO members VALUES (1, 1); {sql}")
-        authorizer = job(db)
-        for _ in range(2):
+        for authorizer in [job(db), Authorizer(remit, db, "user:1")] * 2:
             with pytest.raises(RemitError, match=r"with a relay, .*altered .*bans.*FRESHNESS_UNKNOWN"):
                 reads(authorizer)
-        with pytest.warns(RuntimeWarning, match="with a relay"):
-            assert reads(Authorizer(remit, db, "user:1"))
 
 
 @pytest.mark.parametrize(

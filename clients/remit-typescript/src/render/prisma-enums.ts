@@ -1,7 +1,5 @@
 // With `@map`, a check gets the name of an enum's member, and SQL compares what is stored.
-import { warn } from '#platform';
-
-import { comparedValues, type Expression, unsupportedFilter } from '../list-filter.js';
+import { unsupportedFilter } from '../list-filter.js';
 import type { Database } from './condition.js';
 import type { Piece } from './dialect.js';
 import { type ColumnOptions, columnName } from './names.js';
@@ -43,30 +41,4 @@ function mappingOf(fields: readonly StoredField[], name: string): StoredField['m
     );
   if (others.every(({ mapped }) => JSON.stringify(mapped) === JSON.stringify(first.mapped))) return first.mapped;
   throw unsupportedFilter(`the models have different enums in their columns ${name}: qualify it with the table's name`);
-}
-
-const advice = 'pass the option models to permittedSql, so that it compares enums as Prisma reads them';
-let hasWarned = false;
-
-/** Without the models, only PostgreSQL can notice a mapped enum. It fails the query if a name is a label in another spelling. */
-export function withEnumGuards(pieces: readonly Piece[], provider: Database, tree: Expression): Piece[] {
-  const texts = comparedValues(tree).filter(({ column }) => column.type === 'TEXT');
-  if (texts.length > 0 && !hasWarned) {
-    hasWarned = true;
-    warn(`${advice}: with @map in an enum, the list can otherwise have rows that checks deny`);
-  }
-  const guards = texts.flatMap(({ column, values }): Piece[] => {
-    const names = values.filter((value) => /^\p{L}[\p{L}\w]*$/u.test(value));
-    if (provider !== 'postgresql' || names.length === 0) return [];
-    // CASE leaves only the column's type, so the subquery runs once.
-    return [
-      `(SELECT concat('remit: ${advice}, such as ', remit_name)::int FROM pg_enum, unnest(string_to_array(`,
-      { value: names.join() },
-      ", ',')) remit_name WHERE enumtypid = pg_typeof(CASE WHEN false THEN ",
-      { column: column.name },
-      " END) AND lower(translate(enumlabel::text, '_- ', '')) = lower(translate(remit_name, '_', ''))",
-      ' GROUP BY remit_name HAVING NOT bool_or(enumlabel::text = remit_name)) IS NULL AND ',
-    ];
-  });
-  return guards.length > 0 ? ['(', ...guards, ...pieces, ')'] : [...pieces];
 }

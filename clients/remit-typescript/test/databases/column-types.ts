@@ -118,17 +118,12 @@ export async function testColumnTypes(t: TestContext, connect: typeof postgres):
     const exactText = c.prisma === 'String' && !c.sql.includes('NOCASE') ? ['v'] : [];
     const findMany: Query = (filter) =>
       model.findMany({ where: prisma.permitted<typeof model>(filter, model, database, { exactText }) });
-    const queryRaw =
-      (options: prisma.PrismaSqlOptions): Query =>
-      (filter) =>
-        client.$queryRaw(
-          Prisma.sqltag`${Prisma.raw(select)} ${prisma.permittedSql(filter, Prisma, database, options)}`,
-        );
+    const queryRaw: Query = (filter) =>
+      client.$queryRaw(
+        Prisma.sqltag`${Prisma.raw(select)} ${prisma.permittedSql(filter, Prisma, database, { models: [model] })}`,
+      );
     await verify('Prisma `where`', c.prisma, findMany);
-    await verify('Prisma SQL', c.prisma, queryRaw({ models: [model] }), findMany);
-    if (database === 'postgresql' && c.prisma === 'Status') {
-      assert.equal(await outcome(remit, c, queryRaw({}), findMany), c.conversion ? 'error' : 'exact');
-    }
+    await verify('Prisma SQL', c.prisma, queryRaw, findMany);
   }
   if (database === 'postgresql') {
     const filter = await remit.listFilter('v != draft', 'read', { resource: '/row/{pk:int}', values: { v: '{v}' } });

@@ -88,7 +88,9 @@ for (const [tableName, table] of Object.entries(shared.tables)) {
 
       await t.test('Prisma, raw', () =>
         verifyAll((filter) =>
-          client.$queryRaw(Prisma.sqltag`${Prisma.raw(select)} ${prisma.permittedSql(filter, Prisma, database)}`),
+          client.$queryRaw(
+            Prisma.sqltag`${Prisma.raw(select)} ${prisma.permittedSql(filter, Prisma, database, { models: [client.row] })}`,
+          ),
         ),
       );
 
@@ -122,7 +124,9 @@ for (const [tableName, table] of Object.entries(shared.tables)) {
           (filter) =>
             other.kysely.selectFrom(tableName).select(key).where(kysely.permitted(filter, database)).execute(),
           (filter) =>
-            client.$queryRaw(Prisma.sqltag`${Prisma.raw(select)} ${prisma.permittedSql(filter, Prisma, database)}`),
+            client.$queryRaw(
+              Prisma.sqltag`${Prisma.raw(select)} ${prisma.permittedSql(filter, Prisma, database, { models: [client.row] })}`,
+            ),
         ];
         assert.ok(shared.pages.length >= renderers.length);
         for (const [i, c] of shared.pages.entries()) {

@@ -48,21 +48,17 @@ test('with the fixture, a guard sees the uncommitted rows of its connection', as
   assert.equal(await status(), 403);
 });
 
-test('the fixture rejects a transaction that has altered a mapped table, or warns', async (t) => {
-  const warnings = t.mock.method(process, 'emitWarning', () => {});
+test('the fixture rejects a transaction that has altered a mapped table', async (t) => {
   t.after(() => connection.query('ROLLBACK'));
   for (const sql of ['TRUNCATE pages', 'SAVEPOINT a; ALTER TABLE members ALTER user_id TYPE bigint; RELEASE a']) {
     await connection.query(`BEGIN; ${sql}`);
-    await assert.rejects(reads(connection, false), {
-      reason: 'FRESHNESS_UNKNOWN',
-      message: /altered the mapped table/,
-    });
-    assert.equal(await new Authorizer(remit, connection, 'user:1').checkPath('page.read', '/ws/1/page/1'), true);
+    const expected = { reason: 'FRESHNESS_UNKNOWN', message: /altered the mapped table/ };
+    await assert.rejects(reads(connection, false), expected);
+    await assert.rejects(new Authorizer(remit, connection, 'user:1').checkPath('page.read', '/ws/1/page/1'), expected);
     await connection.query('ROLLBACK');
   }
   await connection.query('BEGIN; CREATE TABLE other (id int); SELECT FROM other; LOCK members');
   assert.equal(await reads(connection, false), true);
-  assert.equal(warnings.mock.calls.filter((call) => String(call.arguments[0]).includes('would fail')).length, 2);
 });
 
 test('the fixture accepts a standby only with the option, and only in READ COMMITTED', async (t) => {

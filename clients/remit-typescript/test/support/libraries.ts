@@ -142,16 +142,14 @@ export async function testLibraries(libraries: Record<string, Open>): Promise<vo
       },
     );
 
-    test(`${name}: the fixture rejects what a relay's authorizer rejects, or warns`, async (t) => {
-      const warnings = t.mock.method(process, 'emitWarning', () => {});
+    test(`${name}: the fixture rejects what a relay's authorizer rejects`, async (t) => {
       const library = open({ host: connection.host, user: 'strict', database: 'postgres', max: poolSize });
       t.after(() => library.close());
       assert.equal(await reads(job(followed, library.db)), true);
       await library.transaction(async (tx) => {
         await assert.rejects(reads(job(followed, tx)), { reason: 'FRESHNESS_UNKNOWN' });
-        assert.equal(await reads(new Authorizer(followed, tx, 'user:1')), true);
+        await assert.rejects(reads(new Authorizer(followed, tx, 'user:1')), { reason: 'FRESHNESS_UNKNOWN' });
       });
-      assert.equal(warnings.mock.calls.filter((call) => String(call.arguments[0]).includes('would fail')).length, 1);
     });
   }
 }

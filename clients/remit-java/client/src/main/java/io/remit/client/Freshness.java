@@ -82,7 +82,10 @@ final class Freshness {
   <T> T read(List<String> paths, boolean isShadow, Function<Remit, T> call) {
     Database database = options.database;
     Fixture fixture = remit.transport.settings.fixture();
-    if (database != null && fixture != null) {
+    if (fixture != null) {
+      if (database == null) {
+        throw MappingReporter.ignoredInTest();
+      }
       if (fixtureRows.isEmpty()) {
         fixtureRows = fixture.read(database, options.allowStandby);
       }
@@ -90,7 +93,7 @@ final class Freshness {
     }
     if (database == null) {
       Remit client = isShadow ? remit.withTimeout(Shadow.TIMEOUT) : remit;
-      T result = fixture == null ? call.apply(client) : fixture.withoutRows(fresh -> call.apply(client.atLeast(fresh)));
+      T result = call.apply(client);
       remit.transport.mappingReporter.reportIfMapped();
       return result;
     }

@@ -1,6 +1,7 @@
 package io.remit.client;
 
 import com.google.protobuf.Message;
+import io.grpc.Status.Code;
 import java.lang.System.Logger.Level;
 
 /** Reports a mapping that an authorizer does not wait for. It only logs, because installing a mapping would otherwise be an outage. */
@@ -12,13 +13,16 @@ final class MappingReporter {
       + "rows: " + ADVICE + "; in a slice without a DataSource, omit the mapping and grant access in the test";
 
   private final String project;
-  private final boolean hasFixture;
   private final LogLimit limit = new LogLimit();
   private volatile boolean hasMapping;
 
   MappingReporter(Settings settings) {
     this.project = settings.project();
-    this.hasFixture = settings.fixture() != null;
+  }
+
+  /** A test fails instead, because it would not see its rows. */
+  static RemitException ignoredInTest() {
+    return new RemitException(Code.INVALID_ARGUMENT, "INVALID_SETTING", IN_TESTS);
   }
 
   /** Remembers what a response says about the client's own project. A stub can ask about another. */
@@ -30,8 +34,8 @@ final class MappingReporter {
 
   /** Follows a call of an authorizer that has no database. */
   void reportIfMapped() {
-    if ((hasMapping || hasFixture) && limit.tryAcquire()) {
-      Remit.LOG.log(Level.ERROR, hasFixture ? IN_TESTS : IN_PRODUCTION);
+    if (hasMapping && limit.tryAcquire()) {
+      Remit.LOG.log(Level.ERROR, IN_PRODUCTION);
     }
   }
 }

@@ -2,9 +2,9 @@ package io.remit.junit;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.grpc.Status.Code;
 import io.remit.client.Database;
-import java.lang.System.Logger;
-import java.lang.System.Logger.Level;
+import io.remit.client.RemitException;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
@@ -12,7 +12,6 @@ import java.sql.SQLException;
 
 /** Finds the connections on which the fixture works, but the freshness query of production would not. */
 record ConnectionCheck(Database database, boolean allowStandby) {
-  private static final Logger LOG = System.getLogger(ConnectionCheck.class.getName());
   private static final String STANDBY = "SELECT CASE WHEN pg_is_in_recovery() AND NOT ?::boolean THEN 'the database is a standby' END";
   private static final String ISOLATION = """
       SELECT 'this transaction is ' || upper(nullif(current_setting('transaction_isolation'), ?)) || ', and not READ COMMITTED'""";
@@ -38,16 +37,15 @@ record ConnectionCheck(Database database, boolean allowStandby) {
     }
   }
 
-  /** Only warns, because such tests passed with earlier releases. */
-  void warnIfUnusable(String catalog) {
+  void requireUsable(String catalog) {
     String problem = query(connection -> problemOf(connection, catalog));
     if (problem.isEmpty()) {
       return;
     }
     String obstacle = obstacleToSecondConnection();
     if (!obstacle.isEmpty()) {
-      LOG.log(Level.WARNING, "with a relay, this authorizer would fail with FRESHNESS_UNKNOWN, because {0}, and a second connection does "
-          + "not help ({1}): give it a pool of the primary server", problem, obstacle);
+      throw new RemitException(Code.UNAVAILABLE, "FRESHNESS_UNKNOWN", "with a relay, the freshness query would fail, because " + problem
+          + ", and a second connection does not help (" + obstacle + "): give the authorizer a pool of the primary server");
     }
   }
 

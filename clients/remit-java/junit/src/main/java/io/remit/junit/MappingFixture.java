@@ -12,7 +12,6 @@ import java.io.UncheckedIOException;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
-import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
@@ -26,8 +25,6 @@ final class MappingFixture implements Fixture {
   /** The result that yielded the query, which names the mapped tables. */
   private volatile String catalog = "";
   private String delivered = "";
-  /** The result of the query if all tables were empty. It is known after the first delivery. */
-  private String noRows = "";
   private String token = "";
 
   MappingFixture(Process process) {
@@ -49,7 +46,7 @@ final class MappingFixture implements Fixture {
     connection.requirePostgres();
     database.flush();
     String rows = readRows(database);
-    connection.warnIfUnusable(catalog);
+    connection.requireUsable(catalog);
     return rows;
   }
 
@@ -71,16 +68,6 @@ final class MappingFixture implements Fixture {
       throw new IllegalStateException("remit sync fixture: the tables have changed, so refresh the authorizer");
     }
     return call.apply(token);
-  }
-
-  @Override
-  public synchronized <T> T withoutRows(Function<String, T> call) {
-    return noRows.isEmpty() ? call.apply("") : with(noRows, call);
-  }
-
-  private static String emptied(String result) {
-    int tables = JsonParser.parseString(result).getAsJsonObject().getAsJsonArray("Dumps").size();
-    return "{\"Dumps\": [" + String.join(", ", Collections.nCopies(tables, "{}")) + "]}";
   }
 
   private static String query(Database database, String sql) {
@@ -110,9 +97,6 @@ final class MappingFixture implements Fixture {
     if (reply.has("token")) {
       token = reply.get("token").getAsString();
       delivered = result;
-      if (noRows.isEmpty()) {
-        noRows = emptied(result);
-      }
     }
     return reply.has("token");
   }

@@ -29,11 +29,11 @@ class MethodSecurityConfiguration {
   }
 
   @Bean
-  SmartInitializingSingleton remitEvaluatorWarning(ObjectProvider<PermissionEvaluator> evaluators) {
+  SmartInitializingSingleton remitEvaluatorNotice(ObjectProvider<PermissionEvaluator> evaluators) {
     return () -> {
       if (!(evaluators.getIfUnique() instanceof RemitPermissionEvaluator)) {
-        System.getLogger(getClass().getName()).log(Level.WARNING,
-            "hasPermission uses your own PermissionEvaluator instead of remit: remove it, or wrap it in a RemitPermissionEvaluator");
+        System.getLogger(getClass().getName()).log(Level.INFO,
+            "hasPermission uses your own PermissionEvaluator instead of remit, because it is not a RemitPermissionEvaluator");
       }
     };
   }

@@ -17,7 +17,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param ssl TLS with an SSL bundle.
  * @param insecure Whether the key may be sent to remote hosts without TLS.
  * @param timeout Limit for each call, including its retries.
- * @param failFastAfter How long all nodes must be unavailable before checks fail at once, such as 5s. Zero turns that off.
+ * @param failFastAfter How long all nodes must be unavailable before checks fail at once. Zero turns that off.
  * @param shadow Whether a check with an expected decision returns that decision.
  * @param principalPrefix Text that precedes the name of an authentication in its principal.
  * @param hideDenials Whether a denial is 404 instead of 403, unless a route has its own HideDenials annotation.
@@ -34,7 +34,7 @@ record RemitProperties(
     @DefaultValue Ssl ssl,
     boolean insecure,
     @DefaultValue("10s") Duration timeout,
-    @DefaultValue("0s") Duration failFastAfter,
+    @DefaultValue("5s") Duration failFastAfter,
     boolean shadow,
     @DefaultValue("user:") String principalPrefix,
     boolean hideDenials,

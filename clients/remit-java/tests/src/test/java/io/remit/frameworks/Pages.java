@@ -119,7 +119,6 @@ public class Pages {
         "--spring.datasource.url=jdbc:postgresql://" + database.getHost() + ":" + database.getPort() + database.getPath(),
         "--spring.datasource.username=" + database.getUserInfo(),
         "--spring.datasource.hikari.maximum-pool-size=3",
-        "--remit.fail-fast-after=5s",
         "--remit.freshness.enabled=" + (System.getenv("NO_MAPPING") == null));
   }
 }

@@ -22,6 +22,7 @@ import io.remit.client.Check;
 import io.remit.client.Remit;
 import io.remit.client.RemitBuilder;
 import io.remit.client.Subject;
+import io.remit.spring.RemitAutoConfiguration;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -32,6 +33,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 
 /** Which failures make a client fail fast. scripts/tests/frameworks stops a real node. */
 @Timeout(120)
@@ -90,6 +93,16 @@ class FailFastTest {
       behaviour = FailFastTest::allow;
       await().atMost(Duration.ofMinutes(1)).until(() -> check(remit).equals(true));
     }
+  }
+
+  @Test
+  void theStarterFailsFastByDefault() {
+    behaviour = response -> response.onError(Status.UNAVAILABLE.asException());
+    new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(RemitAutoConfiguration.class))
+        .withPropertyValues("remit.addr=127.0.0.1:" + server.getPort(), "remit.key=secret", "remit.timeout=1h",
+            "remit.freshness.enabled=false")
+        .run(context -> assertThatThrownBy(() -> context.getBean(Remit.class).checkMany(Subject.EVERYONE, List.of(CHECK)))
+            .hasMessageContaining("fail at once"));
   }
 
   @Test

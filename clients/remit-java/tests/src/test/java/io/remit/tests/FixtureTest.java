@@ -11,10 +11,8 @@ import io.remit.client.Authorizer;
 import io.remit.client.Changes;
 import io.remit.client.Database;
 import io.remit.client.Remit;
-import io.remit.client.RemitBuilder;
 import io.remit.client.RemitException;
 import io.remit.client.Subject;
-import io.remit.junit.RemitNode;
 import io.remit.junit.RemitTest;
 import io.remit.spring.SpringDatabase;
 import jakarta.persistence.EntityManager;
@@ -69,46 +67,32 @@ class FixtureTest {
   }
 
   @Test
-  void warnsOfTheConnectionsThatARelayRejects(Remit remit, @Autowired DataSource pool) throws SQLException {
+  void rejectsTheConnectionsThatARelayRejects(Remit remit, @Autowired DataSource pool) throws SQLException {
     try (Connection connection = pool.getConnection(); Statement statement = connection.createStatement()) {
       statement.execute("BEGIN; LOCK TABLE bans");
-      assertThat(warningsOf(remit, Database.of(connection))).isEmpty();
+      assertThat(reads(remit, Database.of(connection))).isFalse();
       statement.execute("TRUNCATE bans");
-      assertThat(warningsOf(remit, Database.of(connection))).contains("FRESHNESS_UNKNOWN", "truncated the mapped table bans");
+      assertThatThrownBy(() -> reads(remit, Database.of(connection))).hasMessageContaining("truncated the mapped table bans");
       statement.execute("ROLLBACK; BEGIN ISOLATION LEVEL REPEATABLE READ");
-      assertThat(warningsOf(remit, Database.of(connection))).contains("FRESHNESS_UNKNOWN", "is REPEATABLE READ");
+      assertThatThrownBy(() -> reads(remit, Database.of(connection)))
+          .isInstanceOfSatisfying(RemitException.class, e -> assertThat(e.reason()).isEqualTo("FRESHNESS_UNKNOWN"))
+          .hasMessageContaining("is REPEATABLE READ");
       statement.execute("ROLLBACK");
     }
     entities.createNativeQuery("TRUNCATE bans").executeUpdate();
-    assertThat(warningsOf(remit, new SpringDatabase(pool))).as("with a second connection").isEmpty();
+    assertThat(reads(remit, new SpringDatabase(pool))).as("with a second connection").isFalse();
   }
 
-  private static String warningsOf(Remit remit, Database database) {
-    Authorizer authorizer = remit.authorizer(Subject.of("user:1"), database).build();
-    return Logs.of("io.remit.junit.ConnectionCheck", () -> authorizer.check(ISSUE_READ.on(issue(1, 1))));
+  private static boolean reads(Remit remit, Database database) {
+    return remit.authorizer(Subject.of("user:1"), database).build().check(ISSUE_READ.on(issue(1, 1)));
   }
 
   @Test
-  void saysWhatItNeeds(Remit remit, RemitNode node) {
-    assertThatThrownBy(() -> warningsOf(remit, Database.of(new DriverManagerDataSource("jdbc:h2:mem:"))))
+  void saysWhatItNeeds(Remit remit) {
+    assertThatThrownBy(() -> reads(remit, Database.of(new DriverManagerDataSource("jdbc:h2:mem:"))))
         .hasMessageContaining("needs PostgreSQL, but the database is H2");
-    RemitBuilder builder = Remit.builder();
-    node.customize(builder);
-    try (Remit own = builder.build()) { // a client logs this only once a minute
-      Authorizer authorizer = own.authorizerWithoutFreshness(Subject.of("user:1")).build();
-      assertThat(Logs.of(Remit.class.getName(), () -> authorizer.check(ISSUE_READ.on(issue(1, 1))))).contains("does not see this test");
-    }
-  }
-
-  @Test
-  void anAuthorizerWithoutADatabaseSeesNoRowsOfAnother(Remit remit, @Autowired DataSource pool) {
-    entities.persist(new Tracker.Member());
-    Subject member = Subject.of("user:1");
-    Authorizer withRows = remit.authorizer(member, new SpringDatabase(pool)).build();
-    assertThat(withRows.check(ISSUE_READ.on(issue(1, 1)))).isTrue();
-    Authorizer withoutRows = remit.authorizerWithoutFreshness(member).build();
-    assertThat(withoutRows.check(ISSUE_READ.on(issue(1, 1)))).isFalse();
-    assertThat(withRows.check(ISSUE_READ.on(issue(1, 2)))).isTrue();
+    Authorizer withoutDatabase = remit.authorizerWithoutFreshness(Subject.of("user:1")).build();
+    assertThatThrownBy(() -> withoutDatabase.check(ISSUE_READ.on(issue(1, 1)))).hasMessageContaining("the authorizer has no database");
   }
 
   @Nested

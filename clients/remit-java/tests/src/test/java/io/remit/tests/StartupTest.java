@@ -126,9 +126,16 @@ class StartupTest {
   }
 
   @Test
-  void recordsAndEntitiesWithoutJpaAreCheckedAsTheyAre() {
+  void anEntityBindingWithoutJpaFailsTheStart() {
+    runner.withBean("cards", EntityBinding.class, Board::cards)
+        .run(context -> assertThat(context).getFailure().hasMessageContaining("the context has no EntityManagerFactory"));
+  }
+
+  @Test
+  void recordsAndTheEntitiesOfASliceAreCheckedAsTheyAre() {
     EntityBinding<Card, Board.CardRow> cards = Board.cards();
-    runner.withBean("cards", EntityBinding.class, () -> cards).run(context -> {
+    var slice = runner.withPropertyValues("spring.boot.enableautoconfiguration=false");
+    slice.withBean("cards", EntityBinding.class, () -> cards).run(context -> {
       var tom = new TestingAuthenticationToken("plain-tom", "", List.of());
       PermissionEvaluator evaluator = context.getBean(PermissionEvaluator.class);
       assertThat(evaluator.hasPermission(tom, new Summary(1, 1, new TeamSummary(1), State.LIVE), "read")).isTrue();

@@ -10,7 +10,6 @@ import io.remit.client.ResourceType;
 import io.remit.client.internal.RowReference;
 import io.remit.spring.RowBinding;
 import jakarta.persistence.EntityManagerFactory;
-import java.lang.System.Logger.Level;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
@@ -22,6 +21,8 @@ import org.hibernate.proxy.HibernateProxy;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.BeanFactoryAware;
+import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.core.env.Environment;
 import org.springframework.data.jpa.domain.Specification;
 import org.springframework.util.function.SingletonSupplier;
 
@@ -41,7 +42,7 @@ import org.springframework.util.function.SingletonSupplier;
  */
 public final class EntityBinding<T, R> extends RowBinding<T, R> implements BeanFactoryAware {
   private final @Nullable EntityManagerFactory chosen;
-  /** Has none in a context without JPA, such as a test slice. */
+  /** Has none in a test slice without JPA. */
   private volatile Supplier<Optional<BoundEntity>> resolved;
 
   private EntityBinding(Class<T> entity, ResourceType<R> type, Map<String, String> attributes, @Nullable EntityManagerFactory chosen) {
@@ -109,14 +110,27 @@ public final class EntityBinding<T, R> extends RowBinding<T, R> implements BeanF
   @Override
   public void setBeanFactory(BeanFactory beans) {
     if (chosen == null) {
-      resolved = once(() -> resolve(beans.getBeanProvider(EntityManagerFactory.class).stream().toList()));
+      resolved = once(() -> resolveIn(beans));
     }
+  }
+
+  /** Without JPA, a check would have to trust the object, whose attributes can come from the request. */
+  private Optional<BoundEntity> resolveIn(BeanFactory beans) {
+    List<EntityManagerFactory> factories = beans.getBeanProvider(EntityManagerFactory.class).stream().toList();
+    if (!factories.isEmpty()) {
+      return resolve(factories);
+    }
+    boolean isSlice = !beans.getBean(Environment.class).getProperty(EnableAutoConfiguration.ENABLED_OVERRIDE_PROPERTY, Boolean.class, true);
+    if (!isSlice) {
+      throw new IllegalStateException("the binding of " + this + " cannot read stored rows, because the context has no "
+          + "EntityManagerFactory: declare one as a bean, or pass it to EntityBinding.in");
+    }
+    return Optional.empty();
   }
 
   @Override
   public void afterSingletonsInstantiated() {
     if (resolved.get().isEmpty()) {
-      System.getLogger(getClass().getName()).log(Level.WARNING, "the context has no JPA, so checks of {0} believe the object", this);
       super.afterSingletonsInstantiated();
     }
   }
@@ -152,9 +166,6 @@ public final class EntityBinding<T, R> extends RowBinding<T, R> implements BeanF
   }
 
   private Optional<BoundEntity> resolve(List<EntityManagerFactory> factories) {
-    if (factories.isEmpty()) {
-      return Optional.empty();
-    }
     List<EntityTable> tables = factories.stream().flatMap(factory -> EntityTable.of(factory, rowClass()).stream()).toList();
     if (tables.size() != 1) {
       throw new IllegalStateException(tables.isEmpty()
