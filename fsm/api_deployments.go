@@ -33,13 +33,14 @@ const (
 
 // These are the parts that it interprets. Those that end in a space are followed by a name or a text.
 const (
-	PermissionPart  = project.PermissionPart
-	IncludePart     = project.IncludePart
-	ConditionPart   = project.ConditionPart
-	RequirementPart = project.RequirementPart
-	SensitivePart   = project.SensitivePart
-	UsedPart        = project.UsedPart
-	ReleasedPart    = project.ReleasedPart
+	PermissionPart      = project.PermissionPart
+	IncludePart         = project.IncludePart
+	ConditionPart       = project.ConditionPart
+	RequirementPart     = project.RequirementPart
+	TenantGrantablePart = project.TenantGrantablePart
+	SensitivePart       = project.SensitivePart
+	UsedPart            = project.UsedPart
+	ReleasedPart        = project.ReleasedPart
 )
 
 // PartOfRequirement returns the part by which a permission declares a requirement.

@@ -82,7 +82,7 @@ func TestSuccesses(t *testing.T) {
 			}
 		},
 		"create role": func(t *testing.T, m *machine, p func() *Project) {
-			r := m.must(&PutRole{m.scope, newID, "sharer", "Shares", []ID{shareID, readID, shareID}, nil})
+			r := m.must(&PutRole{m.scope, newID, "sharer", "Shares", []ID{shareID, readID, shareID}, nil, nil})
 			got, ok := p().Role("sharer")
 			if !ok || got.ID != newID || got.Description != "Shares" || got != r.Role {
 				t.Errorf("%+v, answered %+v", got, r.Role)
@@ -92,7 +92,7 @@ func TestSuccesses(t *testing.T) {
 			}
 		},
 		"create role again": func(t *testing.T, m *machine, p func() *Project) {
-			r := m.must(&PutRole{m.scope, newID, "editor", "again", []ID{shareID}, nil})
+			r := m.must(&PutRole{m.scope, newID, "editor", "again", []ID{shareID}, nil, nil})
 			if r.Role.ID != editorID || r.Role.Description != "again" || permissionNames(r.Granted) != "doc.share" {
 				t.Errorf("answered %+v with %q", r.Role, permissionNames(r.Granted))
 			}
@@ -101,12 +101,12 @@ func TestSuccesses(t *testing.T) {
 			}
 		},
 		"create role of nothing": func(t *testing.T, m *machine, p func() *Project) {
-			if r := m.must(&PutRole{m.scope, newID, "nobody", "", nil, nil}); len(r.Granted) > 0 {
+			if r := m.must(&PutRole{m.scope, newID, "nobody", "", nil, nil, nil}); len(r.Granted) > 0 {
 				t.Errorf("it has %q", permissionNames(r.Granted))
 			}
 		},
 		"update role": func(t *testing.T, m *machine, p func() *Project) {
-			r := m.must(&UpdateRole{m.scope, editorID, "author", "", []ID{writeID}, nil})
+			r := m.must(&UpdateRole{m.scope, editorID, "author", "", []ID{writeID}, nil, nil})
 			if r.Role.Name != "author" || r.Role.Description != "" || permissionNames(r.Granted) != "doc.write" {
 				t.Errorf("answered %+v with %q", r.Role, permissionNames(r.Granted))
 			}
@@ -118,7 +118,7 @@ func TestSuccesses(t *testing.T) {
 			}
 		},
 		"update role without a name": func(t *testing.T, m *machine, p func() *Project) {
-			if r := m.must(&UpdateRole{m.scope, editorID, "", "x", nil, nil}); r.Role.Name != "editor" || len(r.Granted) > 0 {
+			if r := m.must(&UpdateRole{m.scope, editorID, "", "x", nil, nil, nil}); r.Role.Name != "editor" || len(r.Granted) > 0 {
 				t.Errorf("answered %+v with %q", r.Role, permissionNames(r.Granted))
 			}
 		},
@@ -230,9 +230,9 @@ func TestInOneBatch(t *testing.T) {
 	results := m.apply(
 		&PutPermission{m.scope, readID, "doc.read", "", nil},
 		&PutGrant{m.scope, "u", "/a", []ID{readID}, nil},
-		&PutRole{m.scope, editorID, "editor", "", []ID{readID, writeID}, nil},
+		&PutRole{m.scope, editorID, "editor", "", []ID{readID, writeID}, nil, nil},
 		&PutPermission{m.scope, writeID, "doc.write", "", nil},
-		&PutRole{m.scope, editorID, "editor", "", []ID{readID, writeID}, nil},
+		&PutRole{m.scope, editorID, "editor", "", []ID{readID, writeID}, nil, nil},
 		&PutGrant{m.scope, "u", "/b", nil, []ID{editorID}},
 		&Revoke{m.scope, "u", "/a", []ID{readID}, nil},
 	)
@@ -268,7 +268,7 @@ func TestTryBesideApply(t *testing.T) {
 				}
 				for _, body := range []Body{
 					&PutPermission{m.scope, newID, "doc.print", "", nil},
-					&PutRole{m.scope, newID, "printer", "", []ID{writeID}, nil},
+					&PutRole{m.scope, newID, "printer", "", []ID{writeID}, nil, nil},
 					&PutGrant{m.scope, "usr_1", "/a", nil, []ID{editorID}},
 					&DeletePermission{m.scope, shareID},
 				} {
@@ -306,7 +306,7 @@ func TestPublishedCataloguesStay_Long(t *testing.T) {
 			switch {
 			case r.IntN(10) < 8-6*(step/10%2):
 				bodies = append(bodies, &PutPermission{m.scope, id, fmt.Sprint("permission.", n), fmt.Sprint(step), nil})
-				bodies = append(bodies, &PutRole{m.scope, id, fmt.Sprint("role ", n), fmt.Sprint(step), nil, nil})
+				bodies = append(bodies, &PutRole{m.scope, id, fmt.Sprint("role ", n), fmt.Sprint(step), nil, nil, nil})
 			case r.IntN(3) == 0:
 				bodies = append(bodies, &UpdatePermission{m.scope, id, fmt.Sprint("renamed.", n), "", nil})
 			default:

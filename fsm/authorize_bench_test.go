@@ -37,7 +37,7 @@ func keyed(b *testing.B) (s *State, hashes [][32]byte, byHash map[[32]byte]ID, h
 		}
 		note(c.Organisation, c.Key, c.KeyHash)
 		for j := range benchKeys/100 - 1 {
-			k := &CreateKey{Scope{Organisation: c.Organisation, Project: c.BuiltIn}, benchID(5+byte(i), j), "k", benchHash(5+byte(i), j), roleOwner, false, ""}
+			k := &CreateKey{Scope{Organisation: c.Organisation, Project: c.BuiltIn}, benchID(5+byte(i), j), "k", benchHash(5+byte(i), j), roleOwner, false, "", false}
 			apply(k)
 			note(c.Organisation, k.ID, k.Hash)
 		}

@@ -79,11 +79,11 @@ func TestBuiltInIsReadOnly(t *testing.T) {
 		&UpdatePermission{builtInScope, newID, "doc.print", "", nil},
 		&DeletePermission{builtInScope, permissionID("role.get")},
 		&DeletePermission{builtInScope, newID},
-		&PutRole{builtInScope, newID, "mine", "", []ID{permissionID("role.get")}, nil},
-		&PutRole{builtInScope, newID, RoleViewer, "", []ID{permissionID("apiKeys.create")}, nil},
-		&PutRole{builtInScope, roleViewer, RoleViewer, "", nil, nil},
-		&UpdateRole{builtInScope, roleViewer, "", "", []ID{permissionID("apiKeys.create")}, nil},
-		&UpdateRole{builtInScope, roleViewer, "seer", "", nil, nil},
+		&PutRole{builtInScope, newID, "mine", "", []ID{permissionID("role.get")}, nil, nil},
+		&PutRole{builtInScope, newID, RoleViewer, "", []ID{permissionID("apiKeys.create")}, nil, nil},
+		&PutRole{builtInScope, roleViewer, RoleViewer, "", nil, nil, nil},
+		&UpdateRole{builtInScope, roleViewer, "", "", []ID{permissionID("apiKeys.create")}, nil, nil},
+		&UpdateRole{builtInScope, roleViewer, "seer", "", nil, nil, nil},
 		&DeleteRole{builtInScope, roleOwner},
 		&DeleteRole{builtInScope, newID},
 	} {
@@ -93,7 +93,7 @@ func TestBuiltInIsReadOnly(t *testing.T) {
 	// Their ids do not work in other projects, and those of other projects do not work here.
 	m.refuses(byCluster(&PutGrant{m.scope, "u", "/a", []ID{permissionID("role.get")}, nil}), because(base.PermissionNotFound, permissionID("role.get")))
 	m.refuses(byCluster(&PutGrant{m.scope, "u", "/a", nil, []ID{roleViewer}}), because(base.RoleNotFound, roleViewer))
-	m.refuses(byCluster(&PutRole{m.scope, newID, "mine", "", []ID{permissionID("role.get")}, nil}), because(base.PermissionNotFound, permissionID("role.get")))
+	m.refuses(byCluster(&PutRole{m.scope, newID, "mine", "", []ID{permissionID("role.get")}, nil, nil}), because(base.PermissionNotFound, permissionID("role.get")))
 	m.refuses(byCluster(&PutGrant{builtInScope, "u", own(), []ID{readID}, nil}), because(base.PermissionNotFound, readID))
 	m.refuses(byCluster(&PutGrant{builtInScope, "u", own(), nil, []ID{editorID}}), because(base.RoleNotFound, editorID))
 	m.refuses(byCluster(&PutGrant{builtInScope, "u", own(), nil, nil}), because(base.RightsNotNamed))

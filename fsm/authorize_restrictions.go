@@ -186,7 +186,7 @@ func (b *batch) mayLiftStopsIn(o *project.OrganisationDraft, p *project.Draft, u
 	if !some {
 		return nil
 	}
-	if err := b.mayChangeStop(o, p, uri, ofEveryone, true); err != nil {
+	if err := base.FirstOf(b.mayChangeStop(o, p, uri, ofEveryone, true), b.mayEscape(p, restrictionsOf(p, p.StopsIn(uri)))); err != nil {
 		return err
 	}
 	return b.mayRegain(o, p, []string{uri}, func(found *inheritance) {
@@ -212,6 +212,9 @@ func (b *batch) mayMoveStops(o *project.OrganisationDraft, p *project.Draft, fro
 			if err := b.mayChangeStop(o, p, above, ofEveryone, true); err != nil {
 				return err
 			}
+			if err := b.mayEscape(p, restrictionsOf(p, p.StopsOn(above))); err != nil {
+				return err
+			}
 			escapes = true
 		}
 	}
@@ -225,9 +228,10 @@ func (b *batch) mayMoveStops(o *project.OrganisationDraft, p *project.Draft, fro
 // alone, never on the shape of the index, which differs between nodes.
 type inheritance struct {
 	project     *project.Draft
-	except      string   // grants on this resource and below it are left out; may be empty
-	isInclusive bool     // the resource's own grants, and those below it, count too
-	holders     []string // whose grants count; nil for anybody's
+	except      string                    // grants on this resource and below it are left out; may be empty
+	isInclusive bool                      // the resource's own grants, and those below it, count too
+	holders     []string                  // whose grants count; nil for anybody's
+	skips       func(pattern string) bool // grants on such a pattern above the resource are left out; may be nil
 	numbers     []number
 	seen        map[string]bool // patterns whose grants were collected
 	inspected   int
@@ -240,20 +244,22 @@ func (h *inheritance) add(uri, closed string) {
 		h.giveUp()
 		return
 	}
-	if h.seen == nil {
-		h.seen = map[string]bool{}
+	for _, match := range h.addAbove(uri, closed) {
+		if eval.Counts(match, closed) && !h.addWithin(match) {
+			return
+		}
 	}
+}
+
+// addAbove collects the grants from strictly above a canonical URI. It returns the patterns that match the URI itself, unless there is no
+// room for more.
+func (h *inheritance) addAbove(uri, closed string) []string {
 	patterns := []string{""}
 	for segment := range strings.SplitSeq(uri[1:], "/") {
 		var deeper []string
 		for _, parent := range patterns {
-			if pattern := cmp.Or(parent, "/"); eval.Counts(pattern, closed) && !h.seen[pattern] {
-				h.seen[pattern] = true
-				for principal := range h.granteesOn(pattern) {
-					if !h.collect(principal, pattern) {
-						return
-					}
-				}
+			if !h.addOn(cmp.Or(parent, "/"), closed) {
+				return nil
 			}
 			for _, child := range [...]string{parent + "/" + segment, parent + "/" + index.Wildcard} {
 				if child != h.except && (child != uri || h.isInclusive) && h.project.HasGrantsWithin(child) {
@@ -262,15 +268,29 @@ func (h *inheritance) add(uri, closed string) {
 			}
 		}
 		if h.inspected += len(deeper); h.inspected > base.MaxInspected {
-			return
+			return nil
 		}
 		patterns = deeper
 	}
-	for _, match := range patterns {
-		if eval.Counts(match, closed) && !h.addWithin(match) {
-			return
+	return patterns
+}
+
+// addOn collects the grants on exactly one pattern, and reports whether there is room for more.
+func (h *inheritance) addOn(pattern, closed string) bool {
+	isSkipped := h.skips != nil && h.skips(pattern)
+	if isSkipped || !eval.Counts(pattern, closed) || h.seen[pattern] {
+		return true
+	}
+	if h.seen == nil {
+		h.seen = map[string]bool{}
+	}
+	h.seen[pattern] = true
+	for principal := range h.granteesOn(pattern) {
+		if !h.collect(principal, pattern) {
+			return false
 		}
 	}
+	return true
 }
 
 // giveUp makes the result incomplete.
@@ -334,7 +354,13 @@ func (b *batch) mayAddToRole(scope Scope, p *project.Draft, role *Role, permissi
 // maySetConditions fails if a role's new conditions allow a request that the old ones deny, and the caller could not put into a role
 // what this one has: its permissions, or its own ones and the roles that it includes.
 func (b *batch) maySetConditions(o *project.OrganisationDraft, p *project.Draft, old, role *Role) *Error {
-	if !b.checksLifting() || b.mayNameAny(o, p) == nil || eval.Implies(project.RuleOf(role).Conditions, project.RuleOf(old).Conditions) {
+	if !b.checksLifting() || eval.Implies(project.RuleOf(role).Conditions, project.RuleOf(old).Conditions) {
+		return nil
+	}
+	if err := b.mayHandOut(p, []number{project.NumberOf(old)}); err != nil {
+		return err
+	}
+	if b.mayNameAny(o, p) == nil {
 		return nil
 	}
 	if all, isComplete := p.Flatten(role); isComplete && b.mayName(o, p, all) == nil {

@@ -22,8 +22,8 @@ func newTeamFixture(t *testing.T, level uint32) *machine {
 	m := newMachineAt(t, level)
 	m.must(&PutPermission{m.scope, readID, "doc.read", "", nil})
 	m.must(&PutPermission{m.scope, writeID, "doc.write", "", nil})
-	m.must(&PutRole{m.scope, editorID, "editor", "", []ID{readID, writeID}, nil})
-	m.must(&PutRole{m.scope, viewerID, "viewer", "", []ID{readID}, nil})
+	m.must(&PutRole{m.scope, editorID, "editor", "", []ID{readID, writeID}, nil, nil})
+	m.must(&PutRole{m.scope, viewerID, "viewer", "", []ID{readID}, nil, nil})
 	m.must(newKey(builtInScope, editorKey, roleEditor))
 	m.must(newKey(builtInScope, emptyKey, ID{}))
 	m.must(newKey(m.scope, teamKey, ID{}))
@@ -178,9 +178,9 @@ func TestStartNeedsTheAdminPermissionsOfKeys(t *testing.T) {
 
 func TestRoleUpdateNeedsWhatItAdds(t *testing.T) {
 	m := newTeamFixture(t, MaxLevel)
-	m.mustBy(by(teamKey, &UpdateRole{m.scope, editorID, "", "kept", []ID{readID, writeID}, nil}))
-	m.mustBy(by(teamKey, &UpdateRole{m.scope, editorID, "", "", []ID{readID}, nil}))
-	add := &UpdateRole{m.scope, editorID, "", "", []ID{readID, writeID}, nil}
+	m.mustBy(by(teamKey, &UpdateRole{m.scope, editorID, "", "kept", []ID{readID, writeID}, nil, nil}))
+	m.mustBy(by(teamKey, &UpdateRole{m.scope, editorID, "", "", []ID{readID}, nil, nil}))
+	add := &UpdateRole{m.scope, editorID, "", "", []ID{readID, writeID}, nil, nil}
 	m.refuses(by(teamKey, add), missing("permission.get", own("permission", "doc.write")))
 	m.allowTeam("permission.get", own("permission", "doc.write"))
 	m.mustBy(by(teamKey, add))
@@ -229,7 +229,7 @@ func TestErrorsHideWhatTheCallerMayNotRead(t *testing.T) {
 		}, [][2]string{{"principal.list", own()}}},
 		"conditions": {func(m *machine) Body {
 			*m = *newTeamFixture(t, base.LevelOfComparisons-1)
-			m.must(&PutRole{m.scope, newID, "secret", "", nil, &IncludedRoles{Roles: []ID{viewerID}}})
+			m.must(&PutRole{m.scope, newID, "secret", "", nil, &IncludedRoles{Roles: []ID{viewerID}}, nil})
 			return &SetConditions{m.scope, viewerID, []string{"a = 1"}}
 		}, [][2]string{{"role.get", own("role", newID.String())}}},
 		"move too deep": {func(m *machine) Body {
@@ -257,13 +257,13 @@ func TestBypassingIncludedConditions(t *testing.T) {
 	editor := &IncludedRoles{Roles: []ID{editorID}}
 	m.must(&PutPermission{m.scope, writeID, "doc.write", "", new(true)})
 	m.must(&SetConditions{m.scope, editorID, []string{"author is principal"}})
-	m.must(&PutRole{m.scope, newID, "chief", "", nil, editor})
-	conditional := &UpdateRole{m.scope, newID, "", "described", nil, editor}
+	m.must(&PutRole{m.scope, newID, "chief", "", nil, editor, nil})
+	conditional := &UpdateRole{m.scope, newID, "", "described", nil, editor, nil}
 	if m.mustBy(by(teamKey, conditional)).Changes[0].Escalation {
 		t.Error("a new description is an escalation")
 	}
 	for _, includes := range []*IncludedRoles{editor, {}} {
-		before, bypass := m.store.State(), &UpdateRole{m.scope, newID, "", "", []ID{writeID}, includes}
+		before, bypass := m.store.State(), &UpdateRole{m.scope, newID, "", "", []ID{writeID}, includes, nil}
 		m.refuses(by(teamKey, bypass), missing("permission.get", own("permission", "doc.write")))
 		if !m.must(bypass).Changes[0].Escalation {
 			t.Errorf("with %v, it is no escalation", includes)

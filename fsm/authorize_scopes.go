@@ -64,7 +64,7 @@ func (b *batch) mayRestoreRole(o *project.OrganisationDraft, p *project.Draft, i
 			numbers = append(numbers, project.NumberOf(role))
 		}
 	}
-	return b.mayName(o, p, numbers)
+	return base.FirstOf(b.mayName(o, p, numbers), b.mayHandOut(p, numbers))
 }
 
 // mayList reports whether errors may name the principals and groups on a resource, or with "" those of the whole project.
@@ -73,8 +73,8 @@ func (b *batch) mayList(organisation ID, p *project.Draft, uri string) bool {
 		uri != "" && p.UsesScopes() && b.mayRead("principal.list", p.ResourceURI(organisation, uri))
 }
 
-// Tenants get a reserved permission only as the product hands it out: by its own grants, or in standard roles. Removing a principal, a
-// resource or a group takes reserved grants along whoever asks, because leaving them would leave access behind.
+// Tenants get a reserved permission only as the product hands it out: by its own grants, or in standard roles (see mayHandOut). Removing
+// a principal, a resource or a group takes reserved grants along whoever asks, because leaving them would leave access behind.
 
 // mayChangeReserved fails if a permission is reserved, and the caller may grant it to a principal, or revoke it, only within a resource.
 // The permission may be nil. It is hidden from a caller who did not name it, and cannot read it.
@@ -101,8 +101,11 @@ func (b *batch) mayMoveReserved(o *project.OrganisationDraft, p *project.Draft, 
 	}
 	mayMove := func(principal string, numbers []number) *Error {
 		reserved := p.FirstReserved(numbers, true)
-		if reserved == nil || p.IsDeletedGroup(principal) {
+		if p.IsDeletedGroup(principal) {
 			return nil
+		}
+		if reserved == nil {
+			return b.mayHandOut(p, numbers)
 		}
 		return base.FirstOf(b.mayChangeReserved(o, p, reserved, principal, true, false), b.mayChangeReserved(o, p, reserved, principal, false, false))
 	}

@@ -237,27 +237,27 @@ func TestStrongerRights(t *testing.T) {
 	m.must(&PutGrant{builtInScope, principal, own(), []ID{permissionID("role.create"), permissionID("permission.get")}, nil})
 
 	// Creating a role that exists is an update.
-	m.refuses(by(caller, &PutRole{m.scope, newID, "editor", "", nil, nil}, requires...), missing("role.update", own("role", editorID.String())))
-	m.mustBy(by(caller, &PutRole{m.scope, newID, "printer", "", nil, nil}, requires...))
-	m.refuses(by(caller, &PutRole{m.scope, ID{98}, "printer", "", nil, nil}, requires...), missing("role.update", own("role", newID.String())))
+	m.refuses(by(caller, &PutRole{m.scope, newID, "editor", "", nil, nil, nil}, requires...), missing("role.update", own("role", editorID.String())))
+	m.mustBy(by(caller, &PutRole{m.scope, newID, "printer", "", nil, nil, nil}, requires...))
+	m.refuses(by(caller, &PutRole{m.scope, ID{98}, "printer", "", nil, nil, nil}, requires...), missing("role.update", own("role", newID.String())))
 	m.must(&PutGrant{builtInScope, principal, own("role", editorID.String()), []ID{permissionID("role.update")}, nil})
-	m.mustBy(by(caller, &PutRole{m.scope, ID{98}, "editor", "", []ID{readID}, nil}, requires...))
+	m.mustBy(by(caller, &PutRole{m.scope, ID{98}, "editor", "", []ID{readID}, nil, nil}, requires...))
 	// The first role of the batch makes the second command an update.
-	results := m.play(by(rootID, &PutRole{m.scope, ID{97}, "boss", "", []ID{writeID}, nil}), by(caller, &PutRole{m.scope, ID{96}, "boss", "", nil, nil}, requires...))
+	results := m.play(by(rootID, &PutRole{m.scope, ID{97}, "boss", "", []ID{writeID}, nil, nil}), by(caller, &PutRole{m.scope, ID{96}, "boss", "", nil, nil, nil}, requires...))
 	if results[0].Err != nil || results[1].Err == nil || results[1].Err.Code != CodePermissionDenied {
 		t.Errorf("in one batch: %+v, %+v", results[0].Err, results[1].Err)
 	}
 
 	// To rename a role takes a right on the new name too. Its URI escapes special characters.
-	m.refuses(by(caller, &UpdateRole{m.scope, editorID, "chief", "", nil, nil}), missing("role.update", own("role", "chief")))
-	m.refuses(by(caller, &UpdateRole{m.scope, editorID, "../" + editorID.String(), "", nil, nil}), missing("role.update", own()+"/role/..%2F"+editorID.String()))
-	m.refuses(by(caller, &UpdateRole{m.scope, editorID, editorID.String() + "/x", "", nil, nil}), missing("role.update", own()+"/role/"+editorID.String()+"%2Fx"))
-	m.refuses(by(caller, &UpdateRole{m.scope, editorID, "*", "", nil, nil}), missing("role.update", own()+"/role/%2A"))
-	m.refuses(by(caller, &UpdateRole{m.scope, newID, "viewer", "", nil, nil}), missing("role.update", own("role", "viewer")))
-	m.mustBy(by(caller, &UpdateRole{m.scope, editorID, "", "again", nil, nil}))
-	m.mustBy(by(caller, &UpdateRole{m.scope, editorID, "editor", "again", nil, nil}))
+	m.refuses(by(caller, &UpdateRole{m.scope, editorID, "chief", "", nil, nil, nil}), missing("role.update", own("role", "chief")))
+	m.refuses(by(caller, &UpdateRole{m.scope, editorID, "../" + editorID.String(), "", nil, nil, nil}), missing("role.update", own()+"/role/..%2F"+editorID.String()))
+	m.refuses(by(caller, &UpdateRole{m.scope, editorID, editorID.String() + "/x", "", nil, nil, nil}), missing("role.update", own()+"/role/"+editorID.String()+"%2Fx"))
+	m.refuses(by(caller, &UpdateRole{m.scope, editorID, "*", "", nil, nil, nil}), missing("role.update", own()+"/role/%2A"))
+	m.refuses(by(caller, &UpdateRole{m.scope, newID, "viewer", "", nil, nil, nil}), missing("role.update", own("role", "viewer")))
+	m.mustBy(by(caller, &UpdateRole{m.scope, editorID, "", "again", nil, nil, nil}))
+	m.mustBy(by(caller, &UpdateRole{m.scope, editorID, "editor", "again", nil, nil, nil}))
 	m.must(&PutGrant{builtInScope, principal, own("role", "chief"), []ID{permissionID("role.update")}, nil})
-	m.mustBy(by(caller, &UpdateRole{m.scope, editorID, "chief", "", nil, nil}))
+	m.mustBy(by(caller, &UpdateRole{m.scope, editorID, "chief", "", nil, nil, nil}))
 
 	// The same goes for permissions.
 	m.must(&PutGrant{builtInScope, principal, own("permission", "doc.read"), []ID{permissionID("permission.update")}, nil})

@@ -101,7 +101,7 @@ func populate(n int, grant grantPattern) *population {
 			ids = append(ids, ID{1, byte(role), byte(i)})
 			apply(b, &PutPermission{p.scope, ids[i], benchPermission(role, i), "", nil})
 		}
-		apply(b, &PutRole{p.scope, ID{2, byte(role)}, fmt.Sprint("role ", role), "", ids, nil})
+		apply(b, &PutRole{p.scope, ID{2, byte(role)}, fmt.Sprint("role ", role), "", ids, nil, nil})
 	}
 	p.each(func(i int, principal, uri string) {
 		apply(b, &PutGrant{p.scope, principal, uri, nil, []ID{{2, byte(i % benchRoles)}}})

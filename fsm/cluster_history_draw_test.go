@@ -324,7 +324,7 @@ func (h *clusterHistory) drawProject(model *clusterModel, o *organisationModel, 
 		}
 		return h.next(model)
 	case n < 17:
-		c := &CreateKey{scope, h.id(), pick(h.r, []string{"ci", "app", "größe", "\x00"}), h.hash(), ID{}, h.r.IntN(6) == 0, ""}
+		c := &CreateKey{scope, h.id(), pick(h.r, []string{"ci", "app", "größe", "\x00"}), h.hash(), ID{}, h.r.IntN(6) == 0, "", false}
 		switch k := pick(h.r, sorted(model.keys)); h.r.IntN(12) {
 		case 0:
 			if h.current && (model.isValid(k) || k.invalidated) { // otherwise the result depends on sweeps

@@ -5,7 +5,7 @@ package fsm
 // addKeyWith queues a new key of the built-in project, with permissions on a URI, and returns
 // an envelope from it.
 func (h *clusterHistory) addKeyWith(scope Scope, operator bool, uri string, permissions []ID) Envelope {
-	c := &CreateKey{scope, h.id(), "newcomer", h.hash(), ID{}, operator, ""}
+	c := &CreateKey{scope, h.id(), "newcomer", h.hash(), ID{}, operator, "", false}
 	h.queue = append(h.queue, sentByCluster(c, func(model *clusterModel) Code { return model.createKey(new(Envelope), c) }))
 	e := Envelope{Key: c.ID, Caller: "key:" + c.ID.String()}
 	g := &PutGrant{scope, e.Caller, uri, permissions, nil}
@@ -19,14 +19,14 @@ func (h *clusterHistory) actOnOwners(model *clusterModel, o *organisationModel, 
 	scope, root := Scope{Organisation: o.id, Project: builtIn.id}, rootOf(o.id)
 	owner := []ID{model.roleIDs["owner"]}
 	sender := h.addKeyWith(scope, h.r.IntN(3) == 0, root, idsOf(builtIn.rights.permissions))
-	victim := &CreateKey{scope, h.id(), "victim", h.hash(), owner[0], h.r.IntN(2) == 0, ""}
+	victim := &CreateKey{scope, h.id(), "victim", h.hash(), owner[0], h.r.IntN(2) == 0, "", false}
 	h.queue = append(h.queue, sentByCluster(victim, func(model *clusterModel) Code { return model.createKey(new(Envelope), victim) }))
 	send := sentBy(sender)
 	switch h.r.IntN(4) {
 	case 0:
 		h.queue = append(h.queue, inProject(send, projectOperation{&PutGrant{scope, "u", h.managementURI(model, o), nil, owner}, nil}, scope))
 	case 1:
-		c := &CreateKey{scope, h.id(), "heir", h.hash(), owner[0], false, ""}
+		c := &CreateKey{scope, h.id(), "heir", h.hash(), owner[0], false, "", false}
 		h.queue = append(h.queue, send(c, &scope, func(model *clusterModel, e *Envelope) Code { return model.createKey(e, c) }))
 	case 2:
 		h.queue = append(h.queue, inProject(send, projectOperation{&Revoke{scope, "key:" + victim.ID.String(), root, nil, owner}, nil}, scope))
@@ -57,7 +57,7 @@ func (h *clusterHistory) actOnOneName(model *clusterModel, o *organisationModel,
 			c := &DeletePermission{scope, id}
 			s = projectOperation{c, func(m *rightsModel) Code { return m.deletePermission(c) }}
 		case 2:
-			c := &PutRole{scope, h.id(), "clerk " + id.String()[:6], "", h.some(some, 2), nil}
+			c := &PutRole{scope, h.id(), "clerk " + id.String()[:6], "", h.some(some, 2), nil, nil}
 			s = projectOperation{c, func(m *rightsModel) Code { return m.putRole(c) }}
 		default:
 			s = projectOperation{&PutGrant{scope, "u", h.uri(true, 3), h.some(some, 2), nil}, nil}

@@ -28,7 +28,7 @@ func (c *CloseResource) apply(b *batch) Result {
 	switch {
 	case c.Opened:
 		return Result{Err: c.open(b, o, p, uri)}
-	case p.IsClosed(uri) && p.HasMappings():
+	case p.IsClosed(uri) && (p.TracksPlacers() || b.isTenant(p)):
 		b.placeAgain(o, p, record)
 		return Result{}
 	case p.IsClosed(uri):
@@ -50,7 +50,7 @@ func (c *CloseResource) open(b *batch, o *project.OrganisationDraft, p *project.
 	if err := b.mayOpen(o, p, uri); err != nil {
 		return err
 	}
-	if err := b.mayLift(p, record); err != nil {
+	if err := base.FirstOf(b.mayLift(p, record), b.mayWithdraw(p, record)); err != nil {
 		return err
 	}
 	if b.isKept(p, record) {
@@ -108,6 +108,9 @@ func (b *batch) moveClosed(o *project.OrganisationDraft, p *project.Draft, from,
 	if err := b.mayMoveOut(o, p, from, to); err != nil {
 		return err
 	}
+	if err := b.mayEscape(p, slices.Values(closedLeftBy(p, from, to))); err != nil {
+		return err
+	}
 	var left, moved []string
 	for uri := range p.ClosedBelow(from, "") {
 		if len(moved) == maxMovedClosed {
@@ -126,7 +129,7 @@ func (b *batch) moveClosed(o *project.OrganisationDraft, p *project.Draft, from,
 		return err
 	}
 	var placers []project.Placers
-	for i := 0; i < len(moved) && p.HasMappings(); i++ {
+	for i := 0; i < len(moved) && p.TracksPlacers(); i++ {
 		placers = append(placers, b.placersOfCopy(p, closed(left[i]), closed(moved[i])))
 	}
 	if err := b.close(o, p, MaxClosed+maxMovedClosed, slices.Clone(moved)...); err != nil { // for a moment, both are closed

@@ -25,6 +25,12 @@ func ClaimName(principal, uri, permission string) string {
 	return project.ClaimName(principal, uri, permission)
 }
 
+// TenantPlacersCursor is the name of a cursor that exists once a tenant has placed a restriction.
+const TenantPlacersCursor = project.TenantPlacersCursor
+
+// PlacedByTenant is the value of the cursor of OtherPlacerName for a restriction that a tenant can lift.
+const PlacedByTenant = string(project.ByTenant)
+
 // OtherPlacerName returns the name of the cursor that says who has placed a claimed restriction too, if anybody. Only the cluster sets it.
 func OtherPlacerName(principal, uri, permission string) string {
 	return project.ClaimName(principal, uri, permission) + project.OtherPlacerSuffix

@@ -136,7 +136,7 @@ func (h *expiryHistory) prepare() {
 	for _, name := range modelPermissions[:3] {
 		s := createPermission(&h.projectHistory, name)
 		add(s)
-		role := &PutRole{scope, h.id(), "only " + name, "", []ID{s.body.(*PutPermission).ID}, nil}
+		role := &PutRole{scope, h.id(), "only " + name, "", []ID{s.body.(*PutPermission).ID}, nil, nil}
 		add(projectOperation{role, func(m *rightsModel) Code { return m.putRole(role) }})
 	}
 	for _, name := range modelGroups {

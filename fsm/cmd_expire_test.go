@@ -153,7 +153,7 @@ func TestManyExpiries(t *testing.T) {
 		commands = append(commands,
 			expiring(50, &PutGrant{m.scope, fmt.Sprint("u", i), "/a", []ID{readID}, []ID{editorID}}), expiring(50, &PutGrant{m.scope, fmt.Sprint("u", i), "/b", []ID{readID}, nil}),
 			expiring(50, &AddMembers{m.scope, "group:a", []string{fmt.Sprint("u", i)}}),
-			expiring(50, &CreateKey{m.scope, ID{90, byte(i), byte(i >> 8)}, "k", [32]byte{90, byte(i), byte(i >> 8)}, ID{}, false, ""}))
+			expiring(50, &CreateKey{m.scope, ID{90, byte(i), byte(i >> 8)}, "k", [32]byte{90, byte(i), byte(i >> 8)}, ID{}, false, "", false}))
 	}
 	for _, r := range m.play(commands...) {
 		if r.Err != nil {

@@ -12,6 +12,7 @@ func (c *PutGrant) apply(b *batch) Result {
 	o, p, pattern, numbers, err := b.grantParts(c.Scope, c.Principal, c.URI, c.Permissions, c.Roles)
 	if err == nil {
 		err = b.mayChangeReserved(o, p, p.FirstReserved(numbers, false), c.Principal, false, true)
+		err = base.FirstOf(err, b.mayHandOut(p, numbers))
 	}
 	if err != nil {
 		return failed(err)
@@ -52,6 +53,9 @@ func (b *batch) putGrant(o *project.OrganisationDraft, p *project.Draft, princip
 		b.grantNoOps(p, principal, pattern, p.ChangingExpiry(principal, pattern, held, func(expiry int64) bool { return !project.IsLater(b.until, expiry) }))
 	}
 	b.give(o, p, principal, pattern, all, added, numbers)
+	if p.IsBuiltIn() {
+		b.confine(o, principal, pattern, numbers)
+	}
 	return nil
 }
 

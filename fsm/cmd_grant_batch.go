@@ -73,6 +73,14 @@ func (c *ChangeGrants) put(b *batch) (result Result, err *Error) {
 			return result, err
 		}
 	}
+	for i, rights := range c.Rights {
+		if rights.Revoked {
+			continue
+		}
+		if err := b.mayHandOut(p, numbers[i]); err != nil {
+			return result, err
+		}
+	}
 	if done := b.prepared; done != nil {
 		o.ProjectDrafts[p.ID], b.changes, b.hidden = done.draft, done.result.Changes, done.hidden
 		return done.result, nil

@@ -30,11 +30,11 @@ func (m *machine) putPermissions(n int) (ids []ID) {
 func TestRoleLimit(t *testing.T) {
 	m := newMachine(t)
 	ids := m.putPermissions(MaxRolePermissions + 1)
-	m.must(&PutRole{m.scope, editorID, "editor", "", ids[1:], nil})
-	if got := len(m.must(&UpdateRole{m.scope, editorID, "", "", ids[:MaxRolePermissions], nil}).Granted); got != MaxRolePermissions {
+	m.must(&PutRole{m.scope, editorID, "editor", "", ids[1:], nil, nil})
+	if got := len(m.must(&UpdateRole{m.scope, editorID, "", "", ids[:MaxRolePermissions], nil, nil}).Granted); got != MaxRolePermissions {
 		t.Errorf("the role has %d permissions", got)
 	}
-	for _, body := range []Body{&PutRole{m.scope, newID, "other", "", ids, nil}, &PutRole{m.scope, newID, "editor", "", ids, nil}, &UpdateRole{m.scope, editorID, "", "", ids, nil}} {
+	for _, body := range []Body{&PutRole{m.scope, newID, "other", "", ids, nil, nil}, &PutRole{m.scope, newID, "editor", "", ids, nil, nil}, &UpdateRole{m.scope, editorID, "", "", ids, nil, nil}} {
 		if r := m.apply(body)[0]; r.Err == nil || r.Err.Code != CodeInvalidArgument {
 			t.Errorf("%T of %d permissions: %+v", body, len(ids), r.Err)
 		}
@@ -51,7 +51,7 @@ func TestGrantLimit_Long(t *testing.T) {
 	testsize.Slow(t)
 	m := newMachine(t)
 	ids := m.putPermissions(MaxGrantRights)
-	m.must(&PutRole{m.scope, editorID, "editor", "", ids[:1], nil})
+	m.must(&PutRole{m.scope, editorID, "editor", "", ids[:1], nil, nil})
 	for some := range slices.Chunk(ids, MaxCallRights) {
 		m.must(&PutGrant{m.scope, "u", "/a", some, nil})
 	}

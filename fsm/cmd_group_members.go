@@ -181,10 +181,11 @@ func (b *batch) mayGive(o *project.OrganisationDraft, p *project.Draft, group st
 			break // the others need no more than this
 		}
 	}
+	withheld := b.mayHandOutAll(p, func() project.CombinedGrants { return what })
 	if what.More {
-		return b.mayNameAny(o, p, p.ReachOf(group))
+		return base.FirstOf(b.mayNameAny(o, p, p.ReachOf(group)), withheld)
 	}
-	return b.mayName(o, p, what.Numbers)
+	return base.FirstOf(b.mayName(o, p, what.Numbers), withheld)
 }
 
 // mayName fails unless the caller may read all of these permissions and roles, as it has to if it grants them. A denial does not say

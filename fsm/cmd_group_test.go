@@ -209,8 +209,8 @@ func TestRolesInRoles(t *testing.T) {
 	m := newFixtureAt(t, base.LevelOfScopes-1)
 	in := func(roles ...ID) *IncludedRoles { return &IncludedRoles{Roles: roles} }
 	owner, boss := ID{30}, ID{31}
-	m.must(&PutRole{m.scope, owner, "owner", "", []ID{shareID}, in(editorID)})
-	m.must(&PutRole{m.scope, boss, "boss", "", nil, in(owner, viewerID)})
+	m.must(&PutRole{m.scope, owner, "owner", "", []ID{shareID}, in(editorID), nil})
+	m.must(&PutRole{m.scope, boss, "boss", "", nil, in(owner, viewerID), nil})
 	m.must(&PutGrant{m.scope, "zoe", "/", nil, []ID{boss}})
 	holds := func(want string) {
 		t.Helper()
@@ -223,9 +223,9 @@ func TestRolesInRoles(t *testing.T) {
 		}
 	}
 	holds("doc.read doc.share doc.write")
-	m.must(&UpdateRole{m.scope, editorID, "", "", []ID{readID}, nil})
+	m.must(&UpdateRole{m.scope, editorID, "", "", []ID{readID}, nil, nil})
 	holds("doc.read doc.share")
-	m.must(&UpdateRole{m.scope, viewerID, "", "", nil, in()})
+	m.must(&UpdateRole{m.scope, viewerID, "", "", nil, in(), nil})
 	m.must(&DeletePermission{m.scope, shareID})
 	holds("doc.read")
 	m.must(&DeleteRole{m.scope, editorID})
@@ -237,28 +237,28 @@ func TestRolesInRoles(t *testing.T) {
 		m.must(&Sweep{m.scope, 3, true})
 	}
 	holds("")
-	m.refuses(byCluster(&UpdateRole{m.scope, viewerID, "", "", nil, in(boss)}), because(base.RoleInItself, "viewer"))
-	m.refuses(byCluster(&UpdateRole{m.scope, boss, "", "", nil, in(boss)}), because(base.RoleInItself, "boss"))
-	m.refuses(byCluster(&UpdateRole{m.scope, boss, "", "", nil, in(editorID)}), because(base.RoleNotFound, editorID))
+	m.refuses(byCluster(&UpdateRole{m.scope, viewerID, "", "", nil, in(boss), nil}), because(base.RoleInItself, "viewer"))
+	m.refuses(byCluster(&UpdateRole{m.scope, boss, "", "", nil, in(boss), nil}), because(base.RoleInItself, "boss"))
+	m.refuses(byCluster(&UpdateRole{m.scope, boss, "", "", nil, in(editorID), nil}), because(base.RoleNotFound, editorID))
 
 	var bodies []Body
 	var all []ID
 	for i := range MaxComposedRoles {
 		all = append(all, ID{50, byte(i), byte(i >> 8)})
-		bodies = append(bodies, &PutRole{m.scope, all[i], fmt.Sprint("role ", i), "", nil, in(viewerID)})
+		bodies = append(bodies, &PutRole{m.scope, all[i], fmt.Sprint("role ", i), "", nil, in(viewerID), nil})
 	}
 	m.apply(bodies...)
-	m.refuses(byCluster(&PutRole{m.scope, newID, "x", "", nil, in(all[:MaxIncludedRoles+1]...)}), because(base.TooManyIncluded, MaxIncludedRoles+1, MaxIncludedRoles))
-	m.refuses(byCluster(&PutRole{m.scope, newID, "x", "", nil, in(viewerID)}), because(base.TooManyComposed, "production", MaxComposedRoles))
+	m.refuses(byCluster(&PutRole{m.scope, newID, "x", "", nil, in(all[:MaxIncludedRoles+1]...), nil}), because(base.TooManyIncluded, MaxIncludedRoles+1, MaxIncludedRoles))
+	m.refuses(byCluster(&PutRole{m.scope, newID, "x", "", nil, in(viewerID), nil}), because(base.TooManyComposed, "production", MaxComposedRoles))
 	bodies = nil
 	for i := range MaxRolePermissions {
 		bodies = append(bodies, &PutPermission{m.scope, ID{60, byte(i), byte(i >> 8)}, fmt.Sprint("p", i), "", nil})
 	}
 	m.apply(bodies...)
-	m.must(&UpdateRole{m.scope, all[0], "", "", []ID{readID}, nil})
+	m.must(&UpdateRole{m.scope, all[0], "", "", []ID{readID}, nil, nil})
 	var most []ID
 	for _, body := range bodies {
 		most = append(most, body.(*PutPermission).ID)
 	}
-	m.refuses(byCluster(&UpdateRole{m.scope, viewerID, "", "", most, nil}), because(base.RoleTooLarge, "role 0", MaxRolePermissions+1, MaxRolePermissions))
+	m.refuses(byCluster(&UpdateRole{m.scope, viewerID, "", "", most, nil, nil}), because(base.RoleTooLarge, "role 0", MaxRolePermissions+1, MaxRolePermissions))
 }

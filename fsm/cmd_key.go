@@ -159,7 +159,12 @@ func (c *CreateKey) apply(b *batch) Result {
 			return failed(base.ActorNotBound.With(base.Excerpt(c.Actor), BuiltInProject))
 		}
 	}
-	key := &Key{ID: c.ID, Name: c.Name, Hash: c.Hash, Until: b.until, Actor: c.Actor}
+	if c.Confinable {
+		if err := b.requireLevel(base.LevelOfConfinement); err != nil {
+			return failed(err)
+		}
+	}
+	key := &Key{ID: c.ID, Name: c.Name, Hash: c.Hash, Until: b.until, Actor: c.Actor, Confinement: b.confinementOfNewKey(o, p, c.Confinable)}
 	if !b.byCluster && b.caller.Actor != "" { // who acts with a key cannot make one without itself
 		key.Actor = b.caller.Actor
 	}

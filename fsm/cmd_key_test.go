@@ -95,7 +95,7 @@ func TestCreateKeyErrors(t *testing.T) {
 		{by(editorKey, newKey(m.scope, newID, roleOwner)), missingOwner(own())},
 		{by(appKey, newKey(m.scope, newID, roleViewer)), missing("permission.get", own())}, // holds it only on the project
 		{by(editorKey, with(func(c *CreateKey) { c.Operator = true })), because(base.OperatorRequired)},
-		{by(acmeKey, &CreateKey{acmeBuiltIn, newID, "k", hashOf(newID), roleOwner, true, ""}), because(base.OperatorRequired)},
+		{by(acmeKey, &CreateKey{acmeBuiltIn, newID, "k", hashOf(newID), roleOwner, true, "", false}), because(base.OperatorRequired)},
 	} {
 		m.refuses(c.command, c.want)
 	}

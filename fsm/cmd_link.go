@@ -104,7 +104,7 @@ func (b *batch) linkableProject(scope Scope) (*project.OrganisationDraft, *proje
 func (b *batch) mayLink(o *project.OrganisationDraft, p *project.Draft, link Link) *Error {
 	return base.FirstOf(
 		b.requireOn("principal.assignment.create", o, p, link.Child), b.requireOn("principal.assignment.create", o, p, link.Parent),
-		b.mayNameAny(o, p, link.Child),
+		b.mayNameAny(o, p, link.Child), b.mayHandOutAll(p, func() project.CombinedGrants { return grantsThrough(p, link) }),
 	)
 }
 

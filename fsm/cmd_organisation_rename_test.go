@@ -17,9 +17,9 @@ func TestAdminPermissionsDoNotFollowARename(t *testing.T) {
 	}{
 		{"permission.get", func(s Scope) Body { return &PutGrant{s, "u", "/a", []ID{readID}, nil} }},
 		{"permission.get", func(s Scope) Body { return &PutGrant{s, "u", "/a", []ID{writeID, readID}, []ID{editorID}} }},
-		{"permission.get", func(s Scope) Body { return &PutRole{s, newID, "printer", "", []ID{writeID, readID}, nil} }},
-		{"permission.get", func(s Scope) Body { return &PutRole{s, newID, "editor", "", []ID{readID}, nil} }},
-		{"permission.get", func(s Scope) Body { return &PutRole{s, newID, "a\tb", "", []ID{readID}, nil} }}, // the order decides what the error reveals
+		{"permission.get", func(s Scope) Body { return &PutRole{s, newID, "printer", "", []ID{writeID, readID}, nil, nil} }},
+		{"permission.get", func(s Scope) Body { return &PutRole{s, newID, "editor", "", []ID{readID}, nil, nil} }},
+		{"permission.get", func(s Scope) Body { return &PutRole{s, newID, "a\tb", "", []ID{readID}, nil, nil} }}, // the order decides what the error reveals
 		{"permission.update", func(s Scope) Body { return &UpdatePermission{s, readID, "", "new", nil} }},
 		{"permission.update", func(s Scope) Body { return &UpdatePermission{s, readID, "doc.open", "new", nil} }},
 		{"permission.update", func(s Scope) Body { return &UpdatePermission{s, readID, "doc.read", "back", nil} }},
@@ -68,22 +68,22 @@ func TestAdminPermissionsOnNames(t *testing.T) {
 	// The error names the first admin permission that is missing, in the order of the command.
 	m.refuses(by(caller, &PutGrant{m.scope, "u", "/a", []ID{readID, writeID, shareID}, nil}), missing("permission.get", own("permission", "doc.write")))
 	m.refuses(by(caller, &PutGrant{m.scope, "u", "/a", []ID{shareID, writeID}, nil}), missing("permission.get", own("permission", "doc.share")))
-	m.refuses(by(caller, &PutRole{m.scope, newID, "printer", "", []ID{readID, shareID}, nil}), missing("permission.get", own("permission", "doc.share")))
+	m.refuses(by(caller, &PutRole{m.scope, newID, "printer", "", []ID{readID, shareID}, nil, nil}), missing("permission.get", own("permission", "doc.share")))
 	// This needs no admin permission, because no permission is named or it does not exist.
 	m.mustBy(by(caller, &PutGrant{m.scope, "u", "/a", nil, []ID{editorID}}))
 	m.mustBy(by(caller, &PutGrant{m.scope, "u", "/a", []ID{readID}, []ID{editorID}}))
-	m.mustBy(by(caller, &PutRole{m.scope, newID, "printer", "", nil, nil}))
+	m.mustBy(by(caller, &PutRole{m.scope, newID, "printer", "", nil, nil, nil}))
 	m.refuses(by(caller, &PutGrant{m.scope, "u", "/a", []ID{{77}}, nil}), because(base.PermissionNotFound, ID{77}))
-	m.refuses(by(caller, &PutRole{m.scope, ID{98}, "scanner", "", []ID{{77}}, nil}), because(base.PermissionNotFound, ID{77}))
+	m.refuses(by(caller, &PutRole{m.scope, ID{98}, "scanner", "", []ID{{77}}, nil, nil}), because(base.PermissionNotFound, ID{77}))
 	m.refuses(by(caller, &UpdatePermission{m.scope, ID{77}, "", "", nil}), because(base.PermissionNotFound, ID{77}))
 	m.mustBy(by(caller, &DeletePermission{m.scope, ID{77}})) // any number of times
 	// Revoking, and describing a role, need no admin permissions on permissions.
 	m.mustBy(by(caller, &Revoke{m.scope, "u", "/a", []ID{writeID}, nil}))
-	m.mustBy(by(caller, &UpdateRole{m.scope, editorID, "", "again", []ID{writeID}, nil}))
+	m.mustBy(by(caller, &UpdateRole{m.scope, editorID, "", "again", []ID{writeID}, nil, nil}))
 
 	// The cluster itself needs no admin permissions, and the built-in project has another rule.
 	m.must(&PutGrant{m.scope, "u", "/b", []ID{writeID, shareID}, nil})
-	m.must(&PutRole{m.scope, ID{98}, "scanner", "", []ID{shareID}, nil})
+	m.must(&PutRole{m.scope, ID{98}, "scanner", "", []ID{shareID}, nil, nil})
 	m.must(&UpdatePermission{m.scope, shareID, "doc.give", "", nil})
 	m.must(&DeletePermission{m.scope, shareID})
 	m.must(&PutGrant{builtInScope, KeyPrincipal(emptyKey), own("role"), []ID{permissionID("role.get")}, nil})

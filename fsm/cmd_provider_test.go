@@ -297,7 +297,7 @@ func TestNoWayAroundDeactivation(t *testing.T) {
 	}
 
 	bound := ID{0xb0}
-	m.must(&CreateKey{m.scope, bound, "anna's", [32]byte{0xb0}, ID{}, false, "corp/Anna"})
+	m.must(&CreateKey{m.scope, bound, "anna's", [32]byte{0xb0}, ID{}, false, "corp/Anna", false})
 	m.must(&PutGrant{builtInScope, KeyPrincipal(bound), own(), nil, []ID{roleEditor}})
 	m.must(&PutGrant{builtInScope, "corp/Anna", own(), nil, []ID{roleViewer}})
 	m.must(&PutGrant{m.scope, "corp/Anna", "/a", []ID{readID}, nil})

@@ -62,9 +62,9 @@ func TestEstimateFollowsLevel(t *testing.T) {
 // TestRoleGrowth checks that the quota is tested with what a role then takes, on both sides of MaxComposedRoles.
 func TestRoleGrowth(t *testing.T) {
 	m := newMachine(t)
-	includes := &IncludedRoles{Roles: []ID{m.must(&PutRole{m.scope, ID{3}, "viewer", "", nil, nil}).Role.ID}}
+	includes := &IncludedRoles{Roles: []ID{m.must(&PutRole{m.scope, ID{3}, "viewer", "", nil, nil, nil}).Role.ID}}
 	role := func(i int, includes *IncludedRoles) Body {
-		return &PutScopedRole{m.scope, ID{4, byte(i), byte(i >> 8)}, fmt.Sprintf("r@/ws/%03d", i), "", nil, includes}
+		return &PutScopedRole{m.scope, ID{4, byte(i), byte(i >> 8)}, fmt.Sprintf("r@/ws/%03d", i), "", nil, includes, nil}
 	}
 	growthOf := func(body Body) int64 {
 		t.Helper()

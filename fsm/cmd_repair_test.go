@@ -234,11 +234,11 @@ func TestOnlyRestricts(t *testing.T) {
 		{revoke, true},
 		{&Stop{s, "anna", false}, true},
 		{&InvalidateKey{builtInScope, viewerKey}, true},
-		{&UpdateRole{s, editorID, "", "", nil, nil}, true},
+		{&UpdateRole{s, editorID, "", "", nil, nil, nil}, true},
 		{transactionOf(revoke, &DeleteRole{s, editorID}), true},
 		{&PutGrant{s, "anna", "/a", []ID{readID}, nil}, false}, // which would seem done, until a repair removes it
 		{&Stop{s, "stopped", true}, false},
-		{&UpdateRole{s, viewerID, "", "", []ID{readID, writeID}, nil}, false},
+		{&UpdateRole{s, viewerID, "", "", []ID{readID, writeID}, nil, nil}, false},
 		{transactionOf(revoke, &PutGrant{s, "ben", "/a", []ID{readID}, nil}), false},
 		{newKey(s, acmeSuccessor, ID{}), false},
 		{&ReleaseCluster{WaivesRepair: true}, false},

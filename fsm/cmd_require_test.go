@@ -12,12 +12,12 @@ import (
 // What came into the log while a transaction was validated can break its conditions. Then nothing of it is made.
 func TestConditionsInTheLog(t *testing.T) {
 	m := newFixture(t)
-	m.must(&PutRole{m.scope, ID{99}, "other", "", nil, nil})
+	m.must(&PutRole{m.scope, ID{99}, "other", "", nil, nil, nil})
 	inspected := Since{m.store.State().Epoch, m.index}
 	grant := &PutGrant{m.scope, "anna", "/a", nil, []ID{viewerID}}
 	missing := &Require{Scope: m.scope, Principal: "anna", URI: "/a", Missing: true}
 	m.must(&PutGrant{m.scope, "ben", "/a", nil, []ID{viewerID}}) // like the next one, that does not matter
-	m.must(&UpdateRole{m.scope, ID{99}, "", "new", nil, nil})
+	m.must(&UpdateRole{m.scope, ID{99}, "", "new", nil, nil, nil})
 	for _, c := range []struct {
 		between Body
 		require Body

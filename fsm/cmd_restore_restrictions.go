@@ -104,7 +104,8 @@ func (b *batch) keepStops(was, restored *Organisation) {
 		}
 		if b.state.Level >= base.LevelOfClaims && project.ViewOf(p).StopCount()+p.ResourceStopCount() > 0 {
 			_, draft, _ := b.project(Scope{Organisation: restored.ID, Project: same.ID})
-			if b.stopsLeavers(p) || b.stopsLeavers(same) {
+			hasTenantPlacers := project.ViewOf(p).HasTenantPlacers() || draft.HasTenantPlacers()
+			if b.stopsLeavers(p) || b.stopsLeavers(same) || hasTenantPlacers {
 				draft.KeepPlacers(p, same, b.state.Level, func(principal string) []string { return restoredNames(was, restored, principal) })
 			} else {
 				draft.KeepClaims(p)

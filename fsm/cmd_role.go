@@ -1,10 +1,12 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/mapped"
+	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/fsm/internal/project"
 )
 
@@ -160,6 +162,9 @@ func (c *PutRole) put(b *batch, optIn bool) Result {
 	} else if err := b.mayCreateDeclared(p, roleDeclaration(c.Name)); err != nil {
 		return failed(err)
 	}
+	if err := b.markTenantGrantable(p, role, c.TenantGrantable); err != nil {
+		return failed(err)
+	}
 	if err := b.compose(o, p, role, old, c.Permissions, c.Includes); err != nil {
 		return failed(err)
 	}
@@ -222,6 +227,9 @@ func (c *UpdateRole) apply(b *batch) Result {
 	if err := b.mayAddToRole(c.Scope, p, old, c.Permissions); err != nil {
 		return failed(err)
 	}
+	if err := b.markTenantGrantable(p, role, c.TenantGrantable); err != nil {
+		return failed(err)
+	}
 	if err := b.compose(o, p, role, old, c.Permissions, c.Includes); err != nil {
 		return failed(err)
 	}
@@ -258,6 +266,7 @@ func (b *batch) deleteRole(scope Scope, p *project.Draft, role *Role) *Error {
 	var kept *project.DeletedRole
 	if b.state.Level >= base.LevelOfTransactions { // for whoever undoes it
 		kept = &project.DeletedRole{Own: rule.Permissions, Includes: rule.Includes, Conditions: project.ConditionTexts(role), Scope: p.ScopeOf(role.Name)}
+		kept.TenantGrantable = role.TenantGrantable
 	}
 	deletion := &project.Deletion{Revision: b.revision, Number: project.NumberOf(role), ID: role.ID, Role: kept}
 	deletion.Mapped = b.isNamedByRule(p, roleRecord(role.Name))
@@ -278,7 +287,16 @@ func (b *batch) compose(o *project.OrganisationDraft, d *project.Draft, role, ol
 			return err
 		}
 	}
+	if err := b.mayHandOut(d, addedParts(old, role)); err != nil {
+		return err
+	}
 	return base.FirstOf(b.mayStoreRole(d, old, role), b.checkQuotas(o, Usage{Bytes: d.RoleGrowth(role)}))
+}
+
+// addedParts returns the permissions and included roles that the old version of a role, which may be nil, lacks.
+func addedParts(old, role *Role) []number {
+	had, has := project.RuleOf(cmp.Or(old, &Role{})), project.RuleOf(role)
+	return slices.Concat(packed.Without(has.Permissions, had.Permissions), packed.Without(has.Includes, had.Includes))
 }
 
 // SetConditions replaces the conditions of a role. Without any, it gives its permissions always.

@@ -67,13 +67,13 @@ func TestScopedRolesCannotListReservedPermissions(t *testing.T) {
 	m.must(m.reserving(writeID))
 	const name = "own@/ws/1"
 	listed, editor := because(base.ReservedInRole, name, "doc.write"), &IncludedRoles{Roles: []ID{editorID}}
-	m.refuses(byCluster(&PutScopedRole{m.scope, newID, name, "", []ID{writeID}, nil}), listed) // which would turn scopes on
-	m.must(&PutScopedRole{m.scope, newID, name, "", []ID{readID, writeID}, editor})
-	m.must(&UpdateRole{m.scope, newID, "", "as a client read it", []ID{readID, writeID, shareID}, nil})
-	m.refuses(byCluster(&UpdateRole{m.scope, newID, "", "", []ID{writeID}, &IncludedRoles{}}), listed)
-	m.refuses(byCluster(&PutRole{m.scope, ID{98}, name, "", []ID{writeID}, &IncludedRoles{}}), listed)
-	m.refuses(byCluster(&UpdateRole{m.scope, editorID, "editor@/ws/1", "", []ID{writeID}, nil}), because(base.ScopeImmutable))
-	m.must(&UpdateRole{m.scope, viewerID, "", "", []ID{writeID}, nil})
+	m.refuses(byCluster(&PutScopedRole{m.scope, newID, name, "", []ID{writeID}, nil, nil}), listed) // which would turn scopes on
+	m.must(&PutScopedRole{m.scope, newID, name, "", []ID{readID, writeID}, editor, nil})
+	m.must(&UpdateRole{m.scope, newID, "", "as a client read it", []ID{readID, writeID, shareID}, nil, nil})
+	m.refuses(byCluster(&UpdateRole{m.scope, newID, "", "", []ID{writeID}, &IncludedRoles{}, nil}), listed)
+	m.refuses(byCluster(&PutRole{m.scope, ID{98}, name, "", []ID{writeID}, &IncludedRoles{}, nil}), listed)
+	m.refuses(byCluster(&UpdateRole{m.scope, editorID, "editor@/ws/1", "", []ID{writeID}, nil, nil}), because(base.ScopeImmutable))
+	m.must(&UpdateRole{m.scope, viewerID, "", "", []ID{writeID}, nil, nil})
 
 	m.must(&DeleteRole{m.scope, newID})
 	m.must(m.reserving(shareID))
@@ -88,7 +88,7 @@ func TestScopedRolesCannotListReservedPermissions(t *testing.T) {
 func TestReservingNamesTheRolesThatListIt(t *testing.T) {
 	m := newTeamFixture(t, MaxLevel)
 	m.mustAll(5, func(i int) Body {
-		return &PutScopedRole{m.scope, nthID(7, i), fmt.Sprint("own@/ws/", i), "", []ID{readID}, nil}
+		return &PutScopedRole{m.scope, nthID(7, i), fmt.Sprint("own@/ws/", i), "", []ID{readID}, nil, nil}
 	})
 	m.refuses(by(editorKey, m.reserving(readID)), because(base.ReservedListed, "doc.read", 5, "own@/ws/0, own@/ws/1, own@/ws/2"))
 	m.allowTeam("permission.update", own("permission"))

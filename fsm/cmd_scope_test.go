@@ -17,7 +17,7 @@ func newTenants(t testing.TB) *machine {
 	m := newFixture(t)
 	for scope, role := range map[string]ID{"/ws/1": reviewer1, "/ws/10": reviewer2} {
 		group := "group:eng@" + scope
-		m.must(&PutScopedRole{m.scope, role, "reviewer@" + scope, "", []ID{shareID}, &IncludedRoles{Roles: []ID{viewerID}}})
+		m.must(&PutScopedRole{m.scope, role, "reviewer@" + scope, "", []ID{shareID}, &IncludedRoles{Roles: []ID{viewerID}}, nil})
 		m.must(&PutScopedGroup{m.scope, group, ""})
 		m.must(&AddMembers{m.scope, group, []string{"anna", "ben"}})
 		m.must(&PutGrant{m.scope, group, scope + "/docs", nil, []ID{role}})
@@ -46,14 +46,14 @@ func TestScopeRules(t *testing.T) {
 		{&PutGrant{m.scope, "user@/ws/1", "/ws/10", []ID{readID}, nil}, nil},
 		{&ChangeGrants{m.scope, []SharedRights{{Roles: []ID{reviewer1}}}, []GrantChange{{"a", "/ws/1", 0}, {"a", "/ws/2", 0}}}, base.GrantOutsideScope},
 
-		{&PutRole{m.scope, ID{40}, "lead@/ws/1/team", "", nil, with(reviewer1)}, nil},
-		{&PutRole{m.scope, ID{41}, "lead@/ws", "", nil, with(reviewer1)}, base.IncludeOutsideScope},
-		{&PutRole{m.scope, ID{41}, "lead", "", nil, with(reviewer1)}, base.IncludeOutsideScope},
-		{&UpdateRole{m.scope, reviewer2, "", "", nil, with(reviewer1)}, base.IncludeOutsideScope},
-		{&UpdateRole{m.scope, ID{40}, "head@/ws/1/team", "", nil, nil}, nil},
-		{&UpdateRole{m.scope, ID{40}, "head@/ws/1", "", nil, nil}, base.ScopeImmutable},
-		{&UpdateRole{m.scope, ID{40}, "head", "", nil, nil}, base.ScopeImmutable},
-		{&UpdateRole{m.scope, editorID, "editor@/ws/1", "", nil, nil}, base.ScopeImmutable},
+		{&PutRole{m.scope, ID{40}, "lead@/ws/1/team", "", nil, with(reviewer1), nil}, nil},
+		{&PutRole{m.scope, ID{41}, "lead@/ws", "", nil, with(reviewer1), nil}, base.IncludeOutsideScope},
+		{&PutRole{m.scope, ID{41}, "lead", "", nil, with(reviewer1), nil}, base.IncludeOutsideScope},
+		{&UpdateRole{m.scope, reviewer2, "", "", nil, with(reviewer1), nil}, base.IncludeOutsideScope},
+		{&UpdateRole{m.scope, ID{40}, "head@/ws/1/team", "", nil, nil, nil}, nil},
+		{&UpdateRole{m.scope, ID{40}, "head@/ws/1", "", nil, nil, nil}, base.ScopeImmutable},
+		{&UpdateRole{m.scope, ID{40}, "head", "", nil, nil, nil}, base.ScopeImmutable},
+		{&UpdateRole{m.scope, editorID, "editor@/ws/1", "", nil, nil, nil}, base.ScopeImmutable},
 
 		{&AddMembers{m.scope, "group:eng@/ws/1", []string{"group:staff"}}, nil},
 		{&AddMembers{m.scope, "group:sub@/ws/1/team", []string{"group:eng@/ws/1"}}, nil},
@@ -61,11 +61,11 @@ func TestScopeRules(t *testing.T) {
 		{&AddMembers{m.scope, "group:eng@/ws/10", []string{"group:unknown@/ws/1"}}, base.MemberOutsideScope},
 		{&AddMembers{m.scope, "group:staff", []string{"group:eng@/ws/10"}}, base.MemberOutsideScope},
 
-		{&PutRole{m.scope, ID{41}, "lead@/ws/1/", "", nil, nil}, base.ScopedNameWrong},
-		{&PutRole{m.scope, ID{41}, "lead@/ws/*", "", nil, nil}, base.ScopedNameWrong},
+		{&PutRole{m.scope, ID{41}, "lead@/ws/1/", "", nil, nil, nil}, base.ScopedNameWrong},
+		{&PutRole{m.scope, ID{41}, "lead@/ws/*", "", nil, nil, nil}, base.ScopedNameWrong},
 		{&PutGroup{m.scope, "group:all@/", ""}, base.ScopedNameWrong},
 		{&PutGroup{m.scope, "group:@/ws/1", ""}, base.ScopedNameWrong},
-		{&PutRole{m.scope, ID{42}, "group:", "", nil, nil}, nil},
+		{&PutRole{m.scope, ID{42}, "group:", "", nil, nil, nil}, nil},
 		{&PutScopedGroup{m.scope, "group:plain", ""}, base.ScopedNameWrong},
 		{&PutGroup{m.scope, "group:dev/ops@/ws/1", ""}, base.ScopedNameWrong},
 		{&PutGroup{m.scope, "group:/eng/backend", ""}, nil},
@@ -107,7 +107,7 @@ func TestScopesAreOptIn(t *testing.T) {
 		legacy  func(Scope) Body
 		blocked bool
 	}{
-		"a role":                          {func(s Scope) Body { return &PutRole{s, ID{40}, "admin@/org/1", "", nil, nil} }, true},
+		"a role":                          {func(s Scope) Body { return &PutRole{s, ID{40}, "admin@/org/1", "", nil, nil, nil} }, true},
 		"a group":                         {func(s Scope) Body { return &PutGroup{s, "group:a@/org/1", ""} }, true},
 		"a grant outside the name's path": {func(s Scope) Body { return &PutGrant{s, "group:a@/org/1", "/x", []ID{readID}, nil} }, true},
 		"a grant inside it":               {func(s Scope) Body { return &PutGrant{s, "group:a@/org/1", "/org/1/x", []ID{readID}, nil} }, false},
@@ -119,7 +119,7 @@ func TestScopesAreOptIn(t *testing.T) {
 			if p := m.project(); p.UsesScopes() || p.ScopeOf("admin@/org/1") != "" {
 				t.Fatal("the project uses scopes already")
 			}
-			m.refuses(byCluster(&PutScopedRole{m.scope, ID{41}, "r@/ws/1", "", []ID{newID}, nil}), because(map[bool]*base.Problem{
+			m.refuses(byCluster(&PutScopedRole{m.scope, ID{41}, "r@/ws/1", "", []ID{newID}, nil, nil}), because(map[bool]*base.Problem{
 				true: base.ScopedNameTaken, false: base.PermissionNotFound,
 			}[c.blocked]))
 			if r := m.apply(&PutScopedGroup{m.scope, "group:g@/ws/1", ""})[0]; (r.Err != nil) != c.blocked {
@@ -135,7 +135,7 @@ func TestScopesAreOptIn(t *testing.T) {
 func TestListsByScope(t *testing.T) {
 	m := newTenants(t)
 	for i, name := range []string{"a@/ws/1/x", "z@/ws/1", "a@/ws/1-b", "zebra", "a@/ws"} {
-		m.must(&PutRole{m.scope, ID{40, byte(i)}, name, "", nil, nil})
+		m.must(&PutRole{m.scope, ID{40, byte(i)}, name, "", nil, nil, nil})
 	}
 	for _, c := range [][3]string{
 		{"", "", "editor viewer zebra"},
@@ -198,7 +198,7 @@ func TestRemoveLargeTenant(t *testing.T) {
 	for i := range 1200 {
 		group, description := fmt.Sprint("group:", i, "@/ws/1/team"), strings.Repeat("d", MaxDescriptionBytes)
 		bodies = append(bodies, &PutGroup{m.scope, group, description}, &AddMembers{m.scope, "group:0@/ws/1/team", []string{fmt.Sprint("u", i)}},
-			&PutRole{m.scope, ID{40, byte(i), byte(i >> 8)}, fmt.Sprint(i, "@/ws/1"), description, []ID{readID}, nil},
+			&PutRole{m.scope, ID{40, byte(i), byte(i >> 8)}, fmt.Sprint(i, "@/ws/1"), description, []ID{readID}, nil, nil},
 			&PutGrant{m.scope, group, "/ws/1/team", []ID{readID}, nil})
 	}
 	m.apply(bodies...)
@@ -238,13 +238,13 @@ func TestGroupsHaveNoLimitFromLevel18(t *testing.T) {
 // A name that only resembles a scoped one does not block the opt-in, so its role or group must stay editable afterwards.
 func TestOptInKeepsSimilarNamesEditable(t *testing.T) {
 	m := newFixture(t)
-	m.must(&PutRole{m.scope, ID{40}, "admin@/org/*", "", nil, nil})
+	m.must(&PutRole{m.scope, ID{40}, "admin@/org/*", "", nil, nil, nil})
 	m.must(&PutGroup{m.scope, "group:all@/", ""})
 	m.must(&PutScopedGroup{m.scope, "group:eng@/ws/1", ""})
-	m.mustBy(byCluster(&PutRole{m.scope, ID{41}, "admin@/org/*", "", []ID{readID}, nil}))
-	m.mustBy(byCluster(&UpdateRole{m.scope, ID{40}, "admin@/org/*", "Described", nil, nil}))
+	m.mustBy(byCluster(&PutRole{m.scope, ID{41}, "admin@/org/*", "", []ID{readID}, nil, nil}))
+	m.mustBy(byCluster(&UpdateRole{m.scope, ID{40}, "admin@/org/*", "Described", nil, nil, nil}))
 	m.mustBy(byCluster(&PutGroup{m.scope, "group:all@/", "Described"}))
-	m.refuses(byCluster(&UpdateRole{m.scope, ID{40}, "owner@/org/*", "", nil, nil}), because(base.ScopedNameWrong))
+	m.refuses(byCluster(&UpdateRole{m.scope, ID{40}, "owner@/org/*", "", nil, nil, nil}), because(base.ScopedNameWrong))
 	m.refuses(byCluster(&PutScopedGroup{m.scope, "group:all@/", ""}), because(base.ScopedNameWrong))
 }
 

@@ -53,7 +53,8 @@ func (c *StopOnResource) apply(b *batch) Result {
 	switch {
 	case c.Started:
 		lifted := project.StoredStop{Principal: c.Principal, URI: uri, Stop: liftedBy(old, next)}
-		err = base.FirstOf(b.mayStartOn(o, p, c.Principal, uri, lifted.Stop), b.mayLift(p, p.RestrictionsIn(lifted)...))
+		restrictions := p.RestrictionsIn(lifted)
+		err = base.FirstOf(b.mayStartOn(o, p, c.Principal, uri, lifted.Stop), b.mayLift(p, restrictions...), b.mayWithdraw(p, restrictions...))
 	case exceedsLimit(old, next):
 		err = base.TooManyStoppedPermissions.With(base.Excerpt(uri), base.MaxStoppedPermissions)
 	default:
@@ -88,7 +89,7 @@ func (c *StopOnResource) apply(b *batch) Result {
 
 // changePlacers adds the caller to the new stops, and withdraws it from the lifted ones. It returns the next version with those that stay.
 func (b *batch) changePlacers(o *project.OrganisationDraft, p *project.Draft, old project.StoredStop, next eval.Stop) eval.Stop {
-	if !p.HasMappings() {
+	if !p.TracksPlacers() && !b.isTenant(p) {
 		return next
 	}
 	placed, lifted := old, old

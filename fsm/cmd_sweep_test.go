@@ -32,7 +32,7 @@ func (m *machine) putKeys(scope Scope, n int) (ids []ID) {
 	for i := range n {
 		id := ID{0xcc, byte(i >> 16), byte(i >> 8), byte(i), scope.Project[0]}
 		ids = append(ids, id)
-		bodies = append(bodies, &CreateKey{scope, id, "k", [32]byte(append(id[:], id[:]...)), ID{}, false, ""})
+		bodies = append(bodies, &CreateKey{scope, id, "k", [32]byte(append(id[:], id[:]...)), ID{}, false, "", false})
 	}
 	for _, r := range m.apply(bodies...) {
 		if r.Err != nil {

@@ -155,7 +155,7 @@ func TestTransaction(t *testing.T) {
 		"nothing": {key: rootID},
 		"a part names what those before it created": {key: rootID, parts: []*Command{
 			part(&PutPermission{m.scope, newID, "doc.print", "", nil}),
-			part(&PutRole{m.scope, ID{98}, "printer", "", []ID{newID}, nil}),
+			part(&PutRole{m.scope, ID{98}, "printer", "", []ID{newID}, nil, nil}),
 			part(&PutGrant{m.scope, "usr_9", "/a", []ID{newID}, []ID{{98}}}),
 			part(&PutGroup{m.scope, "group:new", ""}), part(&AddMembers{m.scope, "group:new", []string{"usr_9"}}),
 		}},

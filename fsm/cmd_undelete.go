@@ -229,6 +229,9 @@ func (c *ChangeDeletedInRole) apply(b *batch) Result {
 
 // mayGrantDeleted fails unless the caller could grant a deleted permission or role on a pattern if it came back.
 func (b *batch) mayGrantDeleted(o *project.OrganisationDraft, p *project.Draft, d *project.Deletion, pattern string) *Error {
+	if err := b.mayHandOut(p, []number{d.Number}); err != nil {
+		return err
+	}
 	switch scope := d.Scope(); {
 	case !d.Number.IsRole():
 		return b.require("permission.get", ManagementURI(o.ID, "permission"))

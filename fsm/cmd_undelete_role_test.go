@@ -11,7 +11,7 @@ func goldenLogOfExactRoles() (log []*Command) {
 	s, permission, inner, outer := goldenScope, ID{0x32, 1}, ID{0x32, 2}, ID{0x32, 3}
 	for _, body := range []Body{
 		&ChangeDeletedInRole{s, outer, nil, nil}, &RaiseLevel{base.LevelOfExactRoles}, &PutPermission{Scope: s, ID: permission, Name: "dormant.read"},
-		&PutRole{s, inner, "dormant inner", "", nil, nil}, &PutRole{s, outer, "dormant outer", "", []ID{permission}, nil},
+		&PutRole{s, inner, "dormant inner", "", nil, nil, nil}, &PutRole{s, outer, "dormant outer", "", []ID{permission}, nil, nil},
 		&DeletePermission{s, permission}, &DeleteRole{s, inner}, &ChangeDeletedInRole{s, outer, []ID{inner}, []ID{permission}},
 	} {
 		log = append(log, byCluster(body))
@@ -59,7 +59,7 @@ func TestChangeDeletedInRoleIsRejected(t *testing.T) {
 	m.refuses(byCluster(&ChangeDeletedInRole{m.scope, editorID, nil, nil}), because(base.LevelTooLow, 32, 31))
 
 	m = newReservedFixture(t)
-	m.must(&PutRole{m.scope, newID, "lead@/team", "", nil, nil})
+	m.must(&PutRole{m.scope, newID, "lead@/team", "", nil, nil, nil})
 	m.must(&DeletePermission{m.scope, writeID})
 	m.refuses(byCluster(&ChangeDeletedInRole{m.scope, newID, []ID{writeID}, nil}), because(base.ReservedInRole, "lead@/team", writeID))
 	m.must(&DeleteRole{m.scope, newID})

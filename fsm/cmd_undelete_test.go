@@ -10,7 +10,7 @@ import (
 // What was deleted comes back wherever it was, in the same transaction too, and only once.
 func TestUndelete(t *testing.T) {
 	m := newFixture(t)
-	m.must(&PutRole{m.scope, newID, "chief", "", nil, &IncludedRoles{Roles: []ID{editorID}}})
+	m.must(&PutRole{m.scope, newID, "chief", "", nil, &IncludedRoles{Roles: []ID{editorID}}, nil})
 	m.must(&PutGrant{m.scope, "usr_3", "/c", nil, []ID{newID}})
 	m.must(&PutGrant{m.scope, "usr_4", "/d", []ID{writeID}, nil})
 	editor, write := &UndeleteRole{m.scope, editorID, "editor", "Edits"}, &UndeletePermission{m.scope, writeID, "doc.write", "", true, nil}
@@ -103,14 +103,14 @@ func TestUndeleteOfATakenID(t *testing.T) {
 	m.must(&PutPermission{m.scope, writeID, "other", "", nil})
 	m.refuses(byCluster(&UndeletePermission{m.scope, writeID, "doc.write", "", false, nil}), because(base.DeletionNotKept))
 	m.must(&DeleteRole{m.scope, viewerID})
-	m.must(&PutRole{m.scope, viewerID, "other", "", nil, nil})
+	m.must(&PutRole{m.scope, viewerID, "other", "", nil, nil, nil})
 	m.refuses(byCluster(&UndeleteRole{m.scope, viewerID, "viewer", ""}), because(base.DeletionNotKept))
 }
 
 // A role that comes back must not give without conditions what has got some since.
 func TestUndeleteIntoConditions(t *testing.T) {
 	m := newFixtureAt(t, base.LevelOfComparisons-1)
-	m.must(&PutRole{m.scope, newID, "chief", "", nil, &IncludedRoles{Roles: []ID{editorID}}})
+	m.must(&PutRole{m.scope, newID, "chief", "", nil, &IncludedRoles{Roles: []ID{editorID}}, nil})
 	m.must(&PutGrant{m.scope, "usr_3", "/c", nil, []ID{newID}})
 	m.must(&DeleteRole{m.scope, newID})
 	m.must(&SetConditions{m.scope, editorID, []string{"amount <= 500"}})

@@ -97,6 +97,8 @@ type PutRole struct {
 	Permissions []ID   `msgpack:"permissions"`
 	// Includes are the roles that the role includes. nil leaves them as they are. From level 7 on.
 	Includes *IncludedRoles `msgpack:"includes,omitempty"`
+	// TenantGrantable is the role's. nil leaves it as it is. From level 34 on.
+	TenantGrantable *bool `msgpack:"tenant_grantable,omitempty"`
 }
 
 // UpdateRole replaces description and permissions and, unless Name is empty, the name.
@@ -175,6 +177,8 @@ type CreateKey struct {
 	Operator bool     `msgpack:"operator"`
 	// Actor is who acts with the key. From level 15 on.
 	Actor string `msgpack:"actor,omitempty"`
+	// Confinable makes the key a tenant's once it gets an admin role on a subtree. From level 34 on.
+	Confinable bool `msgpack:"confinable,omitempty"`
 }
 
 // InvalidateKey makes an API key invalid for good.

@@ -159,7 +159,7 @@ func TestEnvelopeComesBack(t *testing.T) {
 			Request: ID{1}, Key: ID{2}, Caller: "key:2", Peer: "[::1]:7601", Time: 1 << 41,
 			Requires: []Requirement{{"role.create", "/organisation/o", nil}, {"permission.get", "/organisation/o/permission/", []string{"a", "b"}}},
 		},
-		&PutRole{Scope{Organisation: ID{3}, Project: ID{4}}, ID{5}, "r", "d", []ID{{6}, {7}}, nil},
+		&PutRole{Scope{Organisation: ID{3}, Project: ID{4}}, ID{5}, "r", "d", []ID{{6}, {7}}, nil, nil},
 	}
 	data, err := want.Encode()
 	if err != nil {

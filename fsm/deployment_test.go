@@ -30,12 +30,12 @@ func deploying(s Scope, name string, changes ...Body) *Transaction {
 func newTeamsFixture(t *testing.T) *machine {
 	m := newFixtureWithKeys(t)
 	s := m.scope
-	m.must(&PutRole{s, guardedID, "guarded", "", []ID{writeID}, &IncludedRoles{Roles: []ID{viewerID}}})
+	m.must(&PutRole{s, guardedID, "guarded", "", []ID{writeID}, &IncludedRoles{Roles: []ID{viewerID}}, nil})
 	m.must(&SetConditions{s, guardedID, []string{"amount <= 500"}})
 	m.must(&UpdatePermission{s, shareID, "", "", new(true)})
 	m.must(&UpdateRules{Scope: s, Permission: shareID, Add: []RequiredPermission{{ID: readID}}, Reserved: new(true)})
 	m.must(&PutPermission{s, payID, "invoice.pay", "", nil})
-	m.must(&PutRole{s, clerkID, "clerk", "", []ID{payID}, &IncludedRoles{Roles: []ID{viewerID}}})
+	m.must(&PutRole{s, clerkID, "clerk", "", []ID{payID}, &IncludedRoles{Roles: []ID{viewerID}}, nil})
 	m.must(&PutGroup{s, "group:staff", ""})
 	m.must(typesOf(s, `"amount":"int"`, docType, invoiceType))
 	editor, viewer, guarded, share := roleDeclaration("editor"), roleDeclaration("viewer"), roleDeclaration("guarded"), permissionDeclaration("doc.share")
@@ -59,11 +59,11 @@ func TestDeclaredDefinitionsHaveOneWriter(t *testing.T) {
 	s := newTeamsFixture(t).scope
 	includes := func(roles ...ID) *IncludedRoles { return &IncludedRoles{Roles: roles} }
 	stranger := &PutPermission{s, newID, "other", "", nil}
-	emptyEditor := &UpdateRole{s, editorID, "", "", nil, nil}
+	emptyEditor := &UpdateRole{s, editorID, "", "", nil, nil, nil}
 	unrequire := &UpdateRules{Scope: s, Permission: shareID, Remove: []RequiredPermission{{ID: readID}}}
 	dropViewer := &UpdateDeployment{Scope: s, Name: "docs", Dropped: []Declaration{roleDeclaration("guarded").With("role viewer")}}
 	dropWrite := &UpdateDeployment{Scope: s, Name: "docs", Dropped: []Declaration{roleDeclaration("editor").With("permission doc.write")}}
-	renameViewer := &UpdateRole{s, viewerID, "reader", "", nil, nil}
+	renameViewer := &UpdateRole{s, viewerID, "reader", "", nil, nil, nil}
 	releaseViewer := func(added ...Declaration) Body {
 		return &UpdateDeployment{Scope: s, Name: "docs", Dropped: []Declaration{roleDeclaration("viewer")}, Added: added}
 	}
@@ -75,23 +75,23 @@ func TestDeclaredDefinitionsHaveOneWriter(t *testing.T) {
 		commands []Body
 		problem  *base.Problem
 	}{
-		"add a permission":         {[]Body{&UpdateRole{s, viewerID, "", "", []ID{readID, writeID}, nil}}, base.DeclaredChange},
-		"add one by creating":      {[]Body{&PutRole{s, newID, "viewer", "", []ID{writeID}, nil}}, base.DeclaredChange},
-		"add an include":           {[]Body{&UpdateRole{s, editorID, "", "", nil, includes(clerkID)}}, base.DeclaredChange},
+		"add a permission":         {[]Body{&UpdateRole{s, viewerID, "", "", []ID{readID, writeID}, nil, nil}}, base.DeclaredChange},
+		"add one by creating":      {[]Body{&PutRole{s, newID, "viewer", "", []ID{writeID}, nil, nil}}, base.DeclaredChange},
+		"add an include":           {[]Body{&UpdateRole{s, editorID, "", "", nil, includes(clerkID), nil}}, base.DeclaredChange},
 		"narrow":                   {[]Body{emptyEditor}, nil},
-		"undo the narrowing":       {[]Body{emptyEditor, &UpdateRole{s, editorID, "", "", []ID{readID, writeID}, nil}}, nil},
+		"undo the narrowing":       {[]Body{emptyEditor, &UpdateRole{s, editorID, "", "", []ID{readID, writeID}, nil, nil}}, nil},
 		"remove a condition":       {[]Body{&SetConditions{s, guardedID, nil}}, base.DeclaredChange},
 		"loosen a condition":       {[]Body{&SetConditions{s, guardedID, []string{"amount <= 501"}}}, base.DeclaredChange},
 		"tighten and restore one":  {[]Body{&SetConditions{s, guardedID, []string{"amount <= 5"}}, &SetConditions{s, guardedID, []string{"amount <= 500"}}}, nil},
 		"remove one's own":         {[]Body{&SetConditions{s, editorID, []string{"amount <= 5"}}, &SetConditions{s, editorID, nil}}, nil},
-		"rename a role":            {[]Body{&UpdateRole{s, editorID, "writer", "", nil, nil}}, base.DeclaredName},
+		"rename a role":            {[]Body{&UpdateRole{s, editorID, "writer", "", nil, nil, nil}}, base.DeclaredName},
 		"rename a permission":      {[]Body{&UpdatePermission{s, writeID, "doc.edit", "", nil}}, base.DeclaredName},
 		"split a permission":       {[]Body{&SplitPermission{Scope: s, ID: newID, Name: "doc.purge", Like: writeID}}, base.DeclaredName},
 		"rename to a deleted one":  {[]Body{stranger, &DeletePermission{s, payID}, &UpdatePermission{s, newID, "invoice.pay", "", nil}}, base.DeclaredName},
 		"rename what is only used": {[]Body{releaseViewer(), renameViewer}, base.DeclaredName},
 		"rename what is released":  {[]Body{releaseViewer(roleDeclaration("viewer").With(ReleasedPart)), renameViewer}, nil},
 		"delete a used role":       {[]Body{&DeleteRole{s, viewerID}}, nil},
-		"create a role again":      {[]Body{&DeleteRole{s, guardedID}, &PutRole{s, newID, "guarded", "", []ID{writeID}, nil}}, base.DeclaredChange},
+		"create a role again":      {[]Body{&DeleteRole{s, guardedID}, &PutRole{s, newID, "guarded", "", []ID{writeID}, nil, nil}}, base.DeclaredChange},
 		"create a permission":      {[]Body{&DeletePermission{s, shareID}, &PutPermission{s, newID, "doc.share", "", nil}}, base.DeclaredChange},
 		"undelete a role":          {[]Body{&DeleteRole{s, guardedID}, &UndeleteRole{s, guardedID, "guarded", ""}}, nil},
 		"undelete a wider role":    {[]Body{&DeleteRole{s, guardedID}, dropViewer, &UndeleteRole{s, guardedID, "guarded", ""}}, base.DeclaredChange},
@@ -111,7 +111,7 @@ func TestDeclaredDefinitionsHaveOneWriter(t *testing.T) {
 		"change a request value": {[]Body{typesOf(s, `"amount":"text"`, docType, invoiceType)}, base.DeclaredChange},
 		"add a type":             {[]Body{typesOf(s, `"amount":"int"`, docType, invoiceType, `{"name":"x","path":"/x"}`)}, nil},
 
-		"its deployment widens":     {[]Body{deploying(s, "docs", &UpdateRole{s, viewerID, "", "", []ID{readID, writeID}, nil}, unrequire)}, nil},
+		"its deployment widens":     {[]Body{deploying(s, "docs", &UpdateRole{s, viewerID, "", "", []ID{readID, writeID}, nil, nil}, unrequire)}, nil},
 		"its deployment drops":      {[]Body{deploying(s, "billing", &DeleteRole{s, clerkID}, typesOf(s, `"amount":"int"`, docType))}, nil},
 		"the next command does not": {[]Body{deploying(s, "docs"), unrequire}, base.DeclaredChange},
 		"another narrows":           {[]Body{deploying(s, "billing", emptyEditor)}, base.DeclaredByOther},
@@ -153,7 +153,7 @@ func TestDeclarationsFollowARename(t *testing.T) {
 		}
 	}
 	m.must(&UpdateDeployment{Scope: m.scope, Name: "docs", Added: declared("viewer", "doc.read")})
-	m.must(&UpdateRole{m.scope, viewerID, "watcher", "", nil, nil})
+	m.must(&UpdateRole{m.scope, viewerID, "watcher", "", nil, nil, nil})
 	m.must(&UpdatePermission{m.scope, readID, "doc.see", "", nil})
 	if got := slices.Collect(m.project().Deployment("docs").Declarations("")); !slices.Equal(got, declared("watcher", "doc.see")) {
 		t.Errorf("the deployment has %+v", got)

@@ -118,6 +118,10 @@ func (b *batch) mayStoreRole(p *project.Draft, old, role *Role) *Error {
 			return errDeclared(owner, definition, "it cannot get the "+part)
 		}
 	}
+	becomesGrantable := role.TenantGrantable && (old == nil || !old.TenantGrantable)
+	if becomesGrantable && !owner.Has(definition.With(TenantGrantablePart)) {
+		return errDeclared(owner, definition, "it cannot become tenant-grantable")
+	}
 	conditions := project.ConditionTexts(role)
 	if old != nil && project.ImpliesConditions(conditions, project.ConditionTexts(old)) {
 		return nil

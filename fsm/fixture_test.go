@@ -34,8 +34,8 @@ func newFixtureAt(t testing.TB, level uint32) *machine {
 	m.must(&PutPermission{m.scope, readID, "doc.read", "Read", nil})
 	m.must(&PutPermission{m.scope, writeID, "doc.write", "", nil})
 	m.must(&PutPermission{m.scope, shareID, "doc.share", "", nil})
-	m.must(&PutRole{m.scope, editorID, "editor", "Edits", []ID{readID, writeID}, nil})
-	m.must(&PutRole{m.scope, viewerID, "viewer", "", []ID{readID}, nil})
+	m.must(&PutRole{m.scope, editorID, "editor", "Edits", []ID{readID, writeID}, nil, nil})
+	m.must(&PutRole{m.scope, viewerID, "viewer", "", []ID{readID}, nil, nil})
 	m.must(&PutGrant{m.scope, "usr_1", "/project/456", []ID{shareID}, []ID{editorID}})
 	m.must(&PutGrant{m.scope, "usr_2", "/project/*/documents", nil, []ID{viewerID}})
 	return m
@@ -117,7 +117,7 @@ func hashOf(key ID) [32]byte { return [32]byte{key[0], key[1], key[2], 31: 1} }
 
 // newKey returns the command that creates a key.
 func newKey(scope Scope, id ID, role ID) *CreateKey {
-	return &CreateKey{scope, id, fmt.Sprint("key ", id[0]), hashOf(id), role, false, ""}
+	return &CreateKey{scope, id, fmt.Sprint("key ", id[0]), hashOf(id), role, false, "", false}
 }
 
 // newFixtureWithKeys adds keys of every kind and a second organisation to newFixture.

@@ -39,8 +39,8 @@ func FuzzCommand_Long(f *testing.F) {
 		&PutPermission{fixture.scope, newID, "doc.print", "", nil},
 		&UpdatePermission{fixture.scope, readID, "doc.open", "", nil},
 		&DeletePermission{fixture.scope, readID},
-		&PutRole{fixture.scope, newID, "printer", "", []ID{readID}, nil},
-		&UpdateRole{fixture.scope, editorID, "", "", nil, nil},
+		&PutRole{fixture.scope, newID, "printer", "", []ID{readID}, nil, nil},
+		&UpdateRole{fixture.scope, editorID, "", "", nil, nil, nil},
 		&DeleteRole{fixture.scope, editorID},
 		&PutGrant{fixture.scope, "usr_1", "/project/456", []ID{readID}, []ID{editorID}},
 		&Revoke{fixture.scope, "usr_1", "/project/456", []ID{shareID}, []ID{editorID}},
@@ -54,7 +54,7 @@ func FuzzCommand_Long(f *testing.F) {
 		&CreateProject{Scope{Organisation: fixture.scope.Organisation, Project: newID}, "staging"},
 		&DeleteProject{fixture.scope},
 		newKey(builtInScope, newID, roleOwner),
-		&CreateKey{acmeBuiltIn, newID, "k", hashOf(invalidKey), ID{}, true, ""},
+		&CreateKey{acmeBuiltIn, newID, "k", hashOf(invalidKey), ID{}, true, "", false},
 		&InvalidateKey{builtInScope, editorKey},
 		&SweepKeys{2},
 		&RaiseLevel{2},
@@ -91,7 +91,7 @@ func FuzzCommand_Long(f *testing.F) {
 		}
 	}
 	// One of the states needs sweeps.
-	fixture.must(&PutRole{fixture.scope, ID{30}, "dead", "", nil, nil})
+	fixture.must(&PutRole{fixture.scope, ID{30}, "dead", "", nil, nil, nil})
 	fixture.must(&PutGrant{fixture.scope, "usr_9", "/", nil, []ID{{30}}})
 	alive := fixture.store.State()
 	fixture.must(&DeleteRole{fixture.scope, ID{30}})

@@ -5,7 +5,7 @@ import "testing"
 // goldenActing are commands that use all of level 15. The last one is refused.
 func goldenActing() (commands []*Command) {
 	for i, body := range []Body{
-		&PutRole{goldenScope, goldenID(0x2c), "refunder", "", []ID{goldenID(3)}, nil}, &PutRole{goldenScope, goldenID(0x2d), "gone", "", []ID{goldenID(3)}, nil},
+		&PutRole{goldenScope, goldenID(0x2c), "refunder", "", []ID{goldenID(3)}, nil, nil}, &PutRole{goldenScope, goldenID(0x2d), "gone", "", []ID{goldenID(3)}, nil, nil},
 		goldenCommands["42_set_conditions"], &SetConditions{goldenScope, goldenID(0x2d), []string{"region in eu, us"}}, &DeleteRole{goldenScope, goldenID(0x2d)},
 		&PutGrant{goldenScope, "agent:büro", "/refunds", nil, []ID{goldenID(0x2c)}}, goldenCommands["16_create_key_with_actor"],
 		goldenCommands["43_stop"], &Stop{goldenScope, "usr_7", false}, &Stop{goldenScope, "usr_7", true},

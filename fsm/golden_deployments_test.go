@@ -37,11 +37,11 @@ permission false "" "" "books.read" ""
 	}}
 	steps := []goldenStep{{transactionOf(cursorsOfLevel33(s, earlier)...), ""}}
 	return append(steps, []goldenStep{
-		{transactionOf(billing, &PutPermission{s, pay, "books.pay", "", nil}, &PutRole{s, clerk, "bookkeeper", "", []ID{pay}, nil}), ""},
+		{transactionOf(billing, &PutPermission{s, pay, "books.pay", "", nil}, &PutRole{s, clerk, "bookkeeper", "", []ID{pay}, nil, nil}), ""},
 		{&UpdateDeployment{Scope: s, Name: "billing", Added: []Declaration{permissionDeclaration("books.read")}}, DeclaredRecordReason},
 		{&PutPermission{s, other, "books.burn", "", nil}, ""},
-		{&UpdateRole{s, clerk, "", "", []ID{pay, other}, nil}, DeclaredRecordReason},
-		{&UpdateRole{s, clerk, "", "", nil, nil}, ""},
+		{&UpdateRole{s, clerk, "", "", []ID{pay, other}, nil, nil}, DeclaredRecordReason},
+		{&UpdateRole{s, clerk, "", "", nil, nil, nil}, ""},
 		{&UpdateDeployment{Scope: s, Name: "retired"}, ""},
 		{&UpdateDeployment{Scope: s, Name: "retired", Deleted: true}, ""},
 	}...)

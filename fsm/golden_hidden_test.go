@@ -20,7 +20,7 @@ func goldenHidden(round byte) (log []*Command) {
 	s, name := goldenScope, "hidden"+string('a'+round)
 	role, permission, missing, root, group := ID{0x24, round, 1}, ID{0x24, round, 2}, ID{0x24, round, 3}, "/"+name, "group:"+name
 	grant := func(who, uri string) Body { return &PutGrant{s, who, root + uri, []ID{permission}, []ID{role}} }
-	putPermission, putRole := &PutPermission{s, permission, name, "", nil}, &PutRole{s, role, name, "", []ID{permission}, nil}
+	putPermission, putRole := &PutPermission{s, permission, name, "", nil}, &PutRole{s, role, name, "", []ID{permission}, nil, nil}
 	twice := []Body{
 		putPermission, putRole, &PutGroup{s, group, ""}, &AddMembers{s, group, []string{"anna"}}, grant("anna", "/a"),
 		&LinkResource{s, root + "/child", root + "/parent", nil}, &SetDisplayName{s, root, "Hidden"},

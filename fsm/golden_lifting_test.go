@@ -14,9 +14,9 @@ var goldenLiftingKey = goldenID(0x4f)
 // goldenRestrictions prepare goldenLiftings.
 func goldenRestrictions() (commands []*Command) {
 	for _, body := range []Body{
-		&CreateKey{goldenScope, goldenLiftingKey, "team", [32]byte{0x5f}, ID{}, false, ""},
-		&PutRole{goldenScope, goldenID(0x2e), "payer", "", []ID{goldenID(3)}, nil}, &SetConditions{goldenScope, goldenID(0x2e), []string{"amount <= 500"}},
-		&PutRole{goldenScope, goldenID(0x2f), "empty", "", nil, nil},
+		&CreateKey{goldenScope, goldenLiftingKey, "team", [32]byte{0x5f}, ID{}, false, "", false},
+		&PutRole{goldenScope, goldenID(0x2e), "payer", "", []ID{goldenID(3)}, nil, nil}, &SetConditions{goldenScope, goldenID(0x2e), []string{"amount <= 500"}},
+		&PutRole{goldenScope, goldenID(0x2f), "empty", "", nil, nil, nil},
 		&PutGrant{goldenScope, "agent:payer", "/team", nil, []ID{goldenID(0x2e)}}, &PutGrant{goldenScope, "group:payers", "/secret", nil, []ID{goldenID(0x2e)}},
 		&Stop{goldenScope, "agent:payer", false}, &CloseResource{goldenScope, "/team/hr", false},
 		&SetRateLimits{Key: goldenLiftingKey, Limits: RateLimits{Checks: 17}},
@@ -30,7 +30,7 @@ func goldenRestrictions() (commands []*Command) {
 func goldenLiftings(round byte) (commands []*Command) {
 	for i, body := range []Body{
 		&Stop{goldenScope, "agent:payer", true}, &CloseResource{goldenScope, "/team/hr", true}, &SetConditions{goldenScope, goldenID(0x2e), nil},
-		&UpdateRole{goldenScope, goldenID(0x2f), "", "", []ID{goldenID(3)}, nil}, &DeleteGroup{goldenScope, "group:payers", false},
+		&UpdateRole{goldenScope, goldenID(0x2f), "", "", []ID{goldenID(3)}, nil, nil}, &DeleteGroup{goldenScope, "group:payers", false},
 	} {
 		commands = append(commands, sent(goldenLiftingKey, ID{0x19, round, byte(i)}, uint64(i), body))
 	}

@@ -24,13 +24,13 @@ func goldenLog(t *testing.T, level uint32) (log []*Command) {
 		goldenCommands["09_revoke"], goldenCommands["04_delete_permission"], goldenCommands["10_sweep"], goldenCommands["07_delete_role"],
 		goldenCommands["11_create_organisation"], goldenCommands["12_update_organisation"],
 		goldenCommands["14_create_project"], goldenCommands["16_create_key"],
-		&CreateKey{Scope{Organisation: goldenScope.Organisation, Project: goldenID(0x0d)}, goldenID(0x40), "dead", [32]byte{0x4f}, ID{}, false, ""},
+		&CreateKey{Scope{Organisation: goldenScope.Organisation, Project: goldenID(0x0d)}, goldenID(0x40), "dead", [32]byte{0x4f}, ID{}, false, "", false},
 		goldenCommands["15_delete_project"], goldenCommands["17_invalidate_key"], goldenCommands["18_sweep_keys"], goldenCommands["13_delete_organisation"],
 		&PutPermission{goldenScope, goldenID(7), "film:rate", "Bewerten", nil},
-		&PutRole{goldenScope, goldenID(0x17), "critic", "", []ID{goldenID(7), goldenID(2)}, nil},
+		&PutRole{goldenScope, goldenID(0x17), "critic", "", []ID{goldenID(7), goldenID(2)}, nil, nil},
 		&PutGrant{goldenScope, "usr_5", "/films/*", []ID{goldenID(2)}, []ID{goldenID(0x17)}},
 		&DeletePermission{goldenScope, goldenID(2)},
-		&UpdateRole{goldenScope, goldenID(0x17), "reviewer", "writes", []ID{goldenID(7)}, nil},
+		&UpdateRole{goldenScope, goldenID(0x17), "reviewer", "writes", []ID{goldenID(7)}, nil, nil},
 	}
 	for i, body := range bodies {
 		c := byCluster(body)
@@ -122,11 +122,11 @@ func goldenLog(t *testing.T, level uint32) (log []*Command) {
 // goldenJoiners are commands with names that level 9 allows. The last two are refused at any level.
 func goldenJoiners() (commands []*Command) {
 	for i, body := range []Body{
-		&PutRole{goldenScope, goldenID(0x1b), "نویسنده\u200cها", "", []ID{goldenID(3)}, nil},
+		&PutRole{goldenScope, goldenID(0x1b), "نویسنده\u200cها", "", []ID{goldenID(3)}, nil, nil},
 		&PutGrant{goldenScope, "ශ්\u200dරී", "/payroll", nil, []ID{goldenID(0x1b)}},
 		&PutGroup{goldenScope, "group:\U0001f469\u200d\U0001f4bb", ""}, &AddMembers{goldenScope, "group:\U0001f469\u200d\U0001f4bb", []string{"葛\U000e0100城", "✔\ufe0f"}},
-		&CreateKey{goldenBuiltIn, goldenID(0x4b), "క్\u200c", [32]byte{0x54}, ID{}, false, ""},
-		&PutRole{goldenScope, goldenID(0x1c), "an\u200cna", "", nil, nil}, &PutGrant{goldenScope, "✔\ufe0f\ufe0f", "/payroll", []ID{goldenID(3)}, nil},
+		&CreateKey{goldenBuiltIn, goldenID(0x4b), "క్\u200c", [32]byte{0x54}, ID{}, false, "", false},
+		&PutRole{goldenScope, goldenID(0x1c), "an\u200cna", "", nil, nil, nil}, &PutGrant{goldenScope, "✔\ufe0f\ufe0f", "/payroll", []ID{goldenID(3)}, nil},
 	} {
 		c := goldenRequest(0x90+byte(i), body)
 		c.Envelope.Reason = "Für März:\n\t✔\ufe0f"

@@ -22,13 +22,13 @@ func goldenLogOfMappings() (log []*Command) {
 		bodies = append(bodies, r.command(false), r.command(true), r.command(false))
 	}
 	bodies = append(bodies,
-		&PutRole{s, role, "mapped", "", []ID{claimedPermission}, nil}, push("mia", true),
+		&PutRole{s, role, "mapped", "", []ID{claimedPermission}, nil, nil}, push("mia", true),
 		&Transaction{Parts: []*Command{
 			{Body: &PutGrant{s, "corp/mia", "/mapped/1", nil, []ID{role}}},
 			{Body: &SetCursor{s, ClaimName("", "/mapped/1/x", ""), "", "mapping"}}, {Body: &CloseResource{s, "/mapped/1/x", false}},
 			{Body: &SetCursor{s, "mapping", "1", "2"}},
 		}},
-		&UpdateRole{s, role, "renamed", "", []ID{claimedPermission}, nil}, &UpdatePermission{s, claimedPermission, "claimed.all", "", nil},
+		&UpdateRole{s, role, "renamed", "", []ID{claimedPermission}, nil, nil}, &UpdatePermission{s, claimedPermission, "claimed.all", "", nil},
 		&DeletePermission{s, ID{0x5a, 4}}, &DeletePermission{s, ID{0x5a, 5}}, // cancels the split that level 29 has left unfinished, under either ID
 		&SplitPermission{Scope: s, ID: split, Name: "claimed.some", Like: claimedPermission}, &MoveResource{s, "/mapped/1", "/mapped/2"},
 		&MoveResource{s, "/mapped/2", "/mapped/3"}, &SetMapping{Scope: s, Cursor: "mapping", Dropped: []uint64{4}},

@@ -11,7 +11,7 @@ import (
 func goldenLogOfLevel22() (log []*Command) {
 	role, move := ID{0x22, 1}, &MoveResource{goldenScope, "/crew/a", "/elsewhere"}
 	for i, body := range []Body{
-		&PutScopedGroup{goldenScope, "group:crew@/crew", ""}, &PutRole{goldenScope, role, "retired", "", nil, nil},
+		&PutScopedGroup{goldenScope, "group:crew@/crew", ""}, &PutRole{goldenScope, role, "retired", "", nil, nil, nil},
 		&PutGrant{goldenScope, "group:crew@/crew", "/crew/a", nil, []ID{role}}, &PutGrant{goldenScope, "anna", "/crew/a", nil, []ID{role}},
 		&DeleteRole{goldenScope, role}, move, &RaiseLevel{22}, move, &UndeleteRole{goldenScope, role, "retired", ""},
 	} {

@@ -52,17 +52,17 @@ func goldenTransaction(until int64) *Transaction {
 		{Body: &PutPermission{goldenScope, goldenID(0x22), "invoice.write", "", nil}},
 		{Body: &PutPermission{goldenScope, goldenID(0x23), "invoice.pay", "", nil}},
 		{Body: &UpdatePermission{goldenScope, goldenID(0x22), "invoice.edit", "", nil}},
-		{Body: &PutRole{goldenScope, goldenID(0x24), "clerk", "", []ID{goldenID(0x21), goldenID(0x22)}, nil}},
-		{Body: &PutRole{goldenScope, goldenID(0x25), "head clerk", "", []ID{goldenID(0x23)}, &IncludedRoles{Roles: []ID{goldenID(0x24)}}}},
-		{Body: &UpdateRole{goldenScope, goldenID(0x24), "", "Bucht", []ID{goldenID(0x21), goldenID(0x22)}, nil}},
+		{Body: &PutRole{goldenScope, goldenID(0x24), "clerk", "", []ID{goldenID(0x21), goldenID(0x22)}, nil, nil}},
+		{Body: &PutRole{goldenScope, goldenID(0x25), "head clerk", "", []ID{goldenID(0x23)}, &IncludedRoles{Roles: []ID{goldenID(0x24)}}, nil}},
+		{Body: &UpdateRole{goldenScope, goldenID(0x24), "", "Bucht", []ID{goldenID(0x21), goldenID(0x22)}, nil, nil}},
 		{Envelope{Requires: rights, Until: until}, &PutGrant{goldenScope, "usr_123", "/invoices", []ID{goldenID(0x21), goldenID(0x23)}, []ID{goldenID(0x24)}}},
 		{Body: &PutGroup{goldenScope, "group:büro", ""}},
 		{Envelope{Until: until}, &AddMembers{goldenScope, "group:büro", []string{"usr_123", "zoë@example.com"}}},
 		{Body: &PutGrant{goldenScope, "group:büro", "/invoices/*", nil, []ID{goldenID(0x25)}}},
 		{Body: &RemoveMembers{goldenScope, "group:büro", []string{"zoë@example.com"}}},
 		{Body: &Revoke{goldenScope, "usr_123", "/invoices", []ID{goldenID(0x21)}, nil}},
-		{Envelope{Until: until}, &CreateKey{goldenBuiltIn, goldenID(0x26), "clerk", [32]byte{0x56}, builtInRoleID(RoleViewer), false, ""}},
-		{Body: &CreateKey{goldenBuiltIn, goldenID(0x27), "gone", [32]byte{0x57}, ID{}, false, ""}},
+		{Envelope{Until: until}, &CreateKey{goldenBuiltIn, goldenID(0x26), "clerk", [32]byte{0x56}, builtInRoleID(RoleViewer), false, "", false}},
+		{Body: &CreateKey{goldenBuiltIn, goldenID(0x27), "gone", [32]byte{0x57}, ID{}, false, "", false}},
 		{Body: &InvalidateKey{goldenBuiltIn, goldenID(0x27)}},
 		{Body: &DeletePermission{goldenScope, goldenID(0x23)}},
 		{Body: &DeleteRole{goldenScope, goldenID(0x25)}},
@@ -83,7 +83,7 @@ func goldenTransactions(until int64) []*Command {
 	return []*Command{
 		goldenRequest(0x80, &Transaction{Parts: []*Command{
 			{Body: &PutPermission{goldenScope, goldenID(0x28), "never", "", nil}},
-			{Body: &UpdateRole{goldenScope, goldenID(0x29), "", "", nil, nil}},
+			{Body: &UpdateRole{goldenScope, goldenID(0x29), "", "", nil, nil, nil}},
 		}}),
 		goldenRequest(0x81, transaction),
 	}
@@ -140,8 +140,8 @@ func goldenEnds() (commands []*Command) {
 		{goldenEnd, &PutGroup{goldenScope, "group:ends", ""}},
 		{goldenEnd, &AddMembers{goldenScope, "group:ends", []string{"usr_5", "usr_6"}}},
 		{goldenEnd + 1, &AddMembers{goldenScope, "group:ends", []string{"usr_6"}}},
-		{goldenEnd, &CreateKey{goldenBuiltIn, goldenID(0x2a), "ends", [32]byte{0x58}, builtInRoleID(RoleViewer), false, ""}},
-		{goldenEnd + 1, &CreateKey{goldenBuiltIn, goldenID(0x2b), "ends later", [32]byte{0x59}, ID{}, false, ""}},
+		{goldenEnd, &CreateKey{goldenBuiltIn, goldenID(0x2a), "ends", [32]byte{0x58}, builtInRoleID(RoleViewer), false, "", false}},
+		{goldenEnd + 1, &CreateKey{goldenBuiltIn, goldenID(0x2b), "ends later", [32]byte{0x59}, ID{}, false, "", false}},
 		{goldenEnd - 1, &InvalidateKey{goldenBuiltIn, goldenID(0x2b)}},
 	} {
 		command := goldenRequest(0x70+byte(i), c.body)

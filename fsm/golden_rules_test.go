@@ -29,7 +29,7 @@ func goldenRules(round byte) (log []*Command) {
 		return &StopOnResource{Scope: s, Principal: principal, URI: root + uri, Permissions: permissions}
 	}
 	add(
-		&PutRole{s, office, name, "", []ID{plan}, nil}, &SetConditions{s, office, []string{"ip within 10.0.0.0/8, fd00::/8", "ip not within 10.9.0.0/16"}},
+		&PutRole{s, office, name, "", []ID{plan}, nil, nil}, &SetConditions{s, office, []string{"ip within 10.0.0.0/8, fd00::/8", "ip not within 10.9.0.0/16"}},
 		&PutGrant{s, "zoë", root + "/1", []ID{read, edit, gone}, []ID{office}}, &PutGrant{s, "zoë", root + "/large", []ID{read}, nil},
 		&UpdateRules{s, read, onTenant, nil, nil}, &UpdateRules{s, plan, nil, nil, new(true)}, &UpdateRules{s, plan, nil, nil, new(true)},
 		&UpdateRules{s, edit, []RequiredPermission{{ID: read}, {ID: gone}}, nil, nil}, &UpdateRules{s, edit, nil, []RequiredPermission{{ID: gone}}, nil},

@@ -20,11 +20,11 @@ func goldenScopes(round byte) (log []*Command) {
 	}
 	for i, body := range []Body{
 		&PutPermission{goldenScope, permission, "tenant.read", "", nil},
-		&PutRole{goldenScope, standard, "standard " + string('a'+round), "", nil, nil},
+		&PutRole{goldenScope, standard, "standard " + string('a'+round), "", nil, nil, nil},
 		&PutGrant{goldenScope, uuid, "/uuids/" + uuid, nil, []ID{standard}},
 		&PutGroup{goldenScope, GroupPrefix + uuid, ""}, &AddMembers{goldenScope, GroupPrefix + uuid, []string{uuid}},
-		&PutScopedRole{goldenScope, custom, "prüfer@/ws/1", "Reviews", nil, &IncludedRoles{Roles: []ID{standard}}},
-		&PutScopedRole{goldenScope, gone, "prüfer@/ws/1-b", "", []ID{permission}, &IncludedRoles{Roles: []ID{standard}}},
+		&PutScopedRole{goldenScope, custom, "prüfer@/ws/1", "Reviews", nil, &IncludedRoles{Roles: []ID{standard}}, nil},
+		&PutScopedRole{goldenScope, gone, "prüfer@/ws/1-b", "", []ID{permission}, &IncludedRoles{Roles: []ID{standard}}, nil},
 		&PutScopedGroup{goldenScope, "group:eng@/ws/1", "Engineers"},
 		&PutScopedGroup{goldenScope, "group:eng@/ws/1-b", ""},
 		&AddMembers{goldenScope, "group:eng@/ws/1", []string{"leaver", "stayer"}},
@@ -33,11 +33,11 @@ func goldenScopes(round byte) (log []*Command) {
 		&PutGrant{goldenScope, "leaver", "/ws/1", nil, []ID{custom}},
 		&PutGrant{goldenScope, "leaver", "/ws/1-b/*", nil, []ID{gone}},
 		&CloseResource{goldenScope, "/ws/1/private", false},
-		&UpdateRole{goldenScope, standard, "", "", []ID{permission}, nil},
+		&UpdateRole{goldenScope, standard, "", "", []ID{permission}, nil, nil},
 		&RemovePrincipalFrom{goldenScope, "leaver", "/ws/1"},
 		&EndAccessInProjects{goldenScope.Organisation, []ID{goldenScope.Project, goldenBuiltIn.Project}, goldenEnd},
 		// These leave a half-swept scope, a kept deletion and a half-swept group.
-		&PutScopedRole{goldenScope, swept, "swept@/ws/1", "", nil, nil},
+		&PutScopedRole{goldenScope, swept, "swept@/ws/1", "", nil, nil, nil},
 		&PutGrant{goldenScope, "a", "/ws/1/a", nil, []ID{swept}}, &PutGrant{goldenScope, "b", "/ws/1/b", nil, []ID{swept}},
 		&DeleteRole{goldenScope, swept}, &Sweep{goldenScope, 2, true},
 		&RemoveResource{goldenScope, "/ws/1-b", false},
@@ -58,14 +58,14 @@ func goldenTenantKey() []*Command {
 	key, role, group := goldenID(0x50), ID{0x1d, 1}, "group:own@/ws/3"
 	tenant := ManagementURI(goldenScope.Organisation, "project", "production", "resource", "ws", "3")
 	log := []*Command{
-		byCluster(&CreateKey{goldenScope, key, "tenant", [32]byte{0x60}, ID{}, false, ""}),
+		byCluster(&CreateKey{goldenScope, key, "tenant", [32]byte{0x60}, ID{}, false, "", false}),
 		byCluster(&PutGrant{goldenBuiltIn, KeyPrincipal(key), tenant, nil, []ID{builtInRoleID(RoleEditor)}}),
 	}
 	for i, body := range []Body{
-		&PutScopedRole{goldenScope, role, "own@/ws/3", "", nil, nil}, &UpdateRole{goldenScope, role, "mine@/ws/3", "", nil, nil},
+		&PutScopedRole{goldenScope, role, "own@/ws/3", "", nil, nil, nil}, &UpdateRole{goldenScope, role, "mine@/ws/3", "", nil, nil, nil},
 		&PutScopedGroup{goldenScope, group, ""}, &PutGrant{goldenScope, group, "/ws/3", nil, []ID{role}}, &AddMembers{goldenScope, group, []string{"anna"}},
 		&DeleteRole{goldenScope, role}, &UndeleteRole{goldenScope, role, "mine@/ws/3", ""},
-		&PutScopedRole{goldenScope, ID{0x1d, 2}, "prüfer@/ws/1", "", nil, nil},
+		&PutScopedRole{goldenScope, ID{0x1d, 2}, "prüfer@/ws/1", "", nil, nil, nil},
 	} {
 		log = append(log, sent(key, ID{0x1e, byte(i)}, uint64(i), body))
 	}

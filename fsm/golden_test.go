@@ -34,8 +34,8 @@ var goldenCommands = map[string]Body{
 	"02_put_permission":    &PutPermission{goldenScope, goldenID(1), "document.read", "May read documents", nil},
 	"03_update_permission": &UpdatePermission{goldenScope, goldenID(1), "document.open", "Öffnen", nil},
 	"04_delete_permission": &DeletePermission{goldenScope, goldenID(1)},
-	"05_put_role":          &PutRole{goldenScope, goldenID(0x11), "document_editor", "Edits documents", []ID{goldenID(1), goldenID(2)}, nil},
-	"06_update_role":       &UpdateRole{goldenScope, goldenID(0x11), "", "", nil, nil},
+	"05_put_role":          &PutRole{goldenScope, goldenID(0x11), "document_editor", "Edits documents", []ID{goldenID(1), goldenID(2)}, nil, nil},
+	"06_update_role":       &UpdateRole{goldenScope, goldenID(0x11), "", "", nil, nil, nil},
 	"07_delete_role":       &DeleteRole{goldenScope, goldenID(0x11)},
 	"08_grant":             &PutGrant{goldenScope, "user:default/guest", "/project/*/documents", []ID{goldenID(1)}, []ID{goldenID(0x11)}},
 	"09_revoke":            &Revoke{goldenScope, "usr_123", "/project/456", nil, []ID{goldenID(0x11)}},
@@ -49,7 +49,7 @@ var goldenCommands = map[string]Body{
 	"13_delete_organisation": &DeleteOrganisation{goldenID(0x2a)},
 	"14_create_project":      &CreateProject{Scope{Organisation: goldenScope.Organisation, Project: goldenID(0x0d)}, "staging-2"},
 	"15_delete_project":      &DeleteProject{Scope{Organisation: goldenScope.Organisation, Project: goldenID(0x0d)}},
-	"16_create_key":          &CreateKey{goldenBuiltIn, goldenID(0x43), "ci", [32]byte{0x4c, 31: 0x4c}, builtInRoleID(RoleViewer), true, ""},
+	"16_create_key":          &CreateKey{goldenBuiltIn, goldenID(0x43), "ci", [32]byte{0x4c, 31: 0x4c}, builtInRoleID(RoleViewer), true, "", false},
 	"17_invalidate_key":      &InvalidateKey{goldenBuiltIn, goldenID(0x44)},
 	"18_sweep_keys":          &SweepKeys{500},
 	"01_init_of_level_2": &Init{
@@ -74,8 +74,8 @@ var goldenCommands = map[string]Body{
 	"25_set_history_limits":             &SetHistoryLimits{HistoryLimits{Bytes: 1 << 30, Age: 400 * 24 * 60 * 60 * 1000}},
 	"25_set_history_limits_to_defaults": &SetHistoryLimits{},
 
-	"05_put_role_that_includes_others": &PutRole{goldenScope, goldenID(0x1a), "head of payroll", "", []ID{goldenID(3)}, &IncludedRoles{Roles: []ID{goldenID(0x19)}}},
-	"06_update_role_to_include_none":   &UpdateRole{goldenScope, goldenID(0x1a), "", "", []ID{goldenID(3)}, &IncludedRoles{}},
+	"05_put_role_that_includes_others": &PutRole{goldenScope, goldenID(0x1a), "head of payroll", "", []ID{goldenID(3)}, &IncludedRoles{Roles: []ID{goldenID(0x19)}}, nil},
+	"06_update_role_to_include_none":   &UpdateRole{goldenScope, goldenID(0x1a), "", "", []ID{goldenID(3)}, &IncludedRoles{}, nil},
 	"31_sign_review":                   &SignReview{goldenScope, "/payroll", Review{Report: [32]byte{0x5f, 31: 0xf5}, Kept: 41, Removed: 2}},
 	"27_put_group":                     &PutGroup{goldenScope, "group:eng", "Bauen\n"},
 	"28_delete_group":                  &DeleteGroup{goldenScope, "group:eng", false},
@@ -119,7 +119,7 @@ var goldenCommands = map[string]Body{
 	"46_push":                            &Push{goldenScope.Organisation, goldenID(0x74), true, true, &PushedFields{Name: "Büro", ExternalID: "7", Attributes: "{}"}, 0, []ID{goldenID(0x71), goldenID(0x73)}, []ID{goldenID(0x72)}},
 	"47_delete_pushed":                   &DeletePushed{goldenScope.Organisation, goldenID(0x73), false},
 	"48_remove_principal_from":           &RemovePrincipalFrom{goldenScope, "zoë@example.com", "/büro"},
-	"49_put_scoped_role":                 &PutScopedRole{goldenScope, goldenID(0x30), "prüfer@/büro", "Reviews", []ID{goldenID(3)}, &IncludedRoles{Roles: []ID{goldenID(0x19)}}},
+	"49_put_scoped_role":                 &PutScopedRole{goldenScope, goldenID(0x30), "prüfer@/büro", "Reviews", []ID{goldenID(3)}, &IncludedRoles{Roles: []ID{goldenID(0x19)}}, nil},
 	"50_put_scoped_group":                &PutScopedGroup{goldenScope, "group:eng@/büro", "Engineers"},
 	"51_end_access_in_projects":          &EndAccessInProjects{goldenScope.Organisation, []ID{goldenScope.Project, goldenBuiltIn.Project}, goldenEnd},
 	"52_link_resource":                   &LinkResource{goldenScope, "/f/büro", "/f/1", nil},
@@ -132,7 +132,7 @@ var goldenCommands = map[string]Body{
 	"56_change_deleted_grant_with_idle":  &ChangeDeletedGrant{goldenScope, "zoë", "/büro/*", goldenID(0x11), false},
 	"08_grant_with_redundant":            &PutGrant{goldenScope, "zoë", "/büro", []ID{goldenID(3)}, nil},
 	"08_grant_with_person":               &PutGrant{goldenScope, "partner/zoë", "/people", []ID{goldenID(3)}, nil},
-	"16_create_key_with_actor":           &CreateKey{goldenScope, goldenID(0x4c), "agent", [32]byte{0x5b}, ID{}, false, "agent:büro"},
+	"16_create_key_with_actor":           &CreateKey{goldenScope, goldenID(0x4c), "agent", [32]byte{0x5b}, ID{}, false, "agent:büro", false},
 	"35_remove_resource_with_stops":      &RemoveResource{goldenScope, "/büro", true},
 	"37_undelete_permission_with_rules": &UndeletePermission{
 		goldenScope, goldenID(1), "document.read", "", false, &PermissionRules{[]RequiredPermission{{ID: goldenID(3), On: "/büro/*"}}, true},
@@ -296,8 +296,8 @@ func newGoldenState(t testing.TB) *State {
 	for _, body := range []Body{
 		goldenCommands["01_init"], goldenCommands["02_put_permission"], &second, &bill,
 		goldenCommands["05_put_role"],
-		&PutRole{goldenScope, goldenID(0x12), "Rolle für alle", "", nil, nil},
-		&PutRole{goldenScope, goldenID(0x13), "accountant", "", []ID{goldenID(3), goldenID(2)}, nil},
+		&PutRole{goldenScope, goldenID(0x12), "Rolle für alle", "", nil, nil, nil},
+		&PutRole{goldenScope, goldenID(0x13), "accountant", "", []ID{goldenID(3), goldenID(2)}, nil, nil},
 		goldenCommands["08_grant"],
 		&PutGrant{goldenScope, "usr_123", "/", []ID{goldenID(1), goldenID(2), goldenID(3)}, nil},
 		&PutGrant{goldenScope, "usr_123", "/project/456", []ID{goldenID(3)}, []ID{goldenID(0x11), goldenID(0x13)}},
@@ -310,10 +310,10 @@ func newGoldenState(t testing.TB) *State {
 		goldenCommands["11_create_organisation"], goldenCommands["12_update_organisation"],
 		goldenCommands["14_create_project"],
 		goldenCommands["16_create_key"],
-		&CreateKey{goldenBuiltIn, goldenID(0x44), "busy", [32]byte{0x4d}, ID{}, false, ""},
-		&CreateKey{goldenScope, goldenID(0x45), "größe", [32]byte{0x4e}, ID{}, false, ""},
-		&CreateKey{Scope{Organisation: goldenScope.Organisation, Project: goldenID(0x0d)}, goldenID(0x40), "dead", [32]byte{0x4f}, ID{}, false, ""},
-		&CreateKey{Scope{Organisation: goldenScope.Organisation, Project: goldenID(0x0d)}, goldenID(0x46), "dead too", [32]byte{0x50}, ID{}, false, ""},
+		&CreateKey{goldenBuiltIn, goldenID(0x44), "busy", [32]byte{0x4d}, ID{}, false, "", false},
+		&CreateKey{goldenScope, goldenID(0x45), "größe", [32]byte{0x4e}, ID{}, false, "", false},
+		&CreateKey{Scope{Organisation: goldenScope.Organisation, Project: goldenID(0x0d)}, goldenID(0x40), "dead", [32]byte{0x4f}, ID{}, false, "", false},
+		&CreateKey{Scope{Organisation: goldenScope.Organisation, Project: goldenID(0x0d)}, goldenID(0x46), "dead too", [32]byte{0x50}, ID{}, false, "", false},
 	} {
 		m.must(body)
 	}
@@ -452,13 +452,13 @@ func goldenGroups() (commands []*Command) {
 		many = append(many, fmt.Sprint("usr_", i))
 	}
 	for i, body := range []Body{
-		&PutRole{goldenScope, goldenID(0x19), "pay", "", []ID{goldenID(3), goldenID(9)}, nil},
+		&PutRole{goldenScope, goldenID(0x19), "pay", "", []ID{goldenID(3), goldenID(9)}, nil, nil},
 		goldenCommands["05_put_role_that_includes_others"],
 		goldenCommands["27_put_group"], goldenCommands["29_add_members"],
 		&PutGroup{goldenScope, "group:staff", ""}, &AddMembers{goldenScope, "group:staff", []string{"group:eng", "usr_5"}},
 		&PutGrant{goldenScope, "group:staff", "/payroll", nil, []ID{goldenID(0x1a)}},
 		&PutGroup{goldenScope, "group:all", ""}, &AddMembers{goldenScope, "group:all", many}, &AddMembers{goldenScope, "group:all", []string{"v", "w"}},
-		&UpdateRole{goldenScope, goldenID(0x1a), "", "", []ID{goldenID(3), goldenID(9)}, nil},
+		&UpdateRole{goldenScope, goldenID(0x1a), "", "", []ID{goldenID(3), goldenID(9)}, nil, nil},
 		goldenCommands["30_remove_members"], &DeleteGroup{goldenScope, "group:all", false},
 	} {
 		commands = append(commands, goldenRequest(0xb0+byte(i), body))
@@ -472,9 +472,9 @@ func goldenChanges() (commands []*Command) {
 	third.Organisation, third.Key, third.KeyHash = goldenID(0x3a), goldenID(0x48), [32]byte{0x52}
 	for i, body := range []Body{
 		goldenCommands["02_put_sensitive_permission"], goldenCommands["08_grant_with_reason"], goldenCommands["03_update_permission_as_harmless"],
-		&PutRole{goldenScope, goldenID(0x19), "payroll", "", []ID{goldenID(9), goldenID(3)}, nil}, &UpdateRole{goldenScope, goldenID(0x19), "pay", "x", []ID{goldenID(3)}, nil},
+		&PutRole{goldenScope, goldenID(0x19), "payroll", "", []ID{goldenID(9), goldenID(3)}, nil, nil}, &UpdateRole{goldenScope, goldenID(0x19), "pay", "x", []ID{goldenID(3)}, nil, nil},
 		&Revoke{goldenScope, "user:default/guest", "/payroll", []ID{goldenID(9)}, nil},
-		&CreateKey{goldenBuiltIn, goldenID(0x49), "auditor", [32]byte{0x53}, builtInRoleID(RoleAuditor), false, ""}, &InvalidateKey{goldenBuiltIn, goldenID(0x49)},
+		&CreateKey{goldenBuiltIn, goldenID(0x49), "auditor", [32]byte{0x53}, builtInRoleID(RoleAuditor), false, "", false}, &InvalidateKey{goldenBuiltIn, goldenID(0x49)},
 		&third, &SetQuotas{third.Organisation, Quotas{Grants: 1, Bytes: 2, Keys: 3, Projects: 4}}, &DeleteOrganisation{third.Organisation},
 		goldenCommands["25_set_history_limits"],
 	} {
@@ -492,7 +492,7 @@ func goldenFailures() []*Command {
 	long.Envelope.Requires = []Requirement{{"role.get", "/other/" + strings.Repeat("é", 1100), []string{""}}}
 	return []*Command{
 		request(0xd1, &DeleteProject{Scope{Organisation: goldenScope.Organisation, Project: goldenID(0x3d)}}),
-		request(0xd2, &PutRole{goldenScope, goldenID(0x18), "zero\u200bwidth", "", nil, nil}),
+		request(0xd2, &PutRole{goldenScope, goldenID(0x18), "zero\u200bwidth", "", nil, nil, nil}),
 		request(0xd3, &PutGrant{goldenScope, "usr_9", "/a//b", []ID{goldenID(5)}, nil}),
 		request(0xd4, &InvalidateKey{goldenBuiltIn, goldenID(0x4a)}),
 		long,
@@ -516,7 +516,7 @@ func goldenRequests() []*Command {
 		request(0xf3, &PutGrant{goldenScope, "usr_9", "/a", []ID{goldenID(6)}, nil}),
 		request(0xf4, &UpdatePermission{goldenScope, goldenID(6), "", "übrig", nil}),
 		request(0xf2, &DeletePermission{goldenScope, goldenID(6)}),
-		request(0xf5, &PutRole{goldenScope, goldenID(0x15), "viewer", "", []ID{goldenID(5)}, nil}),
+		request(0xf5, &PutRole{goldenScope, goldenID(0x15), "viewer", "", []ID{goldenID(5)}, nil, nil}),
 	}
 }
 

@@ -29,7 +29,7 @@ func goldenStepsOfWriters() []goldenStep {
 	}
 	stop := &StopOnResource{s, "corp/wanda", "/written/1/x", nil, false, false}
 	return []goldenStep{
-		{&PutRole{s, role, "written", "", nil, nil}, ""},
+		{&PutRole{s, role, "written", "", nil, nil, nil}, ""},
 		{grant("corp/hans", "/written/1"), ""},
 		{grant("corp/hanna", "/written/1"), ""},
 		{&SetCursor{s, "mapping-writers", "", "1"}, ""},
@@ -44,7 +44,7 @@ func goldenStepsOfWriters() []goldenStep {
 		{grant("corp/wanda", "/written/2"), MappedRecordReason},
 		{(*Revoke)(grant("corp/wanda", "/written/1")), MappedRecordReason},
 		{&RevokeAll{s, "corp/wanda", "/written/2", false}, MappedRecordReason},
-		{&UpdateRole{s, role, "rewritten", "", nil, nil}, MappedRecordReason},
+		{&UpdateRole{s, role, "rewritten", "", nil, nil, nil}, MappedRecordReason},
 		{&MoveResource{s, "/written/1", "/written/2"}, MappedRecordReason},
 		{&RemoveResource{s, "/written", false}, MappedRecordReason},
 		{&StopOnResource{s, stop.Principal, stop.URI, nil, true, false}, MappedRecordReason},
@@ -90,11 +90,11 @@ func stateAfterSteps(t testing.TB, before *State, steps []goldenStep, series byt
 // Until a relay has migrated a redirect of level 33, its target is mapped too.
 func TestRedirectsSurviveTheUpgrade(t *testing.T) {
 	m := newWritersFixture(t, base.LevelOfMappings)
-	m.must(&UpdateRole{m.scope, editorID, "writer", "", nil, nil})
+	m.must(&UpdateRole{m.scope, editorID, "writer", "", nil, nil, nil})
 	m.restart()
 	m.must(&RaiseLevel{base.LevelOfWriters})
 	revoke := &Revoke{m.scope, "corp/anna", "/ws/1", nil, []ID{editorID}}
-	rename := &UpdateRole{m.scope, editorID, "author", "", nil, nil}
+	rename := &UpdateRole{m.scope, editorID, "author", "", nil, nil, nil}
 	m.refuses(byCluster(revoke), because(base.MappedRecord))
 	m.refuses(byCluster(rename), because(base.MappedName))
 	m.must(&SetMapping{Scope: m.scope, Cursor: "mapping", Dropped: []uint64{1}})

@@ -36,7 +36,7 @@ func TestNoOpsAreRecorded(t *testing.T) {
 	var commands []*Command
 	for _, body := range []Body{
 		&PutPermission{s, newID, "new", "", nil}, &UpdatePermission{s, newID, "", "New", nil}, &DeletePermission{s, newID},
-		&PutRole{s, ID{98}, "new", "", nil, nil}, &UpdateRole{s, ID{98}, "", "", []ID{readID}, nil},
+		&PutRole{s, ID{98}, "new", "", nil, nil, nil}, &UpdateRole{s, ID{98}, "", "", []ID{readID}, nil, nil},
 		&SetConditions{Scope: s, Role: ID{98}, Conditions: []string{"amount <= 5"}}, &DeleteRole{s, ID{98}},
 		grant, revoke, &Revoke{s, "usr_1", "/project/456", []ID{shareID}, nil},
 		&ChangeGrants{s, []SharedRights{{Roles: []ID{viewerID}}}, []GrantChange{{"u", "/b", 0}}},
@@ -192,7 +192,7 @@ func TestUndoRacesWithNoOps(t *testing.T) {
 		"the same record":          {[]Body{revoke}, grant, true},
 		"in a transaction":         {[]Body{revoke}, &Transaction{[]*Command{part(&PutGroup{s, "group:g", ""}), part(grant)}}, true},
 		"in bulk":                  {[]Body{revoke}, &ChangeGrants{s, []SharedRights{{Roles: []ID{editorID}}}, []GrantChange{{"u", "/a", 0}}}, true},
-		"a role":                   {[]Body{&PutRole{s, viewerID, "viewer", "", []ID{readID}, nil}}, &DeleteRole{s, viewerID}, true},
+		"a role":                   {[]Body{&PutRole{s, viewerID, "viewer", "", []ID{readID}, nil, nil}}, &DeleteRole{s, viewerID}, true},
 		"an empty removal":         {[]Body{&RemoveResource{s, "/a", false}}, grant, true},
 		"a deleted role's grant":   {[]Body{revoke, &DeleteRole{s, editorID}}, deleted, true},
 		"an undeletion":            {[]Body{&DeleteRole{s, viewerID}, &UndeleteRole{s, viewerID, "viewer", ""}}, dropViewer, true},

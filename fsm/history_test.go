@@ -63,10 +63,10 @@ func TestEscalations(t *testing.T) {
 		{&PutGrant{m.scope, "u", "/a", []ID{newID, readID}, nil}, "true"},
 		{&PutGrant{m.scope, "u", "/b", []ID{readID}, []ID{editorID}}, "false"},
 		{&Revoke{m.scope, "u", "/a", []ID{newID}, nil}, "false"},
-		{&PutRole{m.scope, other, "accountant", "", []ID{newID}, nil}, "false"}, // nobody has it
+		{&PutRole{m.scope, other, "accountant", "", []ID{newID}, nil, nil}, "false"}, // nobody has it
 		{&PutGrant{m.scope, "u", "/a", nil, []ID{viewerID, other}}, "true"},
-		{&UpdateRole{m.scope, editorID, "", "", []ID{readID, newID}, nil}, "true"},
-		{&UpdateRole{m.scope, editorID, "", "", []ID{readID}, nil}, "false"},
+		{&UpdateRole{m.scope, editorID, "", "", []ID{readID, newID}, nil, nil}, "true"},
+		{&UpdateRole{m.scope, editorID, "", "", []ID{readID}, nil, nil}, "false"},
 		{&UpdatePermission{m.scope, newID, "wages", "", nil}, "true"}, // now another one can have its name
 		{&UpdatePermission{m.scope, newID, "", "", new(false)}, "true"},
 		{&PutGrant{m.scope, "v", "/a", []ID{newID}, nil}, "false"},
@@ -74,7 +74,7 @@ func TestEscalations(t *testing.T) {
 		{&DeletePermission{m.scope, newID}, "true"},
 		{&PutGrant{builtIn, "u", ManagementURI(builtIn.Organisation), nil, []ID{builtInRoleID(RoleViewer)}}, "true"},
 		{newKey(builtIn, ID{70}, builtInRoleID(RoleAuditor)), "false true"},
-		{&CreateKey{builtIn, ID{71}, "operator", hashOf(ID{71}), ID{}, true, ""}, "true"},
+		{&CreateKey{builtIn, ID{71}, "operator", hashOf(ID{71}), ID{}, true, "", false}, "true"},
 	} {
 		var got []string
 		for _, change := range m.must(c.body).Changes {

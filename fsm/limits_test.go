@@ -177,7 +177,7 @@ func (f fullProject) newMachine(t *testing.T) *machine {
 
 // createAt creates a key at a given time.
 func createAt(m *machine, id ID, name string, time int64) Result {
-	c := byCluster(&CreateKey{m.scope, id, name, [32]byte(append(id[:], id[:]...)), ID{}, false, ""})
+	c := byCluster(&CreateKey{m.scope, id, name, [32]byte(append(id[:], id[:]...)), ID{}, false, "", false})
 	c.Envelope.Time = time
 	return m.play(c)[0]
 }
@@ -197,7 +197,7 @@ func TestKeyLimit_Long(t *testing.T) {
 	another := func(i byte) *CreateKey { return newKey(m.scope, ID{0xee, i}, ID{}) }
 	exhausted := because(base.TooManyKeys, "production", 10_000)
 	m.refuses(byCluster(another(0)), exhausted)
-	m.refuses(byCluster(&CreateKey{m.scope, ID{0xee}, "k", hashOf(ID{0xee}), roleViewer, false, ""}), exhausted)
+	m.refuses(byCluster(&CreateKey{m.scope, ID{0xee}, "k", hashOf(ID{0xee}), roleViewer, false, "", false}), exhausted)
 	m.must(newKey(builtInScope, ID{0xee, 100}, ID{})) // another project
 	m.restart()
 	m.refuses(byCluster(another(0)), exhausted)

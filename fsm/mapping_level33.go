@@ -180,13 +180,14 @@ func (b *batch) planPermissionRedirect(o *project.OrganisationDraft, p *project.
 
 // renamePlacers gives the stops of a permission their placers under another name. A rename then drops those under the old one.
 func (b *batch) renamePlacers(p *project.Draft, old *Permission, name string, isCopy bool) {
-	if name == old.Name || !b.makesRedirects(p) || p.StopsNaming(old) == 0 {
+	hasPlacers := b.makesRedirects(p) || p.HasTenantPlacers()
+	if name == old.Name || !hasPlacers || p.StopsNaming(old) == 0 {
 		return
 	}
 	for r := range p.RestrictionsNaming(old) {
 		renamed := r
 		renamed.Name = name
-		p.SetPlacers(renamed, p.PlacersOf(r))
+		p.SetPlacers(renamed, p.PlacersOf(r).OfCopy(b.state.Level))
 		if !isCopy {
 			p.ReleaseClaim(r.Principal, r.Resource, r.Name)
 		}

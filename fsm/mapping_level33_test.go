@@ -75,16 +75,16 @@ func TestRestoreKeepsPlacersUnderAnEarlierName(t *testing.T) {
 func TestRedirects(t *testing.T) {
 	fixture := newMappedFixtureAt(t, base.LevelOfMappings)
 	s, used := fixture.scope, ID{31}
-	fixture.must(&PutScopedRole{s, used, "a@/ws/9", "", nil, nil})
+	fixture.must(&PutScopedRole{s, used, "a@/ws/9", "", nil, nil, nil})
 	fixture.deliver(&PutGrant{s, "corp/anna", "/ws/1/a", nil, []ID{viewerID}}, &PutGrant{s, "corp/anna", "/ws/9", nil, []ID{used}})
 	fixture.must(&PutGrant{s, "ben", "/ws/3", nil, []ID{viewerID}})
 	for _, c := range []struct {
 		command *Command
 		want    string
 	}{
-		{byCluster(&UpdateRole{s, viewerID, "reader", "", nil, nil}), "role viewer reader true"},
-		{byCluster(&UpdateRole{s, viewerID, "", "Views", nil, nil}), ""},
-		{byCluster(&UpdateRole{s, used, "b@/ws/9", "", nil, nil}), "role a@/ws/9 b@/ws/9 false"},
+		{byCluster(&UpdateRole{s, viewerID, "reader", "", nil, nil, nil}), "role viewer reader true"},
+		{byCluster(&UpdateRole{s, viewerID, "", "Views", nil, nil, nil}), ""},
+		{byCluster(&UpdateRole{s, used, "b@/ws/9", "", nil, nil, nil}), "role a@/ws/9 b@/ws/9 false"},
 		{byCluster(&UpdatePermission{s, readID, "doc.view", "", nil}), "permission doc.read doc.view true"},
 		{byCluster(&SplitPermission{Scope: s, ID: newID, Name: "doc.list", Like: readID}), "split doc.read doc.list true"},
 		{byCluster(&MoveResource{s, "/ws/1", "/ws/2"}), "resource /ws/1 /ws/2 false"},
@@ -150,7 +150,7 @@ func TestLargeMoveOfMappedRecords(t *testing.T) {
 
 func TestLimitOfRedirects(t *testing.T) {
 	m := newMappedFixtureAt(t, base.LevelOfMappings)
-	rename := func(i int) Body { return &UpdateRole{m.scope, viewerID, fmt.Sprint("v", i), "", nil, nil} }
+	rename := func(i int) Body { return &UpdateRole{m.scope, viewerID, fmt.Sprint("v", i), "", nil, nil, nil} }
 	m.mustAll(project.MaxLastingRedirects, rename)
 	m.failsInLog(byCluster(rename(-1)), because(base.TooManyRedirects))
 	m.failsInLog(byCluster(&UpdatePermission{m.scope, readID, "doc.view", "", nil}), because(base.TooManyRedirects))

@@ -35,7 +35,7 @@ func newWritersFixture(t *testing.T, level uint32) *machine {
 	s := m.scope
 	m.must(m.provider("corp", withSCIM))
 	m.mustBy(by(emptyKey, m.push(1, "anna")))
-	m.must(&PutRole{s, goneRoleID, "gone", "", nil, nil})
+	m.must(&PutRole{s, goneRoleID, "gone", "", nil, nil, nil})
 	m.must(&DeleteRole{s, goneRoleID})
 	m.must(&PutPermission{s, gonePermissionID, "gone", "", nil})
 	m.must(&DeletePermission{s, gonePermissionID})
@@ -47,7 +47,7 @@ func newWritersFixture(t *testing.T, level uint32) *machine {
 	m.deliver(
 		&PutGrant{s, "corp/anna", "/ws/1", nil, []ID{editorID}}, &PutGrant{s, "group:reviewers", "/ws/2", nil, []ID{editorID}},
 		&PutGroup{s, "group:team1", ""}, &AddMembers{s, "group:staff", []string{"corp/anna"}}, &AddMembers{s, "group:crew@/ws/4", []string{"u1"}},
-		&PutScopedRole{s, customID, "custom@/ws/3", "", []ID{writeID}, nil}, &LinkResource{s, "/doc/1", "/folder/1", nil},
+		&PutScopedRole{s, customID, "custom@/ws/3", "", []ID{writeID}, nil, nil}, &LinkResource{s, "/doc/1", "/folder/1", nil},
 		&SetDisplayName{s, "/named/1", "One"}, &SetPrincipalName{s, "corp/anna", "Anna"},
 	)
 	m.acts("m+", stopOf("u9"))
@@ -93,12 +93,12 @@ func mappedWrites(s Scope) []Body {
 		&SetDisplayName{s, "/named/1", ""}, &SetDisplayName{s, "/named/2", "Two"},
 		&SetPrincipalName{s, "corp/anna", ""}, &SetPrincipalName{s, "u2", "Uma"},
 
-		&PutScopedRole{s, newID, "custom@/ws/5", "", nil, nil}, &UpdateRole{s, customID, "", "", nil, nil}, &DeleteRole{s, customID},
+		&PutScopedRole{s, newID, "custom@/ws/5", "", nil, nil, nil}, &UpdateRole{s, customID, "", "", nil, nil, nil}, &DeleteRole{s, customID},
 		&SetConditions{s, customID, nil}, &ChangeDeletedInRole{s, customID, []ID{gonePermissionID}, nil},
 
-		&UpdateRole{s, editorID, "writer", "", nil, nil}, &UpdatePermission{s, shareID, "doc.send", "", nil},
+		&UpdateRole{s, editorID, "writer", "", nil, nil, nil}, &UpdatePermission{s, shareID, "doc.send", "", nil},
 		&UpdatePermission{s, writeID, "doc.edit", "", nil}, &SplitPermission{Scope: s, ID: newID, Name: "doc.send", Like: shareID},
-		transactionOf(&DeleteRole{s, editorID}, &UpdateRole{s, viewerID, "editor", "", nil, nil}),
+		transactionOf(&DeleteRole{s, editorID}, &UpdateRole{s, viewerID, "editor", "", nil, nil, nil}),
 		transactionOf(&DeleteRole{s, editorID}, &UndeleteRole{s, editorID, "editor", ""}),
 		transactionOf(&DeletePermission{s, shareID}, &UpdatePermission{s, readID, "doc.share", "", nil}),
 		transactionOf(&DeletePermission{s, shareID}, &UndeletePermission{Scope: s, ID: shareID, Name: "doc.share"}),
@@ -153,7 +153,7 @@ func TestLeaderRejectsMappedWritesAtLevel33(t *testing.T) {
 		}
 	}
 	for _, c := range []*Command{
-		byCluster(&UpdateRole{s, viewerID, "reader", "", nil, nil}), byCluster(&UpdatePermission{s, readID, "doc.view", "", nil}),
+		byCluster(&UpdateRole{s, viewerID, "reader", "", nil, nil, nil}), byCluster(&UpdatePermission{s, readID, "doc.view", "", nil}),
 		byCluster(&SplitPermission{Scope: s, ID: newID, Name: "doc.list", Like: readID}), by(emptyKey, m.push(1, "anne")),
 	} {
 		if _, err := m.store.State().Try(c); !because(base.LevelTooLow).Is(err) {
@@ -173,8 +173,8 @@ func TestWhatNoMappingOwnsChangesAsBefore(t *testing.T) {
 		&Revoke{s, "corp/anna", "/ws/1", nil, []ID{viewerID}}, &RevokeAll{s, "corp/anna", "/wiki", true},
 		transactionOf(&Revoke{s, "u2", "/ws/1", nil, []ID{viewerID}}, &RevokeAll{s, "u2", "/ws/1", false}),
 		&AddMembers{s, "group:staff", []string{"ben"}}, &DeleteGroup{s, "group:other", false},
-		&UpdateRole{s, editorID, "", "Described", nil, nil}, &DeleteRole{s, editorID}, &DeletePermission{s, shareID},
-		&UpdateRole{s, viewerID, "reader", "", nil, nil}, &UpdatePermission{s, readID, "doc.view", "", nil},
+		&UpdateRole{s, editorID, "", "Described", nil, nil, nil}, &DeleteRole{s, editorID}, &DeletePermission{s, shareID},
+		&UpdateRole{s, viewerID, "reader", "", nil, nil, nil}, &UpdatePermission{s, readID, "doc.view", "", nil},
 		&SplitPermission{Scope: s, ID: newID, Name: "doc.list", Like: readID},
 		&UndeleteRole{s, goneRoleID, "gone", ""}, &UndeletePermission{Scope: s, ID: gonePermissionID, Name: "gone"},
 		&MoveResource{s, "/wiki", "/elsewhere"}, &RemoveResource{s, "/ws/9", true}, &RemoveResource{s, "/stopped", false},
@@ -452,7 +452,7 @@ func randomWrite(r *rand.Rand, s Scope) Body {
 		&AddMembers{s, group, []string{who}}, &RemoveMembers{s, group, []string{who}}, &PutGroup{s, group, pick("", "a")}, &DeleteGroup{s, group, flag},
 		&LinkResource{s, uri, other, nil}, &UnlinkResource{s, uri, other},
 		&SetDisplayName{s, uri, pick("", "a")}, &SetPrincipalName{s, who, pick("", "a")},
-		&UpdateRole{s, role, pick("", "editor", "viewer", "reader"), pick("", "a"), nil, nil},
+		&UpdateRole{s, role, pick("", "editor", "viewer", "reader"), pick("", "a"), nil, nil, nil},
 		&RemovePrincipal{s, who}, &RemovePrincipalFrom{s, who, uri}, &RemoveResource{s, uri, flag}, &MoveResource{s, uri, other},
 		&Stop{s, who, flag}, &CloseResource{s, uri, flag}, &StopOnResource{s, who, uri, nil, flag, false},
 	}

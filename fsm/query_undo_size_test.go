@@ -53,7 +53,7 @@ func TestUndoSize_Long(t *testing.T) {
 			return &AddMembers{s, group, []string{scattered(i)}}
 		},
 		"roles": func(s Scope, i int) Body {
-			return &PutScopedRole{s, ID{99, byte(i), byte(i >> 8)}, index.ScopedName(scattered(i), "/ws/1"), "", []ID{readID, writeID}, nil}
+			return &PutScopedRole{s, ID{99, byte(i), byte(i >> 8)}, index.ScopedName(scattered(i), "/ws/1"), "", []ID{readID, writeID}, nil, nil}
 		},
 	}
 	check := func(name, kind string, removal func(Scope) Body) {

@@ -268,7 +268,7 @@ func (c *replicaComparer) runUndeleteHistory(seed uint64) {
 	names := map[ID]string{editorID: "editor", viewerID: "viewer", {31}: "a@/a", {32}: "b@/a/b", {33}: "c@/b"}
 	roles, group := []ID{editorID, viewerID, {31}, {32}, {33}}, "group:g@/a"
 	for _, id := range roles[2:] {
-		m.must(&PutScopedRole{m.scope, id, names[id], "", []ID{readID, writeID}, nil})
+		m.must(&PutScopedRole{m.scope, id, names[id], "", []ID{readID, writeID}, nil, nil})
 	}
 	for step := range 200 {
 		role, who := pick(r, roles), pick(r, []string{"usr_1", "usr_2", group})
@@ -282,7 +282,7 @@ func (c *replicaComparer) runUndeleteHistory(seed uint64) {
 			&DeleteRole{m.scope, role}, &DeleteRole{m.scope, role}, &DeletePermission{m.scope, readID},
 			&UndeleteRole{m.scope, role, names[role], ""}, &UndeleteRole{m.scope, role, names[role], ""},
 			&UndeleteRole{m.scope, role, names[role], ""}, &UndeletePermission{m.scope, readID, "doc.read", "", false, nil},
-			&UpdateRole{m.scope, role, "", "", []ID{writeID, readID}[:1+r.IntN(2)], &IncludedRoles{Roles: []ID{pick(r, roles)}}},
+			&UpdateRole{m.scope, role, "", "", []ID{writeID, readID}[:1+r.IntN(2)], &IncludedRoles{Roles: []ID{pick(r, roles)}}, nil},
 			&ChangeDeletedInRole{m.scope, role, []ID{pick(r, roles), readID}[:r.IntN(3)], []ID{pick(r, roles), readID}[:r.IntN(3)]},
 			&ChangeDeletedGrant{m.scope, who, uri, pick(r, []ID{role, readID}), r.IntN(2) == 0},
 			&RemoveResource{m.scope, uri, false}, &MoveResource{m.scope, uri, to}, &RemovePrincipal{m.scope, who}, &EndAccess{m.scope, 50},

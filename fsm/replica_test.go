@@ -70,8 +70,8 @@ func TestGoldenDeltas(t *testing.T) {
 // undeletingDeltas returns a project, and a delta that undeletes a permission and a scoped role, which have lost a grant meanwhile.
 func undeletingDeltas(t testing.TB, others int) (whole, changes []byte, after *Project, steps int) {
 	m := newFixtureAt(t, 24)
-	m.must(&PutScopedRole{m.scope, newID, "own@/a", "", []ID{readID}, nil})
-	m.must(&PutScopedRole{m.scope, ID{98}, "outer@/a/b", "", nil, &IncludedRoles{Roles: []ID{newID}}})
+	m.must(&PutScopedRole{m.scope, newID, "own@/a", "", []ID{readID}, nil, nil})
+	m.must(&PutScopedRole{m.scope, ID{98}, "outer@/a/b", "", nil, &IncludedRoles{Roles: []ID{newID}}, nil})
 	m.mustAll(2, func(i int) Body { return &PutGrant{m.scope, fmt.Sprint("usr_", i), "/a/b", []ID{shareID}, []ID{newID}} })
 	m.mustAll(others, func(i int) Body { return &PutGrant{m.scope, "usr_1", fmt.Sprint("/b/", i), []ID{readID}, nil} })
 	before := m.store.State()

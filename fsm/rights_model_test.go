@@ -403,10 +403,10 @@ func (h *projectHistory) next(m *rightsModel) projectOperation {
 		c := &DeletePermission{h.scope, target(permissions)}
 		return projectOperation{c, func(m *rightsModel) Code { return m.deletePermission(c) }}
 	case n < 30:
-		c := &PutRole{h.scope, h.id(), pick(h.r, modelRoles), "", h.some(permissions, 3), h.included(roles)}
+		c := &PutRole{h.scope, h.id(), pick(h.r, modelRoles), "", h.some(permissions, 3), h.included(roles), nil}
 		return projectOperation{c, func(m *rightsModel) Code { return m.putRole(c) }}
 	case n < 34:
-		c := &UpdateRole{h.scope, target(roles), pick(h.r, append(modelRoles, "")), "new", h.some(permissions, 3), h.included(roles)}
+		c := &UpdateRole{h.scope, target(roles), pick(h.r, append(modelRoles, "")), "new", h.some(permissions, 3), h.included(roles), nil}
 		return projectOperation{c, func(m *rightsModel) Code { return m.updateRole(c) }}
 	case n < 37:
 		c := &DeleteRole{h.scope, target(roles)}

@@ -64,14 +64,14 @@ func (h *projectHistory) nextOfScopes(m *rightsModel) projectOperation {
 	n := h.r.IntN(20)
 	switch {
 	case n < 5:
-		c := &PutRole{h.scope, h.id(), name, "", h.some(permissions, 4), h.included(roles)}
+		c := &PutRole{h.scope, h.id(), name, "", h.some(permissions, 4), h.included(roles), nil}
 		var body Body = c
 		if n < 3 {
 			body = (*PutScopedRole)(c)
 		}
 		return projectOperation{body, func(m *rightsModel) Code { return m.putRole(c) }}
 	case n < 6 && len(roles) > 0:
-		c := &UpdateRole{h.scope, pick(h.r, roles), name, "", h.some(permissions, 2), h.included(roles)}
+		c := &UpdateRole{h.scope, pick(h.r, roles), name, "", h.some(permissions, 2), h.included(roles), nil}
 		return projectOperation{c, func(m *rightsModel) Code { return m.updateRole(c) }}
 	case n < 7:
 		return h.putScopedGroup(group)

@@ -51,7 +51,8 @@ type keyRecord struct {
 	Actor      string      `msgpack:"actor,omitempty"`  // from level 15 on
 	Backup     bool        `msgpack:"backup,omitempty"` // from level 27 on
 
-	Unverified bool `msgpack:"unverified,omitempty"` // from level 34 on
+	Unverified  bool                `msgpack:"unverified,omitempty"`  // from level 34 on
+	Confinement project.Confinement `msgpack:"confinement,omitempty"` // likewise
 }
 
 type trailerRecord struct {
@@ -72,7 +73,7 @@ func (s *State) WriteSnapshot(w io.Writer) error {
 		limits := project.RateLimitsRecord(k.RateLimits)
 		out.Record(codec.RecordKey, &keyRecord{
 			k.ID, k.Name, k.Hash, k.Organisation, k.Project, k.ProjectID, k.Created, k.Invalidated, limits, k.Until, k.Actor, k.Backup,
-			k.Unverified,
+			k.Unverified, k.Confinement,
 		})
 	}
 	for o := range s.organisations.From("") {

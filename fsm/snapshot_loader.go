@@ -100,10 +100,13 @@ func (b *snapshotLoader) addKey(r *keyRecord) error {
 	if r.Unverified && !b.state.TracksRepairs() {
 		return fmt.Errorf("level %d does not support unverified keys", b.state.Level)
 	}
+	if r.Confinement > project.Confined || r.Confinement != project.Exempt && !b.state.ConfinesTenants() {
+		return fmt.Errorf("key %s cannot have the confinement %d at level %d", r.ID, r.Confinement, b.state.Level)
+	}
 	k := &Key{
 		ID: r.ID, Name: r.Name, Hash: r.Hash, Organisation: r.Organisation, Project: r.Project, ProjectID: r.ProjectID,
 		Created: r.Created, Invalidated: r.Invalidated, RateLimits: limits, Until: r.Until, Actor: r.Actor, Backup: r.Backup,
-		Unverified: r.Unverified,
+		Unverified: r.Unverified, Confinement: r.Confinement,
 	}
 	b.state.keys.add(k)
 	b.organisations.AddKey(k)

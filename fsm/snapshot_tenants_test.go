@@ -26,7 +26,7 @@ func machineOfTenants(t testing.TB, tenants int) *machine {
 	for i := range 20 {
 		permissions = append(permissions, m.must(&PutPermission{m.scope, randomID(r), benchPermission(0, i), "", nil}).Permission.ID)
 	}
-	standard := m.must(&PutRole{m.scope, randomID(r), "viewer", "", permissions[:10], nil}).Role.ID
+	standard := m.must(&PutRole{m.scope, randomID(r), "viewer", "", permissions[:10], nil, nil}).Role.ID
 	uuid := func() string { return randomID(r).String() }
 	until := func() int64 { return 2 + r.Int64N(1<<32) }
 	for tenant := range tenants {
@@ -37,7 +37,7 @@ func machineOfTenants(t testing.TB, tenants int) *machine {
 		for i := range 3 {
 			roles = append(roles, randomID(r))
 			includes := &IncludedRoles{Roles: []ID{standard}}
-			commands = append(commands, byCluster(&PutScopedRole{m.scope, roles[i], index.ScopedName(uuid(), root), "", permissions[10+i : 13+i], includes}))
+			commands = append(commands, byCluster(&PutScopedRole{m.scope, roles[i], index.ScopedName(uuid(), root), "", permissions[10+i : 13+i], includes, nil}))
 		}
 		for i := range 5 {
 			groups = append(groups, index.ScopedName(GroupPrefix+uuid(), root))

@@ -130,7 +130,7 @@ func TestCraftedSnapshots(t *testing.T) {
 	builtIn := raw(t, codec.RecordProject, &project.ProjectRecord{ID: ID{6}, Name: BuiltInProject})
 	production := raw(t, codec.RecordProject, &project.ProjectRecord{ID: ID{3}, Name: "p", NextNumber: 8})
 	key := func(id byte, name string, hash byte, invalidated bool) rawRecord {
-		return raw(t, codec.RecordKey, &keyRecord{ID{id}, name, [32]byte{hash}, ID{2}, "p", ID{3}, 0, invalidated, nil, 0, "", false, false})
+		return raw(t, codec.RecordKey, &keyRecord{ID{id}, name, [32]byte{hash}, ID{2}, "p", ID{3}, 0, invalidated, nil, 0, "", false, false, 0})
 	}
 	permission := func(id byte, name string, n number) rawRecord {
 		return raw(t, codec.RecordPermission, &project.PermissionRecord{ID: ID{id}, Name: name, Number: n})

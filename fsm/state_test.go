@@ -169,7 +169,7 @@ func TestSweepKeepsDigest(t *testing.T) {
 	m := newMachine(t)
 	m.must(&PutPermission{m.scope, ID{10}, "a", "", nil})
 	m.must(&PutPermission{m.scope, ID{11}, "b", "", nil})
-	m.must(&PutRole{m.scope, ID{12}, "r", "", []ID{{10}, {11}}, nil})
+	m.must(&PutRole{m.scope, ID{12}, "r", "", []ID{{10}, {11}}, nil, nil})
 	for i := range 50 {
 		m.must(&PutGrant{m.scope, fmt.Sprint("u", i), "/a", []ID{{10}}, nil})
 		m.must(&PutGrant{m.scope, fmt.Sprint("u", i), "/b", []ID{{10}, {11}}, []ID{{12}}})

@@ -130,7 +130,8 @@ func (d *Difference) Change() *changesv1.Change {
 
 func (d *Difference) roleChanges() (all []*changesv1.Change) {
 	role, was := d.Definition, cmp.Or(d.StoredDefinition, undefined)
-	if d.Action != Update || !role.HasSameContent(was) || role.Description != was.Description {
+	isSameRecord := role.HasSameContent(was) && role.Description == was.Description && role.TenantGrantable == was.TenantGrantable
+	if d.Action != Update || !isSameRecord {
 		// A node ignores a new permission that the role inherits, but keeps one that it had before.
 		if role.KeepsOwn && len(role.Includes) > 0 && len(role.Permissions.Minus(was.Permissions)) > 0 {
 			all = append(all, d.putRole(nil))
@@ -161,7 +162,9 @@ func (d *Difference) putRole(included []string) *changesv1.Change {
 			Name: name, Scope: scope, Description: role.Description, Permissions: role.Permissions, IncludedRoles: includes,
 		}}}
 	}
-	return &changesv1.Change{Change: &changesv1.Change_CreateRole{CreateRole: &permissionsv1.CreateRoleRequest{
-		Name: d.Name, Description: role.Description, Permissions: role.Permissions, IncludedRoles: includes,
-	}}}
+	request := &permissionsv1.CreateRoleRequest{Name: d.Name, Description: role.Description, Permissions: role.Permissions, IncludedRoles: includes}
+	if role.TenantGrantable != cmp.Or(d.StoredDefinition, undefined).TenantGrantable {
+		request.TenantGrantable = new(role.TenantGrantable)
+	}
+	return &changesv1.Change{Change: &changesv1.Change_CreateRole{CreateRole: request}}
 }

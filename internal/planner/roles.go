@@ -15,6 +15,8 @@ type Definition struct {
 	Conditions  Set    `json:"conditions,omitempty"`
 	Description string `json:"description,omitempty"`
 	Sensitive   bool   `json:"-"`
+	// TenantGrantable lets tenants grant a role even if it has reserved permissions.
+	TenantGrantable bool `json:"tenant_grantable,omitempty"`
 	// WrittenConditions are the desired conditions in the order in which a node is to show them, if that matters.
 	WrittenConditions []string `json:"-"`
 	// IsUnscoped says that a role or group has no scope, even if its name looks as if it had.
@@ -33,7 +35,7 @@ func (d *Definition) equal(other *Definition) bool {
 }
 
 func (d *Definition) givesSame(other *Definition) bool {
-	return d.HasSameContent(other) && slices.Equal(d.Conditions, other.Conditions)
+	return d.HasSameContent(other) && slices.Equal(d.Conditions, other.Conditions) && d.TenantGrantable == other.TenantGrantable
 }
 
 // HasSameContent reports whether two roles have the same permissions and included roles.
@@ -55,6 +57,12 @@ func (d *Definition) ChangesFrom(old *Definition) (all []string) {
 	list("", old.Permissions, d.Permissions)
 	list("role ", old.Includes, d.Includes)
 	list("if ", old.Conditions, d.Conditions)
+	switch {
+	case d.TenantGrantable && !old.TenantGrantable:
+		all = append(all, "+ tenant_grantable")
+	case old.TenantGrantable && !d.TenantGrantable:
+		all = append(all, "- tenant_grantable")
+	}
 	return all
 }
 
@@ -157,6 +165,7 @@ func (c *Comparison) FinalRole(name string) *Definition {
 // meet returns a definition that gives no more than either one.
 func meet(stored, desired *Definition) *Definition {
 	both := *desired
+	both.TenantGrantable = stored.TenantGrantable && desired.TenantGrantable
 	both.Permissions, both.Includes = stored.Permissions.intersect(desired.Permissions), stored.Includes.intersect(desired.Includes)
 	if both.Conditions = SetOf(stored.Conditions, desired.Conditions); len(both.Conditions) > fsm.MaxConditions {
 		both.Permissions, both.Includes, both.Conditions = nil, nil, stored.Conditions

@@ -107,6 +107,9 @@ func readProject(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInte
 	if err := l.lookAtMappings(node, f, prune); err != nil {
 		return looker{}, nil, err
 	}
+	if err := l.omitTenantsRestrictions(f); err != nil {
+		return looker{}, nil, err
+	}
 	now := l.project
 	dangling := f.dropDangling(now)
 	if err := f.resolve("project "+cli.Name(c.Project), now).failure(cmd, f.path); err != nil {

@@ -203,6 +203,9 @@ func PartsOf(role planner.Record, definition *planner.Definition) (all []Declara
 			all = append(all, Declaration{role, prefix + text})
 		}
 	}
+	if definition.TenantGrantable {
+		all = append(all, Declaration{role, fsm.TenantGrantablePart})
+	}
 	return all
 }
 

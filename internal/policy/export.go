@@ -91,7 +91,10 @@ func (e *Export) Add(page *changesv1.ExportResponse) {
 }
 
 func (e *Export) addRole(r *permissionsv1.CreateRoleRequest, scope string, conditions []string) {
-	e.roles = append(e.roles, role{name{text: r.Name}, scope, r.Description, namesOf(r.Permissions), namesOf(r.GetIncludedRoles().GetRoles()), namesOf(conditions)})
+	e.roles = append(e.roles, role{
+		name: name{text: r.Name}, scope: scope, description: r.Description, permissions: namesOf(r.Permissions),
+		includes: namesOf(r.GetIncludedRoles().GetRoles()), conditions: namesOf(conditions), tenantGrantable: r.GetTenantGrantable(),
+	})
 }
 
 func (e *Export) addGroup(g *accessv1.CreateGroupRequest, scope string) {

@@ -105,6 +105,7 @@ type role struct {
 	description           string
 	permissions, includes []name
 	conditions            []name // as nodes store them
+	tenantGrantable       bool
 }
 
 type group struct {

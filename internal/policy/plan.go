@@ -150,7 +150,7 @@ func (f *file) records(today time.Time) (desired planner.State, declared map[pla
 func (r role) definition() *planner.Definition {
 	return &planner.Definition{
 		Permissions: planner.SetOf(textsOf(r.permissions)), Includes: planner.SetOf(textsOf(r.includes)), Conditions: planner.SetOf(textsOf(r.conditions)),
-		WrittenConditions: textsOf(r.conditions), Description: r.description, IsUnscoped: r.scope == "",
+		WrittenConditions: textsOf(r.conditions), Description: r.description, IsUnscoped: r.scope == "", TenantGrantable: r.tenantGrantable,
 	}
 }
 

@@ -206,6 +206,7 @@ func (r *reader) roles(n *yaml.Node, scope string) {
 				field{"permissions", func(n *yaml.Node) { a.permissions = r.optionalTexts(n, "a permission name") }},
 				field{"includes", func(n *yaml.Node) { a.includes = r.optionalTexts(n, "a role name") }},
 				field{"if", func(n *yaml.Node) { a.conditions = r.conditions(n) }},
+				field{"tenant_grantable", func(n *yaml.Node) { r.tenantGrantable(n, &a) }},
 			)
 		case value.Kind == yaml.ScalarNode && value.Value != "":
 			r.add(at(value), "expected a list of permissions, such as [%s]", cli.Printable(value.Value))
@@ -214,6 +215,13 @@ func (r *reader) roles(n *yaml.Node, scope string) {
 		}
 		r.file.roles = append(r.file.roles, a)
 	})
+}
+
+func (r *reader) tenantGrantable(n *yaml.Node, a *role) {
+	r.truth(n, &a.tenantGrantable)
+	if a.tenantGrantable && a.scope != "" {
+		r.add(at(n), "a scoped role cannot be tenant_grantable: set that on the standard role that it includes")
+	}
 }
 
 // conditions reads what a question has to meet for a role to count.

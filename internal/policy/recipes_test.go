@@ -100,21 +100,3 @@ func runRecipeStep(t *testing.T, key string, words []string) {
 		clitest.Succeeds(t, words...)
 	}
 }
-
-func TestReservedPermissionInAStandardRoleWarns(t *testing.T) {
-	t.Parallel()
-	clitest.StartNode(t)
-	clitest.Stage(t, "permission create plan --reserved")
-	file := clitest.Saved(t, "policy.yaml", "roles: {gold: [plan]}")
-	for _, command := range []string{"role create pro --permission plan", "role update viewer --add-role pro", "apply --yes -f " + file} {
-		clitest.Mentions(t, cli.ExitOK, "and with it the reserved plan", command)
-	}
-	created := clitest.Succeeds(t, "key", "create", "acme", "--scope", "/ws/1")
-	hints := regexp.MustCompile(`remit (admin .* role.get .*)`).FindAllStringSubmatch(created.Stderr, -1)
-	if !strings.Contains(created.Stderr, "gold, pro, viewer") || len(hints) != 2 {
-		t.Fatalf("got %+v", created)
-	}
-	grant := "grant anna --on /ws/1 --key " + strings.TrimSpace(created.Stdout) + " --role "
-	clitest.Stage(t, hints[0][1], strings.Replace(hints[1][1], "ID", clitest.Field(t, "role get editor", "id"), 1), grant+"editor")
-	clitest.Says(t, cli.ExitError, strings.Fields(grant+"pro"), "role.get")
-}

@@ -40,8 +40,8 @@ func TestRulesInFiles(t *testing.T) {
 	t.Parallel()
 	s, prune := newSession(t).in(t, "tracker"), []string{"--prune"}
 	const matches = "matches the file"
-	if all := s.says("apply", tracker, nil, "+ permission insights requires plan on /ws/*\n", "+ permission plan is reserved\n", "applied",
-		"key can grant role open"); strings.Count(all, "warning") != 1 {
+	if all := s.says("apply", tracker, nil, "+ permission insights requires plan on /ws/*\n", "+ permission plan is reserved\n",
+		"applied"); strings.Contains(all, "warning") {
 		t.Error(all)
 	}
 	s.change(`'grant': {'everyone': true, 'resource_uri': '/ws/1', 'permissions': ['plan']}`,

@@ -156,6 +156,7 @@ func (s *Store) Define(ctx context.Context, c *api.Connection, node grpc.ClientC
 	wanted.groups = slices.DeleteFunc(wanted.groups, func(g group) bool { return now.groups[g.text] != nil })
 	for i, r := range wanted.roles {
 		wanted.roles[i].description = now.roles[r.text].GetDescription()
+		wanted.roles[i].tenantGrantable = now.roles[r.text].GetTenantGrantable()
 		had := now.roles[r.text].GetConditions()
 		added := slices.DeleteFunc(slices.Clone(r.conditions), func(c name) bool { return slices.Contains(had, c.text) })
 		wanted.roles[i].conditions = append(namesOf(had), added...)

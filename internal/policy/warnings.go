@@ -10,7 +10,6 @@ import (
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
-	"github.com/remit-io/remit/internal/client/catalogue"
 	"github.com/remit-io/remit/internal/client/namecheck"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/server/conditions"
@@ -41,28 +40,7 @@ func (f *file) warnings(ctx context.Context, c *api.Connection, node grpc.Client
 			all.add(at, "%s", w.Text)
 		}
 	}
-	return slices.Concat(all, f.patternWarnings(now), f.exposedReserved(now))
-}
-
-// exposedReserved is about the unscoped roles that get a reserved permission.
-func (f *file) exposedReserved(now *project) (all mistakes) {
-	isReserved, has := f.reservedness(now), map[string][]string{}
-	for _, r := range f.rolesInOrder(new(mistakes)) {
-		reserved := slices.DeleteFunc(textsOf(r.permissions), func(name string) bool { return !isReserved(name) })
-		for _, included := range r.includes {
-			inherited, isDefined := has[included.text]
-			if !isDefined {
-				inherited = catalogue.ReservedIn(now.roles[included.text], isReserved)
-			}
-			reserved = append(reserved, inherited...)
-		}
-		has[r.text] = planner.SetOf(reserved)
-		had := catalogue.ReservedIn(now.roles[r.text], func(name string) bool { return now.permissions[name].GetReserved() })
-		if added := planner.SetOf(reserved).Minus(planner.SetOf(had)); r.scope == "" && len(added) > 0 {
-			all = append(all, mistake{r.at, catalogue.ExposedInRole(r.text, added...)})
-		}
-	}
-	return all
+	return slices.Concat(all, f.patternWarnings(now))
 }
 
 // patternWarnings is about the conditions that the file adds. Quotes do not silence it, since people quote patterns too.

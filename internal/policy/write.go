@@ -222,7 +222,7 @@ func (s stop) written() string {
 
 func (w writer) role(depth int, r role) {
 	short := shortName(r.text, r.scope)
-	if r.description == "" && len(r.includes)+len(r.conditions) == 0 {
+	if r.description == "" && len(r.includes)+len(r.conditions) == 0 && !r.tenantGrantable {
 		w.list(depth, key(depth, short), written(r.permissions))
 		return
 	}
@@ -238,6 +238,9 @@ func (w writer) role(depth int, r role) {
 	}
 	if len(r.conditions) > 0 {
 		w.list(depth+1, "if:", mapped(r.conditions, func(c name) string { return scalar(conditions.Format(c.text)) }))
+	}
+	if r.tenantGrantable {
+		w.line(depth+1, "tenant_grantable: true")
 	}
 }
 

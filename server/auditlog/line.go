@@ -113,6 +113,8 @@ type record struct {
 	// These are the rules of a permission. A requirement is the required permission's name, followed by " on " and its pattern if it has one.
 	Requirements []string `json:"requirements,omitempty"`
 	Reserved     bool     `json:"reserved,omitempty"`
+	// TenantGrantable is a role's.
+	TenantGrantable bool `json:"tenant_grantable,omitempty"`
 	// Resource types can exceed any line, so a line has only the SHA-256 of their JSON form.
 	TypesSHA256 string `json:"types_sha256,omitempty"`
 	Enforced    *bool  `json:"enforced,omitempty"`
@@ -195,7 +197,7 @@ func recordOf(r *historyv1.Record) record {
 	all := record{
 		Name: r.GetName(), Description: r.GetDescription(), Sensitive: r.GetSensitive(),
 		Conditions: r.GetConditions(), Actor: r.GetActorId(), Parent: r.GetParentUri(), Reserved: r.GetReserved(), Backup: r.GetBackup(),
-		Like: r.GetLike().GetName(),
+		Like: r.GetLike().GetName(), TenantGrantable: r.GetTenantGrantable(),
 	}
 	for _, required := range r.GetRequirements() {
 		text := required.GetName()

@@ -186,6 +186,7 @@ func recordMessage(c fsm.Content) *historyv1.Record {
 	}
 	m := &historyv1.Record{Name: c.Name, Description: c.Description, Sensitive: c.Sensitive, ActorId: c.Actor, Until: convert.Until(c.Until)}
 	m.Reserved, m.Backup = convert.OnlyTrue(c.Reserved), convert.OnlyTrue(c.Backup)
+	m.TenantGrantable = convert.OnlyTrue(c.TenantGrantable)
 	for _, r := range fsm.RequirementsIn(&c) {
 		one := &historyv1.RequiredPermission{Id: text(r.ID), Name: r.Name, On: r.On}
 		if r.Any != "" {

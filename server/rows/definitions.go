@@ -203,6 +203,7 @@ func principalNames(p *fsm.Project, place string, yield func(Exported) bool) boo
 
 func roleRequest(p *fsm.Project, role *fsm.Role) *permissionsv1.CreateRoleRequest {
 	request := &permissionsv1.CreateRoleRequest{Name: role.Name, Description: role.Description, IncludedRoles: &permissionsv1.IncludedRoles{}}
+	request.TenantGrantable = convert.OnlyTrue(role.TenantGrantable)
 	inherited := map[string]bool{}
 	for _, permission := range p.InheritedPermissions(role) {
 		inherited[permission.Name] = true

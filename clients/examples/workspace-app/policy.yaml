@@ -28,7 +28,7 @@ permissions:
   folder.create: Add folders
   folder.manage: Share and move a folder and its contents
   workspace.manage: Manage members, teams and roles
-  plan.export: {description: The workspace pays for exports, reserved: true} # in no role, which a tenant's key could grant
+  plan.export: {description: The workspace pays for exports, reserved: true}
 
 roles:
   viewer: [doc.read]

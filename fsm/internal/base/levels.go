@@ -89,6 +89,9 @@ const (
 	LevelOfRepairs = 34
 
 	LevelOfNodeEvents = 34 // RecordNodeEvent
+
+	// LevelOfConfinement adds confined keys and tenant-grantable roles, and records which restrictions only tenants have placed.
+	LevelOfConfinement = 34
 )
 
 // RequireLevel fails if the current level is below the required one.

@@ -135,6 +135,9 @@ func (e *Effect) directionOfRole(id ID) (d Direction) {
 	if !existed || !exists {
 		return Direction{MayAdd: exists && !e.isNew(project.NumberOf(now)), MayRemove: existed}
 	}
+	if now.TenantGrantable && !was.TenantGrantable { // nobody gains access yet, but tenants can hand it out
+		return Direction{MayAdd: true, MayRemove: exceeds(project.RuleOf(was), project.RuleOf(now))}
+	}
 	had, has := project.RuleOf(was), project.RuleOf(now)
 	byRecord := Direction{MayAdd: exceeds(has, had), MayRemove: exceeds(had, has)}
 	if !byRecord.MayAdd && !byRecord.MayRemove {

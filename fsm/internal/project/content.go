@@ -23,6 +23,8 @@ type Content struct {
 	Types        string // the JSON form of resource types: see ParseSchema
 	Like         string // of a permission that a split has created: see SplitFrom
 	OccurredAt   int64  // of a node: when it happened, in Unix milliseconds
+
+	TenantGrantable bool // of a role
 }
 
 func (p *Permission) content() Content {
@@ -30,7 +32,8 @@ func (p *Permission) content() Content {
 }
 
 func (r *Role) content() Content {
-	return Content{Name: r.Name, Description: r.Description, Conditions: strings.Join(ConditionTexts(r), "\n")}
+	conditions := strings.Join(ConditionTexts(r), "\n")
+	return Content{Name: r.Name, Description: r.Description, Conditions: conditions, TenantGrantable: r.TenantGrantable}
 }
 
 // Content returns what the history records of the organisation.
@@ -39,12 +42,12 @@ func (o *OrganisationDraft) Content() Content {
 }
 
 // StoredContent returns pointers to the fields of a Content. A field's stored number is its index plus one, so only append to the list.
-func StoredContent(c *Content) [26]any {
+func StoredContent(c *Content) [27]any {
 	return [...]any{
 		&c.Name, &c.Description, &c.Sensitive, &c.Quotas.Grants, &c.Quotas.Bytes, &c.Quotas.Keys, &c.Quotas.Projects,
 		&c.History.Bytes, &c.History.Age, &c.RateLimits.Checks, &c.RateLimits.Management, &c.RateLimits.Bulk,
 		&c.Review.Report, &c.Review.Kept, &c.Review.Removed, &c.Until, &c.Conditions, &c.Actor, &c.Parent,
-		&c.Requirements, &c.Reserved, &c.Types, &c.Enforced, &c.Backup, &c.Like, &c.OccurredAt,
+		&c.Requirements, &c.Reserved, &c.Types, &c.Enforced, &c.Backup, &c.Like, &c.OccurredAt, &c.TenantGrantable,
 	}
 }
 

@@ -36,6 +36,8 @@ const (
 	ConditionPart   = "if "
 	RequirementPart = "requires "
 	SensitivePart   = "sensitive"
+	// TenantGrantablePart is a part of a role.
+	TenantGrantablePart = "tenant_grantable"
 	// UsedPart says that the deployment refers to a definition that it does not declare.
 	UsedPart = "used"
 	// ReleasedPart lets anybody rename or split a definition that deployments only use.

@@ -42,6 +42,8 @@ type DeletedRole struct {
 	Conditions []string `msgpack:"conditions,omitempty"`
 	// Scope is the role's. From level 18 on.
 	Scope string `msgpack:"scope,omitempty"`
+	// TenantGrantable is the role's. From level 34 on.
+	TenantGrantable bool `msgpack:"tenant_grantable,omitempty"`
 }
 
 // Scope returns the scope of a deleted role, or "".

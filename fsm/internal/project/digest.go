@@ -57,6 +57,9 @@ func digestProject(d base.Digest, p *Project, level uint32) {
 		if k.Backup {
 			d.Add("backup key")
 		}
+		if k.Confinement != Exempt {
+			d.Add("confinement", base.Number64(int64(k.Confinement)))
+		}
 	}
 	// Older nodes do not know all that is built in.
 	isKnown := func(n number) bool { return !p.IsBuiltIn() || BuiltInSince(n) <= level }
@@ -86,6 +89,9 @@ func digestProject(d base.Digest, p *Project, level uint32) {
 		}
 		known := slices.DeleteFunc(p.permissions.Existing(numbers), func(x *Permission) bool { return !isKnown(x.number) })
 		d.Add("role", append(parts, SortedIDs(known)...)...)
+		if r.TenantGrantable {
+			d.Add("tenant-grantable")
+		}
 	}
 	for principal := range p.Principals("") {
 		for a := range p.Grants(principal, "") {

@@ -79,7 +79,7 @@ func (d *Draft) RemoveRole(r *Role) {
 
 // EmptyVersion returns a role with the identity of another one and a new description, but without permissions, included roles or conditions.
 func EmptyVersion(old *Role, description string) *Role {
-	return &Role{ID: old.ID, Name: old.Name, Description: description, number: old.number}
+	return &Role{ID: old.ID, Name: old.Name, Description: description, TenantGrantable: old.TenantGrantable, number: old.number}
 }
 
 // WithDeleted returns a version of a role that has gained and lost some deleted permissions and roles.
@@ -164,6 +164,7 @@ func (d *Draft) recreate(role *Role, deleted *Deletion, level uint32) (err *Erro
 	}
 	isGone := d.IsDeletedForGood()
 	role.number = deleted.Number
+	role.TenantGrantable = deleted.Role.TenantGrantable
 	if role.conditions, err = parseConditions(deleted.Role.Conditions, level); err != nil {
 		return err
 	}

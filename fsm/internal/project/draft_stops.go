@@ -98,6 +98,13 @@ func (p View) StopsIn(uri string) iter.Seq[StoredStop] {
 	return base.Mapped(withinAfter(*p.ResourceStopIndex(), uri, index.Grant{}), storedStop)
 }
 
+// StopsOn yields the stops on exactly one canonical URI, by principal.
+func (p View) StopsOn(uri string) iter.Seq[StoredStop] {
+	return base.Mapped(p.ResourceStopIndex().On(uri, ""), func(principal string) StoredStop {
+		return StoredStop{principal, uri, p.StopOn(principal, uri)}
+	})
+}
+
 // HasStopsIn reports whether there are stops on or below a canonical URI, and whether one of them is of everyone.
 func (p View) HasStopsIn(uri string) (some, ofEveryone bool) {
 	if p.resourceStops == nil {

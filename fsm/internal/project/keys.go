@@ -15,10 +15,27 @@ type Key struct {
 	Invalidated  bool
 	Backup       bool // it can take snapshots and verify the cluster, and nothing else
 	Unverified   bool // a restore has brought it back, and its organisation's lost removals have not been repeated
+	Confinement  Confinement
 	RateLimits   RateLimits
 	Until        int64  // when it expires, in Unix milliseconds; 0 if it does not
 	Actor        string // the principal that it is bound to: every request is also checked for this actor
 }
+
+// A Confinement says whether the rules for tenants apply to a key. The values are stored.
+type Confinement uint8
+
+// A key only ever changes from Confinable to Confined.
+const (
+	// Exempt keys were created below level 34, and keep the powers that they had.
+	Exempt Confinement = iota
+	// Confinable keys have never had an admin role on a subtree.
+	Confinable
+	// Confined keys have had one, or were created by such a key.
+	Confined
+)
+
+// IsConfined reports whether the rules for tenants apply to the key, unless it has admin permissions on the whole project.
+func (k *Key) IsConfined() bool { return k.Confinement == Confined }
 
 func (k *Key) content() Content {
 	return Content{Name: k.Name, RateLimits: k.RateLimits, Until: k.Until, Actor: k.Actor, Backup: k.Backup}

@@ -15,10 +15,12 @@ type Placer string
 
 // These are the placers.
 const (
-	// ByOperator is any caller but a relay.
+	// ByOperator is any caller but a relay or a tenant.
 	ByOperator Placer = "operator"
 	// ByProvider stops the name of a user whom an identity provider has deleted or renamed.
 	ByProvider Placer = "provider"
+	// ByTenant is a tenant. An operator who places the same restriction replaces it.
+	ByTenant Placer = "tenant"
 )
 
 // Placers say why a restriction exists. It is lifted when none of them is left.
@@ -48,6 +50,20 @@ func (a Placers) OfCopy(level uint32) Placers {
 // OtherPlacerSuffix turns the name of a claim into that of the cursor with Placers.Other. A restriction with neither is an operator's.
 // It is not printable, so no caller can set that cursor.
 const OtherPlacerSuffix = "\t"
+
+// TenantPlacersCursor exists once a tenant has placed a restriction. Until then, a project without a mapping spends nothing on placers.
+const TenantPlacersCursor = claimPrefix + "tenants" + OtherPlacerSuffix
+
+// HasTenantPlacers reports whether a tenant has ever placed a restriction.
+func (p View) HasTenantPlacers() bool { return p.Cursor(TenantPlacersCursor) != "" }
+
+// TracksPlacers reports whether a restriction can have another placer than an operator.
+func (p View) TracksPlacers() bool { return p.HasMappings() || p.HasTenantPlacers() }
+
+// IsOnlyTenants reports whether nobody but tenants has placed a restriction.
+func (p View) IsOnlyTenants(r mapped.Record) bool {
+	return p.storedPlacers(r) == Placers{Other: ByTenant}
+}
 
 func claimOf(r mapped.Record) string { return ClaimName(r.Principal, r.Resource, r.Name) }
 
@@ -84,6 +100,9 @@ func (d *Draft) SetPlacers(r mapped.Record, placers Placers) {
 	}
 	if placers == (Placers{Other: ByOperator}) {
 		placers = Placers{}
+	}
+	if placers.Other == ByTenant {
+		d.putCursor(TenantPlacersCursor, string(ByTenant))
 	}
 	name := claimOf(r)
 	d.putCursor(name, placers.Mapping)
@@ -132,7 +151,7 @@ func (p View) RestrictionsNaming(permission *Permission) iter.Seq[mapped.Record]
 	}
 }
 
-// KeepPlacers is KeepClaims for a project with a mapping. A stop that the backup has too keeps the placers of both. The function returns
+// KeepPlacers is KeepClaims for a project that tracks placers. A stop that the backup has too keeps the placers of both. The function returns
 // the names that a principal has in the backup, where a permission can have another name too.
 func (d *Draft) KeepPlacers(before, backup *Project, level uint32, namesOf func(principal string) []string) {
 	kept := map[mapped.Record]Placers{}

@@ -78,10 +78,13 @@ type Role struct {
 	ID          ID
 	Name        string
 	Description string
-	number      number
-	own         []number // its permissions without those of included roles, ascending; some may be deleted
-	includes    []number // roles, ascending; some may be deleted
-	conditions  []eval.Condition
+	// TenantGrantable lets tenants grant and include the role even if it has reserved permissions.
+	TenantGrantable bool
+
+	number     number
+	own        []number // its permissions without those of included roles, ascending; some may be deleted
+	includes   []number // roles, ascending; some may be deleted
+	conditions []eval.Condition
 }
 
 // A Grant is what one principal was granted on one resource.

@@ -54,6 +54,8 @@ type RoleRecord struct {
 	Permissions []number `msgpack:"permissions"`          // without those of included roles
 	Includes    []number `msgpack:"includes,omitempty"`   // roles; from level 7 on
 	Conditions  []string `msgpack:"conditions,omitempty"` // from level 15 on
+
+	TenantGrantable bool `msgpack:"tenant_grantable,omitempty"` // from level 34 on
 }
 
 // A GrantRecord is a grant in a snapshot.
@@ -170,7 +172,7 @@ func writeCatalogue(w *codec.RecordWriter, p *Project) {
 	}
 	writeRules(w, p)
 	for r := range p.Roles("") {
-		w.Record(codec.RecordRole, &RoleRecord{r.ID, r.Name, r.Description, r.number, r.own, r.includes, ConditionTexts(r)})
+		w.Record(codec.RecordRole, &RoleRecord{r.ID, r.Name, r.Description, r.number, r.own, r.includes, ConditionTexts(r), r.TenantGrantable})
 	}
 	for g := range p.Groups("") {
 		w.Buffer.Reset()

@@ -100,6 +100,9 @@ func (r *DeletedRole) isPossible(p *Project, level uint32) bool {
 	if level < base.LevelOfTransactions || len(r.Conditions) > 0 && level < base.LevelOfActors || r.Scope != "" && !p.canHaveScope(r.Scope) {
 		return false
 	}
+	if r.TenantGrantable && level < base.LevelOfConfinement {
+		return false
+	}
 	if _, err := parseConditions(r.Conditions, level); err != nil {
 		return false
 	}

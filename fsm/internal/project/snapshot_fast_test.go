@@ -32,7 +32,7 @@ func TestFastRecords_Long(t *testing.T) {
 		var id ID
 		binary.BigEndian.PutUint64(id[:], r.Uint64())
 		binary.BigEndian.PutUint64(id[8:], r.Uint64())
-		role := RoleRecord{id, text(), text()[1:], number(r.Uint32()), numbers[r.IntN(5)], numbers[[]int{0, 2, 3}[r.IntN(3)]], nil}
+		role := RoleRecord{id, text(), text()[1:], number(r.Uint32()), numbers[r.IntN(5)], numbers[[]int{0, 2, 3}[r.IntN(3)]], nil, false}
 		data, err := msgpack.Marshal(&role)
 		if err != nil {
 			t.Fatal(err)

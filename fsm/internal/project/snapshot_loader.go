@@ -258,6 +258,10 @@ func (b *Loader) addRole(r RoleRecord) error {
 		return err
 	}
 	role.conditions = conditions
+	if r.TenantGrantable && b.level < base.LevelOfConfinement {
+		return fmt.Errorf("level %d does not support tenant-grantable roles", b.level)
+	}
+	role.TenantGrantable = r.TenantGrantable
 	if err := b.project.roles.load(role); err != nil {
 		return err
 	}

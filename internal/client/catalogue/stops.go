@@ -3,7 +3,6 @@ package catalogue
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
@@ -11,7 +10,6 @@ import (
 	"github.com/remit-io/remit/internal/client/api"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
-	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
 // CheckStop fails unless a principal, which can be everyone, can be stopped on a resource. It returns the canonical resource.
@@ -53,27 +51,4 @@ func (c *Catalogue) Stops(request *accessv1.ListResourceStopsRequest, take func(
 		}
 		return found.GetPagination(), err
 	})
-}
-
-// A Role is any message that describes one.
-type Role interface {
-	GetPermissions() []*permissionsv1.Permission
-	GetIncludedRoles() *permissionsv1.IncludedRoles
-}
-
-// ReservedIn returns the reserved permissions of a role. It asks isReserved about those of included roles with conditions.
-func ReservedIn(role Role, isReserved func(permission string) bool) []string {
-	names := slices.DeleteFunc(slices.Clone(role.GetIncludedRoles().GetConditionalPermissions()), func(name string) bool { return !isReserved(name) })
-	for _, p := range role.GetPermissions() {
-		if p.GetReserved() {
-			names = append(names, p.GetName())
-		}
-	}
-	return names
-}
-
-// ExposedInRole warns of an unscoped role with reserved permissions.
-func ExposedInRole(role string, permissions ...string) string {
-	return fmt.Sprintf("a tenant's key can grant role %s, and with it the reserved %s. If tenants must not, grant that directly instead, "+
-		"or withhold the role: replace each such key's role.get on /role with grants on the other roles", cli.Name(role), cli.NameList(permissions))
 }

@@ -250,6 +250,9 @@ func whatChanged(c *historyv1.Change) string {
 	if conditions := c.GetRecord().GetConditions(); len(conditions) > 0 {
 		end = " limited to " + cli.Conditions(conditions)
 	}
+	if c.GetRecord().GetTenantGrantable() {
+		end += ", which tenants can grant"
+	}
 	if like := c.GetRecord().GetLike(); like != nil {
 		end = " like " + cli.ShellWord(like.GetName()) + ", in all roles, grants and stops that had it"
 	}
@@ -281,6 +284,12 @@ func whatUpdated(c *historyv1.Change) string {
 		deeds = append(deeds, fmt.Sprintf("removed the conditions of %s, which were %s", name, cli.Conditions(was)))
 	default:
 		deeds = append(deeds, fmt.Sprintf("changed the conditions of %s from %s to %s", name, cli.Conditions(was), cli.Conditions(is)))
+	}
+	switch is, was := now.GetTenantGrantable(), before.GetTenantGrantable(); {
+	case is && !was:
+		deeds = append(deeds, "made "+name+" tenant-grantable")
+	case was && !is:
+		deeds = append(deeds, "made "+name+" no longer tenant-grantable")
 	}
 	if !proto.Equal(now.GetQuotas(), before.GetQuotas()) {
 		deeds = append(deeds, "changed the quotas of "+name)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/internal/cli"
@@ -58,12 +57,6 @@ func (r *Rules) Name(permission string) string {
 
 // IsReserved reports whether a permission is known to be reserved.
 func (r *Rules) IsReserved(permission string) bool { return r.byNameOrID[permission].GetReserved() }
-
-// LazyIsReserved is IsReserved, and reads the rules when it is first called.
-func LazyIsReserved(ctx context.Context, c *api.Connection) func(permission string) bool {
-	rules := sync.OnceValue(func() *Rules { return ReadRules(ctx, c) })
-	return func(permission string) bool { return rules().IsReserved(permission) }
-}
 
 // IsOnlyRequired reports whether a permission is known to exist as a requirement: another requires it, and it is reserved or requires
 // nothing itself.

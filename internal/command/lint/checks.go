@@ -17,4 +17,5 @@ type check struct {
 // checks run in this order. Each has a file of its own, and a row in docs/operations/upgrade.md.
 var checks = []check{
 	{"conditions", "conditions that compare with literal text, but look like a pattern or an expression", findConditions},
+	{"tenant-keys", "tenants' keys of an earlier release, which are not confined", findUnconfinedKeys},
 }

@@ -11,8 +11,6 @@ import (
 	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
-	"github.com/remit-io/remit/internal/client/catalogue"
-	"github.com/remit-io/remit/internal/client/sources"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
@@ -68,9 +66,7 @@ func (t *tenantAccess) give(c *api.Connection, cmd *cobra.Command, client organi
 		if !t.usesScopes {
 			cmd.PrintErrf("note: project %s now uses scopes\n", cli.Name(c.Project))
 		}
-		if t.role == "owner" || t.role == "editor" {
-			warnOfReservedRoles(c, cmd, key)
-		}
+		warnIfUnconfined(cmd, client, key, applied.GetToken())
 		return applied.GetToken(), nil
 	}
 	outcome := fmt.Sprintf("the new key %s did not get its admin permissions, so it was invalidated", key.GetId())
@@ -105,26 +101,19 @@ func (t *tenantAccess) changes(key *organisationv1.APIKey) []*changesv1.Change {
 		&changesv1.Change{Change: &changesv1.Change_DeleteGroup{DeleteGroup: &accessv1.DeleteGroupRequest{Name: index.ScopedName(name, t.scope)}}})
 }
 
-// warnOfReservedRoles names the unscoped roles through which a new key can hand out reserved permissions.
-func warnOfReservedRoles(c *api.Connection, cmd *cobra.Command, key *organisationv1.APIKey) {
+// warnIfUnconfined is for a key that was created during a rolling upgrade. It says nothing if it cannot list the keys.
+func warnIfUnconfined(cmd *cobra.Command, client organisationv1.OrganisationServiceClient, key *organisationv1.APIKey, token string) {
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
-	list := permissionsv1.NewPermissionsServiceClient(c.Node()).ListRoles
-	all, err := api.Collect(ctx, api.All(), list, &permissionsv1.ListRolesRequest{ProjectName: c.Project})
-	var roles, reserved []string
-	isReserved := sources.LazyIsReserved(ctx, c)
-	for _, role := range all.GetRoles() {
-		if found := catalogue.ReservedIn(role, isReserved); len(found) > 0 {
-			roles, reserved = append(roles, role.GetName()), append(reserved, found...)
-		}
-	}
+	all, err := api.Collect(ctx, api.All(), client.ListAPIKeys, &organisationv1.ListAPIKeysRequest{
+		ProjectName: key.GetProjectName(), Search: new(key.GetName()), Consistency: organisationv1.Consistency_AT_LEAST_AS_FRESH, Token: token,
+	})
 	if err != nil {
-		cmd.PrintErrf("warning: the key can grant any unscoped role with a reserved permission, and the roles could not be read: %v\n", err)
+		return
 	}
-	if len(roles) > 0 {
-		cmd.PrintErrf("warning: the key can grant the reserved %s within its tenant, through these roles: %s\n"+
-			"hint: to withhold them, run: remit admin revoke key:%s --permission role.get --on /role\n"+
-			"hint: then, with the ID of each role that it may grant: remit admin grant key:%[3]s --permission role.get --on /role/ID\n",
-			sources.FirstNames(cli.Distinct(reserved)), sources.FirstNames(roles), key.GetId())
+	for _, listed := range all.GetApiKeys() {
+		if listed.GetId() == key.GetId() && !listed.GetConfined() {
+			cmd.PrintErrln("warning: the cluster is below level 34, so the key is not confined to its tenant: replace it after the upgrade")
+		}
 	}
 }

@@ -33,7 +33,7 @@ const rulesText = `
 the command shows whose access would change and asks for confirmation.
 
 A scoped role cannot list a --reserved permission, and a tenant's key cannot grant or revoke it
-directly.`
+directly. A tenant can hand it out only through a role that is --tenant-grantable.`
 
 // requirements are the values of a flag.
 type requirements []*permissionsv1.Requirement

@@ -15,7 +15,6 @@ import (
 	"github.com/remit-io/remit/internal/client/catalogue"
 	"github.com/remit-io/remit/internal/client/namecheck"
 
-	"github.com/remit-io/remit/internal/client/sources"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
@@ -58,6 +57,7 @@ type roleAnswer interface {
 	GetPermissions() []*permissionsv1.Permission
 	GetIncludedRoles() *permissionsv1.IncludedRoles
 	GetConditions() []string
+	GetTenantGrantable() bool
 	GetScope() string
 	GetProjectName() string
 	GetToken() string
@@ -73,10 +73,19 @@ func printRole(c *api.Connection, cmd *cobra.Command, r roleAnswer) error {
 			cli.OptionalNamed("Includes", r.GetIncludedRoles().GetRoles()...),
 			cli.Optional("Conditional", r.GetIncludedRoles().GetConditionalPermissions()...),
 			cli.Optional("Conditions", r.GetConditions()...),
+			tenantGrantableField(r),
 			deploymentField(r),
 			cli.Line("Project", r.GetProjectName()),
 			cli.Line("ID", r.GetId()))
 	})
+}
+
+func tenantGrantableField(r roleAnswer) cli.Field {
+	text := ""
+	if r.GetTenantGrantable() {
+		text = "can grant it"
+	}
+	return cli.Optional("Tenants", text)
 }
 
 // deploymentField names the deployment that declares a role or permission. Only the responses to reads have it.
@@ -100,6 +109,7 @@ func newCreateCommand(c *api.Connection) *cobra.Command {
 		roles       []string
 		conditions  []string
 		replace     bool
+		grantable   bool
 		scope       api.ScopeFlag
 		preview     api.Preview
 		confirm     = cli.Confirmation{Verb: "replace"}
@@ -148,6 +158,12 @@ can include unscoped ones.`,
 				Description: description,
 				Permissions: permissions,
 			}
+			if grantable && scope != "" {
+				return cli.Usagef("--tenant-grantable cannot be combined with --scope: set it on the standard role that the scoped one includes")
+			}
+			if replace || grantable {
+				request.TenantGrantable = &grantable
+			}
 			if replace || len(roles) > 0 { // without it, an existing role keeps those that it includes
 				request.IncludedRoles = &permissionsv1.IncludedRoles{Roles: roles}
 			}
@@ -169,7 +185,6 @@ can include unscoped ones.`,
 			report := func(created roleAnswer) error {
 				api.WarnIfUnscoped(c, cmd, "role", created.GetName(), created.GetScope())
 				sayLost(created)
-				warnOfReserved(c, cmd, created)
 				if replace && len(changes) == 1 && len(created.GetConditions()) > 0 { // the key could not look, or somebody just added them
 					cmd.PrintErrf("warning: role %s still has conditions: remove them with remit role update --remove-if\n", cli.Name(args[0]))
 				}
@@ -198,6 +213,7 @@ can include unscoped ones.`,
 	cmd.Flags().Var(&permissions, "permission", "`permission` to include; can be repeated")
 	cmd.Flags().StringArrayVar(&roles, "role", nil, "`role` to include, by name or ID; can be repeated")
 	cmd.Flags().StringArrayVar(&conditions, "if", nil, "`condition` that a check must satisfy, such as 'amount <= 500'; can be repeated")
+	cmd.Flags().BoolVar(&grantable, "tenant-grantable", false, "let tenants grant and include the role even if it has reserved permissions")
 	cmd.Flags().BoolVar(&replace, "replace", false, "if the role exists, replace its description, permissions, included roles and conditions")
 	return cmd
 }
@@ -338,12 +354,5 @@ func rolesNamed(c *api.Connection, client permissionsv1.PermissionsServiceClient
 		}
 		answer, err := client.ListRoles(ctx, &permissionsv1.ListRolesRequest{ProjectName: c.Project, Search: &text, Pagination: page})
 		return cli.Names(answer.GetRoles()), answer.GetPagination(), err
-	}
-}
-
-// warnOfReserved warns if an unscoped role has reserved permissions.
-func warnOfReserved(c *api.Connection, cmd *cobra.Command, role roleAnswer) {
-	if reserved := catalogue.ReservedIn(role, sources.LazyIsReserved(cmd.Context(), c)); len(reserved) > 0 && role.GetScope() == "" {
-		cmd.PrintErrln("warning: " + catalogue.ExposedInRole(role.GetName(), reserved...))
 	}
 }

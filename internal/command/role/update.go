@@ -28,14 +28,16 @@ type roleChange struct {
 
 	addRoles, removeRoles           []string // that it includes
 	addConditions, removeConditions []string
+	tenantGrantable                 *bool // nil leaves it as it is
 }
 
 func newUpdateCommand(c *api.Connection) *cobra.Command {
 	var (
-		change  roleChange
-		scope   api.ScopeFlag
-		preview api.Preview
-		confirm = cli.Confirmation{Verb: "change"}
+		change    roleChange
+		grantable bool
+		scope     api.ScopeFlag
+		preview   api.Preview
+		confirm   = cli.Confirmation{Verb: "change"}
 	)
 	cmd := &cobra.Command{
 		Use:   "update ROLE",
@@ -59,6 +61,9 @@ If a role is updated concurrently, the last write wins.`,
 		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) (err error) {
 			change.described = cmd.Flags().Changed("description")
 			change.replacing = cmd.Flags().Changed("permission")
+			if cmd.Flags().Changed("tenant-grantable") {
+				change.tenantGrantable = &grantable
+			}
 			if err := change.check(); err != nil {
 				return err
 			}
@@ -74,6 +79,7 @@ If a role is updated concurrently, the last write wins.`,
 				Description: change.description,
 				Permissions: change.permissions,
 			}
+			request.TenantGrantable = change.tenantGrantable
 			var conditions []*changesv1.Change
 			if !change.described || !change.replacing || change.changesRoles() || change.changesConditions() {
 				// The call replaces both, so what stays has to be sent again.
@@ -130,9 +136,7 @@ If a role is updated concurrently, the last write wins.`,
 					cmd.PrintErrf("warning: %s still depends on the conditions of an included role: --add-permission makes it unconditional\n", name)
 				}
 			}
-			if sayLost(updated); len(change.permissions)+len(change.add)+len(change.addRoles) > 0 {
-				warnOfReserved(c, cmd, updated)
-			}
+			sayLost(updated)
 			defer preview.HintAtUndo(c, cmd, updated.GetToken())
 			return printRole(c, cmd, updated)
 		}),
@@ -150,6 +154,7 @@ If a role is updated concurrently, the last write wins.`,
 	cmd.Flags().StringArrayVar(&change.removeRoles, "remove-role", nil, "`role` to remove from the included roles; can be repeated")
 	cmd.Flags().StringArrayVar(&change.addConditions, "add-if", nil, "`condition` to add, such as 'amount <= 500'; can be repeated")
 	cmd.Flags().StringArrayVar(&change.removeConditions, "remove-if", nil, "`condition` to remove; can be repeated")
+	cmd.Flags().BoolVar(&grantable, "tenant-grantable", false, "let tenants grant and include the role even if it has reserved permissions; =false ends that")
 	return cmd
 }
 
@@ -190,7 +195,7 @@ func (r *roleChange) changesConditions() bool {
 
 // changesMore reports whether anything but the conditions changes.
 func (r *roleChange) changesMore() bool {
-	return r.replacing || len(r.add)+len(r.remove) > 0 || r.described || r.rename != "" || r.changesRoles()
+	return r.replacing || len(r.add)+len(r.remove) > 0 || r.described || r.rename != "" || r.changesRoles() || r.tenantGrantable != nil
 }
 
 func (r *roleChange) check() error {
@@ -199,7 +204,8 @@ func (r *roleChange) check() error {
 		return cli.Usagef("--permission replaces all permissions and cannot be combined with --add-permission or --remove-permission")
 	}
 	if !r.changesMore() && !r.changesConditions() {
-		return cli.Usagef("nothing to change: specify --rename, --description, --permission, --add-permission, --remove-permission, --add-role, --remove-role, --add-if or --remove-if")
+		return cli.Usagef("nothing to change: specify --rename, --description, --permission, --add-permission, --remove-permission, --add-role, " +
+			"--remove-role, --add-if, --remove-if or --tenant-grantable")
 	}
 	for _, name := range r.add {
 		if slices.Contains(r.remove, name) {

@@ -132,8 +132,9 @@ above it and below it instead, optionally only those of PRINCIPAL, --everyone or
 // NewStartCommand returns the command that ends a stop.
 func NewStartCommand(c *api.Connection) *cobra.Command {
 	var (
-		target  resourceStop
-		preview api.Preview
+		target      resourceStop
+		keepLimited bool
+		preview     api.Preview
 	)
 	cmd := &cobra.Command{
 		Use:        "start [PRINCIPAL]",
@@ -150,8 +151,11 @@ Stops on resources are separate. --on lifts the principal's stops on exactly tha
   remit start --everyone --on /ws/1 --permission issue.edit`,
 		Args: func(cmd *cobra.Command, args []string) error { return target.checkArgs(cmd, args, false) },
 		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, api.OfProject(c, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
+			if keepLimited && (target.on == "" || cmd.Flags().Changed("permission")) {
+				return cli.Usagef("--keep-limited requires --on, and cannot be combined with --permission")
+			}
 			if target.on != "" {
-				return startOnResource(c, cmd, target.named(args), &preview)
+				return startOnResource(c, cmd, target.named(args), keepLimited, &preview)
 			}
 			c.TenantFlag = "--on"
 			s, err := suspectOf(c, cmd, args[0])
@@ -177,6 +181,7 @@ Stops on resources are separate. --on lifts the principal's stops on exactly tha
 	c.AddFlags(cmd)
 	c.AddReasonFlags(cmd)
 	target.addFlags(cmd, "lift the stops on exactly this resource")
+	cmd.Flags().BoolVar(&keepLimited, "keep-limited", false, "with --on, lift only the stop of all permissions, and keep those of single ones")
 	preview.AddFlag(cmd)
 	return cmd
 }

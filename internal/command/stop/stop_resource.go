@@ -123,8 +123,9 @@ func warnOfRemaining(cmd *cobra.Command, s *accessv1.ResourceStop, receipt *acce
 	}
 }
 
-func startOnResource(c *api.Connection, cmd *cobra.Command, s *accessv1.ResourceStop, preview *api.Preview) error {
+func startOnResource(c *api.Connection, cmd *cobra.Command, s *accessv1.ResourceStop, keepLimited bool, preview *api.Preview) error {
 	request := &accessv1.StartOnResourceRequest{PrincipalId: s.PrincipalId, Everyone: s.Everyone, ResourceUri: s.ResourceUri, Permissions: s.Permissions}
+	request.KeepLimited = keepLimited
 	preview.Deed = "start " + sources.Stopped(s)
 	if done, err := preview.Only(c, cmd, &changesv1.Change{Change: &changesv1.Change_StartOnResource{StartOnResource: request}}); done || err != nil {
 		return err
@@ -132,7 +133,7 @@ func startOnResource(c *api.Connection, cmd *cobra.Command, s *accessv1.Resource
 	request.ProjectName = c.Project
 	who := cli.Holder(cli.HolderOf(s))
 	var before sources.Stops
-	if len(s.Permissions) == 0 { // which also lifts the stops of single permissions
+	if len(s.Permissions) == 0 && !keepLimited { // which also lifts the stops of single permissions
 		before = sources.ReadStops(c, cmd, api.Freshness{Consistency: permissionsv1.Consistency_FULLY_CONSISTENT}, s.ResourceUri, who)
 	}
 	started, err := c.Access().StartOnResource(cmd.Context(), request)

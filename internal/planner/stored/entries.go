@@ -45,6 +45,7 @@ func In(message proto.Message) (all Entries) {
 	case *permissionsv1.Role:
 		own := planner.SetOf(cli.Names(m.GetPermissions())).Minus(planner.SetOf(m.GetIncludedRoles().GetPermissions()))
 		role := &permissionsv1.CreateRoleRequest{Name: m.GetName(), Description: m.GetDescription(), Permissions: own, IncludedRoles: m.GetIncludedRoles()}
+		role.TenantGrantable = m.TenantGrantable
 		all.role(role, m.GetConditions(), m.GetScope()).ID = m.GetId()
 	case *accessv1.Group:
 		all.group(m.GetName(), m.GetDescription(), m.GetScope())
@@ -162,6 +163,7 @@ func (all *Entries) role(r *permissionsv1.CreateRoleRequest, conditions []string
 	d := &planner.Definition{
 		Permissions: planner.SetOf(r.GetPermissions()), Includes: planner.SetOf(r.GetIncludedRoles().GetRoles()),
 		Conditions: planner.SetOf(conditions), WrittenConditions: conditions, Description: r.GetDescription(), IsUnscoped: scope == "",
+		TenantGrantable: r.GetTenantGrantable(),
 	}
 	all.add(planner.Record{Kind: planner.Role, Name: r.GetName()}, nil).Definition = d
 	return d

@@ -61,11 +61,13 @@ type auditRecord struct {
 	Name, Parent, Like       string
 	Conditions, Requirements []string
 	Reserved                 bool
+	TenantGrantable          bool `json:"tenant_grantable"`
 	Until                    time.Time
 }
 
 func (a *auditRecord) message() *historyv1.Record {
 	r := &historyv1.Record{Name: a.Name, ParentUri: &a.Parent, Conditions: a.Conditions, Reserved: &a.Reserved}
+	r.TenantGrantable = &a.TenantGrantable
 	if !a.Until.IsZero() {
 		r.Until = timestamppb.New(a.Until)
 	}

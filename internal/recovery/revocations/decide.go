@@ -102,6 +102,13 @@ func decideOnRole(c *historyv1.Change, set func(subject, planner.Expiry)) {
 	decideOnRestrictions(parts(rolePermission, ids(c.Permissions)), parts(rolePermission, ids(c.RemovedPermissions)), set)
 	decideOnRestrictions(parts(includedRole, ids(c.Roles)), parts(includedRole, ids(c.RemovedRoles)), set)
 	decideOnRestrictions(parts(roleCondition, c.GetBefore().GetConditions()), parts(roleCondition, c.GetRecord().GetConditions()), set)
+	withheld := parts(roleWithheld, []string{"tenant_grantable"})
+	switch is, was := c.GetRecord().GetTenantGrantable(), c.GetBefore().GetTenantGrantable(); {
+	case was && !is:
+		decideOnRestrictions(nil, withheld, set)
+	case is && !was:
+		decideOnRestrictions(withheld, nil, set)
+	}
 }
 
 func decideOnRestrictions(before, after []subject, set func(subject, planner.Expiry)) {

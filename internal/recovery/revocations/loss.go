@@ -37,6 +37,7 @@ const (
 	rolePermission
 	includedRole
 	roleCondition
+	roleWithheld // from tenants
 	// allAccess is what a deleted group or a removed principal had. The events omit the former, and of the latter what was gone already.
 	allAccess
 	// allOnResource is what goes with a removed resource.

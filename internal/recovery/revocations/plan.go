@@ -317,11 +317,17 @@ func (p *projectPlan) nameOf(id string, isRole bool) (name string, isSame bool) 
 // narrow returns a copy of a role with the restrictions of its parts.
 func (p *projectPlan) narrow(role *planner.Definition, parts []subject) *planner.Definition {
 	for _, s := range parts {
-		if role = new(*role); s.aspect == roleCondition {
+		role = new(*role)
+		switch s.aspect {
+		case roleCondition:
 			role.Conditions = planner.SetOf(role.Conditions, []string{s.part})
-		} else if name, _ := p.nameOf(s.part, s.aspect == includedRole); s.aspect == includedRole {
+		case roleWithheld:
+			role.TenantGrantable = false
+		case includedRole:
+			name, _ := p.nameOf(s.part, true)
 			role.Includes = role.Includes.Minus(planner.Set{name})
-		} else {
+		default:
+			name, _ := p.nameOf(s.part, false)
 			role.Permissions = role.Permissions.Minus(planner.Set{name})
 		}
 	}

@@ -856,9 +856,11 @@ type Record struct {
 	Like *NamedRecord `protobuf:"bytes,17,opt,name=like,proto3,oneof" json:"like,omitempty"`
 	// For a node, when it happened. The event's own time is when it was recorded, which is later if
 	// the cluster had no quorum.
-	OccurredAt    *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=occurred_at,json=occurredAt,proto3,oneof" json:"occurred_at,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	OccurredAt *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=occurred_at,json=occurredAt,proto3,oneof" json:"occurred_at,omitempty"`
+	// For a role, whether tenants can grant it even if it has reserved permissions.
+	TenantGrantable *bool `protobuf:"varint,19,opt,name=tenant_grantable,json=tenantGrantable,proto3,oneof" json:"tenant_grantable,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Record) Reset() {
@@ -1015,6 +1017,13 @@ func (x *Record) GetOccurredAt() *timestamppb.Timestamp {
 		return x.OccurredAt
 	}
 	return nil
+}
+
+func (x *Record) GetTenantGrantable() bool {
+	if x != nil && x.TenantGrantable != nil {
+		return *x.TenantGrantable
+	}
+	return false
 }
 
 // RequiredPermission is a requirement of a permission.
@@ -2958,7 +2967,7 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\x05Cause\x12)\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x15.history.v1.CauseTypeR\x04type\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
-	"\x02to\x18\x03 \x01(\tR\x02to\"\xfc\x06\n" +
+	"\x02to\x18\x03 \x01(\tR\x02to\"\xc1\a\n" +
 	"\x06Record\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x1c\n" +
@@ -2983,7 +2992,8 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\x06backup\x18\x10 \x01(\bH\x05R\x06backup\x88\x01\x01\x120\n" +
 	"\x04like\x18\x11 \x01(\v2\x17.history.v1.NamedRecordH\x06R\x04like\x88\x01\x01\x12@\n" +
 	"\voccurred_at\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampH\aR\n" +
-	"occurredAt\x88\x01\x01B\b\n" +
+	"occurredAt\x88\x01\x01\x12.\n" +
+	"\x10tenant_grantable\x18\x13 \x01(\bH\bR\x0ftenantGrantable\x88\x01\x01B\b\n" +
 	"\x06_untilB\r\n" +
 	"\v_parent_uriB\v\n" +
 	"\t_reservedB\x11\n" +
@@ -2991,7 +3001,8 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\t_enforcedB\t\n" +
 	"\a_backupB\a\n" +
 	"\x05_likeB\x0e\n" +
-	"\f_occurred_at\"H\n" +
+	"\f_occurred_atB\x13\n" +
+	"\x11_tenant_grantable\"H\n" +
 	"\x12RequiredPermission\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x0e\n" +

@@ -306,7 +306,13 @@ type APIKey struct {
 	// actor also has the permission.
 	ActorId string `protobuf:"bytes,103,opt,name=actor_id,json=actorId,proto3" json:"actor_id,omitempty"`
 	// Whether this is a backup key. Unset if it is not.
-	Backup        *bool `protobuf:"varint,104,opt,name=backup,proto3,oneof" json:"backup,omitempty"`
+	Backup *bool `protobuf:"varint,104,opt,name=backup,proto3,oneof" json:"backup,omitempty"`
+	// Whether this is a tenant's key, which can check only in its own tenants, and can neither hand
+	// out reserved permissions nor lift the project's restrictions. Unset if it is not.
+	Confined *bool `protobuf:"varint,105,opt,name=confined,proto3,oneof" json:"confined,omitempty"`
+	// In a list of keys, set for a tenant's key that is not confined, because it was created below
+	// feature level 34.
+	Unconfined    *Unconfined `protobuf:"bytes,106,opt,name=unconfined,proto3,oneof" json:"unconfined,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -418,6 +424,66 @@ func (x *APIKey) GetBackup() bool {
 	return false
 }
 
+func (x *APIKey) GetConfined() bool {
+	if x != nil && x.Confined != nil {
+		return *x.Confined
+	}
+	return false
+}
+
+func (x *APIKey) GetUnconfined() *Unconfined {
+	if x != nil {
+		return x.Unconfined
+	}
+	return nil
+}
+
+// Unconfined says where a tenant's key keeps the powers of an earlier release.
+type Unconfined struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The projects in which it has an admin role on a tenant, sorted.
+	ProjectNames  []string `protobuf:"bytes,1,rep,name=project_names,json=projectNames,proto3" json:"project_names,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Unconfined) Reset() {
+	*x = Unconfined{}
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Unconfined) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Unconfined) ProtoMessage() {}
+
+func (x *Unconfined) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Unconfined.ProtoReflect.Descriptor instead.
+func (*Unconfined) Descriptor() ([]byte, []int) {
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Unconfined) GetProjectNames() []string {
+	if x != nil {
+		return x.ProjectNames
+	}
+	return nil
+}
+
 // Assignment lists a key's admin permissions and roles in one scope of the organisation.
 type Assignment struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -435,7 +501,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[3]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -447,7 +513,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[3]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -460,7 +526,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{3}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Assignment) GetResourceUri() string {
@@ -506,7 +572,7 @@ type CreateOrganisationRequest struct {
 
 func (x *CreateOrganisationRequest) Reset() {
 	*x = CreateOrganisationRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[4]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -518,7 +584,7 @@ func (x *CreateOrganisationRequest) String() string {
 func (*CreateOrganisationRequest) ProtoMessage() {}
 
 func (x *CreateOrganisationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[4]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -531,7 +597,7 @@ func (x *CreateOrganisationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateOrganisationRequest.ProtoReflect.Descriptor instead.
 func (*CreateOrganisationRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{4}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *CreateOrganisationRequest) GetName() string {
@@ -570,7 +636,7 @@ type CreateOrganisationResponse struct {
 
 func (x *CreateOrganisationResponse) Reset() {
 	*x = CreateOrganisationResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[5]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -582,7 +648,7 @@ func (x *CreateOrganisationResponse) String() string {
 func (*CreateOrganisationResponse) ProtoMessage() {}
 
 func (x *CreateOrganisationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[5]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -595,7 +661,7 @@ func (x *CreateOrganisationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateOrganisationResponse.ProtoReflect.Descriptor instead.
 func (*CreateOrganisationResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{5}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *CreateOrganisationResponse) GetOrganisation() *Organisation {
@@ -634,7 +700,7 @@ type GetOrganisationRequest struct {
 
 func (x *GetOrganisationRequest) Reset() {
 	*x = GetOrganisationRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[6]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -646,7 +712,7 @@ func (x *GetOrganisationRequest) String() string {
 func (*GetOrganisationRequest) ProtoMessage() {}
 
 func (x *GetOrganisationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[6]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -659,7 +725,7 @@ func (x *GetOrganisationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOrganisationRequest.ProtoReflect.Descriptor instead.
 func (*GetOrganisationRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{6}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetOrganisationRequest) GetId() string {
@@ -696,7 +762,7 @@ type GetOrganisationResponse struct {
 
 func (x *GetOrganisationResponse) Reset() {
 	*x = GetOrganisationResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[7]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -708,7 +774,7 @@ func (x *GetOrganisationResponse) String() string {
 func (*GetOrganisationResponse) ProtoMessage() {}
 
 func (x *GetOrganisationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[7]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -721,7 +787,7 @@ func (x *GetOrganisationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOrganisationResponse.ProtoReflect.Descriptor instead.
 func (*GetOrganisationResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{7}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetOrganisationResponse) GetOrganisation() *Organisation {
@@ -756,7 +822,7 @@ type ListOrganisationsRequest struct {
 
 func (x *ListOrganisationsRequest) Reset() {
 	*x = ListOrganisationsRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[8]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -768,7 +834,7 @@ func (x *ListOrganisationsRequest) String() string {
 func (*ListOrganisationsRequest) ProtoMessage() {}
 
 func (x *ListOrganisationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[8]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -781,7 +847,7 @@ func (x *ListOrganisationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOrganisationsRequest.ProtoReflect.Descriptor instead.
 func (*ListOrganisationsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{8}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListOrganisationsRequest) GetPagination() *v1.PaginationRequest {
@@ -827,7 +893,7 @@ type ListOrganisationsResponse struct {
 
 func (x *ListOrganisationsResponse) Reset() {
 	*x = ListOrganisationsResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[9]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -839,7 +905,7 @@ func (x *ListOrganisationsResponse) String() string {
 func (*ListOrganisationsResponse) ProtoMessage() {}
 
 func (x *ListOrganisationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[9]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -852,7 +918,7 @@ func (x *ListOrganisationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOrganisationsResponse.ProtoReflect.Descriptor instead.
 func (*ListOrganisationsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{9}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListOrganisationsResponse) GetOrganisations() []*Organisation {
@@ -893,7 +959,7 @@ type UpdateOrganisationRequest struct {
 
 func (x *UpdateOrganisationRequest) Reset() {
 	*x = UpdateOrganisationRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[10]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -905,7 +971,7 @@ func (x *UpdateOrganisationRequest) String() string {
 func (*UpdateOrganisationRequest) ProtoMessage() {}
 
 func (x *UpdateOrganisationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[10]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -918,7 +984,7 @@ func (x *UpdateOrganisationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateOrganisationRequest.ProtoReflect.Descriptor instead.
 func (*UpdateOrganisationRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{10}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *UpdateOrganisationRequest) GetId() string {
@@ -962,7 +1028,7 @@ type UpdateOrganisationResponse struct {
 
 func (x *UpdateOrganisationResponse) Reset() {
 	*x = UpdateOrganisationResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[11]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -974,7 +1040,7 @@ func (x *UpdateOrganisationResponse) String() string {
 func (*UpdateOrganisationResponse) ProtoMessage() {}
 
 func (x *UpdateOrganisationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[11]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -987,7 +1053,7 @@ func (x *UpdateOrganisationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateOrganisationResponse.ProtoReflect.Descriptor instead.
 func (*UpdateOrganisationResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{11}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *UpdateOrganisationResponse) GetOrganisation() *Organisation {
@@ -1019,7 +1085,7 @@ type DeleteOrganisationRequest struct {
 
 func (x *DeleteOrganisationRequest) Reset() {
 	*x = DeleteOrganisationRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[12]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1031,7 +1097,7 @@ func (x *DeleteOrganisationRequest) String() string {
 func (*DeleteOrganisationRequest) ProtoMessage() {}
 
 func (x *DeleteOrganisationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[12]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1044,7 +1110,7 @@ func (x *DeleteOrganisationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteOrganisationRequest.ProtoReflect.Descriptor instead.
 func (*DeleteOrganisationRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{12}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DeleteOrganisationRequest) GetId() string {
@@ -1079,7 +1145,7 @@ type DeleteOrganisationResponse struct {
 
 func (x *DeleteOrganisationResponse) Reset() {
 	*x = DeleteOrganisationResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[13]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1091,7 +1157,7 @@ func (x *DeleteOrganisationResponse) String() string {
 func (*DeleteOrganisationResponse) ProtoMessage() {}
 
 func (x *DeleteOrganisationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[13]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1104,7 +1170,7 @@ func (x *DeleteOrganisationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteOrganisationResponse.ProtoReflect.Descriptor instead.
 func (*DeleteOrganisationResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{13}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DeleteOrganisationResponse) GetToken() string {
@@ -1132,7 +1198,7 @@ type Quotas struct {
 
 func (x *Quotas) Reset() {
 	*x = Quotas{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[14]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1144,7 +1210,7 @@ func (x *Quotas) String() string {
 func (*Quotas) ProtoMessage() {}
 
 func (x *Quotas) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[14]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1157,7 +1223,7 @@ func (x *Quotas) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Quotas.ProtoReflect.Descriptor instead.
 func (*Quotas) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{14}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Quotas) GetGrants() int64 {
@@ -1205,7 +1271,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[15]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1217,7 +1283,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[15]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1230,7 +1296,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{15}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Usage) GetGrants() int64 {
@@ -1276,7 +1342,7 @@ type GetQuotasRequest struct {
 
 func (x *GetQuotasRequest) Reset() {
 	*x = GetQuotasRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[16]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1288,7 +1354,7 @@ func (x *GetQuotasRequest) String() string {
 func (*GetQuotasRequest) ProtoMessage() {}
 
 func (x *GetQuotasRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[16]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1301,7 +1367,7 @@ func (x *GetQuotasRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetQuotasRequest.ProtoReflect.Descriptor instead.
 func (*GetQuotasRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{16}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *GetQuotasRequest) GetId() string {
@@ -1342,7 +1408,7 @@ type GetQuotasResponse struct {
 
 func (x *GetQuotasResponse) Reset() {
 	*x = GetQuotasResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[17]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1354,7 +1420,7 @@ func (x *GetQuotasResponse) String() string {
 func (*GetQuotasResponse) ProtoMessage() {}
 
 func (x *GetQuotasResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[17]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1367,7 +1433,7 @@ func (x *GetQuotasResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetQuotasResponse.ProtoReflect.Descriptor instead.
 func (*GetQuotasResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{17}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *GetQuotasResponse) GetQuotas() *Quotas {
@@ -1421,7 +1487,7 @@ type UpdateQuotasRequest struct {
 
 func (x *UpdateQuotasRequest) Reset() {
 	*x = UpdateQuotasRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[18]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1433,7 +1499,7 @@ func (x *UpdateQuotasRequest) String() string {
 func (*UpdateQuotasRequest) ProtoMessage() {}
 
 func (x *UpdateQuotasRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[18]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1446,7 +1512,7 @@ func (x *UpdateQuotasRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateQuotasRequest.ProtoReflect.Descriptor instead.
 func (*UpdateQuotasRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{18}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UpdateQuotasRequest) GetId() string {
@@ -1513,7 +1579,7 @@ type UpdateQuotasResponse struct {
 
 func (x *UpdateQuotasResponse) Reset() {
 	*x = UpdateQuotasResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[19]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1525,7 +1591,7 @@ func (x *UpdateQuotasResponse) String() string {
 func (*UpdateQuotasResponse) ProtoMessage() {}
 
 func (x *UpdateQuotasResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[19]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1538,7 +1604,7 @@ func (x *UpdateQuotasResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateQuotasResponse.ProtoReflect.Descriptor instead.
 func (*UpdateQuotasResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{19}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *UpdateQuotasResponse) GetQuotas() *Quotas {
@@ -1579,7 +1645,7 @@ type RateLimits struct {
 
 func (x *RateLimits) Reset() {
 	*x = RateLimits{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[20]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1591,7 +1657,7 @@ func (x *RateLimits) String() string {
 func (*RateLimits) ProtoMessage() {}
 
 func (x *RateLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[20]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1604,7 +1670,7 @@ func (x *RateLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RateLimits.ProtoReflect.Descriptor instead.
 func (*RateLimits) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{20}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RateLimits) GetChecks() int32 {
@@ -1646,7 +1712,7 @@ type GetRateLimitsRequest struct {
 
 func (x *GetRateLimitsRequest) Reset() {
 	*x = GetRateLimitsRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[21]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1658,7 +1724,7 @@ func (x *GetRateLimitsRequest) String() string {
 func (*GetRateLimitsRequest) ProtoMessage() {}
 
 func (x *GetRateLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[21]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1671,7 +1737,7 @@ func (x *GetRateLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRateLimitsRequest.ProtoReflect.Descriptor instead.
 func (*GetRateLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{21}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GetRateLimitsRequest) GetOrganisationId() string {
@@ -1717,7 +1783,7 @@ type GetRateLimitsResponse struct {
 
 func (x *GetRateLimitsResponse) Reset() {
 	*x = GetRateLimitsResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[22]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1729,7 +1795,7 @@ func (x *GetRateLimitsResponse) String() string {
 func (*GetRateLimitsResponse) ProtoMessage() {}
 
 func (x *GetRateLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[22]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1742,7 +1808,7 @@ func (x *GetRateLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRateLimitsResponse.ProtoReflect.Descriptor instead.
 func (*GetRateLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{22}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GetRateLimitsResponse) GetLimits() *RateLimits {
@@ -1786,7 +1852,7 @@ type UpdateRateLimitsRequest struct {
 
 func (x *UpdateRateLimitsRequest) Reset() {
 	*x = UpdateRateLimitsRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[23]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1798,7 +1864,7 @@ func (x *UpdateRateLimitsRequest) String() string {
 func (*UpdateRateLimitsRequest) ProtoMessage() {}
 
 func (x *UpdateRateLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[23]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1811,7 +1877,7 @@ func (x *UpdateRateLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRateLimitsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateRateLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{23}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *UpdateRateLimitsRequest) GetOrganisationId() string {
@@ -1860,7 +1926,7 @@ type UpdateRateLimitsResponse struct {
 
 func (x *UpdateRateLimitsResponse) Reset() {
 	*x = UpdateRateLimitsResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[24]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1872,7 +1938,7 @@ func (x *UpdateRateLimitsResponse) String() string {
 func (*UpdateRateLimitsResponse) ProtoMessage() {}
 
 func (x *UpdateRateLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[24]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1885,7 +1951,7 @@ func (x *UpdateRateLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRateLimitsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateRateLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{24}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *UpdateRateLimitsResponse) GetToken() string {
@@ -1912,7 +1978,7 @@ type CreateProjectRequest struct {
 
 func (x *CreateProjectRequest) Reset() {
 	*x = CreateProjectRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[25]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1924,7 +1990,7 @@ func (x *CreateProjectRequest) String() string {
 func (*CreateProjectRequest) ProtoMessage() {}
 
 func (x *CreateProjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[25]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1937,7 +2003,7 @@ func (x *CreateProjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateProjectRequest.ProtoReflect.Descriptor instead.
 func (*CreateProjectRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{25}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *CreateProjectRequest) GetOrganisationId() string {
@@ -1981,7 +2047,7 @@ type CreateProjectResponse struct {
 
 func (x *CreateProjectResponse) Reset() {
 	*x = CreateProjectResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[26]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1993,7 +2059,7 @@ func (x *CreateProjectResponse) String() string {
 func (*CreateProjectResponse) ProtoMessage() {}
 
 func (x *CreateProjectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[26]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2006,7 +2072,7 @@ func (x *CreateProjectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateProjectResponse.ProtoReflect.Descriptor instead.
 func (*CreateProjectResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{26}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *CreateProjectResponse) GetProject() *Project {
@@ -2040,7 +2106,7 @@ type GetProjectRequest struct {
 
 func (x *GetProjectRequest) Reset() {
 	*x = GetProjectRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[27]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2052,7 +2118,7 @@ func (x *GetProjectRequest) String() string {
 func (*GetProjectRequest) ProtoMessage() {}
 
 func (x *GetProjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[27]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2065,7 +2131,7 @@ func (x *GetProjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetProjectRequest.ProtoReflect.Descriptor instead.
 func (*GetProjectRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GetProjectRequest) GetOrganisationId() string {
@@ -2109,7 +2175,7 @@ type GetProjectResponse struct {
 
 func (x *GetProjectResponse) Reset() {
 	*x = GetProjectResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[28]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2121,7 +2187,7 @@ func (x *GetProjectResponse) String() string {
 func (*GetProjectResponse) ProtoMessage() {}
 
 func (x *GetProjectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[28]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2134,7 +2200,7 @@ func (x *GetProjectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetProjectResponse.ProtoReflect.Descriptor instead.
 func (*GetProjectResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *GetProjectResponse) GetProject() *Project {
@@ -2171,7 +2237,7 @@ type GetProjectsForOrganisationRequest struct {
 
 func (x *GetProjectsForOrganisationRequest) Reset() {
 	*x = GetProjectsForOrganisationRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[29]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2183,7 +2249,7 @@ func (x *GetProjectsForOrganisationRequest) String() string {
 func (*GetProjectsForOrganisationRequest) ProtoMessage() {}
 
 func (x *GetProjectsForOrganisationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[29]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2196,7 +2262,7 @@ func (x *GetProjectsForOrganisationRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use GetProjectsForOrganisationRequest.ProtoReflect.Descriptor instead.
 func (*GetProjectsForOrganisationRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GetProjectsForOrganisationRequest) GetOrganisationId() string {
@@ -2249,7 +2315,7 @@ type GetProjectsForOrganisationResponse struct {
 
 func (x *GetProjectsForOrganisationResponse) Reset() {
 	*x = GetProjectsForOrganisationResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[30]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2261,7 +2327,7 @@ func (x *GetProjectsForOrganisationResponse) String() string {
 func (*GetProjectsForOrganisationResponse) ProtoMessage() {}
 
 func (x *GetProjectsForOrganisationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[30]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2274,7 +2340,7 @@ func (x *GetProjectsForOrganisationResponse) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use GetProjectsForOrganisationResponse.ProtoReflect.Descriptor instead.
 func (*GetProjectsForOrganisationResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GetProjectsForOrganisationResponse) GetProjects() []*Project {
@@ -2315,7 +2381,7 @@ type DeleteProjectRequest struct {
 
 func (x *DeleteProjectRequest) Reset() {
 	*x = DeleteProjectRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[31]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2327,7 +2393,7 @@ func (x *DeleteProjectRequest) String() string {
 func (*DeleteProjectRequest) ProtoMessage() {}
 
 func (x *DeleteProjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[31]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2340,7 +2406,7 @@ func (x *DeleteProjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteProjectRequest.ProtoReflect.Descriptor instead.
 func (*DeleteProjectRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{31}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *DeleteProjectRequest) GetOrganisationId() string {
@@ -2382,7 +2448,7 @@ type DeleteProjectResponse struct {
 
 func (x *DeleteProjectResponse) Reset() {
 	*x = DeleteProjectResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[32]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2394,7 +2460,7 @@ func (x *DeleteProjectResponse) String() string {
 func (*DeleteProjectResponse) ProtoMessage() {}
 
 func (x *DeleteProjectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[32]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2407,7 +2473,7 @@ func (x *DeleteProjectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteProjectResponse.ProtoReflect.Descriptor instead.
 func (*DeleteProjectResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *DeleteProjectResponse) GetToken() string {
@@ -2448,7 +2514,7 @@ type CreateAPIKeyRequest struct {
 
 func (x *CreateAPIKeyRequest) Reset() {
 	*x = CreateAPIKeyRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[33]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2460,7 +2526,7 @@ func (x *CreateAPIKeyRequest) String() string {
 func (*CreateAPIKeyRequest) ProtoMessage() {}
 
 func (x *CreateAPIKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[33]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2473,7 +2539,7 @@ func (x *CreateAPIKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAPIKeyRequest.ProtoReflect.Descriptor instead.
 func (*CreateAPIKeyRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{33}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CreateAPIKeyRequest) GetOrganisationId() string {
@@ -2552,7 +2618,7 @@ type CreateAPIKeyResponse struct {
 
 func (x *CreateAPIKeyResponse) Reset() {
 	*x = CreateAPIKeyResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[34]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2564,7 +2630,7 @@ func (x *CreateAPIKeyResponse) String() string {
 func (*CreateAPIKeyResponse) ProtoMessage() {}
 
 func (x *CreateAPIKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[34]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2577,7 +2643,7 @@ func (x *CreateAPIKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAPIKeyResponse.ProtoReflect.Descriptor instead.
 func (*CreateAPIKeyResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{34}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CreateAPIKeyResponse) GetApiKey() *APIKey {
@@ -2616,7 +2682,7 @@ type CreateActorKeyRequest struct {
 
 func (x *CreateActorKeyRequest) Reset() {
 	*x = CreateActorKeyRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[35]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2628,7 +2694,7 @@ func (x *CreateActorKeyRequest) String() string {
 func (*CreateActorKeyRequest) ProtoMessage() {}
 
 func (x *CreateActorKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[35]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2641,7 +2707,7 @@ func (x *CreateActorKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateActorKeyRequest.ProtoReflect.Descriptor instead.
 func (*CreateActorKeyRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{35}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CreateActorKeyRequest) GetProjectName() string {
@@ -2699,7 +2765,7 @@ type CreateActorKeyResponse struct {
 
 func (x *CreateActorKeyResponse) Reset() {
 	*x = CreateActorKeyResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[36]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2711,7 +2777,7 @@ func (x *CreateActorKeyResponse) String() string {
 func (*CreateActorKeyResponse) ProtoMessage() {}
 
 func (x *CreateActorKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[36]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2724,7 +2790,7 @@ func (x *CreateActorKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateActorKeyResponse.ProtoReflect.Descriptor instead.
 func (*CreateActorKeyResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{36}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CreateActorKeyResponse) GetApiKey() *APIKey {
@@ -2758,7 +2824,7 @@ type CreateBackupKeyRequest struct {
 
 func (x *CreateBackupKeyRequest) Reset() {
 	*x = CreateBackupKeyRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[37]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2770,7 +2836,7 @@ func (x *CreateBackupKeyRequest) String() string {
 func (*CreateBackupKeyRequest) ProtoMessage() {}
 
 func (x *CreateBackupKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[37]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2783,7 +2849,7 @@ func (x *CreateBackupKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBackupKeyRequest.ProtoReflect.Descriptor instead.
 func (*CreateBackupKeyRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{37}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *CreateBackupKeyRequest) GetProjectName() string {
@@ -2827,7 +2893,7 @@ type CreateBackupKeyResponse struct {
 
 func (x *CreateBackupKeyResponse) Reset() {
 	*x = CreateBackupKeyResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[38]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2839,7 +2905,7 @@ func (x *CreateBackupKeyResponse) String() string {
 func (*CreateBackupKeyResponse) ProtoMessage() {}
 
 func (x *CreateBackupKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[38]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2852,7 +2918,7 @@ func (x *CreateBackupKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBackupKeyResponse.ProtoReflect.Descriptor instead.
 func (*CreateBackupKeyResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{38}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *CreateBackupKeyResponse) GetApiKey() *APIKey {
@@ -2891,7 +2957,7 @@ type ListAPIKeysRequest struct {
 
 func (x *ListAPIKeysRequest) Reset() {
 	*x = ListAPIKeysRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[39]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2903,7 +2969,7 @@ func (x *ListAPIKeysRequest) String() string {
 func (*ListAPIKeysRequest) ProtoMessage() {}
 
 func (x *ListAPIKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[39]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2916,7 +2982,7 @@ func (x *ListAPIKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAPIKeysRequest.ProtoReflect.Descriptor instead.
 func (*ListAPIKeysRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{39}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ListAPIKeysRequest) GetOrganisationId() string {
@@ -2976,7 +3042,7 @@ type ListAPIKeysResponse struct {
 
 func (x *ListAPIKeysResponse) Reset() {
 	*x = ListAPIKeysResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[40]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2988,7 +3054,7 @@ func (x *ListAPIKeysResponse) String() string {
 func (*ListAPIKeysResponse) ProtoMessage() {}
 
 func (x *ListAPIKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[40]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3001,7 +3067,7 @@ func (x *ListAPIKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAPIKeysResponse.ProtoReflect.Descriptor instead.
 func (*ListAPIKeysResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{40}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ListAPIKeysResponse) GetApiKeys() []*APIKey {
@@ -3044,7 +3110,7 @@ type InvalidateAPIKeyRequest struct {
 
 func (x *InvalidateAPIKeyRequest) Reset() {
 	*x = InvalidateAPIKeyRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[41]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3056,7 +3122,7 @@ func (x *InvalidateAPIKeyRequest) String() string {
 func (*InvalidateAPIKeyRequest) ProtoMessage() {}
 
 func (x *InvalidateAPIKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[41]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3069,7 +3135,7 @@ func (x *InvalidateAPIKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InvalidateAPIKeyRequest.ProtoReflect.Descriptor instead.
 func (*InvalidateAPIKeyRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{41}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *InvalidateAPIKeyRequest) GetOrganisationId() string {
@@ -3120,7 +3186,7 @@ type InvalidateAPIKeyResponse struct {
 
 func (x *InvalidateAPIKeyResponse) Reset() {
 	*x = InvalidateAPIKeyResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[42]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3132,7 +3198,7 @@ func (x *InvalidateAPIKeyResponse) String() string {
 func (*InvalidateAPIKeyResponse) ProtoMessage() {}
 
 func (x *InvalidateAPIKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[42]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3145,7 +3211,7 @@ func (x *InvalidateAPIKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InvalidateAPIKeyResponse.ProtoReflect.Descriptor instead.
 func (*InvalidateAPIKeyResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{42}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *InvalidateAPIKeyResponse) GetToken() string {
@@ -3177,7 +3243,7 @@ type WhoAmIRequest struct {
 
 func (x *WhoAmIRequest) Reset() {
 	*x = WhoAmIRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[43]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3189,7 +3255,7 @@ func (x *WhoAmIRequest) String() string {
 func (*WhoAmIRequest) ProtoMessage() {}
 
 func (x *WhoAmIRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[43]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3202,7 +3268,7 @@ func (x *WhoAmIRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoAmIRequest.ProtoReflect.Descriptor instead.
 func (*WhoAmIRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{43}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *WhoAmIRequest) GetPagination() *v1.PaginationRequest {
@@ -3262,7 +3328,7 @@ type WhoAmIResponse struct {
 
 func (x *WhoAmIResponse) Reset() {
 	*x = WhoAmIResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[44]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3274,7 +3340,7 @@ func (x *WhoAmIResponse) String() string {
 func (*WhoAmIResponse) ProtoMessage() {}
 
 func (x *WhoAmIResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[44]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3287,7 +3353,7 @@ func (x *WhoAmIResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoAmIResponse.ProtoReflect.Descriptor instead.
 func (*WhoAmIResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{44}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *WhoAmIResponse) GetApiKey() *APIKey {
@@ -3385,7 +3451,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[45]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3397,7 +3463,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[45]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3410,7 +3476,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{45}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Lineage) GetAncestors() []*Ancestor {
@@ -3441,7 +3507,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[46]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3453,7 +3519,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[46]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3466,7 +3532,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{46}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Ancestor) GetClusterId() string {
@@ -3523,7 +3589,7 @@ type Person struct {
 
 func (x *Person) Reset() {
 	*x = Person{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[47]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3535,7 +3601,7 @@ func (x *Person) String() string {
 func (*Person) ProtoMessage() {}
 
 func (x *Person) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[47]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3548,7 +3614,7 @@ func (x *Person) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Person.ProtoReflect.Descriptor instead.
 func (*Person) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{47}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Person) GetProvider() string {
@@ -3602,7 +3668,7 @@ const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
 	"\x0forganisation_id\x18\x01 \x01(\tR\x0eorganisationId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x129\n" +
 	"\n" +
-	"created_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\"\xa5\x03\n" +
+	"created_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\"\xa4\x04\n" +
 	"\x06APIKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
@@ -3615,10 +3681,19 @@ const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
 	"\boperator\x18e \x01(\bR\boperator\x125\n" +
 	"\x05until\x18f \x01(\v2\x1a.google.protobuf.TimestampH\x01R\x05until\x88\x01\x01\x12\x19\n" +
 	"\bactor_id\x18g \x01(\tR\aactorId\x12\x1b\n" +
-	"\x06backup\x18h \x01(\bH\x02R\x06backup\x88\x01\x01B\t\n" +
+	"\x06backup\x18h \x01(\bH\x02R\x06backup\x88\x01\x01\x12\x1f\n" +
+	"\bconfined\x18i \x01(\bH\x03R\bconfined\x88\x01\x01\x12@\n" +
+	"\n" +
+	"unconfined\x18j \x01(\v2\x1b.organisation.v1.UnconfinedH\x04R\n" +
+	"unconfined\x88\x01\x01B\t\n" +
 	"\a_accessB\b\n" +
 	"\x06_untilB\t\n" +
-	"\a_backup\"\xa8\x01\n" +
+	"\a_backupB\v\n" +
+	"\t_confinedB\r\n" +
+	"\v_unconfined\"1\n" +
+	"\n" +
+	"Unconfined\x12#\n" +
+	"\rproject_names\x18\x01 \x03(\tR\fprojectNames\"\xa8\x01\n" +
 	"\n" +
 	"Assignment\x12!\n" +
 	"\fresource_uri\x18\x01 \x01(\tR\vresourceUri\x12 \n" +
@@ -3920,159 +3995,161 @@ func file_proto_organisation_v1_organisation_service_proto_rawDescGZIP() []byte 
 }
 
 var file_proto_organisation_v1_organisation_service_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_proto_organisation_v1_organisation_service_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
+var file_proto_organisation_v1_organisation_service_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_proto_organisation_v1_organisation_service_proto_goTypes = []any{
 	(Consistency)(0),                           // 0: organisation.v1.Consistency
 	(APIKeyAccess)(0),                          // 1: organisation.v1.APIKeyAccess
 	(*Organisation)(nil),                       // 2: organisation.v1.Organisation
 	(*Project)(nil),                            // 3: organisation.v1.Project
 	(*APIKey)(nil),                             // 4: organisation.v1.APIKey
-	(*Assignment)(nil),                         // 5: organisation.v1.Assignment
-	(*CreateOrganisationRequest)(nil),          // 6: organisation.v1.CreateOrganisationRequest
-	(*CreateOrganisationResponse)(nil),         // 7: organisation.v1.CreateOrganisationResponse
-	(*GetOrganisationRequest)(nil),             // 8: organisation.v1.GetOrganisationRequest
-	(*GetOrganisationResponse)(nil),            // 9: organisation.v1.GetOrganisationResponse
-	(*ListOrganisationsRequest)(nil),           // 10: organisation.v1.ListOrganisationsRequest
-	(*ListOrganisationsResponse)(nil),          // 11: organisation.v1.ListOrganisationsResponse
-	(*UpdateOrganisationRequest)(nil),          // 12: organisation.v1.UpdateOrganisationRequest
-	(*UpdateOrganisationResponse)(nil),         // 13: organisation.v1.UpdateOrganisationResponse
-	(*DeleteOrganisationRequest)(nil),          // 14: organisation.v1.DeleteOrganisationRequest
-	(*DeleteOrganisationResponse)(nil),         // 15: organisation.v1.DeleteOrganisationResponse
-	(*Quotas)(nil),                             // 16: organisation.v1.Quotas
-	(*Usage)(nil),                              // 17: organisation.v1.Usage
-	(*GetQuotasRequest)(nil),                   // 18: organisation.v1.GetQuotasRequest
-	(*GetQuotasResponse)(nil),                  // 19: organisation.v1.GetQuotasResponse
-	(*UpdateQuotasRequest)(nil),                // 20: organisation.v1.UpdateQuotasRequest
-	(*UpdateQuotasResponse)(nil),               // 21: organisation.v1.UpdateQuotasResponse
-	(*RateLimits)(nil),                         // 22: organisation.v1.RateLimits
-	(*GetRateLimitsRequest)(nil),               // 23: organisation.v1.GetRateLimitsRequest
-	(*GetRateLimitsResponse)(nil),              // 24: organisation.v1.GetRateLimitsResponse
-	(*UpdateRateLimitsRequest)(nil),            // 25: organisation.v1.UpdateRateLimitsRequest
-	(*UpdateRateLimitsResponse)(nil),           // 26: organisation.v1.UpdateRateLimitsResponse
-	(*CreateProjectRequest)(nil),               // 27: organisation.v1.CreateProjectRequest
-	(*CreateProjectResponse)(nil),              // 28: organisation.v1.CreateProjectResponse
-	(*GetProjectRequest)(nil),                  // 29: organisation.v1.GetProjectRequest
-	(*GetProjectResponse)(nil),                 // 30: organisation.v1.GetProjectResponse
-	(*GetProjectsForOrganisationRequest)(nil),  // 31: organisation.v1.GetProjectsForOrganisationRequest
-	(*GetProjectsForOrganisationResponse)(nil), // 32: organisation.v1.GetProjectsForOrganisationResponse
-	(*DeleteProjectRequest)(nil),               // 33: organisation.v1.DeleteProjectRequest
-	(*DeleteProjectResponse)(nil),              // 34: organisation.v1.DeleteProjectResponse
-	(*CreateAPIKeyRequest)(nil),                // 35: organisation.v1.CreateAPIKeyRequest
-	(*CreateAPIKeyResponse)(nil),               // 36: organisation.v1.CreateAPIKeyResponse
-	(*CreateActorKeyRequest)(nil),              // 37: organisation.v1.CreateActorKeyRequest
-	(*CreateActorKeyResponse)(nil),             // 38: organisation.v1.CreateActorKeyResponse
-	(*CreateBackupKeyRequest)(nil),             // 39: organisation.v1.CreateBackupKeyRequest
-	(*CreateBackupKeyResponse)(nil),            // 40: organisation.v1.CreateBackupKeyResponse
-	(*ListAPIKeysRequest)(nil),                 // 41: organisation.v1.ListAPIKeysRequest
-	(*ListAPIKeysResponse)(nil),                // 42: organisation.v1.ListAPIKeysResponse
-	(*InvalidateAPIKeyRequest)(nil),            // 43: organisation.v1.InvalidateAPIKeyRequest
-	(*InvalidateAPIKeyResponse)(nil),           // 44: organisation.v1.InvalidateAPIKeyResponse
-	(*WhoAmIRequest)(nil),                      // 45: organisation.v1.WhoAmIRequest
-	(*WhoAmIResponse)(nil),                     // 46: organisation.v1.WhoAmIResponse
-	(*Lineage)(nil),                            // 47: organisation.v1.Lineage
-	(*Ancestor)(nil),                           // 48: organisation.v1.Ancestor
-	(*Person)(nil),                             // 49: organisation.v1.Person
-	(*timestamppb.Timestamp)(nil),              // 50: google.protobuf.Timestamp
-	(*v1.PaginationRequest)(nil),               // 51: pagination.v1.PaginationRequest
-	(*v1.PaginationResponse)(nil),              // 52: pagination.v1.PaginationResponse
+	(*Unconfined)(nil),                         // 5: organisation.v1.Unconfined
+	(*Assignment)(nil),                         // 6: organisation.v1.Assignment
+	(*CreateOrganisationRequest)(nil),          // 7: organisation.v1.CreateOrganisationRequest
+	(*CreateOrganisationResponse)(nil),         // 8: organisation.v1.CreateOrganisationResponse
+	(*GetOrganisationRequest)(nil),             // 9: organisation.v1.GetOrganisationRequest
+	(*GetOrganisationResponse)(nil),            // 10: organisation.v1.GetOrganisationResponse
+	(*ListOrganisationsRequest)(nil),           // 11: organisation.v1.ListOrganisationsRequest
+	(*ListOrganisationsResponse)(nil),          // 12: organisation.v1.ListOrganisationsResponse
+	(*UpdateOrganisationRequest)(nil),          // 13: organisation.v1.UpdateOrganisationRequest
+	(*UpdateOrganisationResponse)(nil),         // 14: organisation.v1.UpdateOrganisationResponse
+	(*DeleteOrganisationRequest)(nil),          // 15: organisation.v1.DeleteOrganisationRequest
+	(*DeleteOrganisationResponse)(nil),         // 16: organisation.v1.DeleteOrganisationResponse
+	(*Quotas)(nil),                             // 17: organisation.v1.Quotas
+	(*Usage)(nil),                              // 18: organisation.v1.Usage
+	(*GetQuotasRequest)(nil),                   // 19: organisation.v1.GetQuotasRequest
+	(*GetQuotasResponse)(nil),                  // 20: organisation.v1.GetQuotasResponse
+	(*UpdateQuotasRequest)(nil),                // 21: organisation.v1.UpdateQuotasRequest
+	(*UpdateQuotasResponse)(nil),               // 22: organisation.v1.UpdateQuotasResponse
+	(*RateLimits)(nil),                         // 23: organisation.v1.RateLimits
+	(*GetRateLimitsRequest)(nil),               // 24: organisation.v1.GetRateLimitsRequest
+	(*GetRateLimitsResponse)(nil),              // 25: organisation.v1.GetRateLimitsResponse
+	(*UpdateRateLimitsRequest)(nil),            // 26: organisation.v1.UpdateRateLimitsRequest
+	(*UpdateRateLimitsResponse)(nil),           // 27: organisation.v1.UpdateRateLimitsResponse
+	(*CreateProjectRequest)(nil),               // 28: organisation.v1.CreateProjectRequest
+	(*CreateProjectResponse)(nil),              // 29: organisation.v1.CreateProjectResponse
+	(*GetProjectRequest)(nil),                  // 30: organisation.v1.GetProjectRequest
+	(*GetProjectResponse)(nil),                 // 31: organisation.v1.GetProjectResponse
+	(*GetProjectsForOrganisationRequest)(nil),  // 32: organisation.v1.GetProjectsForOrganisationRequest
+	(*GetProjectsForOrganisationResponse)(nil), // 33: organisation.v1.GetProjectsForOrganisationResponse
+	(*DeleteProjectRequest)(nil),               // 34: organisation.v1.DeleteProjectRequest
+	(*DeleteProjectResponse)(nil),              // 35: organisation.v1.DeleteProjectResponse
+	(*CreateAPIKeyRequest)(nil),                // 36: organisation.v1.CreateAPIKeyRequest
+	(*CreateAPIKeyResponse)(nil),               // 37: organisation.v1.CreateAPIKeyResponse
+	(*CreateActorKeyRequest)(nil),              // 38: organisation.v1.CreateActorKeyRequest
+	(*CreateActorKeyResponse)(nil),             // 39: organisation.v1.CreateActorKeyResponse
+	(*CreateBackupKeyRequest)(nil),             // 40: organisation.v1.CreateBackupKeyRequest
+	(*CreateBackupKeyResponse)(nil),            // 41: organisation.v1.CreateBackupKeyResponse
+	(*ListAPIKeysRequest)(nil),                 // 42: organisation.v1.ListAPIKeysRequest
+	(*ListAPIKeysResponse)(nil),                // 43: organisation.v1.ListAPIKeysResponse
+	(*InvalidateAPIKeyRequest)(nil),            // 44: organisation.v1.InvalidateAPIKeyRequest
+	(*InvalidateAPIKeyResponse)(nil),           // 45: organisation.v1.InvalidateAPIKeyResponse
+	(*WhoAmIRequest)(nil),                      // 46: organisation.v1.WhoAmIRequest
+	(*WhoAmIResponse)(nil),                     // 47: organisation.v1.WhoAmIResponse
+	(*Lineage)(nil),                            // 48: organisation.v1.Lineage
+	(*Ancestor)(nil),                           // 49: organisation.v1.Ancestor
+	(*Person)(nil),                             // 50: organisation.v1.Person
+	(*timestamppb.Timestamp)(nil),              // 51: google.protobuf.Timestamp
+	(*v1.PaginationRequest)(nil),               // 52: pagination.v1.PaginationRequest
+	(*v1.PaginationResponse)(nil),              // 53: pagination.v1.PaginationResponse
 }
 var file_proto_organisation_v1_organisation_service_proto_depIdxs = []int32{
-	50, // 0: organisation.v1.Organisation.created_at:type_name -> google.protobuf.Timestamp
-	50, // 1: organisation.v1.Organisation.updated_at:type_name -> google.protobuf.Timestamp
-	50, // 2: organisation.v1.Project.created_at:type_name -> google.protobuf.Timestamp
-	50, // 3: organisation.v1.APIKey.created_at:type_name -> google.protobuf.Timestamp
+	51, // 0: organisation.v1.Organisation.created_at:type_name -> google.protobuf.Timestamp
+	51, // 1: organisation.v1.Organisation.updated_at:type_name -> google.protobuf.Timestamp
+	51, // 2: organisation.v1.Project.created_at:type_name -> google.protobuf.Timestamp
+	51, // 3: organisation.v1.APIKey.created_at:type_name -> google.protobuf.Timestamp
 	1,  // 4: organisation.v1.APIKey.access:type_name -> organisation.v1.APIKeyAccess
-	50, // 5: organisation.v1.APIKey.until:type_name -> google.protobuf.Timestamp
-	50, // 6: organisation.v1.Assignment.until:type_name -> google.protobuf.Timestamp
-	2,  // 7: organisation.v1.CreateOrganisationResponse.organisation:type_name -> organisation.v1.Organisation
-	4,  // 8: organisation.v1.CreateOrganisationResponse.api_key:type_name -> organisation.v1.APIKey
-	0,  // 9: organisation.v1.GetOrganisationRequest.consistency:type_name -> organisation.v1.Consistency
-	2,  // 10: organisation.v1.GetOrganisationResponse.organisation:type_name -> organisation.v1.Organisation
-	51, // 11: organisation.v1.ListOrganisationsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	0,  // 12: organisation.v1.ListOrganisationsRequest.consistency:type_name -> organisation.v1.Consistency
-	2,  // 13: organisation.v1.ListOrganisationsResponse.organisations:type_name -> organisation.v1.Organisation
-	52, // 14: organisation.v1.ListOrganisationsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	2,  // 15: organisation.v1.UpdateOrganisationResponse.organisation:type_name -> organisation.v1.Organisation
-	0,  // 16: organisation.v1.GetQuotasRequest.consistency:type_name -> organisation.v1.Consistency
-	16, // 17: organisation.v1.GetQuotasResponse.quotas:type_name -> organisation.v1.Quotas
-	17, // 18: organisation.v1.GetQuotasResponse.usage:type_name -> organisation.v1.Usage
-	16, // 19: organisation.v1.GetQuotasResponse.own_quotas:type_name -> organisation.v1.Quotas
-	16, // 20: organisation.v1.UpdateQuotasResponse.quotas:type_name -> organisation.v1.Quotas
-	17, // 21: organisation.v1.UpdateQuotasResponse.usage:type_name -> organisation.v1.Usage
-	0,  // 22: organisation.v1.GetRateLimitsRequest.consistency:type_name -> organisation.v1.Consistency
-	22, // 23: organisation.v1.GetRateLimitsResponse.limits:type_name -> organisation.v1.RateLimits
-	22, // 24: organisation.v1.GetRateLimitsResponse.applied:type_name -> organisation.v1.RateLimits
-	22, // 25: organisation.v1.UpdateRateLimitsRequest.limits:type_name -> organisation.v1.RateLimits
-	3,  // 26: organisation.v1.CreateProjectResponse.project:type_name -> organisation.v1.Project
-	0,  // 27: organisation.v1.GetProjectRequest.consistency:type_name -> organisation.v1.Consistency
-	3,  // 28: organisation.v1.GetProjectResponse.project:type_name -> organisation.v1.Project
-	51, // 29: organisation.v1.GetProjectsForOrganisationRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	0,  // 30: organisation.v1.GetProjectsForOrganisationRequest.consistency:type_name -> organisation.v1.Consistency
-	3,  // 31: organisation.v1.GetProjectsForOrganisationResponse.projects:type_name -> organisation.v1.Project
-	52, // 32: organisation.v1.GetProjectsForOrganisationResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	1,  // 33: organisation.v1.CreateAPIKeyRequest.access:type_name -> organisation.v1.APIKeyAccess
-	4,  // 34: organisation.v1.CreateAPIKeyResponse.api_key:type_name -> organisation.v1.APIKey
-	4,  // 35: organisation.v1.CreateActorKeyResponse.api_key:type_name -> organisation.v1.APIKey
-	4,  // 36: organisation.v1.CreateBackupKeyResponse.api_key:type_name -> organisation.v1.APIKey
-	51, // 37: organisation.v1.ListAPIKeysRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	0,  // 38: organisation.v1.ListAPIKeysRequest.consistency:type_name -> organisation.v1.Consistency
-	4,  // 39: organisation.v1.ListAPIKeysResponse.api_keys:type_name -> organisation.v1.APIKey
-	52, // 40: organisation.v1.ListAPIKeysResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	50, // 41: organisation.v1.InvalidateAPIKeyResponse.until:type_name -> google.protobuf.Timestamp
-	51, // 42: organisation.v1.WhoAmIRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	0,  // 43: organisation.v1.WhoAmIRequest.consistency:type_name -> organisation.v1.Consistency
-	4,  // 44: organisation.v1.WhoAmIResponse.api_key:type_name -> organisation.v1.APIKey
-	2,  // 45: organisation.v1.WhoAmIResponse.organisation:type_name -> organisation.v1.Organisation
-	5,  // 46: organisation.v1.WhoAmIResponse.assignments:type_name -> organisation.v1.Assignment
-	52, // 47: organisation.v1.WhoAmIResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	49, // 48: organisation.v1.WhoAmIResponse.person:type_name -> organisation.v1.Person
-	47, // 49: organisation.v1.WhoAmIResponse.lineage:type_name -> organisation.v1.Lineage
-	48, // 50: organisation.v1.Lineage.ancestors:type_name -> organisation.v1.Ancestor
-	50, // 51: organisation.v1.Ancestor.time:type_name -> google.protobuf.Timestamp
-	50, // 52: organisation.v1.Person.until:type_name -> google.protobuf.Timestamp
-	6,  // 53: organisation.v1.OrganisationService.CreateOrganisation:input_type -> organisation.v1.CreateOrganisationRequest
-	8,  // 54: organisation.v1.OrganisationService.GetOrganisation:input_type -> organisation.v1.GetOrganisationRequest
-	10, // 55: organisation.v1.OrganisationService.ListOrganisations:input_type -> organisation.v1.ListOrganisationsRequest
-	12, // 56: organisation.v1.OrganisationService.UpdateOrganisation:input_type -> organisation.v1.UpdateOrganisationRequest
-	14, // 57: organisation.v1.OrganisationService.DeleteOrganisation:input_type -> organisation.v1.DeleteOrganisationRequest
-	18, // 58: organisation.v1.OrganisationService.GetQuotas:input_type -> organisation.v1.GetQuotasRequest
-	20, // 59: organisation.v1.OrganisationService.UpdateQuotas:input_type -> organisation.v1.UpdateQuotasRequest
-	23, // 60: organisation.v1.OrganisationService.GetRateLimits:input_type -> organisation.v1.GetRateLimitsRequest
-	25, // 61: organisation.v1.OrganisationService.UpdateRateLimits:input_type -> organisation.v1.UpdateRateLimitsRequest
-	27, // 62: organisation.v1.OrganisationService.CreateProject:input_type -> organisation.v1.CreateProjectRequest
-	29, // 63: organisation.v1.OrganisationService.GetProject:input_type -> organisation.v1.GetProjectRequest
-	31, // 64: organisation.v1.OrganisationService.GetProjectsForOrganisation:input_type -> organisation.v1.GetProjectsForOrganisationRequest
-	33, // 65: organisation.v1.OrganisationService.DeleteProject:input_type -> organisation.v1.DeleteProjectRequest
-	35, // 66: organisation.v1.OrganisationService.CreateAPIKey:input_type -> organisation.v1.CreateAPIKeyRequest
-	37, // 67: organisation.v1.OrganisationService.CreateActorKey:input_type -> organisation.v1.CreateActorKeyRequest
-	39, // 68: organisation.v1.OrganisationService.CreateBackupKey:input_type -> organisation.v1.CreateBackupKeyRequest
-	41, // 69: organisation.v1.OrganisationService.ListAPIKeys:input_type -> organisation.v1.ListAPIKeysRequest
-	43, // 70: organisation.v1.OrganisationService.InvalidateAPIKey:input_type -> organisation.v1.InvalidateAPIKeyRequest
-	45, // 71: organisation.v1.OrganisationService.WhoAmI:input_type -> organisation.v1.WhoAmIRequest
-	7,  // 72: organisation.v1.OrganisationService.CreateOrganisation:output_type -> organisation.v1.CreateOrganisationResponse
-	9,  // 73: organisation.v1.OrganisationService.GetOrganisation:output_type -> organisation.v1.GetOrganisationResponse
-	11, // 74: organisation.v1.OrganisationService.ListOrganisations:output_type -> organisation.v1.ListOrganisationsResponse
-	13, // 75: organisation.v1.OrganisationService.UpdateOrganisation:output_type -> organisation.v1.UpdateOrganisationResponse
-	15, // 76: organisation.v1.OrganisationService.DeleteOrganisation:output_type -> organisation.v1.DeleteOrganisationResponse
-	19, // 77: organisation.v1.OrganisationService.GetQuotas:output_type -> organisation.v1.GetQuotasResponse
-	21, // 78: organisation.v1.OrganisationService.UpdateQuotas:output_type -> organisation.v1.UpdateQuotasResponse
-	24, // 79: organisation.v1.OrganisationService.GetRateLimits:output_type -> organisation.v1.GetRateLimitsResponse
-	26, // 80: organisation.v1.OrganisationService.UpdateRateLimits:output_type -> organisation.v1.UpdateRateLimitsResponse
-	28, // 81: organisation.v1.OrganisationService.CreateProject:output_type -> organisation.v1.CreateProjectResponse
-	30, // 82: organisation.v1.OrganisationService.GetProject:output_type -> organisation.v1.GetProjectResponse
-	32, // 83: organisation.v1.OrganisationService.GetProjectsForOrganisation:output_type -> organisation.v1.GetProjectsForOrganisationResponse
-	34, // 84: organisation.v1.OrganisationService.DeleteProject:output_type -> organisation.v1.DeleteProjectResponse
-	36, // 85: organisation.v1.OrganisationService.CreateAPIKey:output_type -> organisation.v1.CreateAPIKeyResponse
-	38, // 86: organisation.v1.OrganisationService.CreateActorKey:output_type -> organisation.v1.CreateActorKeyResponse
-	40, // 87: organisation.v1.OrganisationService.CreateBackupKey:output_type -> organisation.v1.CreateBackupKeyResponse
-	42, // 88: organisation.v1.OrganisationService.ListAPIKeys:output_type -> organisation.v1.ListAPIKeysResponse
-	44, // 89: organisation.v1.OrganisationService.InvalidateAPIKey:output_type -> organisation.v1.InvalidateAPIKeyResponse
-	46, // 90: organisation.v1.OrganisationService.WhoAmI:output_type -> organisation.v1.WhoAmIResponse
-	72, // [72:91] is the sub-list for method output_type
-	53, // [53:72] is the sub-list for method input_type
-	53, // [53:53] is the sub-list for extension type_name
-	53, // [53:53] is the sub-list for extension extendee
-	0,  // [0:53] is the sub-list for field type_name
+	51, // 5: organisation.v1.APIKey.until:type_name -> google.protobuf.Timestamp
+	5,  // 6: organisation.v1.APIKey.unconfined:type_name -> organisation.v1.Unconfined
+	51, // 7: organisation.v1.Assignment.until:type_name -> google.protobuf.Timestamp
+	2,  // 8: organisation.v1.CreateOrganisationResponse.organisation:type_name -> organisation.v1.Organisation
+	4,  // 9: organisation.v1.CreateOrganisationResponse.api_key:type_name -> organisation.v1.APIKey
+	0,  // 10: organisation.v1.GetOrganisationRequest.consistency:type_name -> organisation.v1.Consistency
+	2,  // 11: organisation.v1.GetOrganisationResponse.organisation:type_name -> organisation.v1.Organisation
+	52, // 12: organisation.v1.ListOrganisationsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	0,  // 13: organisation.v1.ListOrganisationsRequest.consistency:type_name -> organisation.v1.Consistency
+	2,  // 14: organisation.v1.ListOrganisationsResponse.organisations:type_name -> organisation.v1.Organisation
+	53, // 15: organisation.v1.ListOrganisationsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	2,  // 16: organisation.v1.UpdateOrganisationResponse.organisation:type_name -> organisation.v1.Organisation
+	0,  // 17: organisation.v1.GetQuotasRequest.consistency:type_name -> organisation.v1.Consistency
+	17, // 18: organisation.v1.GetQuotasResponse.quotas:type_name -> organisation.v1.Quotas
+	18, // 19: organisation.v1.GetQuotasResponse.usage:type_name -> organisation.v1.Usage
+	17, // 20: organisation.v1.GetQuotasResponse.own_quotas:type_name -> organisation.v1.Quotas
+	17, // 21: organisation.v1.UpdateQuotasResponse.quotas:type_name -> organisation.v1.Quotas
+	18, // 22: organisation.v1.UpdateQuotasResponse.usage:type_name -> organisation.v1.Usage
+	0,  // 23: organisation.v1.GetRateLimitsRequest.consistency:type_name -> organisation.v1.Consistency
+	23, // 24: organisation.v1.GetRateLimitsResponse.limits:type_name -> organisation.v1.RateLimits
+	23, // 25: organisation.v1.GetRateLimitsResponse.applied:type_name -> organisation.v1.RateLimits
+	23, // 26: organisation.v1.UpdateRateLimitsRequest.limits:type_name -> organisation.v1.RateLimits
+	3,  // 27: organisation.v1.CreateProjectResponse.project:type_name -> organisation.v1.Project
+	0,  // 28: organisation.v1.GetProjectRequest.consistency:type_name -> organisation.v1.Consistency
+	3,  // 29: organisation.v1.GetProjectResponse.project:type_name -> organisation.v1.Project
+	52, // 30: organisation.v1.GetProjectsForOrganisationRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	0,  // 31: organisation.v1.GetProjectsForOrganisationRequest.consistency:type_name -> organisation.v1.Consistency
+	3,  // 32: organisation.v1.GetProjectsForOrganisationResponse.projects:type_name -> organisation.v1.Project
+	53, // 33: organisation.v1.GetProjectsForOrganisationResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	1,  // 34: organisation.v1.CreateAPIKeyRequest.access:type_name -> organisation.v1.APIKeyAccess
+	4,  // 35: organisation.v1.CreateAPIKeyResponse.api_key:type_name -> organisation.v1.APIKey
+	4,  // 36: organisation.v1.CreateActorKeyResponse.api_key:type_name -> organisation.v1.APIKey
+	4,  // 37: organisation.v1.CreateBackupKeyResponse.api_key:type_name -> organisation.v1.APIKey
+	52, // 38: organisation.v1.ListAPIKeysRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	0,  // 39: organisation.v1.ListAPIKeysRequest.consistency:type_name -> organisation.v1.Consistency
+	4,  // 40: organisation.v1.ListAPIKeysResponse.api_keys:type_name -> organisation.v1.APIKey
+	53, // 41: organisation.v1.ListAPIKeysResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	51, // 42: organisation.v1.InvalidateAPIKeyResponse.until:type_name -> google.protobuf.Timestamp
+	52, // 43: organisation.v1.WhoAmIRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	0,  // 44: organisation.v1.WhoAmIRequest.consistency:type_name -> organisation.v1.Consistency
+	4,  // 45: organisation.v1.WhoAmIResponse.api_key:type_name -> organisation.v1.APIKey
+	2,  // 46: organisation.v1.WhoAmIResponse.organisation:type_name -> organisation.v1.Organisation
+	6,  // 47: organisation.v1.WhoAmIResponse.assignments:type_name -> organisation.v1.Assignment
+	53, // 48: organisation.v1.WhoAmIResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	50, // 49: organisation.v1.WhoAmIResponse.person:type_name -> organisation.v1.Person
+	48, // 50: organisation.v1.WhoAmIResponse.lineage:type_name -> organisation.v1.Lineage
+	49, // 51: organisation.v1.Lineage.ancestors:type_name -> organisation.v1.Ancestor
+	51, // 52: organisation.v1.Ancestor.time:type_name -> google.protobuf.Timestamp
+	51, // 53: organisation.v1.Person.until:type_name -> google.protobuf.Timestamp
+	7,  // 54: organisation.v1.OrganisationService.CreateOrganisation:input_type -> organisation.v1.CreateOrganisationRequest
+	9,  // 55: organisation.v1.OrganisationService.GetOrganisation:input_type -> organisation.v1.GetOrganisationRequest
+	11, // 56: organisation.v1.OrganisationService.ListOrganisations:input_type -> organisation.v1.ListOrganisationsRequest
+	13, // 57: organisation.v1.OrganisationService.UpdateOrganisation:input_type -> organisation.v1.UpdateOrganisationRequest
+	15, // 58: organisation.v1.OrganisationService.DeleteOrganisation:input_type -> organisation.v1.DeleteOrganisationRequest
+	19, // 59: organisation.v1.OrganisationService.GetQuotas:input_type -> organisation.v1.GetQuotasRequest
+	21, // 60: organisation.v1.OrganisationService.UpdateQuotas:input_type -> organisation.v1.UpdateQuotasRequest
+	24, // 61: organisation.v1.OrganisationService.GetRateLimits:input_type -> organisation.v1.GetRateLimitsRequest
+	26, // 62: organisation.v1.OrganisationService.UpdateRateLimits:input_type -> organisation.v1.UpdateRateLimitsRequest
+	28, // 63: organisation.v1.OrganisationService.CreateProject:input_type -> organisation.v1.CreateProjectRequest
+	30, // 64: organisation.v1.OrganisationService.GetProject:input_type -> organisation.v1.GetProjectRequest
+	32, // 65: organisation.v1.OrganisationService.GetProjectsForOrganisation:input_type -> organisation.v1.GetProjectsForOrganisationRequest
+	34, // 66: organisation.v1.OrganisationService.DeleteProject:input_type -> organisation.v1.DeleteProjectRequest
+	36, // 67: organisation.v1.OrganisationService.CreateAPIKey:input_type -> organisation.v1.CreateAPIKeyRequest
+	38, // 68: organisation.v1.OrganisationService.CreateActorKey:input_type -> organisation.v1.CreateActorKeyRequest
+	40, // 69: organisation.v1.OrganisationService.CreateBackupKey:input_type -> organisation.v1.CreateBackupKeyRequest
+	42, // 70: organisation.v1.OrganisationService.ListAPIKeys:input_type -> organisation.v1.ListAPIKeysRequest
+	44, // 71: organisation.v1.OrganisationService.InvalidateAPIKey:input_type -> organisation.v1.InvalidateAPIKeyRequest
+	46, // 72: organisation.v1.OrganisationService.WhoAmI:input_type -> organisation.v1.WhoAmIRequest
+	8,  // 73: organisation.v1.OrganisationService.CreateOrganisation:output_type -> organisation.v1.CreateOrganisationResponse
+	10, // 74: organisation.v1.OrganisationService.GetOrganisation:output_type -> organisation.v1.GetOrganisationResponse
+	12, // 75: organisation.v1.OrganisationService.ListOrganisations:output_type -> organisation.v1.ListOrganisationsResponse
+	14, // 76: organisation.v1.OrganisationService.UpdateOrganisation:output_type -> organisation.v1.UpdateOrganisationResponse
+	16, // 77: organisation.v1.OrganisationService.DeleteOrganisation:output_type -> organisation.v1.DeleteOrganisationResponse
+	20, // 78: organisation.v1.OrganisationService.GetQuotas:output_type -> organisation.v1.GetQuotasResponse
+	22, // 79: organisation.v1.OrganisationService.UpdateQuotas:output_type -> organisation.v1.UpdateQuotasResponse
+	25, // 80: organisation.v1.OrganisationService.GetRateLimits:output_type -> organisation.v1.GetRateLimitsResponse
+	27, // 81: organisation.v1.OrganisationService.UpdateRateLimits:output_type -> organisation.v1.UpdateRateLimitsResponse
+	29, // 82: organisation.v1.OrganisationService.CreateProject:output_type -> organisation.v1.CreateProjectResponse
+	31, // 83: organisation.v1.OrganisationService.GetProject:output_type -> organisation.v1.GetProjectResponse
+	33, // 84: organisation.v1.OrganisationService.GetProjectsForOrganisation:output_type -> organisation.v1.GetProjectsForOrganisationResponse
+	35, // 85: organisation.v1.OrganisationService.DeleteProject:output_type -> organisation.v1.DeleteProjectResponse
+	37, // 86: organisation.v1.OrganisationService.CreateAPIKey:output_type -> organisation.v1.CreateAPIKeyResponse
+	39, // 87: organisation.v1.OrganisationService.CreateActorKey:output_type -> organisation.v1.CreateActorKeyResponse
+	41, // 88: organisation.v1.OrganisationService.CreateBackupKey:output_type -> organisation.v1.CreateBackupKeyResponse
+	43, // 89: organisation.v1.OrganisationService.ListAPIKeys:output_type -> organisation.v1.ListAPIKeysResponse
+	45, // 90: organisation.v1.OrganisationService.InvalidateAPIKey:output_type -> organisation.v1.InvalidateAPIKeyResponse
+	47, // 91: organisation.v1.OrganisationService.WhoAmI:output_type -> organisation.v1.WhoAmIResponse
+	73, // [73:92] is the sub-list for method output_type
+	54, // [54:73] is the sub-list for method input_type
+	54, // [54:54] is the sub-list for extension type_name
+	54, // [54:54] is the sub-list for extension extendee
+	0,  // [0:54] is the sub-list for field type_name
 }
 
 func init() { file_proto_organisation_v1_organisation_service_proto_init() }
@@ -4081,13 +4158,13 @@ func file_proto_organisation_v1_organisation_service_proto_init() {
 		return
 	}
 	file_proto_organisation_v1_organisation_service_proto_msgTypes[2].OneofWrappers = []any{}
-	file_proto_organisation_v1_organisation_service_proto_msgTypes[3].OneofWrappers = []any{}
-	file_proto_organisation_v1_organisation_service_proto_msgTypes[8].OneofWrappers = []any{}
-	file_proto_organisation_v1_organisation_service_proto_msgTypes[29].OneofWrappers = []any{}
-	file_proto_organisation_v1_organisation_service_proto_msgTypes[39].OneofWrappers = []any{}
-	file_proto_organisation_v1_organisation_service_proto_msgTypes[42].OneofWrappers = []any{}
+	file_proto_organisation_v1_organisation_service_proto_msgTypes[4].OneofWrappers = []any{}
+	file_proto_organisation_v1_organisation_service_proto_msgTypes[9].OneofWrappers = []any{}
+	file_proto_organisation_v1_organisation_service_proto_msgTypes[30].OneofWrappers = []any{}
+	file_proto_organisation_v1_organisation_service_proto_msgTypes[40].OneofWrappers = []any{}
 	file_proto_organisation_v1_organisation_service_proto_msgTypes[43].OneofWrappers = []any{}
 	file_proto_organisation_v1_organisation_service_proto_msgTypes[44].OneofWrappers = []any{}
+	file_proto_organisation_v1_organisation_service_proto_msgTypes[45].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		TypeRegistry: registry.Types,
@@ -4096,7 +4173,7 @@ func file_proto_organisation_v1_organisation_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_organisation_v1_organisation_service_proto_rawDesc), len(file_proto_organisation_v1_organisation_service_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   48,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

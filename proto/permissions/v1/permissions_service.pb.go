@@ -386,9 +386,11 @@ type Role struct {
 	// The role's scope, which is also the end of its name. Unset if it is unscoped.
 	Scope *string `protobuf:"bytes,123,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
 	// The deployment that declares the role, if any. Nobody else can rename or widen it.
-	Deployment    *string `protobuf:"bytes,124,opt,name=deployment,proto3,oneof" json:"deployment,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Deployment *string `protobuf:"bytes,124,opt,name=deployment,proto3,oneof" json:"deployment,omitempty"`
+	// Whether tenants can grant and include the role even if it has reserved permissions.
+	TenantGrantable *bool `protobuf:"varint,125,opt,name=tenant_grantable,json=tenantGrantable,proto3,oneof" json:"tenant_grantable,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Role) Reset() {
@@ -496,6 +498,13 @@ func (x *Role) GetDeployment() string {
 		return *x.Deployment
 	}
 	return ""
+}
+
+func (x *Role) GetTenantGrantable() bool {
+	if x != nil && x.TenantGrantable != nil {
+		return *x.TenantGrantable
+	}
+	return false
 }
 
 // IncludedRoles lists the roles that a role includes. The role has all of their permissions,
@@ -1838,8 +1847,11 @@ type CreateRoleRequest struct {
 	// permission, even if it is listed in permissions. The exception is one that comes only on
 	// conditions: to make it unconditional, list it in permissions and set this field.
 	IncludedRoles *IncludedRoles `protobuf:"bytes,120,opt,name=included_roles,json=includedRoles,proto3,oneof" json:"included_roles,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Let tenants grant and include the role even if it has reserved permissions. Only for an
+	// unscoped role. If omitted, an existing role keeps its setting.
+	TenantGrantable *bool `protobuf:"varint,125,opt,name=tenant_grantable,json=tenantGrantable,proto3,oneof" json:"tenant_grantable,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *CreateRoleRequest) Reset() {
@@ -1921,6 +1933,13 @@ func (x *CreateRoleRequest) GetIncludedRoles() *IncludedRoles {
 	return nil
 }
 
+func (x *CreateRoleRequest) GetTenantGrantable() bool {
+	if x != nil && x.TenantGrantable != nil {
+		return *x.TenantGrantable
+	}
+	return false
+}
+
 // CreateRoleResponse contains the role.
 type CreateRoleResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1946,6 +1965,8 @@ type CreateRoleResponse struct {
 	Conditions []string `protobuf:"bytes,122,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	// The role's scope, which is also the end of its name. Unset if it is unscoped.
 	Scope *string `protobuf:"bytes,123,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
+	// Whether tenants can grant and include the role even if it has reserved permissions.
+	TenantGrantable *bool `protobuf:"varint,125,opt,name=tenant_grantable,json=tenantGrantable,proto3,oneof" json:"tenant_grantable,omitempty"`
 	// Set only by nodes that accept changes of mapped records. Others fail with MAPPED_RECORD.
 	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
 	unknownFields  protoimpl.UnknownFields
@@ -2050,6 +2071,13 @@ func (x *CreateRoleResponse) GetScope() string {
 		return *x.Scope
 	}
 	return ""
+}
+
+func (x *CreateRoleResponse) GetTenantGrantable() bool {
+	if x != nil && x.TenantGrantable != nil {
+		return *x.TenantGrantable
+	}
+	return false
 }
 
 func (x *CreateRoleResponse) GetMappingWarning() string {
@@ -2172,9 +2200,11 @@ type GetRoleResponse struct {
 	// The role's scope, which is also the end of its name. Unset if it is unscoped.
 	Scope *string `protobuf:"bytes,123,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
 	// The deployment that declares the role, if any. Nobody else can rename or widen it.
-	Deployment    *string `protobuf:"bytes,124,opt,name=deployment,proto3,oneof" json:"deployment,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Deployment *string `protobuf:"bytes,124,opt,name=deployment,proto3,oneof" json:"deployment,omitempty"`
+	// Whether tenants can grant and include the role even if it has reserved permissions.
+	TenantGrantable *bool `protobuf:"varint,125,opt,name=tenant_grantable,json=tenantGrantable,proto3,oneof" json:"tenant_grantable,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *GetRoleResponse) Reset() {
@@ -2298,6 +2328,13 @@ func (x *GetRoleResponse) GetDeployment() string {
 	return ""
 }
 
+func (x *GetRoleResponse) GetTenantGrantable() bool {
+	if x != nil && x.TenantGrantable != nil {
+		return *x.TenantGrantable
+	}
+	return false
+}
+
 // UpdateRoleRequest describes the update to a role.
 type UpdateRoleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2317,8 +2354,11 @@ type UpdateRoleRequest struct {
 	OnBehalfOf string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
 	// The roles to include, as in CreateRoleRequest. If omitted, the included roles are unchanged.
 	IncludedRoles *IncludedRoles `protobuf:"bytes,120,opt,name=included_roles,json=includedRoles,proto3,oneof" json:"included_roles,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Let tenants grant and include the role even if it has reserved permissions. Only for an
+	// unscoped role. If omitted, an existing role keeps its setting.
+	TenantGrantable *bool `protobuf:"varint,125,opt,name=tenant_grantable,json=tenantGrantable,proto3,oneof" json:"tenant_grantable,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *UpdateRoleRequest) Reset() {
@@ -2407,6 +2447,13 @@ func (x *UpdateRoleRequest) GetIncludedRoles() *IncludedRoles {
 	return nil
 }
 
+func (x *UpdateRoleRequest) GetTenantGrantable() bool {
+	if x != nil && x.TenantGrantable != nil {
+		return *x.TenantGrantable
+	}
+	return false
+}
+
 // UpdateRoleResponse contains the updated role.
 type UpdateRoleResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2432,6 +2479,8 @@ type UpdateRoleResponse struct {
 	Conditions []string `protobuf:"bytes,122,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	// The role's scope, which is also the end of its name. Unset if it is unscoped.
 	Scope *string `protobuf:"bytes,123,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
+	// Whether tenants can grant and include the role even if it has reserved permissions.
+	TenantGrantable *bool `protobuf:"varint,125,opt,name=tenant_grantable,json=tenantGrantable,proto3,oneof" json:"tenant_grantable,omitempty"`
 	// Set only by nodes that accept changes of mapped records. Others fail with MAPPED_RECORD.
 	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
 	unknownFields  protoimpl.UnknownFields
@@ -2536,6 +2585,13 @@ func (x *UpdateRoleResponse) GetScope() string {
 		return *x.Scope
 	}
 	return ""
+}
+
+func (x *UpdateRoleResponse) GetTenantGrantable() bool {
+	if x != nil && x.TenantGrantable != nil {
+		return *x.TenantGrantable
+	}
+	return false
 }
 
 func (x *UpdateRoleResponse) GetMappingWarning() string {
@@ -4200,7 +4256,7 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x02on\x18\x02 \x01(\tR\x02on\x12\x1e\n" +
 	"\n" +
 	"conditions\x18\x03 \x03(\tR\n" +
-	"conditions\"\xee\x03\n" +
+	"conditions\"\xb3\x04\n" +
 	"\x04Role\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
 	"\x0forganisation_id\x18\x02 \x01(\tR\x0eorganisationId\x12\x12\n" +
@@ -4216,11 +4272,13 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x05scope\x18{ \x01(\tH\x02R\x05scope\x88\x01\x01\x12#\n" +
 	"\n" +
 	"deployment\x18| \x01(\tH\x03R\n" +
-	"deployment\x88\x01\x01B\x11\n" +
+	"deployment\x88\x01\x01\x12.\n" +
+	"\x10tenant_grantable\x18} \x01(\bH\x04R\x0ftenantGrantable\x88\x01\x01B\x11\n" +
 	"\x0f_included_rolesB\b\n" +
 	"\x06_untilB\b\n" +
 	"\x06_scopeB\r\n" +
-	"\v_deployment\"\x80\x01\n" +
+	"\v_deploymentB\x13\n" +
+	"\x11_tenant_grantable\"\x80\x01\n" +
 	"\rIncludedRoles\x12\x14\n" +
 	"\x05roles\x18\x01 \x03(\tR\x05roles\x12 \n" +
 	"\vpermissions\x18\x02 \x03(\tR\vpermissions\x127\n" +
@@ -4350,7 +4408,7 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x11_unfinished_split\"9\n" +
 	"\x0fUnfinishedSplit\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
-	"\x04like\x18\x02 \x01(\tR\x04like\"\xa6\x02\n" +
+	"\x04like\x18\x02 \x01(\tR\x04like\"\xeb\x02\n" +
 	"\x11CreateRoleRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -4359,8 +4417,10 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x06reason\x18p \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18q \x01(\tR\n" +
 	"onBehalfOf\x12I\n" +
-	"\x0eincluded_roles\x18x \x01(\v2\x1d.permissions.v1.IncludedRolesH\x00R\rincludedRoles\x88\x01\x01B\x11\n" +
-	"\x0f_included_roles\"\xe0\x03\n" +
+	"\x0eincluded_roles\x18x \x01(\v2\x1d.permissions.v1.IncludedRolesH\x00R\rincludedRoles\x88\x01\x01\x12.\n" +
+	"\x10tenant_grantable\x18} \x01(\bH\x01R\x0ftenantGrantable\x88\x01\x01B\x11\n" +
+	"\x0f_included_rolesB\x13\n" +
+	"\x11_tenant_grantable\"\xa5\x04\n" +
 	"\x12CreateRoleResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
 	"\x0forganisation_id\x18\x02 \x01(\tR\x0eorganisationId\x12\x12\n" +
@@ -4373,17 +4433,19 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\n" +
 	"conditions\x18z \x03(\tR\n" +
 	"conditions\x12\x19\n" +
-	"\x05scope\x18{ \x01(\tH\x01R\x05scope\x88\x01\x01\x12-\n" +
-	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x02R\x0emappingWarning\x88\x01\x01B\x11\n" +
+	"\x05scope\x18{ \x01(\tH\x01R\x05scope\x88\x01\x01\x12.\n" +
+	"\x10tenant_grantable\x18} \x01(\bH\x02R\x0ftenantGrantable\x88\x01\x01\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x03R\x0emappingWarning\x88\x01\x01B\x11\n" +
 	"\x0f_included_rolesB\b\n" +
-	"\x06_scopeB\x12\n" +
+	"\x06_scopeB\x13\n" +
+	"\x11_tenant_grantableB\x12\n" +
 	"\x10_mapping_warning\"\xbb\x01\n" +
 	"\x0eGetRoleRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12!\n" +
 	"\fcount_grants\x18d \x01(\bR\vcountGrants\x12=\n" +
 	"\vconsistency\x18n \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
-	"\x05token\x18o \x01(\tR\x05token\"\xac\x04\n" +
+	"\x05token\x18o \x01(\tR\x05token\"\xf1\x04\n" +
 	"\x0fGetRoleResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
 	"\x0forganisation_id\x18\x02 \x01(\tR\x0eorganisationId\x12\x12\n" +
@@ -4402,12 +4464,14 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x05scope\x18{ \x01(\tH\x03R\x05scope\x88\x01\x01\x12#\n" +
 	"\n" +
 	"deployment\x18| \x01(\tH\x04R\n" +
-	"deployment\x88\x01\x01B\t\n" +
+	"deployment\x88\x01\x01\x12.\n" +
+	"\x10tenant_grantable\x18} \x01(\bH\x05R\x0ftenantGrantable\x88\x01\x01B\t\n" +
 	"\a_grantsB\x0e\n" +
 	"\f_more_grantsB\x11\n" +
 	"\x0f_included_rolesB\b\n" +
 	"\x06_scopeB\r\n" +
-	"\v_deployment\"\xb6\x02\n" +
+	"\v_deploymentB\x13\n" +
+	"\x11_tenant_grantable\"\xfb\x02\n" +
 	"\x11UpdateRoleRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
@@ -4417,8 +4481,10 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x06reason\x18p \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18q \x01(\tR\n" +
 	"onBehalfOf\x12I\n" +
-	"\x0eincluded_roles\x18x \x01(\v2\x1d.permissions.v1.IncludedRolesH\x00R\rincludedRoles\x88\x01\x01B\x11\n" +
-	"\x0f_included_roles\"\xe0\x03\n" +
+	"\x0eincluded_roles\x18x \x01(\v2\x1d.permissions.v1.IncludedRolesH\x00R\rincludedRoles\x88\x01\x01\x12.\n" +
+	"\x10tenant_grantable\x18} \x01(\bH\x01R\x0ftenantGrantable\x88\x01\x01B\x11\n" +
+	"\x0f_included_rolesB\x13\n" +
+	"\x11_tenant_grantable\"\xa5\x04\n" +
 	"\x12UpdateRoleResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
 	"\x0forganisation_id\x18\x02 \x01(\tR\x0eorganisationId\x12\x12\n" +
@@ -4431,10 +4497,12 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\n" +
 	"conditions\x18z \x03(\tR\n" +
 	"conditions\x12\x19\n" +
-	"\x05scope\x18{ \x01(\tH\x01R\x05scope\x88\x01\x01\x12-\n" +
-	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x02R\x0emappingWarning\x88\x01\x01B\x11\n" +
+	"\x05scope\x18{ \x01(\tH\x01R\x05scope\x88\x01\x01\x12.\n" +
+	"\x10tenant_grantable\x18} \x01(\bH\x02R\x0ftenantGrantable\x88\x01\x01\x12-\n" +
+	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x03R\x0emappingWarning\x88\x01\x01B\x11\n" +
 	"\x0f_included_rolesB\b\n" +
-	"\x06_scopeB\x12\n" +
+	"\x06_scopeB\x13\n" +
+	"\x11_tenant_grantableB\x12\n" +
 	"\x10_mapping_warning\"\x80\x01\n" +
 	"\x11DeleteRoleRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x0e\n" +

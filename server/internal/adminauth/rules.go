@@ -15,7 +15,8 @@ type Rule struct {
 	Reach  Reach
 	Rights []Right
 	Owner  bool // the caller has to be one
-	// Question says that people who have signed in may ask it about themselves without rights, and about others only with.
+	// Question says that people who have signed in may ask it about themselves without rights, and about others only with. A confined
+	// key may ask it only about its own tenants.
 	Question bool
 	// Provisioning says that a provider's SCIM key may call it. That key may call nothing else.
 	Provisioning bool
@@ -72,6 +73,7 @@ var (
 	wholeProject  = Rule{Reach: InProject, Rights: append([]Right{{"principal.assignment.list", organisation}}, totals.Rights...)}
 	tenantHistory = Rule{Reach: InProject, Rights: []Right{{"audit.get", projectInPath.or(askedTenant)}}}
 	ofRelay       = Rule{Reach: InProject, Rights: []Right{{"principal.assignment.delete", allResources}}, Note: "also the role `editor`"}
+	check         = Rule{Reach: InProject, Question: true, Note: "none, but a tenant's key needs `principal.assignment.get` on each resource and parent"}
 	unimplemented = Rule{Note: "it fails with `UNIMPLEMENTED`"}
 )
 
@@ -97,10 +99,10 @@ var Rules = map[string]Rule{
 	"PermissionsService/GetUserPermissionsAndRolesOnResource": {Reach: InProject, Rights: []Right{{"principal.assignment.get", resource}}},
 	"PermissionsService/ListPrincipals":                       {Reach: InProject, Rights: []Right{{"principal.list", organisation}}},
 	"PermissionsService/GetAllAssignmentsForPrincipal":        {Reach: InProject, Rights: []Right{{"principal.assignment.list", principalOrEveryone}}},
-	"PermissionsService/Check":                                {Reach: InProject, Question: true},
+	"PermissionsService/Check":                                check,
 
 	// These exist only in the permio packages. Each needs what the call that it adapts needs.
-	"PermissionsService/BatchCheck": {Reach: InProject, Question: true},
+	"PermissionsService/BatchCheck": check,
 	"PermissionsService/ListAccess": {Reach: InProject, Question: true, Rights: []Right{{"permission.get", permissionAsked}, {"principal.assignment.list", principalAndGroups}}},
 	"PermissionsService/ListPrincipalsWithAccess": {Reach: InProject, Rights: []Right{
 		{"permission.get", permissionAsked}, {"principal.list", allOrAsked},
@@ -171,8 +173,8 @@ var Rules = map[string]Rule{
 		{"usage.get", organisation}, {"principal.list", organisation}, {"principal.assignment.list", organisation}, {"permission.list", organisation}, {"role.list", organisation},
 	}},
 
-	"AccessService/BatchCheck": {Reach: InProject, Question: true},
-	"AccessService/Filter":     {Reach: InProject, Question: true},
+	"AccessService/BatchCheck": check,
+	"AccessService/Filter":     check,
 	"AccessService/Explain":    {Reach: InProject, Rights: []Right{{"permission.get", permissionAsked}, {"principal.assignment.get", resource}, {"principal.assignment.list", principalAndGroups}}},
 	"AccessService/ListHolders": {Reach: InProject, Rights: []Right{
 		{"permission.get", permissionAsked}, {"role.get", roleAsked}, {"principal.list", allOrAsked},
@@ -370,6 +372,9 @@ func (c Call) Authorize() ([]fsm.Requirement, error) {
 	}
 	if r.Question && c.Caller.Person() != nil {
 		r.Rights = c.rightsOfPerson(r)
+	}
+	if r.Question && len(r.Rights) == 0 && c.Caller.IsConfined() {
+		r.Rights = []Right{inOwnTenant}
 	}
 	if len(r.Rights) == 0 {
 		return nil, nil

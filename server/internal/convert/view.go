@@ -170,6 +170,7 @@ func (v View) RoleMessage(r *fsm.Role) *permissionsv1.Role {
 		Id: r.ID.String(), OrganisationId: v.Organisation.String(), Name: r.Name, Description: r.Description,
 		Permissions: v.PermissionMessages(v.Project.RolePermissions(r)), IncludedRoles: v.IncludedRoles(r), ProjectName: v.Project.Name,
 		Conditions: ConditionTexts(r), Scope: v.ScopeOf(r.Name), Deployment: v.deploymentOf(fsm.DeclaredRole, r.Name),
+		TenantGrantable: OnlyTrue(r.TenantGrantable),
 	}
 }
 

@@ -159,9 +159,14 @@ func (p *Plan) definitionSteps(u *unit, scope fsm.Scope) (steps []Step) {
 	if gained, lost := p.deletedDifference(have, want); len(gained)+len(lost) > 0 {
 		steps = add(nil, &fsm.ChangeDeletedInRole{Scope: scope, Role: u.ID, Add: gained, Remove: lost})
 	}
+	var tenantGrantable *bool
+	if have.tenantGrantable != want.tenantGrantable {
+		tenantGrantable = &want.tenantGrantable
+	}
 	update := func(includes idSet) proto.Message {
 		return &permissionsv1.UpdateRoleRequest{
 			Id: id, Name: want.name, Description: want.description, Permissions: want.permissions.ids(), IncludedRoles: &permissionsv1.IncludedRoles{Roles: includes.ids()},
+			TenantGrantable: tenantGrantable,
 		}
 	}
 	if want.roles != "" && len(want.permissions.without(have.permissions)) > 0 {

@@ -25,6 +25,7 @@ type value struct {
 type definition struct {
 	name, description, conditions, types string
 	sensitive, reserved, enforced        bool
+	tenantGrantable                      bool
 	permissions, roles                   idSet // that a role has itself
 	dormant                              idSet // those that are deleted when the role is written, so that UpdateRole cannot name them
 	requirements                         requirementSet
@@ -112,7 +113,8 @@ func (v value) widens(other value) bool {
 	if own, others := v.definition().requirements, other.definition().requirements; own+others != "" && other.exists() {
 		return v.exists() && len(others.without(own)) > 0
 	}
-	return v.exists() && (!other.exists() || len(v.parts().without(other.parts())) > 0 || other.hasConditionBeyond(v))
+	becomesGrantable := v.definition().tenantGrantable && !other.definition().tenantGrantable
+	return v.exists() && (!other.exists() || becomesGrantable || len(v.parts().without(other.parts())) > 0 || other.hasConditionBeyond(v))
 }
 
 // parts returns the permissions and roles of a role, or those that a permission requires.
@@ -156,7 +158,7 @@ func transition(c *fsm.Change) (before, after value, ok bool) {
 		of = func(c fsm.Content) value {
 			return defined(definition{
 				name: c.Name, description: c.Description, conditions: c.Conditions, sensitive: c.Sensitive, reserved: c.Reserved, requirements: requirementsIn(&c),
-				types: c.Types, enforced: c.Enforced,
+				types: c.Types, enforced: c.Enforced, tenantGrantable: c.TenantGrantable,
 			})
 		}
 	}

@@ -446,6 +446,8 @@ PROJECT_EXISTS: >-
   The organisation already has a project with this name. Use that project, or choose another name.
 PROJECT_NOT_FOUND: >-
   The project does not exist in the caller's organisation. Look up its name with `remit project list`, or create it first.
+PROJECT_RESTRICTION: >-
+  A tenant can lift only the stops and closed resources that nobody but tenants has placed. Use a key for the whole project.
 PROVIDER_AMBIGUOUS: >-
   Several identity providers match the request. Specify the provider's name and your organisation's ID.
 PROVIDER_NOT_FOUND: >-
@@ -509,8 +511,8 @@ REQUEST_TOO_LARGE: >-
 REQUIREMENT_CYCLE: >-
   A permission would require itself, directly or through other permissions. Remove one of the requirements in the cycle.
 RESERVED_GRANT: >-
-  Changing a direct grant of a reserved permission needs an admin permission on the whole project. Grant a standard (unscoped) role that has
-  the permission, or use a key for the whole project.
+  A tenant cannot change a direct grant of a reserved permission, and can hand one out only through a tenant-grantable role. Use such a role,
+  or a key for the whole project.
 RESERVED_PERMISSION: >-
   A scoped role would list a reserved permission, or already lists one that you are reserving. Have the role include a standard
   (unscoped) role that has the permission instead.

@@ -42,8 +42,8 @@ func (s *Service) UpdatePermissionRules(ctx context.Context, req *accessv1.Updat
 	return resp, nil
 }
 
-// warnOfDirectGrants names the tenants that have direct grants of a newly reserved permission, and the roles that have it. Each further one in
-// a transaction gets a smaller share of the work. The change stands whatever this finds, so it never fails.
+// warnOfDirectGrants names the tenants that have direct grants of a newly reserved permission. Each further one in a transaction
+// gets a smaller share of the work. The change stands whatever this finds, so it never fails.
 func (s *Service) warnOfDirectGrants(ctx context.Context, c *rpc.Call, v convert.View, permission *fsm.Permission, nth int) (warnings []string) {
 	const maxNamed = 10
 	w := s.Work(ctx, c)
@@ -57,16 +57,6 @@ func (s *Service) warnOfDirectGrants(ctx context.Context, c *rpc.Call, v convert
 	}
 	if !isComplete || len(tenants) < len(found) {
 		warnings = append(warnings, fmt.Sprintf("more tenants may have direct grants of permission %q: list its holders to review them", permission.Name))
-	}
-	var roles []string
-	for role := range v.Project.WithBudget(w.Budget).RolesGiving("/", permission) {
-		if len(roles) < maxNamed && c.Caller.ReadsRole(v.Project, role) {
-			roles = append(roles, role.Name)
-		}
-	}
-	if len(roles) > 0 {
-		warnings = append(warnings, fmt.Sprintf("a tenant's key can still grant permission %q through these roles, unless you withhold role.get on them: %s",
-			permission.Name, strings.Join(roles, ", ")))
 	}
 	return warnings
 }

@@ -301,7 +301,7 @@ func isImpossible(err error, change *changesv1.Change) bool {
 	failed := rpc.StatusOf(err)
 	return slices.Contains([]codes.Code{codes.NotFound, codes.FailedPrecondition, codes.AlreadyExists, codes.InvalidArgument}, status.Code(failed)) &&
 		reason.Of(failed) != "REQUEST_TOO_LARGE" || change.GetLinkResource() != nil && reason.Of(failed) == "LIMIT_REACHED" ||
-		reason.Of(failed) == "RESERVED_GRANT" // the plan finds these itself, unless the permission is deleted
+		reason.Of(failed) == "RESERVED_GRANT" || reason.Of(failed) == "PROJECT_RESTRICTION" // the plan finds only some of these itself
 }
 
 // replayUndo answers a repeated request that undid a part. It has a cursor unless the history says that nothing remained.

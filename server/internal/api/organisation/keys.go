@@ -18,7 +18,7 @@ import (
 func keyMessage(k *fsm.Key) *organisationv1.APIKey {
 	return &organisationv1.APIKey{
 		Id: k.ID.String(), Name: k.Name, CreatedAt: convert.Timestamp(k.Created), Invalidated: k.Invalidated, ProjectName: k.Project, Until: convert.Until(k.Until),
-		ActorId: k.Actor, Backup: convert.OnlyTrue(k.Backup),
+		ActorId: k.Actor, Backup: convert.OnlyTrue(k.Backup), Confined: convert.OnlyTrue(k.IsConfined()),
 	}
 }
 
@@ -42,6 +42,7 @@ func (s *Service) CreateAPIKey(ctx context.Context, req *organisationv1.CreateAP
 		return nil, err
 	}
 	command := &fsm.CreateKey{Scope: v.Scope(), ID: c.Origin.Seed.ID("key"), Name: req.Name, Hash: hash, Operator: req.Operator}
+	command.Confinable = v.State.ConfinesTenants()
 	if roleName != "" {
 		builtIn, err := c.Project(fsm.BuiltInProject)
 		if err != nil {
@@ -81,7 +82,9 @@ func (s *Service) CreateActorKey(ctx context.Context, req *organisationv1.Create
 	if err != nil {
 		return nil, err
 	}
-	result, token, err := s.Write(ctx, c, &fsm.CreateKey{Scope: v.Scope(), ID: c.Origin.Seed.ID("key"), Name: req.Name, Hash: hash, Actor: req.ActorId})
+	result, token, err := s.Write(ctx, c, &fsm.CreateKey{
+		Scope: v.Scope(), ID: c.Origin.Seed.ID("key"), Name: req.Name, Hash: hash, Actor: req.ActorId, Confinable: v.State.ConfinesTenants(),
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -124,6 +127,9 @@ func (s *Service) ListAPIKeys(ctx context.Context, req *organisationv1.ListAPIKe
 	for _, k := range taken {
 		key := keyMessage(k)
 		key.Operator = v.State.IsOperator(k.ID)
+		if names := fsm.UnconfinedIn(c.Caller.Organisation, k); len(names) > 0 {
+			key.Unconfined = &organisationv1.Unconfined{ProjectNames: names}
+		}
 		if principal := fsm.KeyPrincipal(k.ID); showsAccess(c) && !k.Invalidated && c.MaySee("principal.assignment.list", "principal", principal) {
 			key.Access = accessOf(w, principal).Enum()
 		}

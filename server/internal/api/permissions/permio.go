@@ -83,7 +83,7 @@ func keepOmitted(c *rpc.Call, v convert.View, req *permissionsv1.CreateRoleReque
 	}
 	if len(req.Permissions) == 0 {
 		complete.Permissions = convert.All(v.Project.RolePermissions(role), convert.PermissionName)
-		if complete.Description == role.Description && req.IncludedRoles == nil {
+		if complete.Description == role.Description && req.IncludedRoles == nil && req.TenantGrantable == nil {
 			unchanged = role
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
 
@@ -26,6 +27,7 @@ func (s *Service) CreateRole(ctx context.Context, req *permissionsv1.CreateRoleR
 	}
 	result, token, err := s.Write(ctx, c, &fsm.PutRole{
 		Scope: v.Scope(), ID: c.Origin.Seed.ID("role"), Name: req.Name, Description: req.Description, Permissions: permissions, Includes: includes,
+		TenantGrantable: tenantGrantable(v, req.TenantGrantable),
 	})
 	if err != nil {
 		return nil, err
@@ -54,6 +56,14 @@ func (s *Service) GetRole(ctx context.Context, req *permissionsv1.GetRoleRequest
 	return resp, err
 }
 
+// tenantGrantable returns the setting for a command. During a rolling upgrade no role has it, so turning it off changes nothing.
+func tenantGrantable(v convert.View, requested *bool) *bool {
+	if requested != nil && !*requested && !v.State.ConfinesTenants() {
+		return nil
+	}
+	return requested
+}
+
 // UpdateRole replaces description and permissions, and renames if a name is
 // given.
 func (s *Service) UpdateRole(ctx context.Context, req *permissionsv1.UpdateRoleRequest) (*permissionsv1.UpdateRoleResponse, error) {
@@ -68,6 +78,7 @@ func (s *Service) UpdateRole(ctx context.Context, req *permissionsv1.UpdateRoleR
 	}
 	result, token, err := s.Write(ctx, c, &fsm.UpdateRole{
 		Scope: v.Scope(), ID: role.ID, Name: req.Name, Description: req.Description, Permissions: permissions, Includes: includes,
+		TenantGrantable: tenantGrantable(v, req.TenantGrantable),
 	})
 	if err != nil {
 		return nil, err

@@ -117,6 +117,7 @@ export interface HistoryRecord extends End {
   parent_uri?: string | null;
   requirements?: { id: string; name: string; on: string }[];
   reserved?: boolean | null;
+  tenant_grantable?: boolean | null;
   /** ResourceTypes as JSON, without its empty fields. */
   resource_types?: string | null;
   enforced?: boolean | null;
@@ -452,6 +453,7 @@ export interface Role extends Named, Scoped, Declared {
   description: string;
   permissions: Permission[];
   included_roles?: { roles: string[]; permissions: string[]; conditional_permissions?: string[] } | null;
+  tenant_grantable?: boolean | null;
 }
 
 /** A Group has an end in a list of those that somebody is in: that of the membership. */

@@ -99,13 +99,14 @@ function Recorded({ change, record = change.record }: { change: Change; record?:
   );
 }
 
-/** rulesOf words the rules of a permission, by keys that stay the same when a required one is renamed. */
+/** rulesOf words the rules of a permission or role, by keys that stay the same when a required one is renamed. */
 const rulesOf = (record: Change['record']): Named[] => [
   ...(record?.requirements ?? []).map(({ id, name, on }) => ({
     id: id + on,
     name: `requires ${requirementText({ permission: name, on })}`,
   })),
   ...(record?.reserved ? [{ id: 'reserved', name: 'reserved' }] : []),
+  ...(record?.tenant_grantable ? [{ id: 'tenant_grantable', name: 'tenant-grantable' }] : []),
 ];
 
 /** The parts that a role gained and lost, or the rules of a permission. */

@@ -8,7 +8,7 @@ import { Button } from '../parts/buttons';
 import { DeclaredNote, DeploymentFact, deploymentColumn } from '../parts/declared';
 import { ChangeDialog } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
-import { Filter, NamesField, Resembles, TextField, refuseChanged, refuseKnown } from '../parts/fields';
+import { Checkbox, Filter, NamesField, Resembles, TextField, refuseChanged, refuseKnown } from '../parts/fields';
 import { Entity } from '../parts/icon';
 import { Fact, Head, List, Table } from '../parts/layout';
 import { If, Link, Name, Names, NamesFact, PermissionName, Resource, RoleName, withNames } from '../parts/names';
@@ -108,6 +108,7 @@ function Summary({ role }: { role: Role }) {
       <Names all={names.slice(0, someNames)} />
       {names.length > someNames && ` and ${names.length - someNames} more`}
       <If all={role.conditions} />
+      {role.tenant_grantable && <span class="tag">tenant-grantable</span>}
     </>
   );
 }
@@ -130,6 +131,7 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
   const reserved = useReserved(true);
   const listedReserved = permissions.filter((one) => reserved.includes(one));
   const [roles, setRoles] = useState(included);
+  const [grantable, setGrantable] = useState(!!role?.tenant_grantable);
   const had = role?.conditions ?? [];
   const [conditions, setConditions] = useState(had.join('\n'));
   const typed = useDebounced(conditions);
@@ -150,6 +152,7 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
           description,
           permissions,
           ...(roles.length + included.length > 0 && { included_roles: { roles } }),
+          ...(!scope && grantable !== !!began?.tenant_grantable && { tenant_grantable: grantable }),
         };
         if (began) {
           const fresh = { project_name: project, consistency: 'FULLY_CONSISTENT' };
@@ -177,14 +180,9 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
         onChange={setPermissions}
         without={scope ? reserved : []}
       />
-      {listedReserved.length > 0 && (
+      {scope && listedReserved.length > 0 && (
         <Warning>
-          {scope
-            ? 'A scoped role cannot list reserved permissions'
-            : 'A tenant’s key can grant this role, and with it the reserved'}
-          {scope && ':'} <Names all={listedReserved} />.
-          {!scope &&
-            ' If tenants must not, grant that directly instead, or replace each such key’s role.get on /role with grants on the other roles.'}
+          A scoped role cannot list reserved permissions: <Names all={listedReserved} />.
         </Warning>
       )}
       <NamesField
@@ -195,6 +193,13 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
         onChange={setRoles}
         hint="The role inherits their permissions, with their conditions."
       />
+      {!scope && (reserved.length > 0 || role?.tenant_grantable) && (
+        <Checkbox
+          label="Tenants can grant it, even if it has reserved permissions"
+          checked={grantable}
+          onChange={setGrantable}
+        />
+      )}
       <TextField
         label="Conditions"
         rows={2}
