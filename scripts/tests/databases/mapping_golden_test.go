@@ -80,7 +80,7 @@ func (s *mappingRig) restoreGolden(release string, format int) (records []string
 // its transaction IDs, its catalog and remit's epoch. Those are replaced, or the relay would rightly take this for a copy, and load it.
 func (s *mappingRig) restoreFrom(dir, tables string, format int) (records []string) {
 	t := s.t
-	s.prints("", "snapshot restore --yes "+dir+"remit.snapshot")
+	s.prints("", "snapshot restore --hold=false --yes "+dir+"remit.snapshot")
 	s.exec(tables)
 	s.exec(readGolden(t, dir+"install.sql"))
 	s.exec(readGolden(t, dir+"rows.sql"))

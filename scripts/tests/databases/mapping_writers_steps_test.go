@@ -229,7 +229,7 @@ func (r *writersRun) saveSnapshot() (file string) {
 
 // restoreRemit leaves those hand-made records certain that have existed both at the time of the snapshot and now.
 func (r *writersRun) restoreRemit(snapshot string, earlier handMadeRecords) {
-	r.do("snapshot restore --yes " + snapshot)
+	r.do("snapshot restore --hold=false --yes " + snapshot)
 	later := r.hand
 	r.hand = handMadeRecords{earlier.certain, unionOf(earlier.uncertain, later.certain, later.uncertain)}
 	r.hand.doubt(func(f fact) bool { return !later.certain.contains(f) })

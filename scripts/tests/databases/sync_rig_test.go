@@ -194,7 +194,7 @@ func (s *syncRig) startPgBouncer() string {
 func (s *syncRig) backUp() (restore func()) {
 	file := filepath.Join(s.t.TempDir(), "backup")
 	s.prints("", "snapshot save "+file)
-	return func() { s.prints("", "snapshot restore --yes "+file) }
+	return func() { s.prints("", "snapshot restore --hold=false --yes "+file) }
 }
 
 func (s *syncRig) projectKey(role string) (variable string) {
