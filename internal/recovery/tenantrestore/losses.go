@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
@@ -19,6 +20,8 @@ type losses struct {
 	remains map[planner.Record]remainder
 	// closedLater are the resources that have been closed after the event that is being read.
 	closedLater map[string]bool
+	// requested reads the whole history, so it is called only if a resource has been removed.
+	requested func() requestedRemovals
 	// roles has the last definitions of deleted roles, without the roles that they included.
 	roles map[string]*planner.Definition
 	// includes tells, for the included roles that an update has named, whether the latest one added it.
@@ -57,7 +60,8 @@ func (b *builder) readLosses() *losses {
 		return l
 	}
 	names := b.currentNames()
-	b.eachEventSince(b.Tenant, func(event *historyv1.Event) {
+	l.requested = sync.OnceValue(func() requestedRemovals { return b.readRequestedRemovals(names) })
+	b.eachEventSince(eventQuery{path: b.Tenant}, func(event *historyv1.Event) {
 		isUndo := len(event.Undoes) > 0
 		for _, c := range slices.Backward(event.Changes) {
 			switch {
@@ -126,7 +130,7 @@ func (l *losses) noteRevocation(c *historyv1.Change, names currentNames) {
 			continue
 		}
 		switch {
-		case isRemoval && !l.isClosedLater(r.Resource):
+		case isRemoval && !l.isClosedLater(r.Resource) && !l.requested().covers(r):
 			l.remains[r] = remainder{until: planner.ExpiryOf(c.GetRecord().GetUntil()), isRemoved: true}
 		case isVisibleMove(c.Cause):
 			target := r

@@ -11,13 +11,24 @@ import (
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 )
 
+type eventQuery struct {
+	path       string
+	maxChanges uint32
+	// withRequests includes the removals that found nothing. A list with filters omits those, so it covers all projects and paths.
+	withRequests bool
+}
+
 // eachEvent visits the history of a path, newest first, until visit returns false. It returns the first page, whose token is that of the
 // read. With maxChanges 0, events have all their changes.
-func (r *restore) eachEvent(path string, maxChanges uint32, visit func(*historyv1.Event) bool) (first *historyv1.ListEventsResponse, err error) {
+func (r *restore) eachEvent(q eventQuery, visit func(*historyv1.Event) bool) (first *historyv1.ListEventsResponse, err error) {
 	const pageEvents = 20
 	request := &historyv1.ListEventsRequest{
-		ProjectName: r.c.Project, ResourceUri: path, MaxChanges: maxChanges, Pagination: api.Page(2),
+		ProjectName: r.c.Project, ResourceUri: q.path, MaxChanges: q.maxChanges, Pagination: api.Page(2),
 		Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
+	}
+	if q.withRequests {
+		request.ProjectName = ""
+		request.IncludeRequests = new(true)
 	}
 	for {
 		page, err := historyv1.NewHistoryServiceClient(r.c.Node()).ListEvents(r.cmd.Context(), request)
@@ -61,7 +72,7 @@ func (w *watch) check() error {
 	var conflict *historyv1.Event
 	started, hasOthers := time.Now(), false
 	scan := func(maxChanges uint32) (*historyv1.ListEventsResponse, error) {
-		return w.eachEvent(string(w.tenant), maxChanges, func(event *historyv1.Event) bool {
+		return w.eachEvent(eventQuery{path: string(w.tenant), maxChanges: maxChanges}, func(event *historyv1.Event) bool {
 			if event.Revision > since.Revision && !w.own[event.Revision] {
 				if hasOthers = true; w.conflictsWith(event) {
 					conflict = event

@@ -131,7 +131,7 @@ func (b *builder) traceStops() *stopTrail {
 
 // readStopEdits returns those on a path since the source, newest first. It adds the targets of moves to the trail's paths.
 func (b *builder) readStopEdits(t *stopTrail, path string) (all []stopEdit) {
-	b.eachEventSince(path, func(event *historyv1.Event) {
+	b.eachEventSince(eventQuery{path: path}, func(event *historyv1.Event) {
 		at, _ := api.ParsePosition(event.Token)
 		e := stopEdit{at: at, time: event.Time.AsTime(), isUndo: len(event.Undoes) > 0, isMapped: event.GetMapped()}
 		for i, c := range slices.Backward(event.Changes) {
@@ -151,8 +151,8 @@ func (b *builder) readStopEdits(t *stopTrail, path string) (all []stopEdit) {
 }
 
 // eachEventSince visits the history of a path since the source, newest first, and notes if some of it is missing.
-func (b *builder) eachEventSince(path string, visit func(*historyv1.Event)) {
-	first, err := b.eachEvent(path, 0, func(event *historyv1.Event) bool {
+func (b *builder) eachEventSince(q eventQuery, visit func(*historyv1.Event)) {
+	first, err := b.eachEvent(q, func(event *historyv1.Event) bool {
 		at, _ := api.ParsePosition(event.Token)
 		isInSource := at.Revision <= b.from.revision
 		if at.Epoch != b.from.epoch {

@@ -79,6 +79,28 @@ func TestDemotedMembersGainNothing(t *testing.T) {
 	}
 }
 
+// These revocations find nothing, because the grant has gone with its folder.
+func TestRevocationsAfterTheMistakeCount(t *testing.T) {
+	t.Parallel()
+	for name, revocation := range map[string]string{
+		"permission": "revoke cleo --permission write --on /ws/1/docs/a --yes",
+		"resource":   "revoke cleo --on /ws/1/docs/a --yes",
+		"below":      "revoke cleo --on /ws/1/docs --below --yes",
+		"principal":  "principal remove cleo --on /ws/1/docs --yes",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := sinceCase{
+				before: "grant cleo --permission write --on /ws/1/docs/a", since: "resource remove /ws/1/docs --yes",
+				want: "!cleo write /ws/1/docs/a; cleo manage /ws/1; dora write /ws/1/docs", says: "cleo: write on /ws/1/docs",
+			}
+			restore := c.run(t, revocation, "")
+			says(t, cli.ExitOK, restore+" --readmit", "are readmitted")
+			expectAccess(t, "cleo write /ws/1/docs/a")
+		})
+	}
+}
+
 func TestMistakesAreReverted(t *testing.T) {
 	t.Parallel()
 	const promote = "revoke dora --role viewer --on /ws/1 --yes; grant dora --role admin --on /ws/1"
