@@ -164,8 +164,8 @@ test-routine: build ## do routine database work under traffic, and require that 
 test-mapping-broken: build ## plant a bug in each step and safety condition of the mapping, and require the random test to find it (needs postgresql and libsqlite3-dev)
 	REMIT_TEST_PLANTED=1 $(DATABASES) -vet=off -timeout 90m -parallel 3 -run 'TestMappingPlantedBugs/$(RUN)' .
 
-test-runbooks: build ## run the recovery runbooks from their pages, with three nodes, S3 and a relay (needs postgresql and micromamba; SEED=7)
-	scripts/framework/seaweedfs/with-seaweedfs env REMIT_TEST_SEED=$(SEED) $(DATABASES) -vet=off -timeout 20m -run TestRunbooks .
+test-runbooks: build ## run the recovery runbooks from their pages, in full and with each step left out (needs postgresql and micromamba; SEED=7)
+	scripts/framework/seaweedfs/with-seaweedfs env REMIT_TEST_SEED=$(SEED) $(DATABASES) -vet=off -timeout 40m -run TestRunbooks .
 
 MIGRATION_TOOLS := scripts/tests/databases/testdata/migration_tools
 

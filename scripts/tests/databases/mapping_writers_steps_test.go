@@ -236,7 +236,7 @@ func (r *writersRun) restoreRemit(snapshot string, earlier handMadeRecords) {
 	r.checkAll()
 }
 
-// restoreAndRecover follows the runbook "Restore an earlier time".
+// restoreAndRecover repairs a restore without a hold, so that checks continue meanwhile.
 func (r *writersRun) restoreAndRecover() {
 	snapshot := r.saveSnapshot()
 	earlier := r.hand.clone()
