@@ -1,8 +1,8 @@
 package server
 
 import (
-	"crypto/sha256"
 	"context"
+	"crypto/sha256"
 	"testing"
 
 	"google.golang.org/grpc/metadata"

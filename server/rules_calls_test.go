@@ -278,8 +278,7 @@ func TestReservedPermissionsAndTenants(t *testing.T) {
 		w.grant("cleo", otherTenant, []string{"write"}, nil)
 		w.grant("staff", "/ws/*", []string{"write"}, nil)
 		reserved := sendAs[*accessv1.UpdatePermissionRulesResponse](w, w.ctx, reserve)
-		if !reserved.Permission.GetReserved() || len(reserved.Warnings) != 2 || !strings.Contains(reserved.Warnings[0], " in /ws/1, /ws/10: ") ||
-			!strings.HasSuffix(reserved.Warnings[1], "role.get on them: editor") {
+		if !reserved.Permission.GetReserved() || len(reserved.Warnings) != 1 || !strings.Contains(reserved.Warnings[0], " in /ws/1, /ws/10: ") {
 			t.Errorf("got %v", reserved)
 		}
 		if again := sendAs[*accessv1.UpdatePermissionRulesResponse](w, w.ctx, reserve); again.GetChanged() || len(again.Warnings) > 0 {
@@ -298,6 +297,11 @@ func TestReservedPermissionsAndTenants(t *testing.T) {
 			w.rejects(w.key, req, "RESERVED_GRANT", "write")
 		}
 		w.rejects(w.key, &changesv1.UndoRequest{Revisions: []uint64{granted}}, "UNDO_CONFLICT")
+		w.rejects(w.key, grantRequest("", "dora", ownTenant, nil, "own@/ws/1"), "RESERVED_GRANT", "own@/ws/1")
+		editor, _ := w.view().Project.Role("editor")
+		sendAs[proto.Message](w, w.ctx, &permissionsv1.UpdateRoleRequest{
+			Id: editor.ID.String(), Permissions: []string{"read", "write"}, TenantGrantable: new(true),
+		})
 		sendAs[proto.Message](w, w.key, grantRequest("", "dora", ownTenant, nil, "own@/ws/1"))
 		sendAs[proto.Message](w, w.key, &changesv1.RemovePrincipalFromResourceRequest{PrincipalId: "ben", ResourceUri: ownTenant})
 		if !w.allowed("dora", ownTenant, "write") || w.allowed("ben", ownTenant+"/a", "write") {

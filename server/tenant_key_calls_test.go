@@ -14,13 +14,13 @@ const (
 	forTenant tenantCallKind = iota // succeeds for the caller's own tenant, and tells nothing about another
 	probing                         // works in the caller's own tenant with the names of {ws}, and tells nothing about them
 	forbidden                       // is about the whole project or organisation
-	checking                        // a key may check any principal on any resource
+	checking                        // succeeds for the caller's own tenant, and is denied for another
 )
 
 func own(request, shows string) tenantCall { return tenantCall{forTenant, request, shows} }
 func probe(request string) tenantCall      { return tenantCall{probing, request, ""} }
 func denied(request string) []tenantCall   { return []tenantCall{{forbidden, request, ""}} }
-func anyKey(request string) []tenantCall   { return []tenantCall{{checking, request, ""}} }
+func checked(request string) []tenantCall  { return []tenantCall{{checking, request, ""}} }
 
 // tenantCalls has rows for each method that a project key can reach. They fit a tenantWorld.
 var tenantCalls = map[string][]tenantCall{
@@ -68,8 +68,8 @@ var tenantCalls = map[string][]tenantCall{
 		own(`"everyone": true, "below": "{ws}"`, "/ws/1/public"), probe(`"principalId": "group:eng@{ws}", "below": "/ws/1"`),
 		{forbidden, `"principalId": "anna"`, ""},
 	},
-	"PermissionsService/Check":      anyKey(`"principalId": "anna", "resourceUris": ["{ws}/docs"], "permissions": ["write"]`),
-	"PermissionsService/BatchCheck": anyKey(`"principalId": "anna", "resourceUris": ["{ws}/docs"], "permissions": ["write"]`),
+	"PermissionsService/Check":      checked(`"principalId": "anna", "resourceUris": ["{ws}/docs"], "permissions": ["write"]`),
+	"PermissionsService/BatchCheck": checked(`"principalId": "anna", "resourceUris": ["{ws}/docs"], "permissions": ["write"]`),
 	"PermissionsService/ListAccess": {own(`"principalId": "anna", "permission": "write", "underUri": "{ws}/docs"`, "/ws/1/docs")},
 	"PermissionsService/ListPrincipalsWithAccess": {
 		own(`"resourceUri": "{ws}/docs", "permission": "read", "expandGroups": true`, "carl"),
@@ -125,8 +125,12 @@ var tenantCalls = map[string][]tenantCall{
 	"IdentityService/DeleteEntry": denied(`"kind": "GROUP", "id": "{role}"`),
 	"IdentityService/ListEntries": denied(`"kind": "GROUP", "provider": "corp"`),
 
-	"AccessService/BatchCheck": anyKey(`"checks": [{"principalId": "anna", "permission": "write", "resourceUri": "{ws}/docs"}]`),
-	"AccessService/Filter":     anyKey(`"principalId": "anna", "permission": "write", "resourceUris": ["{ws}/docs"]`),
+	"AccessService/BatchCheck": {
+		{checking, `"checks": [{"principalId": "anna", "permission": "write", "resourceUri": "{ws}/docs"}]`, ""},
+		{checking, `"checks": [{"principalId": "anna", "permission": "write", "resourceUri": "/ws/1/a",
+			"parents": [{"resourceUri": "/ws/1/a", "parentUri": "{ws}/docs"}]}]`, ""},
+	},
+	"AccessService/Filter": checked(`"principalId": "anna", "permission": "write", "resourceUris": ["{ws}/docs"]`),
 	"AccessService/Explain": {
 		probe(`"principalId": "anna", "permission": "write", "resourceUri": "/ws/1/a", "parents": [{"parentUri": "{ws}/docs"}]`),
 		own(`"principalId": "anna", "permission": "read", "resourceUri": "{ws}/docs"`, "group:eng@/ws/1"),

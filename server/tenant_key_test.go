@@ -57,8 +57,9 @@ func newTenantWorld(t *testing.T, othersProject string) *tenantWorld {
 			{"grant": {"userId": "anna", "resourceUri": "{ws}/zoo", "roles": ["reviewer@{ws}"]}, "until": "30d"},
 			{"grant": {"userId": "anna", "resourceUri": "{ws}/gone", "permissions": ["write"]}},
 			{"grant": {"userId": "carl", "resourceUri": "{ws}/old", "roles": ["old@{ws}"]}},
-			{"grant": {"everyone": true, "resourceUri": "{ws}/public", "roles": ["viewer"]}}, {"closeResource": {"resourceUri": "{ws}/closed"}},
+			{"grant": {"everyone": true, "resourceUri": "{ws}/public", "roles": ["viewer"]}},
 			{"linkResource": {"resourceUri": "{ws}/f/2", "parentUri": "{ws}/f/1"}}, {"setDisplayName": {"resourceUri": "{ws}/f/2", "displayName": "Plans"}}`)
+		w.closeAsTenant(p, ws)
 		w.setUpIn(p, ws, `{"revoke": {"userId": "anna", "resourceUri": "{ws}/gone", "permissions": ["write"]}}`)
 		w.setUpIn(p, ws, `{"deleteRole": {"id": "old@{ws}"}}`)
 		w.names[ws] = []string{
@@ -76,6 +77,16 @@ func newTenantWorld(t *testing.T, othersProject string) *tenantWorld {
 	w.key, principal = w.newKey()
 	w.makeTenantAdmin(principal)
 	return w
+}
+
+// closeAsTenant closes a resource with another key of the tenant, so that the tenant can open it.
+func (w *tenantWorld) closeAsTenant(project, ws string) {
+	key := do(w.apiClient, w.CreateAPIKey, &organisationv1.CreateAPIKeyRequest{OrganisationId: w.org(), ProjectName: project, Name: "closer"}).ApiKey
+	w.administer("key:"+key.Id, "/project/"+project+"/resource"+ws, nil, fsm.RoleEditor)
+	request := fmt.Sprintf(`"projectName": %q, "resourceUri": "%s/closed"`, project, ws)
+	if _, err := w.send(withSecret(w.t.Context(), key.Key), "ChangesService/CloseResource", request); err != nil {
+		w.t.Fatal(err)
+	}
 }
 
 func (w *tenantWorld) newKey() (ctx context.Context, principal string) {
@@ -272,12 +283,12 @@ func (w *tenantWorld) outcome(ctx context.Context, f callForm) (text string, err
 
 // Every call about another tenant changes nothing, names nothing of it, and has the same outcome as where that tenant does not exist.
 func TestTenantsCannotReachEachOther(t *testing.T) {
-	t.Run("key", func(t *testing.T) { tryOtherTenant(t, false, func(w *tenantWorld) context.Context { return w.key }) })
-	t.Run("perms.io key", func(t *testing.T) { tryOtherTenant(t, false, (*tenantWorld).permsKey) })
-	t.Run("user", func(t *testing.T) { tryOtherTenant(t, true, (*tenantWorld).signIn) })
+	t.Run("key", func(t *testing.T) { tryOtherTenant(t, func(w *tenantWorld) context.Context { return w.key }) })
+	t.Run("perms.io key", func(t *testing.T) { tryOtherTenant(t, (*tenantWorld).permsKey) })
+	t.Run("user", func(t *testing.T) { tryOtherTenant(t, (*tenantWorld).signIn) })
 }
 
-func tryOtherTenant(t *testing.T, signedIn bool, caller func(*tenantWorld) context.Context) {
+func tryOtherTenant(t *testing.T, caller func(*tenantWorld) context.Context) {
 	w, twin := newTenantWorld(t, project), newTenantWorld(t, "elsewhere")
 	ctx, twinCtx := caller(w), caller(twin)
 	other, before, tried := w.names[otherTenant], w.changes(), map[string]bool{"require": true}
@@ -287,13 +298,7 @@ func tryOtherTenant(t *testing.T, signedIn bool, caller func(*tenantWorld) conte
 			for _, f := range formsOf(m, w.parse(m, sent)) {
 				tried[f.name], tried[shortMethod(m)] = true, true
 				about := fmt.Sprintf("%s (%s) %s", m.FullName(), f.name, sent)
-				got, err := w.outcome(ctx, f)
-				if call.kind == checking && !signedIn {
-					if err != nil {
-						t.Errorf("%s: %v", about, err)
-					}
-					continue
-				}
+				got, _ := w.outcome(ctx, f)
 				for _, secret := range []string{"secret", otherTenant, "dora", other[3], other[5]} {
 					if strings.Contains(got, secret) && !strings.Contains(sent, secret) && !(secret == otherTenant && strings.Contains(sent, "..")) {
 						t.Errorf("%s reveals %s: %s", about, secret, got)

@@ -151,8 +151,8 @@ func TestTenantsCannotUndoWhatTheProductImposes(t *testing.T) {
 		w.setUpIn(project, "", change+`, {"stopOnResource": {"principalId": "anna", "resourceUri": "/ws/1/docs"}}`)
 		undo := w.undoLast()
 		w.expect(w.key, undo+" -> UNDO_CONFLICT", undo+`, "skipConflicts": true -> on the whole project`)
-		if stop := w.view().Project.ResourceStop("anna", "/ws/1/docs"); stop.All != strings.Contains(change, "startOnResource") {
-			t.Errorf("after %s, anna's stop is %v", change, stop) // the lost stop of everyone holds its lifting back
+		if stop := w.view().Project.ResourceStop("anna", "/ws/1/docs"); !stop.All {
+			t.Errorf("after %s, the tenant has lifted the project's stop of anna", change)
 		}
 		w.setUpIn(project, "", `{"startOnResource": {"principalId": "anna", "resourceUri": "/ws/1/docs"}}`)
 	}
