@@ -275,6 +275,7 @@ var comparedProposals = []string{
 	"organisation/key_scope.go key invalidate", `transfer/scopes.go string(kind) + " create"`, // TestSuggestionsForTenants
 	"api/advice.go permission get", "api/advice.go stop", // TestPermissionInUse
 	"access/explain_restrictions.go start",                 // TestExplainRestrictions
+	"stop/unknown_name.go leave",                           // TestStopAsksAboutUnknownNames
 	"sources/stops.go stop",                                // TestStopOnResource
 	"api/types.go type list", "resourcetype/show.go check", // TestShow
 	"access/closing_rules.go grant",                                      // TestKeepCopiesNoRuleOfEveryone

@@ -152,11 +152,16 @@ func HintAtAlike(c *api.Connection, cmd *cobra.Command, names ...string) {
 	HintInScope(c, cmd, "", names)
 }
 
+// IsUnknown reports whether a principal has no grants and is in no group. It returns false if its grants cannot be read.
+func IsUnknown(ctx context.Context, c *api.Connection, principal string) bool {
+	ctx, cancel := api.Aside(ctx)
+	defer cancel()
+	return HasNoGrants(c, ctx, permissionsv1.NewPermissionsServiceClient(c.Node()), principal) && !isMember(ctx, c, principal)
+}
+
 // HintIfUnknown says on stderr that a principal may be mistyped, and returns true, if it has no grants and is in no group.
 func HintIfUnknown(c *api.Connection, cmd *cobra.Command, principal string) bool {
-	ctx, cancel := api.Aside(cmd.Context())
-	defer cancel()
-	if !HasNoGrants(c, ctx, permissionsv1.NewPermissionsServiceClient(c.Node()), principal) || isMember(ctx, c, principal) {
+	if !IsUnknown(cmd.Context(), c, principal) {
 		return false
 	}
 	cmd.PrintErrf("hint: %s has no grants in project %s: check the name\n", cli.Principal(cli.Holder(principal), cli.Name), c.Project)

@@ -11,11 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/client/eventtext"
-	"github.com/remit-io/remit/internal/client/namecheck"
 	"github.com/remit-io/remit/internal/client/sources"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -46,6 +44,9 @@ through that resource by links. --everyone applies such a stop to all principals
 it to some permissions and those that require them there. A requirement that is checked above the
 resource, such as on its tenant, stays met. Warnings list the linked resources outside on which
 access remains by another route. Groups and API keys cannot be stopped on a resource.
+
+At a terminal, the command asks before it stops a name that has no grants or memberships. In a
+script, or with --yes, the stop always applies. It never affects a node: to remove one, use remit leave.
 
 With --project remit, a user from an identity provider can no longer call the API with any token.
 
@@ -87,10 +88,14 @@ above it and below it instead, optionally only those of PRINCIPAL, --everyone or
 		preview.Deed = "stop " + s.String()
 		request := &accessv1.StopPrincipalRequest{PrincipalId: s.principal}
 		change := &changesv1.Change{Change: &changesv1.Change_StopPrincipal{StopPrincipal: request}}
-		if done, err := preview.Confirm(c, cmd, &confirm, change); done || err != nil {
+		if done, err := preview.Try(c, cmd, change); done || err != nil {
 			if err == nil {
 				s.hintIfUnknown(c, cmd)
 			}
+			return err
+		}
+		askedAboutName, err := s.confirm(c, cmd, &preview, &confirm)
+		if err != nil {
 			return err
 		}
 		request.ProjectName = c.Project
@@ -105,7 +110,9 @@ above it and below it instead, optionally only those of PRINCIPAL, --everyone or
 		if err := c.Print(cmd, receipt, func() error { return printReceipt(cmd, line, receipt) }); err != nil || c.Output == cli.AsJSON {
 			return err
 		}
-		s.hintIfUnknown(c, cmd)
+		if !askedAboutName {
+			s.hintIfUnknown(c, cmd)
+		}
 		s.noteResourceStops(c, cmd, receipt.GetToken(), "is also")
 		if provider, _ := c.ProviderOf(cmd.Context(), s.principal); provider != "" {
 			if c.Project != api.AdminProject {
@@ -251,17 +258,6 @@ func (s suspect) String() string {
 		return fmt.Sprintf("key %s (%s)", cli.Name(s.keys[0].Name), s.keys[0].Id)
 	}
 	return cli.Name(s.principal)
-}
-
-// hintIfUnknown points out a name that may be mistyped: its stop succeeds, and denies nobody. A user of the API may have admin permissions
-// only through the groups in a token.
-func (s suspect) hintIfUnknown(c *api.Connection, cmd *cobra.Command) {
-	if c.Output == cli.AsJSON || c.Project == api.AdminProject || len(s.keys) > 0 || fsm.IsKeyPrincipal(s.principal) {
-		return
-	}
-	if namecheck.HintIfUnknown(c, cmd, s.principal) {
-		namecheck.WarnOfGroup(c, cmd, s.principal, "")
-	}
 }
 
 // A stopReceipt is the response to a stop of either kind.

@@ -66,10 +66,16 @@ func stopOnResource(c *api.Connection, cmd *cobra.Command, s *accessv1.ResourceS
 	request := &accessv1.StopOnResourceRequest{PrincipalId: s.PrincipalId, Everyone: s.Everyone, ResourceUri: s.ResourceUri, Permissions: s.Permissions}
 	preview.Deed = "stop " + sources.Stopped(s)
 	change := &changesv1.Change{Change: &changesv1.Change_StopOnResource{StopOnResource: request}}
-	if done, err := preview.Confirm(c, cmd, confirm, change); done || err != nil {
+	who := suspect{principal: s.PrincipalId}
+	if done, err := preview.Try(c, cmd, change); done || err != nil {
 		if err == nil {
+			who.hintIfUnknown(c, cmd)
 			warnOfMistakes(c, cmd, s)
 		}
+		return err
+	}
+	askedAboutName, err := who.confirm(c, cmd, preview, confirm)
+	if err != nil {
 		return err
 	}
 	request.ProjectName = c.Project
@@ -78,6 +84,9 @@ func stopOnResource(c *api.Connection, cmd *cobra.Command, s *accessv1.ResourceS
 		return err
 	}
 	defer warnOfMistakes(c, cmd, s) // afterwards, so that its lookups do not delay the stop
+	if !askedAboutName {
+		defer who.hintIfUnknown(c, cmd)
+	}
 	return c.Print(cmd, receipt, func() error {
 		defer warnOfRemaining(cmd, s, receipt)
 		if receipt.Changed != nil && !*receipt.Changed {
@@ -90,9 +99,6 @@ func stopOnResource(c *api.Connection, cmd *cobra.Command, s *accessv1.ResourceS
 // warnOfMistakes warns of a stop that may deny less than was meant.
 func warnOfMistakes(c *api.Connection, cmd *cobra.Command, s *accessv1.ResourceStop) {
 	namecheck.WarnOfMisfitPath(c, cmd, s.ResourceUri)
-	if !s.Everyone {
-		suspect{principal: s.PrincipalId}.hintIfUnknown(c, cmd)
-	}
 	uri, err := index.ParseURI(s.ResourceUri)
 	if err != nil || len(s.Permissions) == 0 {
 		return
