@@ -159,6 +159,16 @@ type UnknownVariable struct {
 	Meant string // a similar one that the command would read, and that is not set; empty if there is none
 }
 
+// IsTypo reports whether the name differs from the meant one by a single letter, or by two at the same length, as swapped letters do.
+// A name with a suffix, or with more differences, may be a script's own variable.
+func (v UnknownVariable) IsTypo() bool {
+	if v.Meant == "" || strings.HasPrefix(v.Name, v.Meant) {
+		return false
+	}
+	distance := editDistance(v.Name, v.Meant)
+	return distance == 1 || distance == 2 && len(v.Name) == len(v.Meant)
+}
+
 // serviceVariable is what Kubernetes sets for services called remit, remit-http and so on.
 var serviceVariable = regexp.MustCompile(`^REMIT_(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d+_|PORT=\w+://)`)
 

@@ -56,12 +56,11 @@ func (n *Node) Formed() bool { return n.formed.Load() }
 // this one writes it.
 func (n *Node) Form(ctx context.Context) error {
 	formation := cluster.Formation{Expect: n.cfg.Expect, Joins: n.cfg.JoinKey != "" || n.cfg.Disposable, RootKeyProof: n.cfg.rootKeyProof()}
-	if n.cluster.HasState() {
-		if n.cfg.RootKey != "" {
-			n.logger.Warn("ignoring the root key: it is only used for bootstrap, and the cluster already has data")
+	hadState := n.cluster.HasState()
+	if !hadState {
+		if _, err := n.cluster.Form(ctx, formation); err != nil {
+			return fmt.Errorf("bootstrap the cluster: %w", err)
 		}
-	} else if _, err := n.cluster.Form(ctx, formation); err != nil {
-		return fmt.Errorf("bootstrap the cluster: %w", err)
 	}
 	if n.cfg.OnMember != nil {
 		n.cfg.OnMember()
@@ -96,6 +95,9 @@ func (n *Node) Form(ctx context.Context) error {
 		if !wait.Sleep(ctx, pollInterval) {
 			return fmt.Errorf("wait until the node is ready: %w", ctx.Err())
 		}
+	}
+	if hadState && n.cfg.RootKey != "" && !n.HasKey(n.cfg.RootKey) {
+		n.logger.Warn("ignoring the root key, which is only used for bootstrap and is not a key of this cluster: remove the setting")
 	}
 	n.formed.Store(true)
 	return nil

@@ -9,7 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/remit-io/remit/cluster/disk"
 	"github.com/remit-io/remit/cluster/fileutil"
+	"github.com/remit-io/remit/internal/cli"
 )
 
 // A data directory whose disk is not mounted looks like a new one, so only something on another disk can tell them apart. That is the
@@ -55,35 +57,62 @@ func stateDirectory() (string, error) {
 
 // bootstrapOnlyOnce withdraws the permission to bootstrap if the data directory has held a cluster. Otherwise it has the record written
 // as soon as there is one. Development data is meant to be thrown away, so it gets no record.
-func (o *serveOptions) bootstrapOnlyOnce() {
+//
+// A missing record proves nothing where none can be written, so a node without a cluster then does not start.
+func (o *serveOptions) bootstrapOnlyOnce() error {
 	if o.node.Expect == 0 || o.dev {
-		return
+		return nil
 	}
 	path, err := bootstrapRecordOf(o.node.DataDir)
 	if err == nil {
 		_, err = os.Stat(path)
 	}
-	if err != nil {
-		o.node.OnMember = o.writeBootstrapRecord // which reports why there can be none
-		return
+	if err == nil {
+		o.node.Expect = 0
+		o.node.BootstrapRecord = path
+		return nil
 	}
-	o.node.Expect = 0
-	o.node.BootstrapRecord = path
+	o.node.OnMember = o.writeBootstrapRecord
+	if _, err := disk.ClusterOf(o.node.DataDir); err == nil {
+		return nil
+	}
+	if err := probeBootstrapRecord(o.node.DataDir); err != nil {
+		return &cli.Failure{
+			Message: fmt.Sprintf("data directory %s contains no cluster, and this node cannot record whether it has had one: %v", o.node.DataDir, err),
+			Hint: "if the node had data, mount its disk. " +
+				"For a new cluster, set XDG_STATE_HOME to a writable directory outside the data directory, preferably on another disk",
+			Cause: err,
+		}
+	}
+	return nil
 }
 
-// writeBootstrapRecord records that the data directory holds a cluster. A failure does not stop the node, which has a cluster to serve.
-func (o *serveOptions) writeBootstrapRecord() {
-	if err := recordBootstrap(o.node.DataDir); err != nil {
-		o.node.Logger.Warn("cannot record that this node has a cluster, so it could start an empty one if its disk is not mounted: "+
-			"set XDG_STATE_HOME to a writable directory on another disk, or set --cluster-id", "reason", err)
-	}
-}
-
-func recordBootstrap(dataDir string) error {
+// probeBootstrapRecord fails unless a file can be written beside the record. The record itself would block the bootstrap after a restart.
+func probeBootstrapRecord(dataDir string) error {
 	path, err := bootstrapRecordOf(dataDir)
 	if err != nil {
 		return err
 	}
+	probe := path + ".probe"
+	if err := writeRecord(probe, dataDir); err != nil {
+		return err
+	}
+	return os.Remove(probe)
+}
+
+// writeBootstrapRecord records that the data directory holds a cluster. A failure does not stop the node, which has a cluster to serve.
+func (o *serveOptions) writeBootstrapRecord() {
+	path, err := bootstrapRecordOf(o.node.DataDir)
+	if err == nil {
+		err = writeRecord(path, o.node.DataDir)
+	}
+	if err != nil {
+		o.node.Logger.Warn("cannot record that this node has a cluster: "+
+			"set XDG_STATE_HOME to a writable directory on another disk, or set --cluster-id", "reason", err)
+	}
+}
+
+func writeRecord(path, dataDir string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}

@@ -79,7 +79,7 @@ and ignores these flags.
 
 A data directory bootstraps only once, so that a node whose disk is not mounted does not start an
 empty cluster. The node records that in $XDG_STATE_HOME/remit, by default ~/.local/state/remit. If it
-cannot write there, it logs a warning: then set --cluster-id once the cluster exists.
+cannot write there, it does not bootstrap.
 
 Nodes on different machines require --tls-cert, --tls-key, --tls-ca and --gossip-key. You can create
 certificates with remit cert. Alternatively, set --tls-ca and --tls-ca-key, and each node issues its
@@ -193,7 +193,9 @@ func (o *serveOptions) run(cmd *cobra.Command) (err error) {
 	if err := rejectHoldVariable(cmd.Context()); err != nil {
 		return err
 	}
-	warnOfVariables(cmd, o.node.Logger)
+	if err := checkVariables(cmd, o.node.Logger); err != nil {
+		return err
+	}
 	if err := o.validate(); err != nil {
 		return err
 	}
@@ -220,7 +222,9 @@ func (o *serveOptions) run(cmd *cobra.Command) (err error) {
 	if err := o.requireDisk(); err != nil {
 		return err
 	}
-	o.bootstrapOnlyOnce()
+	if err := o.bootstrapOnlyOnce(); err != nil {
+		return err
+	}
 	o.routeRootKey(cmd)
 	started := sync.OnceFunc(o.manager.starting())
 	defer started()
@@ -302,16 +306,21 @@ func (o *serveOptions) awaitFolder(ctx context.Context) error {
 	return nil
 }
 
-// warnOfVariables logs which settings have a wrong name. It comes before the settings are checked, since one
-// may be missing for that reason.
-func warnOfVariables(cmd *cobra.Command, log *slog.Logger) {
+// checkVariables rejects a misspelling of a setting that is unset, because the node would run without its backup or audit log, for example.
+// It only logs other unknown variables, which can be a script's own or those of a later release. It comes before the settings are
+// checked, since one may be missing for that reason.
+func checkVariables(cmd *cobra.Command, log *slog.Logger) error {
 	for _, unknown := range cli.UnknownVariables(cmd, cmd.Root()) {
+		if unknown.IsTypo() {
+			return cli.Usagef("unknown environment variable %s: did you mean %s? Correct or unset it", cli.Printable(unknown.Name), unknown.Meant)
+		}
 		about := []any{"variable", unknown.Name} // the value may be a secret
 		if unknown.Meant != "" {
 			about = append(about, "did_you_mean", unknown.Meant)
 		}
 		log.Warn("ignoring an unknown environment variable", about...)
 	}
+	return nil
 }
 
 // requireDisk refuses to start a new cluster, or to join one by itself, where a disk should be mounted and is not.
@@ -471,9 +480,8 @@ func (o *serveOptions) welcomeMember(n *node.Node) string {
 	return text
 }
 
-// newCluster is printed by the node that has started a cluster. It is logged, too, so that
-// somebody notices a disk that is not mounted.
+// newCluster is printed by the node that has started a cluster. The log has it too, for a later investigation.
 func (o *serveOptions) newCluster(n *node.Node) string {
-	o.node.Logger.Warn("a new, empty cluster was started; if this node had data before, its disk is not mounted", "data_dir", o.node.DataDir)
+	o.node.Logger.Info("a new, empty cluster was started", "data_dir", o.node.DataDir)
 	return fmt.Sprintf("\nThis node has started a new, empty cluster, with the ID %s.\n", n.ClusterID())
 }

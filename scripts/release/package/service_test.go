@@ -144,7 +144,7 @@ func (m *machine) live(install, upgrade string) {
 // and gets a port below 1024.
 func (m *machine) replaceInstallationByHand(remit, install string) {
 	m.t.Helper()
-	m.run("useradd --system remit && mkdir -p /etc/remit /data/remit && chown remit /etc/remit /data/remit")
+	m.run("useradd --system --create-home remit && mkdir -p /etc/remit /data/remit && chown remit /etc/remit /data/remit")
 	m.copy(remit, "/usr/local/bin")
 	m.run("chmod 755 /usr/local/bin/remit")
 	m.write("/etc/remit/node.env", "REMIT_DATA_DIR=/data/remit\nREMIT_BOOTSTRAP_EXPECT=1\nREMIT_ROOT_KEY="+rootKey+"\n")

@@ -198,7 +198,7 @@ func TestWrongDisk(t *testing.T) {
 	end(waiting)
 	noError(t, os.Remove(record))
 	over := serve(folder).start(t).ready()
-	over.awaitLog("is not mounted")
+	over.awaitLog("a new, empty cluster was started")
 	end(over)
 	wrong := serve(folder, "--cluster-id", id).start(t)
 	if code := wrong.exits(); code != 2 || !strings.Contains(wrong.stderr.String(), "check that the right disk is mounted") {

@@ -74,7 +74,7 @@ class Cluster:
                 flags += ["--replica", f"--join-key={key}", f"--advertise-raft-port={self.proxy.server_address[1]}"]
             else:
                 flags += ["--bootstrap-expect=2", f"--root-key={key}"]
-            stack.enter_context(running(self.binary, "serve", *flags, env={}))
+            stack.enter_context(running(self.binary, "serve", *flags, env={"HOME": str(directory)}))
         self.env = {"REMIT_KEY": key, "REMIT_ADDR": self.addresses("grpc"), "HOME": str(directory)}
         self.http = stack.enter_context(httpx.Client(trust_env=False))
         wait_until(self.is_ready, "all nodes are ready")
