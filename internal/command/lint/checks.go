@@ -18,4 +18,5 @@ type check struct {
 var checks = []check{
 	{"conditions", "conditions that compare with literal text, but look like a pattern or an expression", findConditions},
 	{"tenant-keys", "tenants' keys of an earlier release, which are not confined", findUnconfinedKeys},
+	{"providers", "identity providers that admit every account of a public issuer, such as Google", findProviders},
 }

@@ -59,6 +59,9 @@ all projects. They have no access until you grant it.
 If the provider already exists, settings that you omit are unchanged. An empty value clears a
 setting, and a repeatable flag replaces the whole list.
 
+An issuer at which anybody can create an account, such as Google, needs --require. To admit all of
+its accounts, use --require iss=ISSUER.
+
 Changing the issuer or subject claim could give one user another user's access. Once the provider's
 users or groups have any access, such a change therefore requires --same-people.
 

@@ -21,6 +21,20 @@ import (
 
 const addCorp = "login configure corp --issuer https://id.invalid --client-id console"
 
+func TestPublicIssuerNeedsARequiredClaim(t *testing.T) {
+	t.Parallel()
+	clitest.StartEmptyNode(t)
+	const (
+		addGoogle = "login configure corp --issuer https://accounts.google.com --client-id console"
+		rejection = "anybody can get a token"
+	)
+	clitest.Mentions(t, cli.ExitError, rejection, addGoogle)
+	clitest.Stage(t, addGoogle+" --require hd=example.com", "login configure corp --require iss=https://accounts.google.com")
+	clitest.Mentions(t, cli.ExitError, rejection, "login configure corp --require=")
+
+	clitest.Stage(t, "login scim corp", "login configure corp --require=")
+}
+
 func TestConfigureProvider(t *testing.T) {
 	t.Parallel()
 	f := clitest.StartProxy(t)

@@ -288,6 +288,9 @@ var (
 		"several identity providers match: specify the provider's name and your organisation's ID")
 	IssuerWrong = reason.New(codes.InvalidArgument, "INVALID_PROVIDER",
 		"invalid issuer %q: expected the URL in the iss claim of its tokens, such as https://login.example.com", "value")
+	IssuerPublic = reason.New(codes.InvalidArgument, "INVALID_PROVIDER",
+		"anybody can get a token from %q: require a claim that only your users have, such as hd=example.com for Google. "+
+			"To admit every account, require the claim iss with this issuer as its value", "value")
 	KindNotNamed     = reason.New(codes.InvalidArgument, "INCOMPLETE_REQUEST", "kind is required: specify USER or GROUP")
 	EntriesPageWrong = reason.New(codes.InvalidArgument, "INVALID_ENTRY",
 		"invalid offset %s or count %s: neither may be negative, and count must be at most %s", "offset", "count", "limit")

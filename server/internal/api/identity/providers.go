@@ -25,6 +25,9 @@ func (s *Service) ConfigureProvider(ctx context.Context, req *identityv1.Configu
 	if !ok && p.ScimKeyId != "" {
 		return nil, problem.KeyIDWrong.With(p.ScimKeyId)
 	}
+	if signin.AdmitsAnybody(p.Issuer, p.RequiredClaims, key != fsm.ID{}) {
+		return nil, problem.IssuerPublic.With(p.Issuer)
+	}
 	_, token, err := s.Write(ctx, c, &fsm.PutProvider{
 		Organisation: c.Caller.Organisation.ID, KeepSecret: p.ClientSecret == nil, SamePeople: req.SamePeople,
 		Settings: fsm.ProviderSettings{
