@@ -1,8 +1,10 @@
 package operate
 
 import (
+	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -21,7 +23,7 @@ func newBackupPruneCommand() *cobra.Command {
 		Long: `Deletes one timeline from a continuous backup, such as that of a cluster that you have replaced. EPOCH
 is any epoch of that timeline, as remit backup list shows it, and the timeline's other epochs are
 deleted too. First check that remit status shows none of them for a cluster that you still use. The last
-timeline at a URL is never deleted.
+timeline at a URL is never deleted, nor is a cluster's latest timeline if it has the newest data there.
 
 The command needs s3:DeleteObject, but no private key and no node. It lists the periods that it
 deletes, and asks for confirmation; use --yes in scripts.`,
@@ -47,8 +49,20 @@ deletes, and asks for confirmation; use --yes in scripts.`,
 			for _, r := range ranges {
 				cmd.PrintErrf("epoch %s of cluster %s, %s to %s\n", r.Epoch, r.Cluster, r.First, r.Last)
 			}
-			if !slices.ContainsFunc(timelines[i+1:], func(t *continuous.Timeline) bool { return t.Cluster == timelines[i].Cluster }) {
-				cmd.PrintErrln("warning: this is the latest timeline of its cluster, which may still be running")
+			isSuperseded := slices.ContainsFunc(timelines[i+1:], func(t *continuous.Timeline) bool { return t.Cluster == timelines[i].Cluster })
+			if !isSuperseded && len(ranges) > 0 {
+				end := ranges[len(ranges)-1].Last.Time
+				isOutlived, err := hasPointAfter(cmd.Context(), timelines, end)
+				if err != nil {
+					return unreadableBackup(store, err)
+				}
+				if !isOutlived {
+					return &cli.Failure{
+						Message: "nothing was deleted: this timeline has the newest data in the backup, and its cluster may still be running",
+						Hint:    "if it belongs to a copy, shut that down, and try again after the next write to the cluster that you keep",
+					}
+				}
+				cmd.PrintErrln("This is the latest timeline of its cluster. Delete it only if that cluster no longer runs.")
 			}
 			if err := confirm.Agree(cmd, "Delete these restore points?", "this deletes these restore points"); err != nil {
 				return err
@@ -67,4 +81,18 @@ deletes, and asks for confirmation; use --yes in scripts.`,
 	confirm.AddFlag(cmd)
 	cli.AddOutputFlag(cmd, &output)
 	return cmd
+}
+
+// hasPointAfter reports whether any timeline can be restored to a later time.
+func hasPointAfter(ctx context.Context, timelines []*continuous.Timeline, at time.Time) (bool, error) {
+	for _, timeline := range timelines {
+		ranges, _, err := timeline.Ranges(ctx)
+		if err != nil {
+			return false, err
+		}
+		if slices.ContainsFunc(ranges, func(r continuous.Range) bool { return r.Last.Time.After(at) }) {
+			return true, nil
+		}
+	}
+	return false, nil
 }

@@ -342,6 +342,7 @@ func TestRecoverFromSurvivorBehindTheBackup(t *testing.T) {
 	prune := "backup prune " + dir.String() + " "
 	clitest.Mentions(t, cli.ExitOK, "has 2 timelines", "backup list "+dir.String())
 	clitest.Mentions(t, cli.ExitOK, second+" is in the one that began last", "backup extract "+dir.String()+" "+filepath.Join(t.TempDir(), "out"))
+	clitest.Mentions(t, cli.ExitError, "has the newest data", prune+second+" --yes")
 	clitest.Mentions(t, cli.ExitError, "--yes", prune+first)
 	clitest.Mentions(t, cli.ExitOK, "deleted the timeline", prune+first+" --yes")
 	clitest.Mentions(t, cli.ExitError, "has no epoch", prune+first+" --yes")
