@@ -24,38 +24,54 @@ type stoppedPart struct {
 	moves, lifts bool
 }
 
-// stoppedThere reads the stops where a change is, and warns of those that a move leaves behind.
-func stoppedThere(c *api.Connection, cmd *cobra.Command, change *changesv1.Change) stoppedPart {
+// stoppedThere reads the stops where a change is. It fails if a move would leave one behind, unless mayLeave is set.
+func stoppedThere(c *api.Connection, cmd *cobra.Command, change *changesv1.Change, mayLeave bool) (stoppedPart, error) {
 	move, remove := change.GetMoveResource(), change.GetRemoveResource()
 	if move == nil && remove == nil {
-		return stoppedPart{}
+		return stoppedPart{}, nil
 	}
 	near := sources.ReadStops(c, cmd, latest, cmp.Or(move.GetResourceUri(), remove.GetResourceUri()))
-	near.WarnIfUnknown(cmd)
 	there := stoppedPart{Stops: near.Within(), moves: move != nil, lifts: remove.GetRemoveStops()}
-	if above := near.Applying(); there.moves {
-		above.All = slices.DeleteFunc(above.All, func(s *accessv1.ResourceStop) bool { return slices.Contains(there.All, s) })
-		warnOfLeftStops(c, cmd, move, above)
+	if move == nil || mayLeave {
+		near.WarnIfUnknown(cmd)
+		return there, nil
 	}
-	return there
+	if near.Err != nil && !api.IsDenied(near.Err) { // the node itself rejects a key that may not lift the stops
+		return there, near.Err
+	}
+	above := near.Applying()
+	above.All = slices.DeleteFunc(above.All, func(s *accessv1.ResourceStop) bool { return slices.Contains(there.All, s) })
+	return there, rejectLeftStops(c, cmd, move, above)
 }
 
-// warnOfLeftStops warns of the stops above the source of a move that have no equal at its destination.
-func warnOfLeftStops(c *api.Connection, cmd *cobra.Command, move *changesv1.MoveResourceRequest, above sources.Stops) {
+// rejectLeftStops fails if a stop above the source of a move has no equal at its destination.
+func rejectLeftStops(c *api.Connection, cmd *cobra.Command, move *changesv1.MoveResourceRequest, above sources.Stops) error {
 	if len(above.All) == 0 {
-		return
+		return nil
 	}
-	arriving := sources.ReadStops(c, cmd, latest, move.GetNewResourceUri()).Applying().All
+	arriving := sources.ReadStops(c, cmd, latest, move.GetNewResourceUri())
+	if arriving.Err != nil {
+		return arriving.Err
+	}
+	applying := arriving.Applying().All
 	left := slices.DeleteFunc(above.All, func(s *accessv1.ResourceStop) bool {
-		return slices.ContainsFunc(arriving, func(other *accessv1.ResourceStop) bool {
+		return slices.ContainsFunc(applying, func(other *accessv1.ResourceStop) bool {
 			return cli.HolderOf(other) == cli.HolderOf(s) && (len(other.Permissions) == 0 || slices.Equal(other.Permissions, s.Permissions))
 		})
 	})
-	for _, s := range left[:min(len(left), sources.MaxShown)] {
-		cmd.PrintErrf("warning: this lifts a restriction: it moves %s out from under the stop of %s\n", cli.Name(move.GetResourceUri()), sources.Stopped(s))
+	name := cli.Name(move.GetResourceUri())
+	var problem string
+	switch {
+	case len(left) > 0:
+		problem = fmt.Sprintf("this would move %s out from under the stop of %s", name, sources.Stopped(left[0]))
+	case above.More:
+		problem = fmt.Sprintf("there are too many stops above %s to tell whether the move leaves one", name)
+	default:
+		return nil
 	}
-	if above.More || len(left) > sources.MaxShown {
-		cmd.PrintErrf("warning: the move may leave more stops behind: %s lists them\n", above.List(c))
+	return &cli.Failure{
+		Message: "nothing was moved: " + problem,
+		Hint:    above.List(c) + " lists the stops: repeat them at the new path, or add --leave-stops to move it anyway",
 	}
 }
 

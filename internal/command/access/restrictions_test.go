@@ -79,7 +79,6 @@ func TestCommandsMentionStops(t *testing.T) {
 		{"grants ben", "note: ben is stopped on /ws/1\n"},
 		{"grants carl --on /ws/1/a", "note: everyone is stopped on /ws/1/a for write\n"},
 		{"principal remove ben --on /ws/1 --yes", "note: ben stays stopped on /ws/1\n"},
-		{"resource move /ws/1/b /ws/3/b --yes -o json", "warning: this lifts a restriction: it moves /ws/1/b out from under the stop of ben on /ws/1\n"},
 		{"resource move /ws/1/a /ws/1/c --dry-run", "would move the stop of everyone on /ws/1/a for write\n"},
 		{"resource remove /ws/1/a --yes", "the stop of everyone on /ws/1/a for write stays; --remove-stops lifts it\n"},
 		{"resource remove /ws/1 --yes", "2 stops there stay: remit stop --list --on /ws/1 lists them"},
@@ -91,6 +90,20 @@ func TestCommandsMentionStops(t *testing.T) {
 		{"resource remove /ws/1 --remove-stops --yes", 0, "lifted 2 stops on /ws/1 and below it\n"},
 	}...)
 	clitest.Lists(t, 0, "stop --list --on /")
+}
+
+func TestMoveOutFromUnderAStop(t *testing.T) {
+	t.Parallel()
+	clitest.StartTenants(t)
+	clitest.Stage(t, "grant carl --permission read --on /ws/1/a", "grant carl --permission read --on /ws/1/b", "stop carl --on /ws/1")
+	for _, flags := range []string{"--yes", "--yes -o json", "--dry-run"} {
+		clitest.Mentions(t, cli.ExitError, "out from under the stop of carl on /ws/1", "resource move /ws/1/a /ws/3/a "+flags)
+	}
+	clitest.ExpectAccess(t, "!carl read /ws/3/a")
+
+	clitest.Stage(t, "resource move /ws/1/a /ws/3/a --yes --leave-stops")
+	clitest.Stage(t, "stop carl --on /ws/4", "resource move /ws/1/b /ws/4/b --yes")
+	clitest.ExpectAccess(t, "carl read /ws/3/a; !carl read /ws/4/b")
 }
 
 func TestWarningsAboutRequirements(t *testing.T) {

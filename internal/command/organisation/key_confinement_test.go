@@ -135,7 +135,7 @@ func TestTenantLiftsOnlyItsOwnRestrictions(t *testing.T) {
 	k.cannot("is the project's",
 		"start ben --on /ws/1/held", "start ben --on /ws/1/first", "start ben --on /ws/1/merged", "start ben --on /ws/1/filed",
 		"undo "+stopped+" --yes", "resource remove /ws/1/held --remove-stops --yes",
-		"resource move /ws/1/held /ws/1/free --yes", "resource move /ws/1/held/doc /ws/1/free --yes",
+		"resource move /ws/1/held /ws/1/free --yes", "resource move /ws/1/held/doc /ws/1/free --yes --leave-stops",
 	)
 	k.cannot("closed by the project",
 		"resource open /ws/1/vault --yes", "resource open /ws/1/shut --yes", "resource move /ws/1/vault /ws/1/free --yes",

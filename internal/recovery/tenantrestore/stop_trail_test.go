@@ -52,7 +52,7 @@ func TestStopsThatNobodyLifted(t *testing.T) {
 				if words := strings.Fields(command); words[0] == "undo" {
 					command += " --yes " + clitest.LastRevision(t)
 				} else if words[0] == "move" {
-					command = "resource " + command + " --yes"
+					command = "resource " + command + " --yes --leave-stops"
 				}
 				stage(t, command)
 			}

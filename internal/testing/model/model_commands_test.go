@@ -184,10 +184,10 @@ func (r *modelRun) moveBetween(from, to string) {
 	case !next.InScope():
 		r.cover("move out of a scope")
 	default:
-		r.change("resource move", model.Action{Verb: model.Moved, From: from, To: to}, next, "resource move %s %s --yes", from, to)
+		r.change("resource move", model.Action{Verb: model.Moved, From: from, To: to}, next, "resource move %s %s --yes --leave-stops", from, to)
 		return
 	}
-	r.rejected("resource move %s %s --yes", from, to)
+	r.rejected("resource move %s %s --yes --leave-stops", from, to)
 }
 
 func (r *modelRun) close() {

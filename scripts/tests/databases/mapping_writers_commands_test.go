@@ -171,7 +171,7 @@ var handWrites = map[string]func(*writersRun) handWrite{
 		from := r.existing(r.newGrant()).on
 		to := oneOf(r.random, r.doc(), r.tenant()+r.newName("/archive/"))
 		return handWrite{
-			line:      fmt.Sprintf("resource move --yes %s %s", from, to),
+			line:      fmt.Sprintf("resource move --yes --leave-stops %s %s", from, to),
 			removes:   func(f fact) bool { return f.on == from && f.kind == "grant" },
 			mayAdd:    touching(to),
 			mayRemove: func(f fact) bool { return touching(from)(f) || f.kind == "name" && f.on == to },
