@@ -21,7 +21,7 @@ func findProviders(ctx context.Context, c *api.Connection, _ string) ([]finding,
 			found = append(found, finding{
 				Subject: "provider " + cli.Name(p.GetName()),
 				Problem: "anybody can get a token from " + p.GetIssuer() + ", and sign in with it",
-				Fix:     "add a claim with remit login configure --require. To admit every account, require iss=" + p.GetIssuer(),
+				Fix:     "configure the provider to require a claim that only your users have. To admit every account, require iss=" + p.GetIssuer(),
 			})
 		}
 	}

@@ -33,7 +33,7 @@ func (s suspect) confirm(c *api.Connection, cmd *cobra.Command, preview *api.Pre
 	name := cli.Name(s.principal)
 	if isNode(cmd.Context(), c, s.principal) {
 		cmd.PrintErrf("%s is a node, and remit stop suspends principals. To remove the node from the cluster, run %s. "+
-			"To shut it down, stop its process.\n", name, cli.Command("leave", []string{s.principal}))
+			"To shut it down, stop its process.\n", name, s.leaveCommand())
 	} else {
 		namecheck.HintAtAlike(c, cmd, s.principal)
 		namecheck.WarnOfGroup(c, cmd, s.principal, "")
@@ -49,10 +49,12 @@ func (s suspect) hintIfUnknown(c *api.Connection, cmd *cobra.Command) {
 	}
 	namecheck.WarnOfGroup(c, cmd, s.principal, "")
 	if isNode(cmd.Context(), c, s.principal) {
-		cmd.PrintErrf("hint: the node %s is not affected: to remove it from the cluster, run %s\n",
-			cli.Name(s.principal), cli.Command("leave", []string{s.principal}))
+		cmd.PrintErrf("hint: the node %s is not affected: to remove it from the cluster, run %s\n", cli.Name(s.principal), s.leaveCommand())
 	}
 }
+
+// leaveCommand returns the command that removes a node with the suspect's name.
+func (s suspect) leaveCommand() string { return cli.Command("leave", []string{s.principal}) }
 
 // isNode reports whether a member of the cluster has this name or ID. Only cluster keys can see the members, or remove one.
 func isNode(ctx context.Context, c *api.Connection, name string) bool {
