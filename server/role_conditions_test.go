@@ -2,7 +2,9 @@ package server
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"google.golang.org/grpc/codes"
@@ -11,7 +13,6 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
-	"github.com/remit-io/remit/server/internal/rpc"
 )
 
 // The conditions of a role have a call of their own. Older clients see them nowhere, and leave them as they are.
@@ -67,19 +68,49 @@ func TestRoleConditions(t *testing.T) {
 	})
 }
 
-func TestPatternInConditionWarns(t *testing.T) {
+func TestAmbiguousConditionsNeedQuotes(t *testing.T) {
 	everyProtocol(t, func(t *testing.T, api *apiClient) {
+		api.sample()
 		api.role("outside")
-		req := &accessv1.SetRoleConditionsRequest{ProjectName: project, Role: "outside", Conditions: []string{"region = eu", "ip not in 10.0.0.0/8"}}
-		for _, attempt := range []string{"first attempt", "retry"} {
-			set, err := accessv1.NewAccessServiceClient(api.conn).SetRoleConditions(withKey(t.Context(), rpc.MetadataRequestID, fmt.Sprintf("%032x", 1)), req)
-			if len(set.GetWarnings()) != 1 {
-				t.Errorf("%s: got %v, %v", attempt, set, err)
+		set := func(conditions ...string) *changesv1.Change {
+			return changeWith(&accessv1.SetRoleConditionsRequest{Role: "outside", Conditions: conditions, Always: len(conditions) == 0})
+		}
+		require := func(text string) *changesv1.Change {
+			return changeWith(&accessv1.UpdatePermissionRulesRequest{Permission: "read", AddRequirements: []*permissionsv1.Requirement{{Permission: text}}})
+		}
+		for stored, quoted := range map[string]string{
+			"ip not in 10.0.0.0/8":                `ip not in "10.0.0.0/8"`,
+			"email != *@rival.example":            `email != '*@rival.example'`,
+			"status != archived, deleted":         `status != "archived, deleted"`,
+			"status != archived and tier != free": `status != "archived and tier != free"`,
+			"author = $principal":                 `author = "$principal"`,
+		} {
+			_, err := api.tryToApply(set("region = eu", stored))
+			wantReason(t, err, "AMBIGUOUS_CONDITION")
+			if !strings.Contains(stored, " and ") { // which a requirement splits
+				_, err = api.tryToApply(require(stored))
+				wantReason(t, err, "INVALID_REQUIREMENT")
 			}
-			applied, err := changesv1.NewChangesServiceClient(api.conn).Apply(withKey(t.Context(), rpc.MetadataRequestID, fmt.Sprintf("%032x", 2)),
-				&changesv1.ApplyRequest{ProjectName: project, Changes: []*changesv1.Change{changeWith(req)}})
-			if err != nil || len(applied.Results[0].GetSetRoleConditions().GetWarnings()) != 1 {
-				t.Errorf("%s of Apply: got %v, %v", attempt, applied, err)
+
+			// A client can write back what it has read.
+			for _, texts := range [][]string{{quoted}, {stored, "region = eu"}} {
+				applied, err := api.tryToApply(set(texts...))
+				if err != nil || applied.Results[0].GetSetRoleConditions().GetRole().GetConditions()[0] != stored {
+					t.Fatalf("%q: got %v, %v", texts, applied, err)
+				}
+			}
+
+			// An undo brings it back, also in a requirement that is named without the quotes.
+			api.apply(require(quoted))
+			start := api.rightsNow()
+			removal := &accessv1.UpdatePermissionRulesRequest{Permission: "read", RemoveRequirements: []*permissionsv1.Requirement{{Permission: quoted}}}
+			if strings.ContainsAny(stored, "*/") {
+				removal.RemoveRequirements[0].Permission = stored
+			}
+			api.apply(set(), changeWith(removal))
+			undo := &changesv1.UndoRequest{ProjectName: project, Revisions: []uint64{api.store.State().Revision}}
+			if _, err := changesv1.NewChangesServiceClient(api.conn).Undo(api.ctx, undo); err != nil || !reflect.DeepEqual(api.rightsNow(), start) {
+				t.Errorf("%s: the undo has not restored it: %v", stored, err)
 			}
 		}
 	})

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -22,6 +23,7 @@ import (
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/server/internal/api/changes"
+	"github.com/remit-io/remit/server/internal/rpc"
 )
 
 // changeUntil is a change with an end, if there is one.
@@ -38,7 +40,7 @@ func TestUntilForms(t *testing.T) {
 	everyProtocol(t, func(t *testing.T, api *apiClient) {
 		api.sample()
 		grant := func(until string) (time.Time, error) {
-			answer, err := api.tryToApply(changeUntil(until, grantRequest(project, "ben", "/b", []string{"read"})))
+			answer, err := api.tryToApply(changeUntil(until, grantRequest(project, "ben until "+strings.TrimSpace(until)+".", "/b", []string{"read"})))
 			if err != nil {
 				return time.Time{}, err
 			}
@@ -69,6 +71,68 @@ func TestUntilForms(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestResponsesHaveTheExpiryInForce(t *testing.T) {
+	const early, asked, late, permanent = "2031-01-01T00:00:00Z", "2032-01-01T00:00:00Z", "2033-01-01T00:00:00Z", ""
+	api := newNode(t).run().client(serviceName)
+	api.sample()
+	api.apply(changeWith(&accessv1.CreateGroupRequest{Name: "group:oncall"}))
+	grant := func(until, who string, permissions ...string) *changesv1.Change {
+		return changeUntil(until, grantRequest(project, who, "/prod/", permissions))
+	}
+	revoke := func(until, who string) *changesv1.Change {
+		return changeUntil(until, &permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest{UserId: who, ResourceUri: "/prod", Permissions: []string{"read"}})
+	}
+	add := func(until string, who ...string) *changesv1.Change {
+		return changeUntil(until, &accessv1.AddGroupMembersRequest{Name: "group:oncall", Members: who})
+	}
+	remove := func(until string, who ...string) *changesv1.Change {
+		return changeUntil(until, &accessv1.RemoveGroupMembersRequest{Name: "group:oncall", Members: who})
+	}
+	type list = []*changesv1.Change
+	for i, test := range []struct {
+		name            string
+		before, changes list
+		want            string // in the first result
+	}{
+		{"a new grant", nil, list{grant(asked, "a", "read")}, asked},
+		{"over permanent access", list{grant(permanent, "b", "read")}, list{grant(asked, "b", "read")}, permanent},
+		{"over a later expiry", list{grant(late, "c", "read")}, list{grant(asked, "c", "read")}, late},
+		{"over an earlier expiry", list{grant(early, "d", "read")}, list{grant(asked, "d", "read")}, asked},
+		{"one of two lasts longer", list{grant(late, "e", "read")}, list{grant(asked, "e", "read", "write")}, late},
+		{"beside another permission", list{grant(permanent, "f", "write")}, list{grant(asked, "f", "read")}, asked},
+		{"a later change makes it permanent", nil, list{grant(asked, "g", "read"), grant(permanent, "g", "read")}, permanent},
+		{"a later change shortens it", nil, list{grant(asked, "h", "read"), add(asked, "h"), revoke(early, "h")}, early},
+		{"a scheduled revocation", list{grant(permanent, "i", "read")}, list{revoke(asked, "i")}, asked},
+		{"a revocation after the expiry", list{grant(early, "j", "read")}, list{revoke(asked, "j")}, early},
+		{"a revocation of nothing", nil, list{revoke(asked, "k")}, ""},
+		{"a new member", nil, list{add(asked, "l")}, asked},
+		{"a permanent member", list{add(permanent, "m")}, list{add(asked, "m", "n")}, permanent},
+		{"a removal after the expiry", list{add(early, "o")}, list{remove(asked, "o", "nobody")}, early},
+	} {
+		if test.before != nil {
+			api.apply(test.before...)
+		}
+		attempts := []string{"first attempt", "retry"}
+		if len(test.changes) > 1 { // whose retry has no results
+			attempts = attempts[:1]
+		}
+		for _, attempt := range attempts {
+			ctx := withKey(t.Context(), rpc.MetadataRequestID, fmt.Sprintf("%032x", i+1))
+			applied, err := changesv1.NewChangesServiceClient(api.conn).Apply(ctx, &changesv1.ApplyRequest{ProjectName: project, Changes: test.changes})
+			if err != nil {
+				t.Fatalf("%s, %s: %v", test.name, attempt, err)
+			}
+			r, got := applied.Results[0], ""
+			if until := cmp.Or(r.GetGrant().GetUntil(), r.GetRevoke().GetUntil(), r.GetAddMembers().GetUntil(), r.GetRemoveMembers().GetUntil()); until != nil {
+				got = until.AsTime().Format(time.RFC3339)
+			}
+			if got != test.want {
+				t.Errorf("%s, %s: until is %q, want %q", test.name, attempt, got, test.want)
+			}
+		}
+	}
 }
 
 // TestWhatCanEnd tries an end with each kind of change.

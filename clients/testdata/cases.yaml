@@ -201,7 +201,8 @@
     - {<<: *own, values: {a: x, b: x, c: z}}
     - {<<: *own, values: {a: x, b: x, c: x}, want: false}
     - {<<: *own, values: {a: x, b: x}, want: false}
-    - {op: apply, changes: [{kind: set_role_conditions, name: author, conditions: [author = $principal]}], want: a token}
+    - {op: apply, changes: [{kind: set_role_conditions, name: author, conditions: [author = $principal]}], fails: AMBIGUOUS_CONDITION}
+    - {op: apply, changes: [{kind: set_role_conditions, name: author, conditions: ['author = "$principal"']}], want: a token}
     - {<<: *own, want: false}
     - {<<: *own, values: {author: $principal}}
     - {op: apply, changes: [{kind: set_role_conditions, name: author, conditions: [status is published]}], fails: INVALID_CONDITION}

@@ -57,6 +57,9 @@ func (c ruleCheck) run() Findings {
 	for _, problem := range c.doubtfulArrays() {
 		all = append(all, c.finding(Unsafe, "condition for each element", problem))
 	}
+	for _, problem := range c.ambiguousConditions() {
+		all = append(all, c.finding(Unsafe, "ambiguous condition", problem))
+	}
 	for _, problem := range c.unwatchableColumns() {
 		all = append(all, c.finding(Unsafe, "unwatchable column", problem))
 	}

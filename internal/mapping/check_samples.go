@@ -102,6 +102,25 @@ func (c ruleCheck) checkTemplate(t *template) error {
 	})
 }
 
+// ambiguousConditions describes the valid conditions that look like a pattern or an expression, whatever the columns have.
+func (c ruleCheck) ambiguousConditions() (all []string) {
+	parse := func(text string) error {
+		_, err := conditions.ParseStrictly(text)
+		return err
+	}
+	for _, t := range c.rule.templates[conditionsSlot] {
+		// The value of a column is one operand, even if it has a space as a timestamp does. So it is enough that a plain one passes.
+		plain, err := t.render(func(string) []byte { return []byte("1") })
+		if err == nil && parse(plain) == nil {
+			continue
+		}
+		if err := c.trySamples(t, nil, parse); err != nil && c.checkTemplate(t) == nil {
+			all = append(all, "has an ambiguous condition: "+err.Error())
+		}
+	}
+	return all
+}
+
 // trySamples renders a template with each combination of samples, until one is valid.
 func (c ruleCheck) trySamples(t *template, extra []string, validate func(text string) error) error {
 	var first error

@@ -25,7 +25,7 @@ var (
 	plainValue = regexp.MustCompile(`^[\pL\pN_.:/+@-]+$`)
 	// joinedComparison finds one that has passed for text, because its operand is no number or address.
 	joinedComparison = regexp.MustCompile(`(?i)(\sand\s|&&).*(\swithin\s|[<>])`)
-	listComparison   = regexp.MustCompile(`^\s*\S+\s+(not\s+)?(with)?in\s+\{[^{}]+:list\}\s*$`)
+	listComparison   = regexp.MustCompile(`^\s*\S+\s+(not\s+)?(with)?in\s+(\{[^{}]+:list\}|"\{[^{}]+:list\}")\s*$`)
 
 	// errNeverMet is for a comparison with an empty list.
 	errNeverMet = errors.New("no request can meet the condition")
@@ -39,13 +39,17 @@ func (t *template) comparisons(value func(name string) []byte) ([]string, error)
 	if err != nil {
 		return nil, err
 	}
-	if t.text == "{"+firstName(t)+"}" || len(t.parts) == 0 { // the mapping or the column has a whole condition
+	if len(t.parts) == 0 { // doubts about it are findings, because a relay follows whatever is installed
 		return textsOf(conditions.Parse(literal))
 	}
-	var pairs []string
+	if t.text == "{"+firstName(t)+"}" {
+		return wholeCondition(literal)
+	}
+	var pairs, fromColumns []string
 	areAllPlain := true
 	standIn := func(name string) []byte {
 		text := string(value(name))
+		fromColumns = append(fromColumns, text)
 		isPlain := plainValue.MatchString(text)
 		areAllPlain = areAllPlain && isPlain
 		if isPlain && strings.ContainsAny(text, "0123456789") { // the parser must see a number or an address itself
@@ -75,9 +79,39 @@ func (t *template) comparisons(value func(name string) []byte) ([]string, error)
 		if err := requireStorable(c); err != nil {
 			return nil, err
 		}
+		if err := requireNoExcludedPattern(c, fromColumns); err != nil && !one.IsQuoted {
+			return nil, err
+		}
 		all = append(all, c.String())
 	}
 	return all, nil
+}
+
+// wholeCondition parses the condition in a column. A doubt makes the row bad only if the mistake would allow too much.
+func wholeCondition(text string) ([]string, error) {
+	parsed, err := conditions.Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	for _, one := range parsed {
+		if c, err := fsm.ParseCondition(one.Text); err == nil && one.Doubt != "" && conditions.Excludes(c) {
+			return nil, errors.New(one.Doubt)
+		}
+	}
+	return textsOf(parsed, nil)
+}
+
+// requireNoExcludedPattern fails if a column has a value such as 10.0.0.0/8 for != or "not in", which would then exclude nobody.
+func requireNoExcludedPattern(c fsm.Condition, fromColumns []string) error {
+	if !conditions.Excludes(c) {
+		return nil
+	}
+	for _, operand := range c.Operands {
+		if doubt := conditions.PatternDoubt(c, operand); doubt != "" && slices.Contains(fromColumns, operand) {
+			return errors.New(doubt + " in the mapping")
+		}
+	}
+	return nil
 }
 
 // explain words the error for a condition, whose text alone can be valid.
@@ -125,7 +159,8 @@ func requireStorable(c fsm.Condition) error {
 
 // comparisonWith is comparisons for a template with listSuffix. It returns none if nothing is excluded.
 func (t *template) comparisonWith(operands []string) ([]string, error) {
-	c, err := fsm.ParseCondition(t.parts[0].before + "::")
+	head, isQuoted := strings.CutSuffix(t.parts[0].before, `"`)
+	c, err := fsm.ParseCondition(head + "::")
 	if err != nil {
 		return nil, err
 	}
@@ -137,5 +172,8 @@ func (t *template) comparisonWith(operands []string) ([]string, error) {
 		return nil, errNeverMet
 	}
 	c.Operands = operands
+	if err := requireNoExcludedPattern(c, operands); err != nil && !isQuoted {
+		return nil, err
+	}
 	return []string{c.String()}, requireStorable(c)
 }

@@ -38,7 +38,13 @@ func TestValuesInConditions(t *testing.T) {
 		{"mfa = true and ip within {v}", "fe::", "mfa = true⏎ip within fe::"},
 		{"author is {v}", "principal", "author is principal"},
 		{"{v}", "a = 1 and b = 2", "a = 1⏎b = 2"},
+		{"ip not in 10.0.0.0/8 and tier != {v}", "free", "ip not in 10.0.0.0/8⏎tier != free"}, // a finding, but it may be deployed
+		{`email != "{v}"`, "*@rival.com", "email != *@rival.com"},
+		{"title = {v}", "what?", "title = what?"},
 
+		{"email != {v}", "*@rival.com", "!looks like a wildcard pattern"},
+		{"ip not in {v}", "10.0.0.0/8", "!ip not within 10.0.0.0/8"},
+		{"{v}", "ip not in 10.0.0.0/8", "!ip not within 10.0.0.0/8"},
 		{"region in {v}", "eu, us", "!cannot be stored"},
 		{"region = {v}", " eu", "!cannot be stored"},
 		{"region = {v}", "", "!is empty"},
@@ -68,6 +74,8 @@ func TestListsInConditions(t *testing.T) {
 	}{
 		{"region in {v:list}", []string{"North America", "eu"}, "region in North America, eu"},
 		{"ip not within {v:list}", []string{"10.0.0.0/8", "::1"}, "ip not within 10.0.0.0/8, ::1"},
+		{"ip not in {v:list}", []string{"10.0.0.0/8"}, "looks like an IP range"},
+		{`path not in "{v:list}"`, []string{"*", "a"}, "path not in *, a"},
 		{"region not in {v:list}", nil, ""},
 		{"region in {v:list}", nil, errNeverMet.Error()},
 		{"region in {v:list}", []string{"eu, us"}, "cannot be stored"},

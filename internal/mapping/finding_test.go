@@ -69,6 +69,8 @@ func TestUnsafeSpellings(t *testing.T) {
 		{`rules: [` + grantTo + `"u:{id}"}, stop: {who: "s:{whole}"}]`, Doubtful},
 		{`rules: [` + grantTo + `"user:{id}"}, stop: {who: "service:{uid}"}]`, Doubtful},
 		{`each: {x: "string_to_array(slug, ',')"}, rules: [role: {name: "r@/a", conditions: "region in {x}"}]`, Unsafe},
+		{`rules: [role: {name: "r@/a", conditions: "ip not in 10.0.0.0/8"}]`, Unsafe},
+		{`rules: [role: {name: "r@/a", conditions: "email != *@{slug}"}]`, Unsafe},
 		{`rules: [stop: {who: "group:{id}"}]`, Unsafe},
 		{`rules: [` + grantTo + `"key:{uid}"}]`, Broken},
 	} {

@@ -9,6 +9,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // Limits says how many grants or memberships one change may combine. Other kinds are never combined.
@@ -139,12 +140,12 @@ func (d *Difference) roleChanges() (all []*changesv1.Change) {
 		all = append(all, d.putRole(role.Includes))
 	}
 	if !slices.Equal(role.Conditions, was.Conditions) {
-		conditions := role.WrittenConditions
-		if !slices.Equal(SetOf(conditions), role.Conditions) { // as in an intermediate definition
-			conditions = role.Conditions
+		written := role.WrittenConditions
+		if !slices.Equal(SetOf(written), role.Conditions) { // as in an intermediate definition
+			written = role.Conditions
 		}
 		set := &changesv1.Change{Change: &changesv1.Change_SetRoleConditions{SetRoleConditions: &accessv1.SetRoleConditionsRequest{
-			Role: d.Name, Conditions: conditions, Always: len(conditions) == 0,
+			Role: d.Name, Conditions: conditions.FormatAll(written), Always: len(written) == 0,
 		}}}
 		if d.Action == Widen { // so that the new content is never subject to the old conditions alone
 			return slices.Insert(all, 0, set)

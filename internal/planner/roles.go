@@ -6,6 +6,7 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // A Definition is the content of a role, a permission or a group.
@@ -56,7 +57,7 @@ func (d *Definition) ChangesFrom(old *Definition) (all []string) {
 	old = cmp.Or(old, undefined)
 	list("", old.Permissions, d.Permissions)
 	list("role ", old.Includes, d.Includes)
-	list("if ", old.Conditions, d.Conditions)
+	list("if ", SetOf(conditions.FormatAll(old.Conditions)), SetOf(conditions.FormatAll(d.Conditions)))
 	switch {
 	case d.TenantGrantable && !old.TenantGrantable:
 		all = append(all, "+ tenant_grantable")

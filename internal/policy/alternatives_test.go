@@ -83,7 +83,7 @@ func TestAmbiguousConditionThroughTheAPI(t *testing.T) {
 	tried, err := changesv1.NewChangesServiceClient(n.Conn).Apply(n.Ctx, &changesv1.ApplyRequest{ProjectName: "production", DryRun: true, Changes: []*changesv1.Change{
 		{Change: &changesv1.Change_SetRoleConditions{SetRoleConditions: &accessv1.SetRoleConditionsRequest{Role: "viewer", Conditions: texts}}},
 	}})
-	if len(tried.GetWarnings()) != 1 {
+	if reason.Of(err) != "AMBIGUOUS_CONDITION" {
 		t.Errorf("a dry run: got %v, %v", tried, err)
 	}
 	access := accessv1.NewAccessServiceClient(n.Conn)

@@ -50,10 +50,10 @@ func Apply(cmd *cobra.Command, c *api.Connection, o *ApplyOptions, args []string
 		return err
 	}
 	return dialled(c, func(cmd *cobra.Command, node grpc.ClientConnInterface, _ []string) error {
-		if p != nil {
-			p.warnOfPatterns(cmd)
-		} else if p, err = makePlan(c, cmd, node, f, planOptions{prune: o.Prune}); err != nil {
-			return err
+		if p == nil {
+			if p, err = makePlan(c, cmd, node, f, planOptions{prune: o.Prune}); err != nil {
+				return err
+			}
 		}
 		if cmd.Flags().Changed("max-deletions") {
 			if err := p.limitDeletions(newLooker(cmd.Context(), node, p.project), o.MaxDeletions); err != nil {

@@ -74,6 +74,9 @@ func declarationOf(stored fsm.Declaration) (_ Declaration, isKnown bool) {
 	for kind := range planner.Kinds {
 		if kind.String() == stored.Kind {
 			r := planner.Record{Kind: kind, IsRole: stored.IsRole, Principal: stored.Principal, Resource: stored.Resource, Name: stored.Name}
+			if kind == planner.Requirement {
+				r.Principal = conditions.Requoted(r.Principal)
+			}
 			return Declaration{r, stored.Part}, true
 		}
 	}

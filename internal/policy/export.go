@@ -14,6 +14,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // An Export is a file of what a project has, with which remit apply makes it again elsewhere.
@@ -47,10 +48,10 @@ func (e *Export) Add(page *changesv1.ExportResponse) {
 		e.addRole(r, "", nil)
 	}
 	for _, r := range page.GetDefinitions().GetConditionalRoles() {
-		e.addRole(r.GetRole(), "", r.Conditions)
+		e.addRole(r.GetRole(), "", conditions.Unformat(r.Conditions))
 	}
 	for _, r := range page.GetDefinitions().GetScopedRoles() {
-		e.addRole(r.GetRole(), r.Scope, r.Conditions)
+		e.addRole(r.GetRole(), r.Scope, conditions.Unformat(r.Conditions))
 	}
 	for _, g := range page.GetDefinitions().GetGroups() {
 		e.addGroup(g, "")

@@ -262,19 +262,21 @@ func TestPatternsInConditions(t *testing.T) {
 	t.Parallel()
 	s := newSession(t)
 	plan := filepath.Join(s.dir, "plan.json")
-	path := s.write("permissions: {read: }\nroles:\n  outside: {permissions: [read], if: ['email != \"*@rival.com\"', region = eu]}")
-	for _, c := range []struct {
-		args     []string
-		warnings int
-	}{
-		{[]string{"test", "-f", path}, 1},
-		{[]string{"diff", "-f", path, "--out", plan}, 1},
-		{[]string{"apply", "-f", path, "--dry-run"}, 1},
-		{[]string{"apply", plan}, 1},
-		{[]string{"apply", "-f", path}, 0},
-	} {
-		if _, stderr, err := s.remit(c.args...); strings.Count(stderr, "looks like") != c.warnings {
-			t.Errorf("%q: %q, %v, want %d warnings", c.args, stderr, err, c.warnings)
+	path := s.write("permissions: {read: }\nroles:\n  outside: {permissions: [read], if: [email != *@rival.com, region = eu]}")
+	for _, command := range []string{"test", "diff", "apply"} {
+		if _, stderr, err := s.remit(command, "-f", path); err == nil || !strings.Contains(stderr+err.Error(), "looks like a wildcard pattern") {
+			t.Errorf("%s: %q, %v, want an error about the pattern", command, stderr, err)
+		}
+	}
+
+	// The quotes survive a saved plan, and the project then matches the file.
+	path = s.write("permissions: {read: }\nroles:\n  outside: {permissions: [read], if: [email != \"*@rival.com\", region = eu]}")
+	if _, stderr, err := s.remit("diff", "-f", path, "--out", plan); !errors.Is(err, cli.ErrDiffers) || stderr != "" {
+		t.Errorf("saving the plan: %q, %v", stderr, err)
+	}
+	for _, args := range [][]string{{"apply", plan}, {"diff", "-f", path}} {
+		if _, stderr, err := s.remit(args...); err != nil || stderr != "" {
+			t.Errorf("%q: %q, %v", args, stderr, err)
 		}
 	}
 }

@@ -235,19 +235,14 @@ func (r *reader) conditions(n *yaml.Node) (all []name) {
 		if !ok {
 			continue
 		}
-		comparisons, err := conditions.Parse(text.text)
+		comparisons, err := conditions.ParseStrictly(text.text)
 		if !r.check(text.at, err) {
 			continue
 		}
 		for _, c := range comparisons {
-			one := name{c.Text, text.at}
+			one := name{c, text.at}
 			if r.isFirst(seen, one) {
 				all = append(all, one)
-			}
-			if c.IsReference { // which is no less likely to be a mistake if the project has it already
-				r.doubt(name{at: text.at}, c.Doubt)
-			} else if c.Doubt != "" {
-				r.doubt(one, c.Doubt)
 			}
 		}
 		if whole, err := fsm.ParseCondition(text.text); err == nil && len(comparisons) > 1 && len(r.file.doubts) < maxMistakes {

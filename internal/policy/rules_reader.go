@@ -50,7 +50,7 @@ func (r *reader) requirement(n *yaml.Node, isAlternative bool) (all conditions.R
 				r.check(text.at, err)
 			}
 			named.Name = text.text
-		} else if parsed, err := conditions.RequirementOf(m); r.isPlain(n) && r.check(at(n), err) { // as an older CLI exports it
+		} else if parsed, err := conditions.NewRequirementOf(m); r.isPlain(n) && r.check(at(n), err) { // as an older CLI exports it
 			all = parsed
 		}
 	}

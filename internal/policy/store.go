@@ -137,8 +137,6 @@ type Definition struct {
 	// Narrowed and Widenings are Calls in two parts. What is revoked between them never gets the access that existing roles gain.
 	Narrowed, Widenings [][]*changesv1.Change
 	Changed             []string // what happens to roles that the project has already, in words
-	// Warnings are about the conditions that roles gain.
-	Warnings []string
 	// TakesAway is whether one of these loses something.
 	TakesAway bool
 }
@@ -162,9 +160,6 @@ func (s *Store) Define(ctx context.Context, c *api.Connection, node grpc.ClientC
 		wanted.roles[i].conditions = append(namesOf(had), added...)
 	}
 	d := &Definition{}
-	for _, w := range wanted.patternWarnings(now) {
-		d.Warnings = append(d.Warnings, w.text)
-	}
 	p := newPlan(wanted, now, false, time.Now())
 	for i, difference := range p.differences {
 		if was, role := difference.StoredDefinition, difference.Definition; was != nil {

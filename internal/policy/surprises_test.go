@@ -24,7 +24,6 @@ func TestSeveralNamesInOneScalar(t *testing.T) {
 		"owns: /a, /b":                                 1,
 		"owns: /\nclosed: /a /b":                       1,
 		"tests:\n- who: a, b\n  may not: p\n  on: /a":  1,
-		"roles:\n  r:\n    if: region = eu or us":      1,
 		"groups:\n  g: anna":                           0,
 		"groups:\n  g: CN=anna, OU=eng":                0,
 		"groups:\n  g: [Anna Berg, 'Berg, Anna']":      0,
@@ -43,6 +42,7 @@ func TestCauseIsNamed(t *testing.T) {
 	for text, want := range map[string]string{
 		"owns: /\ngrants:\n  /a:\n    x:\n      role: a, b":       "write multiple roles as a list",
 		"owns: /\ngrants: {/a: {x: {role: reader, writer}}}":      "a comma ends the preceding value",
+		"roles: {r: {if: region = eu or us}}":                     "use a list",
 		"roles: {r: {if: a = 1 or a = 2}}":                        `contains "or"`,
 		"groups:\n  g:\n  - member: a\n    until: -":              "quote a -",
 		"groups: {g: [{member: a, until: }]}":                     "but found nothing", // as a template leaves it if a variable is not set
@@ -120,7 +120,7 @@ func TestAppliedFileIsSettled(t *testing.T) {
 	path := s.write(`owns: /w
 roles:
   r:
-    if: region = eu or us and amount <= 5
+    if: region = "eu or us" and amount <= 5
 groups:
   g:
     - Berg, Anna
@@ -128,7 +128,7 @@ groups:
 grants: {/w: {carl: {role: r, until: "2099-01-05T17:00:00.999999+01:00"}}}
 `)
 	stdout, stderr, err := s.remit("apply", "-f", path)
-	if err != nil || strings.Count(stderr, "warning") != 2 || !strings.Contains(stdout, "+ if 'amount <= 5', + if 'region = eu or us'") {
+	if err != nil || strings.Count(stderr, "warning") != 1 || !strings.Contains(stdout, `+ if 'amount <= 5', + if 'region = "eu or us"'`) {
 		t.Fatal(stdout, stderr, err)
 	}
 	if stdout, stderr, err := s.remit("diff", "-f", path); stdout != unchanged || stderr != "" || err != nil {

@@ -36,7 +36,7 @@ func (s *fileSet) test(cmd *cobra.Command, tested []*file) error {
 	asked, failed := 0, 0
 	for _, f := range tested {
 		misfits, warnings := s.misfitsOf(f)
-		slices.Concat(f.openDoubts(&project{}), f.patternWarnings(&project{}), warnings).warn(cmd, f.path)
+		slices.Concat(f.openDoubts(&project{}), warnings).warn(cmd, f.path)
 		all := s.combined(f)
 		askedHere, failedHere, wrong := all.ask(s.whole, s.madeAt)
 		if err := append(wrong, misfits...).failure(cmd, f.path); err != nil {

@@ -5,15 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/client/namecheck"
 	"github.com/remit-io/remit/internal/planner"
-	"github.com/remit-io/remit/server/conditions"
-	"github.com/remit-io/remit/server/lookalike"
 )
 
 // warnings returns what is valid, but probably a mistake, among what the file adds to a project. So a file that was applied has none.
@@ -40,44 +37,7 @@ func (f *file) warnings(ctx context.Context, c *api.Connection, node grpc.Client
 			all.add(at, "%s", w.Text)
 		}
 	}
-	return slices.Concat(all, f.patternWarnings(now))
-}
-
-// patternWarnings is about the conditions that the file adds. Quotes do not silence it, since people quote patterns too.
-func (f *file) patternWarnings(now *project) (all mistakes) {
-	for _, p := range f.permissions {
-		for _, required := range p.requires {
-			if r := p.record(required); !now.Has(r) {
-				for _, warning := range lookalike.ConditionWarnings(conditions.Required(r.Requirement())...) {
-					all = append(all, mistake{required.at, "permission " + cli.Name(p.text) + ": " + cli.Printable(warning)})
-				}
-			}
-		}
-	}
-	for _, r := range f.roles {
-		for _, c := range r.conditions {
-			if !slices.Contains(now.roles[r.text].GetConditions(), c.text) {
-				for _, warning := range lookalike.ConditionWarnings(c.text) {
-					all = append(all, mistake{c.at, "role " + cli.Name(r.text) + ": " + cli.Printable(warning)})
-				}
-			}
-		}
-	}
 	return all
-}
-
-// warnOfPatterns is patternWarnings for a saved plan, which has no file.
-func (p *plan) warnOfPatterns(cmd *cobra.Command) {
-	seen := map[string]bool{} // a role can be narrowed first, and widened later
-	for _, change := range p.changes {
-		required := conditions.Required(change.GetUpdatePermissionRules().GetAddRequirements()...)
-		for _, warning := range lookalike.ConditionWarnings(append(required, change.GetSetRoleConditions().GetConditions()...)...) {
-			if !seen[warning] {
-				seen[warning] = true
-				cmd.PrintErrln("warning: " + cli.Printable(warning))
-			}
-		}
-	}
 }
 
 // definitionWarnings compares the new definitions of a kind with those that the project keeps. One that is pruned may well be replaced by

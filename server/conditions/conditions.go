@@ -2,7 +2,8 @@
 //
 // The state stores one comparison per string, and everything after its operator is the value. So it would store
 // "region = eu and amount <= 5" as a comparison with the text "eu and amount <= 5". That grammar cannot change, since logs and snapshots
-// are read with it. This package splits or rejects such expressions first, and adds quotes for values that only look like one.
+// are read with it. This package splits or rejects such expressions first, and rejects values that look like patterns. Quotes say that the
+// text is meant. They are not stored, so whatever sends a stored condition to a node again passes it through Format.
 package conditions
 
 import (
@@ -55,13 +56,15 @@ var (
 // A Comparison is one condition as nodes store it.
 type Comparison struct {
 	Text string
-	// Doubt is a warning if the value may be meant as more than text.
+	// Doubt explains the mistake if the value may be meant as more than text.
 	Doubt string
-	// IsReference says that the doubt is about a value such as $principal.
-	IsReference bool
+	// IsQuoted says that all values were in quotes.
+	IsQuoted bool
+	// isPattern says that the only doubt is about a pattern.
+	isPattern bool
 }
 
-// Parse reads comparisons that are joined by "and", "&&" or a line break.
+// Parse reads comparisons that are joined by "and", "&&" or a line break. New conditions need ParseStrictly, which rejects the doubts.
 func Parse(text string) (all []Comparison, err error) {
 	if len(text) > maxText {
 		_, err := fsm.ParseCondition(text)
@@ -73,7 +76,7 @@ func Parse(text string) (all []Comparison, err error) {
 		if literal, wrong := parseAll(text); wrong == nil && len(literal) == len(all) {
 			return literal, nil
 		}
-		if i := slices.IndexFunc(all, func(c Comparison) bool { return c.Doubt != "" }); i >= 0 { // such as two lines that were meant as a list
+		if i := slices.IndexFunc(all, func(c Comparison) bool { return c.Doubt != "" && !c.isPattern }); i >= 0 { // such as two lines that were meant as a list
 			return nil, errors.New(all[i].Doubt)
 		}
 	}
@@ -156,7 +159,7 @@ func parseOne(text, bare string) (Comparison, error) {
 		return Comparison{}, err
 	}
 	one := Comparison{Text: c.String()}
-	list, is, excludes := "in", "is", c.Operator == fsm.NotEqual || c.Operator == fsm.NotIn
+	list, is, excludes := "in", "is", Excludes(c)
 	if excludes {
 		list, is = "not in", "is not"
 	}
@@ -168,7 +171,7 @@ func parseOne(text, bare string) (Comparison, error) {
 		if right == "$principal" {
 			right = "principal"
 		}
-		one.IsReference, one.Doubt = true, fmt.Sprintf("%s compares %s with the literal text %s: did you mean '%[2]s %[4]s %[5]s'? If you mean the text, quote it",
+		one.Doubt = fmt.Sprintf("%s compares %s with the literal text %s: did you mean '%[2]s %[4]s %[5]s'? If you mean the text, quote it",
 			shown(one.Text), c.Name, meant[1], is, right)
 	case isList || logic.MatchString(value) || excludes && sentence.MatchString(value):
 		one.Doubt = fmt.Sprintf("%s compares %s with the string %s: for multiple values, use a list as in 'region %s eu, us'; %s",
@@ -182,7 +185,33 @@ func parseOne(text, bare string) (Comparison, error) {
 		one.Doubt = fmt.Sprintf("%s excludes only that exact text: separate values with commas after 'not in', and comparisons with 'and'; %s",
 			shown(one.Text), quoteIt)
 	}
+	unquoted := unquotedValues(c, value)
+	one.IsQuoted = len(c.Operands) > 0 && len(unquoted) == 0
+	for _, operand := range unquoted {
+		if doubt := PatternDoubt(c, operand); doubt != "" {
+			one.isPattern = one.Doubt == ""
+			one.Doubt = doubt
+			break
+		}
+	}
 	return one, nil
+}
+
+// unquotedValues returns the operands that are not in quotes. Written is all that follows the operator, with what is in quotes hidden.
+func unquotedValues(c fsm.Condition, written string) (unquoted []string) {
+	items := []string{written}
+	if len(c.Operands) > 1 {
+		items = strings.Split(written, ",")
+	}
+	if len(items) != len(c.Operands) { // quotes within a value have hidden a comma
+		return c.Operands
+	}
+	for i, operand := range c.Operands {
+		if !allQuoted.MatchString(items[i]) {
+			unquoted = append(unquoted, operand)
+		}
+	}
+	return unquoted
 }
 
 var allQuoted = regexp.MustCompile(`^ *(?:"\x00+"|'\x00+') *$`)
@@ -213,18 +242,42 @@ func unquote(text, bare string, start int) (fsm.Condition, error) {
 // Format writes a stored condition so that Parse returns exactly that, without a doubt.
 func Format(stored string) string {
 	c, err := fsm.ParseCondition(stored)
-	if err != nil || !slices.ContainsFunc(c.Operands, mayNeedQuotes) {
+	if err != nil || !mayNeedQuotes(c) {
 		return stored
 	}
-	if all, wrong := Parse(stored); wrong == nil && slices.Equal(all, []Comparison{{Text: stored}}) {
+	if all, wrong := Parse(stored); wrong == nil && len(all) == 1 && all[0].Text == stored && all[0].Doubt == "" {
 		return stored
 	}
 	return withQuotes(c)
 }
 
-// mayNeedQuotes spares most values the regular expressions.
-func mayNeedQuotes(value string) bool {
-	return slices.Contains([]string{"and", "or", "not", "is", "in", "principal"}, strings.ToLower(value)) || !isWord(value)
+// FormatAll is Format for the conditions of a role.
+func FormatAll(stored []string) (all []string) {
+	for _, text := range stored {
+		all = append(all, Format(text))
+	}
+	return all
+}
+
+// Unformat is the inverse of FormatAll. It keeps a condition that is already in the stored form.
+func Unformat(texts []string) (stored []string) {
+	for _, text := range texts {
+		if _, err := fsm.ParseCondition(text); err != nil { // no stored value begins with a quote
+			if all, err := Parse(text); err == nil && len(all) == 1 {
+				text = all[0].Text
+			}
+		}
+		stored = append(stored, text)
+	}
+	return stored
+}
+
+// mayNeedQuotes spares most conditions the parser.
+func mayNeedQuotes(c fsm.Condition) bool {
+	return slices.ContainsFunc(c.Operands, func(value string) bool {
+		isKeyword := slices.Contains([]string{"and", "or", "not", "is", "in", "principal"}, strings.ToLower(value))
+		return isKeyword || !isWord(value) || comparesText(c) && patternOf(value) != ""
+	})
 }
 
 // isWord reports whether a value looks like one identifier, path or address.

@@ -1,7 +1,6 @@
 package conditions
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -119,7 +118,7 @@ func FuzzFormat(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if all, err := Parse(Format(c.String())); err != nil || !slices.Equal(all, []Comparison{{Text: c.String()}}) {
+		if all, err := Parse(Format(c.String())); err != nil || len(all) != 1 || all[0].Text != c.String() || all[0].Doubt != "" {
 			t.Errorf("%q is written as %q, and read as %v, %v", c, Format(c.String()), all, err)
 		}
 	})

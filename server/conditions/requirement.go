@@ -31,11 +31,31 @@ var (
 
 // ParseRequirement reads the text of a requirement. Conditions without an alternative need no parentheses.
 func ParseRequirement(text string) (Requirement, error) {
+	return parseRequirement(text, rejectPatterns)
+}
+
+// ParseStoredRequirement is ParseRequirement for a text that names a stored requirement, and so needs no quotes around a pattern.
+func ParseStoredRequirement(text string) (Requirement, error) {
+	return parseRequirement(text, keepPatterns)
+}
+
+func parseRequirement(text string, patterns patternRule) (Requirement, error) {
 	r, err := split(text)
 	if err != nil {
 		return nil, err
 	}
-	return r.parsed()
+	return r.parsed(patterns)
+}
+
+// Requoted returns the text of a stored requirement as String writes it today. Logs, exports and deployments can have it with fewer quotes.
+func Requoted(text string) string {
+	if !strings.Contains(text, "(") {
+		return text
+	}
+	if r, err := ParseStoredRequirement(text); err == nil {
+		return r.String()
+	}
+	return text
 }
 
 // split finds the alternatives of a text, and leaves their conditions as they are written.
@@ -95,7 +115,7 @@ func firstAlternative(text, bare string) (a fsm.Alternative, length int) {
 }
 
 // parsed validates the alternatives, and makes their conditions and patterns canonical.
-func (r Requirement) parsed() (_ Requirement, err error) {
+func (r Requirement) parsed(patterns patternRule) (_ Requirement, err error) {
 	if len(r) > fsm.MaxRequirements {
 		return nil, fmt.Errorf("a requirement has more than %d alternatives: remove some", fsm.MaxRequirements)
 	}
@@ -104,7 +124,7 @@ func (r Requirement) parsed() (_ Requirement, err error) {
 		case len(a.Conditions) > 0 && a.Name+a.On != "", len(a.Conditions) == 0 && a.Name == "":
 			err = fmt.Errorf("alternative %d must have either a permission or conditions", i+1)
 		case len(a.Conditions) > 0:
-			a.Conditions, err = ParseRequired(a.Conditions...)
+			a.Conditions, err = parseRequired(a.Conditions, patterns)
 		case a.On != "":
 			a.On, err = index.ParsePattern(a.On)
 		}
@@ -116,8 +136,10 @@ func (r Requirement) parsed() (_ Requirement, err error) {
 }
 
 // ParseRequired is ParseStrictly for the conditions of a requirement.
-func ParseRequired(texts ...string) ([]string, error) {
-	stored, err := ParseStrictly(texts...)
+func ParseRequired(texts ...string) ([]string, error) { return parseRequired(texts, rejectPatterns) }
+
+func parseRequired(texts []string, patterns patternRule) ([]string, error) {
+	stored, err := parseTexts(texts, patterns)
 	for _, text := range texts[:min(len(texts), fsm.MaxConditions)] {
 		switch bare := hideQuoted(text[:min(len(text), maxText)]); {
 		case err != nil && nextOr.MatchString(bare):
@@ -174,13 +196,24 @@ func alternativesIn(m *permissionsv1.Requirement) (r Requirement, err error) {
 	return r, nil
 }
 
-// RequirementOf reads a message. It leaves it to the state to validate a single required permission.
+// NewRequirementOf reads a message that adds a requirement. It leaves it to the state to validate a single required permission.
+func NewRequirementOf(m *permissionsv1.Requirement) (Requirement, error) {
+	return requirementOf(m, rejectPatterns)
+}
+
+// RequirementOf is NewRequirementOf for a requirement that is stored or already validated, and so needs no quotes around a pattern.
 func RequirementOf(m *permissionsv1.Requirement) (Requirement, error) {
+	return requirementOf(m, keepPatterns)
+}
+
+func requirementOf(m *permissionsv1.Requirement, patterns patternRule) (Requirement, error) {
 	r, err := alternativesIn(m)
 	if err != nil || IsPlain(m) {
 		return r, err
 	}
-	if r, err = r.parsed(); err == nil && m.Permission != "" && len(m.Conditions)+len(m.Any) > 0 && m.Permission != r.String() {
+	r, err = r.parsed(patterns)
+	hasBothForms := m.Permission != "" && len(m.Conditions)+len(m.Any) > 0
+	if err == nil && hasBothForms && m.Permission != r.String() && Requoted(m.Permission) != r.String() {
 		return nil, fmt.Errorf("a requirement has the permission %s, but its other fields say %s: set only one of permission, conditions and any",
 			shown(m.Permission), shown(r.String()))
 	}
@@ -277,7 +310,7 @@ func (r Requirement) String() string {
 func formatNested(stored []string) (all []string) {
 	for i, text := range stored {
 		c, _ := fsm.ParseCondition(text)
-		if slices.ContainsFunc(c.Operands, mayNeedQuotes) || i > 0 && (c.Operator == fsm.In || c.Operator == fsm.NotIn) && unicode.IsUpper(rune(text[0])) {
+		if mayNeedQuotes(c) || i > 0 && (c.Operator == fsm.In || c.Operator == fsm.NotIn) && unicode.IsUpper(rune(text[0])) {
 			text = withQuotes(c)
 		}
 		all = append(all, text)

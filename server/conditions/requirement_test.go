@@ -34,16 +34,16 @@ func TestOfRole(t *testing.T) {
 		"status != archived and tier != free", "status != archived && tier != free", "status != archived, deleted", "status != a and Region in eu",
 		"region = eu or us", "owner = $principal", "author != principal", "status != a\u00a0and\u00a0tier != free",
 	} {
-		if stored, warnings := OfRole([]string{text}); !slices.Equal(stored, []string{text}) || len(warnings) != 1 {
-			t.Errorf("%q: got %q with the warnings %q", text, stored, warnings)
+		if stored, err := OfRole([]string{text}, nil); err == nil {
+			t.Errorf("%q is stored as %q", text, stored)
 		}
 	}
 	for text, want := range map[string]string{
 		"dept = Research and Development": "dept = Research and Development", `status != "a, b"`: "status != a, b", "mfa\t= true\n": "mfa = true",
 		"amount <= 5 and region = eu": "amount <= 5|region = eu", "nonsense": "nonsense",
 	} {
-		if stored, warnings := OfRole([]string{text}); strings.Join(stored, "|") != want || warnings != nil {
-			t.Errorf("%q: got %q with the warnings %q", text, stored, warnings)
+		if stored, err := OfRole([]string{text}, nil); strings.Join(stored, "|") != want || err != nil {
+			t.Errorf("%q: got %q, %v", text, stored, err)
 		}
 	}
 }

@@ -6,11 +6,21 @@ import (
 	"slices"
 
 	"github.com/remit-io/remit/fsm"
-	"github.com/remit-io/remit/server/lookalike"
 )
 
 // ParseStrictly is Parse for the conditions of one role or alternative. It fails in case of any doubt, and returns them as they are stored.
-func ParseStrictly(texts ...string) (stored []string, err error) {
+func ParseStrictly(texts ...string) ([]string, error) { return parseTexts(texts, rejectPatterns) }
+
+// A patternRule says what happens to a value that looks like a pattern, and is not in quotes.
+type patternRule int
+
+const (
+	rejectPatterns patternRule = iota
+	// keepPatterns is for the text of a stored requirement, which earlier releases wrote without those quotes.
+	keepPatterns
+)
+
+func parseTexts(texts []string, patterns patternRule) (stored []string, err error) {
 	count := 0
 	for _, text := range texts {
 		all, err := Parse(text)
@@ -18,8 +28,10 @@ func ParseStrictly(texts ...string) (stored []string, err error) {
 			return nil, err
 		}
 		for _, c := range all {
-			switch count++; {
-			case c.Doubt != "":
+			count++
+			isKept := c.isPattern && patterns == keepPatterns
+			switch {
+			case c.Doubt != "" && !isKept:
 				return nil, errors.New(c.Doubt)
 			case count > fsm.MaxConditions:
 				return nil, fmt.Errorf("%s exceeds the limit of %d conditions: remove some", shown(c.Text), fsm.MaxConditions)
@@ -31,46 +43,43 @@ func ParseStrictly(texts ...string) (stored []string, err error) {
 	return stored, nil
 }
 
-// OfRole returns what SetRoleConditions stores, and its warnings. A text that is valid as one comparison keeps that meaning. An invalid
-// one stays as it is, for the state to reject.
-func OfRole(texts []string) (stored, warnings []string) {
+// OfRole returns what SetRoleConditions stores, or fails for a text that is ambiguous. A condition that the role has is kept, so that a
+// client can write back what it has read. An invalid text stays as it is, for the state to reject.
+func OfRole(texts, present []string) (stored []string, _ error) {
 	if len(texts) > fsm.MaxConditions {
 		return texts, nil
 	}
 	for _, text := range texts {
-		literal, err := fsm.ParseCondition(text)
-		if err != nil {
-			meant, wrong := ParseStrictly(text)
-			if wrong != nil {
-				return append(stored, text), nil
+		if literal, err := fsm.ParseCondition(text); err == nil {
+			if doubt := DoubtAbout(literal.String()); doubt != "" && !slices.Contains(present, literal.String()) {
+				return nil, errors.New(doubt)
 			}
-			stored, warnings = append(stored, meant...), append(warnings, lookalike.ConditionWarnings(meant...)...)
+			stored = append(stored, text)
 			continue
 		}
-		found := lookalike.ConditionWarnings(text)
-		if found == nil && Format(literal.String()) != literal.String() {
-			found = []string{literalWarning(literal)}
+		all, err := Parse(text)
+		if err != nil {
+			return append(stored, text), nil
 		}
-		stored, warnings = append(stored, text), append(warnings, found...)
+		for _, c := range all {
+			if c.Doubt != "" {
+				return nil, errors.New(c.Doubt)
+			}
+			stored = append(stored, c.Text)
+		}
 	}
-	return stored, warnings
-}
-
-func literalWarning(c fsm.Condition) string {
-	effect, advice := "only that exact text matches", "send each comparison as a condition of its own; "+quoteIt
-	if c.Operator == fsm.NotEqual || c.Operator == fsm.NotIn {
-		effect = "nearly every request meets it"
-	}
-	if _, err := ParseStrictly(c.String()); err != nil {
-		advice = err.Error()
-	}
-	return fmt.Sprintf("condition %s is one comparison with literal text, so %s: %s", shown(c.String()), effect, advice)
+	return stored, nil
 }
 
 // DoubtAbout says why a stored condition may not mean what its author thought, or returns "".
 func DoubtAbout(stored string) string {
-	if _, warnings := OfRole([]string{stored}); len(warnings) > 0 {
-		return warnings[0]
+	if Format(stored) == stored {
+		return ""
 	}
-	return ""
+	_, err := ParseStrictly(stored)
+	if _, isInvalid := errors.AsType[*fsm.Error](err); err != nil && !isInvalid {
+		return err.Error()
+	}
+	return fmt.Sprintf("condition %s looks like several, but is one comparison with literal text: make each a condition of its own; %s",
+		shown(stored), quoteIt)
 }

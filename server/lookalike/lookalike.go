@@ -1,4 +1,4 @@
-// Package lookalike finds names that people take for each other, and condition values that look like patterns.
+// Package lookalike finds names that people take for each other.
 package lookalike
 
 import (

@@ -10,6 +10,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/conditions"
 	"github.com/remit-io/remit/server/internal/convert"
 )
 
@@ -167,7 +168,7 @@ func (s *Selection) definitions(p *fsm.Project, below, place string, yield func(
 		for role := range s.roles(p, below, after) {
 			made := definition{role: roleRequest(p, role), scope: p.ScopeOf(role.Name)}
 			for _, c := range role.Conditions() {
-				made.conditions = append(made.conditions, c.String())
+				made.conditions = append(made.conditions, conditions.Format(c.String()))
 			}
 			if !yield(Exported{on: roleKind + role.Name, definition: made}) {
 				return false

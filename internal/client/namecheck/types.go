@@ -72,7 +72,7 @@ func checksOf(change *changesv1.Change) (checks []func(*fsm.Schema) *fsm.TypeErr
 	if link, err := fsm.ParseLink(change.GetLinkResource().GetResourceUri(), change.GetLinkResource().GetParentUri()); err == nil {
 		checks = append(checks, func(s *fsm.Schema) *fsm.TypeError { return s.CheckLinks(link) })
 	}
-	for _, text := range append(conditions.Required(required...), change.GetSetRoleConditions().GetConditions()...) {
+	for _, text := range append(conditions.Required(required...), conditions.Unformat(change.GetSetRoleConditions().GetConditions())...) {
 		if condition, err := fsm.ParseCondition(text); err == nil {
 			checks = append(checks, func(s *fsm.Schema) *fsm.TypeError { return fsm.CheckCondition(s, condition) })
 		}

@@ -12,7 +12,7 @@ import (
 func TestEveryone(t *testing.T) {
 	t.Parallel()
 	clitest.StartNode(t)
-	const warning = "warning: this makes /public and everything below it public, including to anonymous users\n"
+	const warning = "note: this makes /public and everything below it public, including to anonymous users\n"
 	clitest.Expect(t, clitest.Outcome{Stdout: "everyone gains access\n  everyone gains document.read on /public\n", Stderr: warning},
 		"grant", "--everyone", "--role", "viewer", "--on", "/public", "--dry-run")
 	clitest.Expect(t, clitest.Outcome{Stdout: "granted everyone: role viewer on /public\n", Stderr: warning}, "grant", "--everyone", "--role", "viewer", "--on", "/public")

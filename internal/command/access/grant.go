@@ -173,12 +173,17 @@ usr_123, the command prints a warning, except with -o json.`,
 			}
 			return c.Print(cmd, granted, func() error {
 				done := "granted %s: %s" + until.Phrase()
+				shorten := "hint: to bring the expiry forward, run: " + c.Command("revoke", who.names(), who.flags(r.flags(c, "--at", until.String())...)...)
+				mayLastLonger := !until.IsZero() && (granted.Until == nil || granted.Until.AsTime().After(until.Time))
 				switch changed := granted.Changed == nil || granted.GetChanged(); {
 				case !changed && !until.IsZero():
 					done = "%s already has %s until that time or later: nothing changed"
-					defer cmd.PrintErrln("hint: to bring the expiry forward, run: " + c.Command("revoke", who.names(), who.flags(r.flags(c, "--at", until.String())...)...))
+					defer cmd.PrintErrln(shorten)
 				case !changed:
 					done = "%s already has %s: nothing changed"
+				case mayLastLonger:
+					done += " or later, because a grant never shortens existing access"
+					defer cmd.PrintErrln(shorten)
 				}
 				return cli.Printf(cmd, done+"\n", &who, &r)
 			})

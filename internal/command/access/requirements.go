@@ -84,7 +84,7 @@ func warnOfPublic(c *api.Connection, cmd *cobra.Command, r *rights) (onlyMeets b
 	if given, ok := onlyRequired(ctx, rules, r.roles, r.permissions); ok {
 		return !warnOfMet(ctx, c, cmd, rules, given, string(r.on))
 	}
-	cmd.PrintErrf("warning: this makes %s and everything below it public, including to anonymous users\n", cli.Name(string(r.on)))
+	cmd.PrintErrf("note: this makes %s and everything below it public, including to anonymous users\n", cli.Name(string(r.on)))
 	return false
 }
 

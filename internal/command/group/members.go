@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
@@ -59,7 +60,11 @@ an existing membership. To bring an expiry forward, use remit group remove --at.
 						defer cmd.PrintErrln("hint: to bring the expiry forward, run: " + c.Command("group remove", args, "--at", until.String()))
 					}
 				}
-				return say(cmd, "added %s to %s"+until.Phrase(), none, added.Added, cli.GroupName(args[0]))
+				some := "added %s to %s" + until.Phrase()
+				if !until.IsZero() && (added.Until == nil || added.Until.AsTime().After(until.Time)) {
+					some += "; existing memberships that last longer are not shortened"
+				}
+				return say(cmd, some, none, added.Added, cli.GroupName(args[0]))
 			})
 		}),
 	}
@@ -105,16 +110,29 @@ func addMembers(
 	namecheck.WarnOfMembers(c, cmd, group, members)
 	all := &accessv1.AddGroupMembersResponse{Added: new(int32)}
 	how := api.Parts{Done: "added", Things: "members", Most: maxCallMembers, Again: again}
+	isPermanent := false
 	_, err := api.InParts(cmd, how, members, func(part []string) error {
 		request := &accessv1.AddGroupMembersRequest{ProjectName: c.Project, Name: group, Members: part}
 		change := &changesv1.Change{Until: until.InRequest(), Change: &changesv1.Change_AddMembers{AddMembers: request}}
 		added, err := api.Change(c, cmd, change, client.AddGroupMembers, request, (*changesv1.Result).GetAddMembers)
 		if err == nil {
-			all.Added, all.Token, all.Until = sum(all.Added, added.Added), added.Token, added.Until
+			all.Added, all.Token, all.Until = sum(all.Added, added.Added), added.Token, later(all.Until, added.Until)
+			isPermanent = isPermanent || added.Until == nil
 		}
 		return err
 	})
+	if isPermanent {
+		all.Until = nil
+	}
 	return all, err
+}
+
+// later ignores a time that is nil.
+func later(a, b *timestamppb.Timestamp) *timestamppb.Timestamp {
+	if a == nil || b != nil && b.AsTime().After(a.AsTime()) {
+		return b
+	}
+	return a
 }
 
 // sum adds a number to a sum; nil is one that nobody knows.
@@ -167,7 +185,7 @@ extend a membership, add the member again with a later --until.`,
 				change := &changesv1.Change{Until: at.InRequest(), Change: &changesv1.Change_RemoveMembers{RemoveMembers: request}}
 				removed, err := api.Change(c, cmd, change, client.RemoveGroupMembers, request, (*changesv1.Result).GetRemoveMembers)
 				if err == nil {
-					all.Removed, all.Token, all.Until = sum(all.Removed, removed.Removed), removed.Token, removed.Until
+					all.Removed, all.Token, all.Until = sum(all.Removed, removed.Removed), removed.Token, later(all.Until, removed.Until)
 					tokens = append(tokens, removed.Token)
 				}
 				return err

@@ -19,7 +19,7 @@ func TestConditionsWithAnd(t *testing.T) {
 		}
 	}
 	has(clitest.Remit(t, "role", "create", "r", "--if", "region = eu and amount <= 5"), "region = eu", "amount <= 5")
-	has(clitest.Remit(t, "role", "update", "r", "--remove-if", "amount<=5 AND region=eu", "--add-if", `a = 1 && q = "x and y = z"`), "a = 1", "q = x and y = z")
+	has(clitest.Remit(t, "role", "update", "r", "--remove-if", "amount<=5 AND region=eu", "--add-if", `a = 1 && q = "x and y = z"`), "a = 1", `q = "x and y = z"`)
 	if got := clitest.Remit(t, "role", "update", "r", "--add-if", "a = 1 or a = 2"); got.Code != 2 || !strings.Contains(got.Stderr, "create a role for each") {
 		t.Errorf("%+v", got)
 	}

@@ -16,14 +16,18 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
-	"github.com/remit-io/remit/server/lookalike"
 )
 
-// setConditions is the change that gives a role all of its conditions.
-func setConditions(role string, conditions []string) *changesv1.Change {
+// setConditions is the change that gives a role all of its conditions, which are in the stored form.
+func setConditions(role string, stored []string) *changesv1.Change {
 	return &changesv1.Change{Change: &changesv1.Change_SetRoleConditions{SetRoleConditions: &accessv1.SetRoleConditionsRequest{
-		Role: role, Conditions: conditions, Always: len(conditions) == 0,
+		Role: role, Conditions: conditions.FormatAll(stored), Always: len(stored) == 0,
 	}}}
+}
+
+// quotedConditions returns those of a role as --if takes them.
+func quotedConditions(role interface{ GetConditions() []string }) []string {
+	return conditions.FormatAll(role.GetConditions())
 }
 
 // hasConditions reports whether there is a role of the name that has conditions. A key that may create roles may be unable to look.
@@ -66,30 +70,19 @@ func explainConditions(err error) error {
 }
 
 // parseConditions reads the values of a flag, each of which can have several comparisons.
-func parseConditions(cmd *cobra.Command, flag string, texts []string) (all []string, err error) {
+func parseConditions(flag string, texts []string) (all []string, err error) {
 	for _, text := range texts {
-		comparisons, err := conditions.Parse(text)
+		stored, err := conditions.ParseStrictly(text)
 		if err != nil {
 			return nil, fmt.Errorf("--%s: %w", flag, err)
 		}
-		for _, c := range comparisons {
-			if c.Doubt != "" {
-				cmd.PrintErrln("warning: " + c.Doubt)
-			}
-			for _, warning := range lookalike.ConditionWarnings(c.Text) {
-				cmd.PrintErrln("warning: " + cli.Printable(warning))
-			}
-			if c.Text == canonical(text) { // there was nothing to split or unquote
-				c.Text = text
-			}
-			all = append(all, c.Text)
-		}
+		all = append(all, stored...)
 	}
 	return all, nil
 }
 
 // changedConditions returns the conditions of a role without some, and with others. They can be written in several ways.
-func changedConditions(cmd *cobra.Command, role *permissionsv1.GetRoleResponse, remove, add []string) ([]string, error) {
+func changedConditions(role *permissionsv1.GetRoleResponse, remove, add []string) ([]string, error) {
 	all := slices.Clone(role.GetConditions())
 	for _, text := range remove {
 		for _, stored := range asStored(text, all) {
@@ -104,9 +97,9 @@ func changedConditions(cmd *cobra.Command, role *permissionsv1.GetRoleResponse, 
 			all = slices.Delete(all, i, i+1)
 		}
 	}
-	add, err := parseConditions(cmd, "add-if", add)
+	add, err := parseConditions("add-if", add)
 	for _, text := range add {
-		if !slices.Contains(all, canonical(text)) {
+		if !slices.Contains(all, text) {
 			all = append(all, text)
 		}
 	}

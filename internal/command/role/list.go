@@ -75,7 +75,7 @@ func roleRow(r *permissionsv1.Role) []string {
 	if n := len(r.GetIncludedRoles().GetConditionalPermissions()); n > 0 {
 		permissions = strings.TrimSpace(fmt.Sprintf("%s (+%d conditional)", permissions, n))
 	}
-	if conditions := r.GetConditions(); len(conditions) > 0 {
+	if conditions := quotedConditions(r); len(conditions) > 0 {
 		permissions += " if " + strings.Join(conditions, " and ")
 	}
 	return []string{cli.Cell(r.GetName()), permissions, r.GetDescription(), r.GetDeployment()}

@@ -16,7 +16,6 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/server/conditions"
-	"github.com/remit-io/remit/server/lookalike"
 )
 
 // rulesText explains the flags of a ruleChange.
@@ -43,8 +42,16 @@ func (r *requirements) String() string { return strings.Join(cli.Map(*r, require
 // Type is that of the flags of pflag that can be repeated.
 func (r *requirements) Type() string { return "stringArray" }
 
-func (r *requirements) Set(text string) error {
-	one, err := conditions.ParseRequirement(text)
+func (r *requirements) Set(text string) error { return r.add(conditions.ParseRequirement(text)) }
+
+// storedRequirements are the values of a flag that names what a permission has.
+type storedRequirements struct{ *requirements }
+
+func (r storedRequirements) Set(text string) error {
+	return r.add(conditions.ParseStoredRequirement(text))
+}
+
+func (r *requirements) add(one conditions.Requirement, err error) error {
 	if err != nil {
 		return err
 	}
@@ -74,7 +81,7 @@ type ruleChange struct {
 
 func (r *ruleChange) addFlags(cmd *cobra.Command) {
 	cmd.Flags().Var(&r.add, "add-requirement", "`requirement` to add, such as 'mfa = true' or 'plan.insights on /ws/*'; can be repeated")
-	cmd.Flags().Var(&r.remove, "remove-requirement", "`requirement` to remove; can be repeated")
+	cmd.Flags().Var(storedRequirements{&r.remove}, "remove-requirement", "`requirement` to remove; can be repeated")
 	cmd.Flags().BoolVar(&r.reserved, "reserved", false, "reserve the permission, so that tenants cannot put it in their own roles or grant it directly")
 	r.confirm.Verb = "change"
 	r.confirm.AddFlag(cmd)
@@ -114,10 +121,10 @@ func (r *ruleChange) warnOfLifted(c *api.Connection, cmd *cobra.Command, client 
 		return fmt.Errorf("permission %q has no requirement %q: %s", name, requirementWords(removed), others)
 	}
 	if r.lifts() {
-		cmd.PrintErrf("warning: this lifts a restriction: %s will no longer require %s\n", cli.Name(name), &r.remove)
+		cmd.PrintErrf("note: this lifts a restriction: %s will no longer require %s\n", cli.Name(name), &r.remove)
 	}
 	if unreserves && present.GetReserved() {
-		cmd.PrintErrf("warning: this lifts a restriction: tenants will be able to put %s in their own roles, and to grant it\n", cli.Name(name))
+		cmd.PrintErrf("note: this lifts a restriction: tenants will be able to put %s in their own roles, and to grant it\n", cli.Name(name))
 	}
 	return nil
 }
@@ -133,11 +140,6 @@ func (r *ruleChange) apply(
 	}
 	changes := append(slices.Clip(earlier), &changesv1.Change{Change: &changesv1.Change_UpdatePermissionRules{UpdatePermissionRules: request}})
 	namecheck.WarnOfMisfits(c, cmd, changes...)
-	if preview.IsDryRun() { // otherwise the result has them
-		for _, warning := range lookalike.ConditionWarnings(conditions.Required(r.add...)...) {
-			cmd.PrintErrln("warning: " + cli.Printable(warning))
-		}
-	}
 	preview.Lifts = r.lifts()
 	if done, err := preview.Confirm(c, cmd, &r.confirm, changes...); done || err != nil {
 		return err

@@ -34,9 +34,9 @@ visible  -            -         -
 	clitest.Mentions(t, cli.ExitError, "does not exist", "permission get edit")
 	clitest.Says(t, cli.ExitOK, strings.Fields("permission update view --rename see --remove-requirement visible --reserved"),
 		"Name:         see\nDescription:  Views\n", "Reserved:     yes\nRequires:     plan on /ws/*\n",
-		"warning: this lifts a restriction: view will no longer require visible\n")
+		"note: this lifts a restriction: view will no longer require visible\n")
 	clitest.Mentions(t, cli.ExitOK, "Requires:     plan on /ws/*\n", "permission create see --replace")
-	clitest.Mentions(t, cli.ExitOK, "warning: this lifts a restriction: tenants", "permission update see --reserved=false")
+	clitest.Mentions(t, cli.ExitOK, "note: this lifts a restriction: tenants", "permission update see --reserved=false")
 	if got := clitest.Field(t, "permission create edit --add-requirement see", "name"); got != "edit" {
 		t.Errorf("the JSON has the name %q", got)
 	}

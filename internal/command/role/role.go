@@ -72,7 +72,7 @@ func printRole(c *api.Connection, cmd *cobra.Command, r roleAnswer) error {
 			cli.Line("Permissions", cli.Names(r.GetPermissions())...),
 			cli.OptionalNamed("Includes", r.GetIncludedRoles().GetRoles()...),
 			cli.Optional("Conditional", r.GetIncludedRoles().GetConditionalPermissions()...),
-			cli.Optional("Conditions", r.GetConditions()...),
+			cli.Optional("Conditions", quotedConditions(r)...),
 			tenantGrantableField(r),
 			deploymentField(r),
 			cli.Line("Project", r.GetProjectName()),
@@ -142,7 +142,7 @@ can include unscoped ones.`,
   remit role create auditor --description "Reads everything" --permission document.read -o json`,
 		Args: cli.ExactArgs("NAME"),
 		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
-			conditions, err := parseConditions(cmd, "if", conditions)
+			conditions, err := parseConditions("if", conditions)
 			if err != nil {
 				return err
 			}

@@ -258,7 +258,7 @@ refunder  refund.create if amount >= 0 and amount <= 500  -
 	// Conditions are the same however they are written. Whoever changes only them does not name the rest.
 	clitest.Stage(t, "role update refunder --remove-if amount≤500 --add-if amount<=800 --add-if amount>=0")
 	if changes := clitest.Last[*changesv1.ApplyRequest](t, f).Changes; len(changes) != 2 || changes[0].GetRequire() == nil ||
-		!slices.Equal(changes[1].GetSetRoleConditions().GetConditions(), []string{"amount >= 0", "amount<=800"}) {
+		!slices.Equal(changes[1].GetSetRoleConditions().GetConditions(), []string{"amount >= 0", "amount <= 800"}) {
 		t.Errorf("the changes are %v", changes)
 	}
 	clitest.Fails(t, `
@@ -275,11 +275,22 @@ ID:           <id>
 `), "removed from role refunder: the condition 'amount >= 0', the condition 'amount <= 800'\n"}, "role", "create", "refunder", "--permission", "refund.create", "--replace")
 }
 
-func TestRoleWithPatternWarns(t *testing.T) {
+func TestRoleWithPatternNeedsQuotes(t *testing.T) {
 	clitest.StartProxy(t)
 	clitest.Stage(t, "permission create read")
-	clitest.Mentions(t, cli.ExitOK, "warning: condition 'ip != 10.0.0.0/8'", "role create outside --permission read --if ip!=10.0.0.0/8")
-	clitest.Mentions(t, cli.ExitOK, "warning: condition 'email != *@rival.com'", "role update outside --add-if email!=*@rival.com")
+	clitest.Mentions(t, cli.ExitError, "write 'ip not within 10.0.0.0/8'", "role create outside --permission read --if ip!=10.0.0.0/8")
+	clitest.Succeeds(t, "role", "create", "outside", "--permission", "read", "--if", `ip != "10.0.0.0/8"`)
+	clitest.Mentions(t, cli.ExitError, "looks like a wildcard pattern", "role update outside --add-if email!=*@rival.com")
+	clitest.Mentions(t, cli.ExitOK, `ip != "10.0.0.0/8"`, "role update outside --add-if region=eu")
+	clitest.Says(t, cli.ExitError, []string{"permission", "update", "read", "--add-requirement", "email != *@rival.com"}, "quote it")
+	clitest.Succeeds(t, "permission", "update", "read", "--add-requirement", `email != "*@rival.com"`)
+
+	// An export has the quotes, so it matches its project, and can be applied to another.
+	exported := clitest.Saved(t, "a.yaml", clitest.Succeeds(t, "export", "--format", "yaml").Stdout)
+	clitest.Stage(t, "project create copy", "apply --yes --project copy -f "+exported, "diff --project copy -f "+exported, "diff -f "+exported)
+	clitest.Says(t, cli.ExitError, []string{"diff", "-f", clitest.Saved(t, "b.yaml", "roles: {outside: {if: ip != 10.0.0.0/8}}")}, "quote it")
+
+	clitest.Succeeds(t, "permission", "update", "read", "--remove-requirement", "email != *@rival.com", "--yes")
 	clitest.Stage(t, "grant anna --role outside --on /a")
 	clitest.Mentions(t, cli.ExitDenied, "anna has read on /a, but only through a role with conditions", "check anna read --on /b --explain")
 }

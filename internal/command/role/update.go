@@ -95,7 +95,7 @@ If a role is updated concurrently, the last write wins.`,
 					return err
 				}
 				if change.changesConditions() {
-					all, err := changedConditions(cmd, present, change.removeConditions, change.addConditions)
+					all, err := changedConditions(present, change.removeConditions, change.addConditions)
 					if err != nil {
 						return err
 					}

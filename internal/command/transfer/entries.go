@@ -56,7 +56,7 @@ type reader struct {
 func (o *options) newReader(t *table.Table, l *layout, known *names, now time.Time) (r *reader, warning string, err error) {
 	day := func(years, days int) string { return now.AddDate(years, 0, days).Format(time.DateOnly) }
 	r = &reader{
-		layout: l, names: known, split: o.split, replaces: o.below != "", dates: o.dates, expiries: map[string]expiry{}, now: now,
+		layout: l, names: known, split: o.separator(), replaces: o.below != "", dates: o.dates, expiries: map[string]expiry{}, now: now,
 		yesterday: day(0, -1), today: day(0, 0), tomorrow: day(0, 1), nearFuture: day(nearYears, 0),
 	}
 	r.qualifiers = r.qualifiersOf(t.Rows)

@@ -169,7 +169,7 @@ func (o *options) addTableFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&o.columns.ofRoles, "create-roles", false, "create roles from a role matrix or a role,permission list; existing roles are never changed")
 	flags.BoolVar(&o.columns.ofLinks, "links", false, "import links and display names from the columns resource, parent and display_name")
 	flags.Var(templateFlag{&o.columns, parent}, "parent", "parent for all rows, or a template of columns, such as '/folder/{parent_id}'; implies --links")
-	flags.StringVar(&o.split, "split", "", "`character` that separates multiple names in a cell, or none")
+	flags.StringVar(&o.split, "split", "", "`character` that separates multiple names in a cell, or lines, or none")
 	flags.StringVar(&o.file.Separator, "separator", "", "`character` that separates the fields in a line")
 	flags.StringVar(&o.file.Sheet, "sheet", "", "`name` of the worksheet to read from an XLSX file")
 	flags.StringVar(&o.dates, "dates", "", "field `order` of dates such as 01/02/2027: dmy, mdy or ymd")
@@ -183,8 +183,8 @@ func (o *options) check(cmd *cobra.Command) (err error) {
 	if o.dates != "" && !slices.Contains(table.Orders, o.dates) {
 		return cli.Usagef("--dates %s: must be %s", cli.ShellWord(o.dates), strings.Join(table.Orders, ", "))
 	}
-	if cmd.Flags().Changed("split") && o.split != noSplit && utf8.RuneCountInString(o.split) != 1 {
-		return cli.Usagef("--split %s: must be one character, such as a comma, or %s", cli.ShellWord(o.split), noSplit)
+	if cmd.Flags().Changed("split") && o.split != noSplit && utf8.RuneCountInString(o.separator()) != 1 {
+		return cli.Usagef("--split %s: must be one character, such as a comma, or %s or %s", cli.ShellWord(o.split), lineSplit, noSplit)
 	}
 	for _, flag := range []string{"replace-below", "model", "out", "resource", "group"} {
 		if o.columns.ofRoles && cmd.Flags().Changed(flag) {

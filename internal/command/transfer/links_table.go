@@ -86,7 +86,7 @@ func (r linkRow) entries() []entry {
 func (o *options) readLinks(c *api.Connection, cmd *cobra.Command, client clients, path string, t *table.Table, l *layout, s *source) error {
 	s.links = newLinkPlan(string(o.below), l.has(parent), l.has(displayName), s.owners)
 	var named []string
-	first := &reader{layout: l, names: s.names, split: o.split}
+	first := &reader{layout: l, names: s.names, split: o.separator()}
 	for _, row := range t.Rows {
 		if row.Problem != "" {
 			continue

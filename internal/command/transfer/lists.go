@@ -16,8 +16,19 @@ import (
 // maxItems is how many roles, permissions or groups one cell may have.
 const maxItems = 1000
 
-// noSplit is the value of --split that makes each cell one name.
-const noSplit = "none"
+// These values of --split make each cell, or each line of a cell, one name.
+const (
+	noSplit   = "none"
+	lineSplit = "lines"
+)
+
+// separator returns the value of --split, with the character for lineSplit.
+func (o *options) separator() string {
+	if o.split == lineSplit {
+		return "\n"
+	}
+	return o.split
+}
 
 // items returns the names in a cell. Roles, permissions and groups have to exist, which tells a list from a name. Any text can be a principal,
 // so one that may be a list is wrong until the user decides.
@@ -28,7 +39,7 @@ func (r *reader) items(cell string, f field, line int) (all []string, cause stri
 	case f == role || f == permission || f == group:
 		return r.names.several(cell, f, r.split), ""
 	case r.split != "":
-		return splitAt(cell, r.split+"\n"), ""
+		return splitAt(cell, r.split), ""
 	case !strings.ContainsAny(cell, ",;|\n ["):
 		return []string{cell}, ""
 	}
@@ -38,9 +49,11 @@ func (r *reader) items(cell string, f field, line int) (all []string, cause stri
 	switch {
 	case isCertain && !r.isExport:
 		return all, ""
+	case strings.Contains(cell, "\n"): // a list, or one name that was wrapped
+		return nil, fmt.Sprintf("the %s has a line break: remove it, or use --split %s to read a name from each line", f.noun(), lineSplit)
 	case all == nil, f == principal && exists(cell):
 		return []string{cell}, ""
-	case r.isExport, len(all) == 2 && !strings.ContainsAny(cell, ";\n") && unicode.IsLetter(first) && !unicode.IsLower(first) && !every(all, exists): // Berg, Dora
+	case r.isExport, len(all) == 2 && !strings.Contains(cell, ";") && unicode.IsLetter(first) && !unicode.IsLower(first) && !every(all, exists): // Berg, Dora
 		r.maybeLists = append(r.maybeLists, line)
 		return []string{cell}, ""
 	}
@@ -58,7 +71,7 @@ func splitHint(separator string) string {
 // listIn returns the items of a cell of principals or resources that may be a list, and whether it can hardly be anything else.
 func listIn(cell string, f field) (all []string, isCertain bool) {
 	if f == resource {
-		if all = splitAt(cell, ",;|\n"); len(all) > 0 && all[0] != cell && every(all, func(item string) bool { return item[0] == '/' }) {
+		if all = splitAt(cell, ",;|"); len(all) > 0 && all[0] != cell && every(all, func(item string) bool { return item[0] == '/' }) {
 			return all, true
 		}
 		return nil, false
@@ -66,8 +79,8 @@ func listIn(cell string, f field) (all []string, isCertain bool) {
 	if words := splitAt(cell, ",;|\n "); len(words) > 0 && every(words, emailAddress.MatchString) {
 		return words, true
 	}
-	switch all = splitAt(cell, ",;\n"); {
-	case len(all) > 0 && quotedList.MatchString(cell), len(all) > 1 && !strings.ContainsAny(cell, ",;"):
+	switch all = splitAt(cell, ",;"); {
+	case len(all) > 0 && quotedList.MatchString(cell):
 		return all, true
 	case len(all) < 2, distinguishedName.MatchString(cell):
 		return nil, false
@@ -110,6 +123,9 @@ func every(items []string, is func(string) bool) bool {
 func (n *names) several(text string, f field, split string) []string {
 	if n.exists(text, f) && (f != permission || !strings.ContainsAny(text, ",/")) { // read, write is not read_write
 		return []string{text}
+	}
+	if unwrapped := strings.Join(strings.Fields(text), " "); strings.Contains(text, "\n") && f != permission && n.exists(unwrapped, f) {
+		return []string{unwrapped}
 	}
 	usual := ",;|\n" + split
 	separators := usual + "+"

@@ -42,7 +42,6 @@ func (o *options) readStore(c *api.Connection, cmd *cobra.Command, client client
 	if err != nil {
 		return api.ExplainLook(err, "an import first reads the existing permissions, roles and groups")
 	}
-	tell(cmd, "warning: ", defined.Warnings...)
 	tell(cmd, "", defined.Changed...)
 	if defined.TakesAway && !o.dryRun {
 		if err := o.confirm.Agree(cmd, "This removes permissions from existing roles.", "this removes permissions from existing roles"); err != nil {

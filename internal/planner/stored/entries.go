@@ -11,6 +11,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // An Entry is a stored record with its content.
@@ -114,10 +115,10 @@ func (all *Entries) definitions(d *changesv1.Definitions) {
 		all.role(r, nil, "")
 	}
 	for _, r := range d.GetConditionalRoles() {
-		all.role(r.Role, r.Conditions, "")
+		all.role(r.Role, conditions.Unformat(r.Conditions), "")
 	}
 	for _, r := range d.GetScopedRoles() {
-		all.role(r.Role, r.Conditions, r.Scope)
+		all.role(r.Role, conditions.Unformat(r.Conditions), r.Scope)
 	}
 	for _, g := range d.GetGroups() {
 		all.group(g.Name, g.Description, "")
@@ -152,17 +153,17 @@ func (all *Entries) permission(name, description string, isSensitive bool) {
 
 func (all *Entries) rules(permission string, requirements []*permissionsv1.Requirement, isReserved bool) {
 	for _, r := range requirements {
-		all.add(planner.Requires(permission, r.GetPermission(), r.GetOn()), nil)
+		all.add(planner.Requires(permission, conditions.Requoted(r.GetPermission()), r.GetOn()), nil)
 	}
 	if isReserved {
 		all.add(planner.Record{Kind: planner.Reserved, Name: permission}, nil)
 	}
 }
 
-func (all *Entries) role(r *permissionsv1.CreateRoleRequest, conditions []string, scope string) *planner.Definition {
+func (all *Entries) role(r *permissionsv1.CreateRoleRequest, stored []string, scope string) *planner.Definition {
 	d := &planner.Definition{
 		Permissions: planner.SetOf(r.GetPermissions()), Includes: planner.SetOf(r.GetIncludedRoles().GetRoles()),
-		Conditions: planner.SetOf(conditions), WrittenConditions: conditions, Description: r.GetDescription(), IsUnscoped: scope == "",
+		Conditions: planner.SetOf(stored), WrittenConditions: stored, Description: r.GetDescription(), IsUnscoped: scope == "",
 		TenantGrantable: r.GetTenantGrantable(),
 	}
 	all.add(planner.Record{Kind: planner.Role, Name: r.GetName()}, nil).Definition = d

@@ -7,6 +7,7 @@ import (
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/planner"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // decide calls set with each subject of a change, and with how long the change leaves its access.
@@ -129,7 +130,7 @@ func decideOnRestrictions(before, after []subject, set func(subject, planner.Exp
 
 func rulesOf(permission string, r *historyv1.Record) (all []subject) {
 	for _, required := range r.GetRequirements() {
-		all = append(all, subject{Record: planner.Requires(permission, required.Name, required.On)})
+		all = append(all, subject{Record: planner.Requires(permission, conditions.Requoted(required.Name), required.On)})
 	}
 	if r.GetReserved() {
 		all = append(all, subject{Record: planner.Record{Kind: planner.Reserved, Name: permission}})

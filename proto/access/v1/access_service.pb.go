@@ -4565,7 +4565,8 @@ type AddGroupMembersResponse struct {
 	Added *int32 `protobuf:"varint,1,opt,name=added,proto3,oneof" json:"added,omitempty"`
 	// The revision token of this write.
 	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
-	// The expiry time of the memberships, if the request set one.
+	// When the last of these memberships expires, which can be later than the request asked for. Unset
+	// if one of them does not expire.
 	Until *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=until,proto3,oneof" json:"until,omitempty"`
 	// Set only by nodes that accept changes of mapped records. Others fail with MAPPED_RECORD.
 	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
@@ -4720,7 +4721,7 @@ type RemoveGroupMembersResponse struct {
 	Removed *int32 `protobuf:"varint,1,opt,name=removed,proto3,oneof" json:"removed,omitempty"`
 	// The revision token of this write.
 	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
-	// The expiry time of the memberships, if the request set one.
+	// For a scheduled removal, when the last of these memberships expires. Unset if there is none.
 	Until *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=until,proto3,oneof" json:"until,omitempty"`
 	// Set only by nodes that accept changes of mapped records. Others fail with MAPPED_RECORD.
 	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
@@ -5013,7 +5014,8 @@ type SetRoleConditionsRequest struct {
 	// The role name or ID.
 	Role string `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
 	// Up to 10 conditions, such as "region in eu, us", "author is principal" or "amount <= $limit".
-	// The operators are =, !=, in, not in, <, <=, >, >=, is, is not, within and not within.
+	// The operators are =, !=, in, not in, <, <=, >, >=, is, is not, within and not within. Quote a
+	// value that looks like a pattern or an expression, unless the role already has that condition.
 	Conditions []string `protobuf:"bytes,3,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	// The reason for the change, up to 256 bytes. Recorded in the history.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -5105,9 +5107,7 @@ type SetRoleConditionsResponse struct {
 	Role *v1.Role `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
 	// The revision token of this write.
 	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
-	// One warning for each condition with a value that looks like a pattern, such as 10.0.0.0/8 or
-	// *@example.com, or like several values or comparisons. The condition was stored, and compares
-	// that value as literal text.
+	// Set only by nodes that store ambiguous conditions. Others fail with AMBIGUOUS_CONDITION.
 	Warnings []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// Set only by nodes that accept changes of mapped records. Others fail with MAPPED_RECORD.
 	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
@@ -9491,7 +9491,8 @@ type ParseConditionsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One comparison each, with quotes where they are needed, as SetRoleConditions takes them.
 	Conditions []string `protobuf:"bytes,1,rep,name=conditions,proto3" json:"conditions,omitempty"`
-	// One warning for each value that looks like a pattern, but is compared as literal text.
+	// Set only by nodes that accept values which look like patterns. Others fail with
+	// AMBIGUOUS_CONDITION.
 	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

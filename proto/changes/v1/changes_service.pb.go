@@ -1209,7 +1209,8 @@ type ApplyResponse struct {
 	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
 	// With dry_run, the effect that the changes would have.
 	Effect *Effect `protobuf:"bytes,3,opt,name=effect,proto3,oneof" json:"effect,omitempty"`
-	// On the first page of a dry run, the warnings about conditions that the results would have.
+	// Set only in a dry run, by nodes that store ambiguous conditions. Others fail with
+	// AMBIGUOUS_CONDITION.
 	Warnings []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// Set only by nodes that accept changes of mapped records. Others fail with MAPPED_RECORD.
 	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
@@ -4973,7 +4974,7 @@ type ScopedRoleDefinition struct {
 	Role *v11.CreateRoleRequest `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
 	// The role's scope.
 	Scope string `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
-	// The role's conditions, if any.
+	// The role's conditions, if any, with the quotes that SetRoleConditions needs.
 	Conditions    []string `protobuf:"bytes,3,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5090,7 +5091,7 @@ type ConditionalRole struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The role.
 	Role *v11.CreateRoleRequest `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
-	// The role's conditions, such as "amount <= 500".
+	// The role's conditions, such as "amount <= 500", with the quotes that SetRoleConditions needs.
 	Conditions    []string `protobuf:"bytes,2,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -2996,7 +2996,8 @@ type GrantUserPermissionsAndRolesOnResourceResponse struct {
 	// if the request is a retry of an earlier one, or if the key is not allowed to read grants on the
 	// resource.
 	Changed *bool `protobuf:"varint,111,opt,name=changed,proto3,oneof" json:"changed,omitempty"`
-	// The expiry time, if the request set one.
+	// When the last of the permissions and roles in the request expires, which can be later than it
+	// asked for. Unset if one of them does not expire, or if the key may not read the grant.
 	Until *timestamppb.Timestamp `protobuf:"bytes,112,opt,name=until,proto3,oneof" json:"until,omitempty"`
 	// Set only by nodes that accept changes of mapped records. Others fail with MAPPED_RECORD.
 	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
@@ -3180,7 +3181,8 @@ type RevokeUserPermissionsAndRolesOnResourceResponse struct {
 	// the request is a retry of an earlier one, or if the key is not allowed to read grants on the
 	// resource.
 	Changed *bool `protobuf:"varint,111,opt,name=changed,proto3,oneof" json:"changed,omitempty"`
-	// The expiry time, if the request set one.
+	// For a scheduled revocation, when the last of the permissions and roles in the request expires.
+	// Unset if the principal has none of them, or if the key may not read the grant.
 	Until *timestamppb.Timestamp `protobuf:"bytes,112,opt,name=until,proto3,oneof" json:"until,omitempty"`
 	// Set only by nodes that accept changes of mapped records. Others fail with MAPPED_RECORD.
 	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`

@@ -172,12 +172,13 @@ func (p *Plan) definitionSteps(u *unit, scope fsm.Scope) (steps []Step) {
 	if want.roles != "" && len(want.permissions.without(have.permissions)) > 0 {
 		steps = add(update(""), nil) // a permission that an included role has would not become the role's own
 	}
-	conditions := have.conditions
+	hadConditions := have.conditions
 	if have.conditions = want.conditions; have != want { // even if only in a dormant one, which an earlier step may have undeleted
 		steps = add(update(want.roles), nil)
 	}
-	if conditions != want.conditions {
-		steps = add(&accessv1.SetRoleConditionsRequest{Role: id, Conditions: want.conditionList(), Always: want.conditions == ""}, nil)
+	if hadConditions != want.conditions {
+		quoted := conditions.FormatAll(want.conditionList())
+		steps = add(&accessv1.SetRoleConditionsRequest{Role: id, Conditions: quoted, Always: want.conditions == ""}, nil)
 	}
 	return steps
 }

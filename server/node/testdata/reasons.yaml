@@ -12,7 +12,8 @@ ADDRESS_TOO_LONG: >-
 AMBIGUOUS_CLUSTER: >-
   A joining node found several clusters, and no node advertises the address that you gave. Use a gossip address that `remit members` shows.
 AMBIGUOUS_CONDITION: >-
-  A condition could be read in more than one way, or there are too many conditions. Rewrite them as the message says.
+  A condition looks like a pattern or could be read in more than one way, or there are too many conditions. Rewrite them as the message
+  says, or quote a value that is meant as text.
 AMBIGUOUS_LIMIT: >-
   A rate limit request has both `organisation_id` and `key_id`. To limit a single key, send only `key_id`.
 AMBIGUOUS_MEMBER: >-

@@ -199,7 +199,7 @@ def test_fixture_ignores_settings_and_cleans_up(node, monkeypatch):
         pass
 
 
-def test_a_condition_that_looks_like_a_pattern_warns(remit: rc.Remit) -> None:
-    with pytest.warns(rc.ConditionWarning, match=r"10\.0\.0\.0/8") as caught:
+def test_a_condition_that_looks_like_a_pattern_needs_quotes(remit: rc.Remit) -> None:
+    with pytest.raises(rc.InvalidArgumentError, match=r"not within 10\.0\.0\.0/8"):
         remit.apply([rc.SetRoleConditions("reader", ["region = eu", "ip not in 10.0.0.0/8"])])
-    assert len(caught) == 1
+    remit.apply([rc.SetRoleConditions("reader", ['ip not in "10.0.0.0/8"'])])

@@ -40,8 +40,8 @@ def test_alternatives(remit):
     assert [one.met for one in result.alternatives] == [True, False]
 
 
-def test_dry_runs_warn_of_conditions(remit):
-    with pytest.warns(rc.ConditionWarning, match="archived"):
+def test_dry_runs_reject_ambiguous_conditions(remit):
+    with pytest.raises(rc.InvalidArgumentError, match="archived"):
         remit.dry_run([rc.SetRoleConditions("reader", ["status != archived and tier != free"])])
 
 

@@ -146,16 +146,10 @@ test('the fake deduplicates writes as a node does', async () => {
   }
 });
 
-test('a condition that looks like a pattern causes a process warning', async (t) => {
+test('a condition that looks like a pattern needs quotes', async () => {
   const { client: remit } = await node.newProject();
-  const { mock } = t.mock.method(process, 'emitWarning', () => {});
   const set = (...conditions: string[]) =>
     remit.apply([reader('anna'), { kind: 'set_role_conditions', name: 'reader', conditions }]);
-  await set('region = eu');
-  await set('region = eu', 'ip not in 10.0.0.0/8');
-  await remit.request('PUT', '/access-service/v1/roles/reader/conditions', { conditions: ['email != *@rival.com'] });
-  const [first, second, ...others] = mock.calls.map((call) => call.arguments.map(String).join(' '));
-  assert.match(first ?? '', /10\.0\.0\.0\/8 looks like.* RemitWarning$/);
-  assert.match(second ?? '', /\*@rival\.com looks like/);
-  assert.deepEqual(others, []);
+  await assert.rejects(set('region = eu', 'ip not in 10.0.0.0/8'), { reason: 'AMBIGUOUS_CONDITION' });
+  await set('region = eu', 'ip not in "10.0.0.0/8"');
 });

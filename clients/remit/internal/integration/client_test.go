@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -41,20 +40,19 @@ func TestFake(t *testing.T) {
 	}
 }
 
-func TestConditionWarningsAreLogged(t *testing.T) {
+func TestFakeRejectsAmbiguousConditions(t *testing.T) {
 	client := remittest.New(t, remit.CreateRole{Name: "reader", Permissions: []string{"read"}})
-	var logged strings.Builder
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&logged) // where the default logger of slog writes
-	_, err := client.Apply(t.Context(), []remit.Change{
-		remit.SetRoleConditions{Role: "reader", Conditions: []string{"region = eu", "ip not in 10.0.0.0/8"}},
-	})
-	if text := logged.String(); err != nil || strings.Count(text, "WARN") != 1 || !strings.Contains(text, "10.0.0.0/8") {
-		t.Errorf("got %v, and the log %q", err, text)
+	set := func(condition string) []remit.Change {
+		return []remit.Change{remit.SetRoleConditions{Role: "reader", Conditions: []string{"region = eu", condition}}}
 	}
-	_, err = client.DryRun(t.Context(), []remit.Change{remit.SetRoleConditions{Role: "reader", Conditions: []string{"status != archived and tier != free"}}})
-	if text := logged.String(); err != nil || !strings.Contains(text, "archived") {
-		t.Errorf("a dry run: got %v, and the log %q", err, text)
+	if _, err := client.Apply(t.Context(), set("ip not in 10.0.0.0/8")); err == nil || !strings.Contains(err.Error(), "not within") {
+		t.Errorf("got %v", err)
+	}
+	if _, err := client.DryRun(t.Context(), set("status != archived and tier != free")); err == nil || !strings.Contains(err.Error(), "quote it") {
+		t.Errorf("a dry run: got %v", err)
+	}
+	if _, err := client.Apply(t.Context(), set(`ip not in "10.0.0.0/8"`)); err != nil {
+		t.Errorf("with quotes: got %v", err)
 	}
 }
 

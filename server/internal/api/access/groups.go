@@ -40,7 +40,7 @@ func (s *Service) DeleteGroup(ctx context.Context, req *accessv1.DeleteGroupRequ
 func (s *Service) AddGroupMembers(ctx context.Context, req *accessv1.AddGroupMembersRequest) (*accessv1.AddGroupMembersResponse, error) {
 	c, v := rpc.InProject(ctx)
 	result, token, err := s.Write(ctx, c, &fsm.AddMembers{Scope: v.Scope(), Group: req.Name, Members: req.Members})
-	return &accessv1.AddGroupMembersResponse{Added: new(int32(len(result.Changes))), Until: convert.Until(c.Until), Token: token}, err
+	return &accessv1.AddGroupMembersResponse{Added: new(int32(len(result.Changes))), Token: token}, err
 }
 
 // RemoveGroupMembers removes members from a group.
@@ -50,7 +50,7 @@ func (s *Service) RemoveGroupMembers(ctx context.Context, req *accessv1.RemoveGr
 		return nil, err
 	}
 	result, token, err := s.Write(ctx, c, &fsm.RemoveMembers{Scope: v.Scope(), Group: req.Name, Members: req.Members})
-	return &accessv1.RemoveGroupMembersResponse{Removed: new(int32(len(result.Changes))), Until: convert.Until(c.Until), Token: token}, err
+	return &accessv1.RemoveGroupMembersResponse{Removed: new(int32(len(result.Changes))), Token: token}, err
 }
 
 // notJoined fails if nobody has one of the names, such as anna,ben or ["anna"], but it lists names that somebody has.

@@ -14,7 +14,6 @@ import (
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
-	"github.com/remit-io/remit/server/lookalike"
 )
 
 // UpdatePermissionRules adds and removes requirements of a permission, and marks it as reserved or not.
@@ -24,8 +23,8 @@ func (s *Service) UpdatePermissionRules(ctx context.Context, req *accessv1.Updat
 	if named := weighPermissionRules(req).Names; named > fsm.MaxCallRights { // no more were authorized
 		return nil, problem.TooManyNamed.With(named, "requirements", fsm.MaxCallRights)
 	}
-	add, addErr := requiredPermissions(v, req.AddRequirements)
-	remove, removeErr := requiredPermissions(v, req.RemoveRequirements)
+	add, addErr := requiredPermissions(v, req.AddRequirements, conditions.NewRequirementOf)
+	remove, removeErr := requiredPermissions(v, req.RemoveRequirements, conditions.RequirementOf)
 	if err := cmp.Or(requirePermission(req.Permission), err, addErr, removeErr); err != nil {
 		return nil, err
 	}
@@ -38,7 +37,6 @@ func (s *Service) UpdatePermissionRules(ctx context.Context, req *accessv1.Updat
 	if result.Reservation > 0 {
 		resp.Warnings = s.warnOfDirectGrants(ctx, c, v, permission, result.Reservation)
 	}
-	resp.Warnings = append(resp.Warnings, lookalike.ConditionWarnings(conditions.Required(req.AddRequirements...)...)...)
 	return resp, nil
 }
 
@@ -61,9 +59,11 @@ func (s *Service) warnOfDirectGrants(ctx context.Context, c *rpc.Call, v convert
 	return warnings
 }
 
-func requiredPermissions(v convert.View, requested []*permissionsv1.Requirement) (all []fsm.RequiredPermission, err error) {
+func requiredPermissions(
+	v convert.View, requested []*permissionsv1.Requirement, parse func(*permissionsv1.Requirement) (conditions.Requirement, error),
+) (all []fsm.RequiredPermission, err error) {
 	for _, m := range requested {
-		r, err := conditions.RequirementOf(m)
+		r, err := parse(m)
 		if err != nil {
 			return nil, problem.RequirementInvalid.With(err.Error())
 		}

@@ -10,7 +10,6 @@ import (
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
-	"github.com/remit-io/remit/server/lookalike"
 )
 
 // SetRoleConditions replaces the conditions of a role.
@@ -23,17 +22,15 @@ func (s *Service) SetRoleConditions(ctx context.Context, req *accessv1.SetRoleCo
 	if err != nil {
 		return nil, err
 	}
-	stored, warnings := conditions.OfRole(req.Conditions)
+	stored, err := conditions.OfRole(req.Conditions, convert.ConditionTexts(role))
+	if err != nil {
+		return nil, problem.ConditionAmbiguous.With(err.Error())
+	}
 	result, token, err := s.Write(ctx, c, &fsm.SetConditions{Scope: v.Scope(), Role: role.ID, Conditions: stored})
 	if err != nil {
 		return nil, err
 	}
-	return &accessv1.SetRoleConditionsResponse{Role: v.WrittenRole(result), Token: token, Warnings: warnings}, nil
-}
-
-func replaySetRoleConditions(_ *rpc.Call, req *accessv1.SetRoleConditionsRequest, _ fsm.ID, token string) (*accessv1.SetRoleConditionsResponse, error) {
-	_, warnings := conditions.OfRole(req.Conditions)
-	return &accessv1.SetRoleConditionsResponse{Token: token, Warnings: warnings}, nil
+	return &accessv1.SetRoleConditionsResponse{Role: v.WrittenRole(result), Token: token}, nil
 }
 
 // ParseConditions reads conditions as people write them.
@@ -44,5 +41,5 @@ func (s *Service) ParseConditions(_ context.Context, req *accessv1.ParseConditio
 	} else if err != nil {
 		return nil, problem.ConditionAmbiguous.With(err.Error())
 	}
-	return &accessv1.ParseConditionsResponse{Conditions: convert.All(stored, conditions.Format), Warnings: lookalike.ConditionWarnings(stored...)}, nil
+	return &accessv1.ParseConditionsResponse{Conditions: conditions.FormatAll(stored)}, nil
 }

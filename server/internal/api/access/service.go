@@ -52,7 +52,7 @@ func (s *Service) Operations() rpc.Operations {
 
 		"SignReview":            {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken},
 		"SplitPermission":       {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replaySplitPermission), Share: shareOfSplit},
-		"SetRoleConditions":     {Change: rpc.AsChange("set_role_conditions", s.SetRoleConditions), Replay: rpc.ReplayWith(replaySetRoleConditions)},
+		"SetRoleConditions":     {Change: rpc.AsChange("set_role_conditions", s.SetRoleConditions), Replay: rpc.ReplayToken},
 		"StopPrincipal":         {Change: rpc.AsChange("stop_principal", s.StopPrincipal), Replay: rpc.ReplayToken, Finish: s.confirmStop},
 		"StartPrincipal":        {Change: rpc.AsChange("start_principal", s.StartPrincipal), Replay: rpc.ReplayToken, Removes: rpc.Removing(started)},
 		"StopOnResource":        {Change: rpc.AsChange("stop_on_resource", s.StopOnResource), Replay: rpc.ReplayToken, Finish: s.confirmResourceStop},

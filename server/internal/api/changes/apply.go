@@ -17,13 +17,10 @@ import (
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/proto/reason"
-	"github.com/remit-io/remit/server/conditions"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/ratelimit"
 	"github.com/remit-io/remit/server/internal/rpc"
-	"github.com/remit-io/remit/server/lookalike"
-	"github.com/remit-io/remit/server/moment"
 )
 
 // What one call changes together at most.
@@ -68,28 +65,18 @@ func (s *Service) Apply(ctx context.Context, req *changesv1.ApplyRequest) (*chan
 			return nil, err
 		}
 		effect, err := s.effect(ctx, c, t, req.Pagination)
-		return &changesv1.ApplyResponse{Effect: effect, Token: s.States.TokenOf(c.State), Warnings: conditionWarnings(req)}, err
+		return &changesv1.ApplyResponse{Effect: effect, Token: s.States.TokenOf(c.State)}, err
 	}
 	resp, err := s.commit(ctx, c, t)
 	if err != nil {
 		return nil, err
 	}
+	s.reportExpiries(c, req, resp.Results)
 	if revokesAll {
 		resp.Results = resp.Results[:min(len(resp.Results), len(req.Changes))]
 		resp.MoreToRevoke = new(t.parts[len(t.parts)-1].result.More)
 	}
 	return resp, t.requireNoRemains(s.States.Store.State, resp.Token, len(req.Changes))
-}
-
-// conditionWarnings returns the first warnings for a dry run, which has no results.
-func conditionWarnings(req *changesv1.ApplyRequest) (all []string) {
-	const enough = 100
-	for i := 0; i < len(req.Changes) && len(all) < enough && req.Pagination.GetCursor() == ""; i++ {
-		_, ofRole := conditions.OfRole(req.Changes[i].GetSetRoleConditions().GetConditions())
-		required := conditions.Required(req.Changes[i].GetUpdatePermissionRules().GetAddRequirements()...)
-		all = append(append(all, ofRole...), lookalike.ConditionWarnings(required...)...)
-	}
-	return all
 }
 
 func hasExpiry(req *changesv1.ApplyRequest) bool {
@@ -118,13 +105,11 @@ func (s *Service) replayApply(c *rpc.Call, req *changesv1.ApplyRequest, id fsm.I
 	if err != nil {
 		return nil, err
 	}
-	message := response.ProtoReflect()
-	if end, err := convert.ParseExpiry(req.Changes[0].Until, time.Now()); err == nil && end != 0 && !moment.IsAge(*req.Changes[0].Until) { // which counts from the first time
-		if field := message.Descriptor().Fields().ByName("until"); field != nil {
-			message.Set(field, protoreflect.ValueOfMessage(convert.Until(end).ProtoReflect()))
-		}
-	}
 	resp.Results = []*changesv1.Result{resultOf(name, response)}
+	s.reportExpiries(c, req, resp.Results)
+	if invalidated := resp.Results[0].GetInvalidateKey(); invalidated != nil && req.Changes[0].Until != nil {
+		invalidated.Until = keyExpiry(c, req.ProjectName, req.Changes[0].GetInvalidateKey())
+	}
 	return resp, nil
 }
 

@@ -191,7 +191,7 @@ func (s *Service) grantResults(c *rpc.Call, many *bulkGrants, token string) []*c
 				s.usage.Revoke(c.Caller.Organisation.ID, now)
 			}
 			results[place] = &changesv1.Result{Result: &changesv1.Result_Revoke{
-				Revoke: &permissionsv1.RevokeUserPermissionsAndRolesOnResourceResponse{Changed: changed, Until: convert.Until(shared.Until), Token: token},
+				Revoke: &permissionsv1.RevokeUserPermissionsAndRolesOnResourceResponse{Changed: changed, Token: token},
 			}}
 			continue
 		}
@@ -199,7 +199,7 @@ func (s *Service) grantResults(c *rpc.Call, many *bulkGrants, token string) []*c
 			s.usage.Grant(c.Caller.Organisation.ID, now)
 		}
 		results[place] = &changesv1.Result{Result: &changesv1.Result_Grant{
-			Grant: &permissionsv1.GrantUserPermissionsAndRolesOnResourceResponse{Changed: changed, Until: convert.Until(shared.Until), Token: token},
+			Grant: &permissionsv1.GrantUserPermissionsAndRolesOnResourceResponse{Changed: changed, Token: token},
 		}}
 	}
 	return results

@@ -69,6 +69,8 @@ func (s *Service) ApplySequence(ctx context.Context, req *changesv1.ApplySequenc
 		if err != nil {
 			return nil, err
 		}
+		step := &changesv1.ApplyRequest{ProjectName: req.ProjectName, Changes: req.Transactions[i].Changes}
+		s.reportExpiries(c, step, response.Results)
 		resp.Responses, resp.Token = append(resp.Responses, response), w.Token
 	}
 	if err := cmp.Or(err, rejected); err != nil {

@@ -34,7 +34,7 @@ func (s *Service) GrantUserPermissionsAndRolesOnResource(ctx context.Context, re
 		s.usage.Grant(c.Caller.Organisation.ID, time.Now())
 	}
 	return &permissionsv1.GrantUserPermissionsAndRolesOnResourceResponse{
-		Changed: c.Changed(v.Project.Name, req.ResourceUri, result.Changes), Until: convert.Until(c.Until), Token: token,
+		Changed: c.Changed(v.Project.Name, req.ResourceUri, result.Changes), Token: token,
 	}, nil
 }
 
@@ -59,7 +59,7 @@ func (s *Service) RevokeUserPermissionsAndRolesOnResource(ctx context.Context, r
 		s.usage.Revoke(c.Caller.Organisation.ID, time.Now())
 	}
 	return &permissionsv1.RevokeUserPermissionsAndRolesOnResourceResponse{
-		Changed: c.Changed(v.Project.Name, req.ResourceUri, result.Changes), Until: convert.Until(c.Until), Token: token,
+		Changed: c.Changed(v.Project.Name, req.ResourceUri, result.Changes), Token: token,
 	}, nil
 }
 

@@ -74,15 +74,15 @@ test('editing a role keeps the conditions of an included one', async ({ node, si
   expect(role).toMatchObject({ permissions: [], conditions: ['status != draft', 'owner is principal'] });
 });
 
-test('a condition that looks like a pattern is saved with a warning', async ({ signedIn: page }) => {
+test('a condition that looks like a pattern needs quotes', async ({ signedIn: page }) => {
+  allowError(/status of 400/); // the node rejects the mistake
   await open(page, 'roles');
   await page.getByRole('button', { name: 'New role' }).click();
   await page.getByRole('dialog').getByLabel('Name', { exact: true }).fill('outside');
   await page.getByRole('dialog').getByLabel('Conditions').fill('ip not in 10.0.0.0/8');
+  await expect(page.getByRole('dialog').getByText('10.0.0.0/8 looks like an IP range')).toBeVisible();
+  await page.getByRole('dialog').getByLabel('Conditions').fill('ip not in "10.0.0.0/8"');
   await page.getByRole('dialog').getByRole('button', { name: 'Create' }).click();
-  const warnings = page.getByRole('dialog', { name: 'Saved with warnings' });
-  await expect(warnings.getByText('10.0.0.0/8 looks like an IP range')).toBeVisible();
-  await warnings.getByRole('button', { name: 'OK' }).click();
   await expect(page.getByRole('dialog')).toBeHidden();
 });
 

@@ -1,4 +1,4 @@
-package lookalike
+package conditions
 
 import (
 	"fmt"
@@ -6,44 +6,40 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/remit-io/remit/fsm"
 )
 
-// ConditionWarnings returns a warning for each condition with a value that looks like a pattern, which remit compares as literal text.
-// Each text is one comparison, as the API takes it. Invalid conditions have no warning.
-func ConditionWarnings(conditions ...string) (warnings []string) {
-	for _, text := range conditions {
-		c, err := fsm.ParseCondition(text)
-		if err != nil || c.ComparesNumbers() || c.ComparesAddresses() {
-			continue
-		}
-		for _, value := range c.Operands {
-			kind := patternOf(value)
-			if kind == "" {
-				continue
-			}
-			effect, within := "only that exact text matches", fsm.Within
-			if c.Operator == fsm.NotEqual || c.Operator == fsm.NotIn {
-				effect, within = "every other value meets the condition", fsm.NotWithin
-			}
-			advice := "match the pattern in your application, and send the result as a value"
-			switch kind {
-			case numericRange:
-				advice = "compare numbers with >= and <="
-			case ipRange:
-				meant, err := fsm.ParseCondition(fsm.Condition{Name: c.Name, Operator: within, Operands: c.Operands}.String())
-				if advice = fmt.Sprintf("to compare IP addresses, write '%s'", meant); err != nil {
-					advice = fmt.Sprintf("to compare IP addresses, use CIDR ranges as in '%s %s 10.0.0.0/8'", c.Name, within)
-				}
-			}
-			warnings = append(warnings, fmt.Sprintf("condition '%s': %s looks like %s but is compared as literal text, so %s; %s",
-				c, value, kind, effect, advice))
-			break
+// PatternDoubt explains the mistake if a value of a condition looks like a pattern, which remit compares as literal text. Otherwise it
+// returns "".
+func PatternDoubt(c fsm.Condition, value string) string {
+	kind := patternOf(value)
+	if kind == "" || !comparesText(c) {
+		return ""
+	}
+	effect, within := "only that exact text matches", fsm.Within
+	if Excludes(c) {
+		effect, within = "every other value meets the condition", fsm.NotWithin
+	}
+	advice := "match the pattern in your application, and send the result as a value"
+	switch kind {
+	case numericRange:
+		advice = "compare numbers with >= and <="
+	case ipRange:
+		advice = fmt.Sprintf("to compare IP addresses, use CIDR ranges as in '%s %s 10.0.0.0/8'", c.Name, within)
+		if meant, err := fsm.ParseCondition(fsm.Condition{Name: c.Name, Operator: within, Operands: c.Operands}.String()); err == nil {
+			advice = "to compare IP addresses, write " + shown(meant.String())
 		}
 	}
-	return warnings
+	return fmt.Sprintf("condition %s: %s looks like %s but is compared as literal text, so %s; %s; if you mean exactly this text, quote it",
+		shown(c.String()), shown(value), kind, effect, advice)
 }
+
+// Excludes reports whether every text but its values meets a condition. A mistake in such a value allows nearly every request.
+func Excludes(c fsm.Condition) bool { return c.Operator == fsm.NotEqual || c.Operator == fsm.NotIn }
+
+func comparesText(c fsm.Condition) bool { return !c.ComparesNumbers() && !c.ComparesAddresses() }
 
 const (
 	ipRange      = "an IP range"
@@ -70,12 +66,15 @@ var (
 		{"a regular expression", regexp.MustCompile(`^/?\^.|^~[^/]|[\p{Ll})\]]\$$|\.\+|^\.\*|\pL\.\*\pL|\\\.|\\[dws](?:[+*{\\]|$)|\(.+\|.+\)|[\])][+*{]`)},
 		{"a wildcard pattern", regexp.MustCompile(`[*?]|\[[^\]]*(?:\d-\d|[a-z]-[a-z]|[A-Z]-[A-Z])\]|\{[^{}:]+(?:,|\.\.)[^{}:]+\}`)},
 		{"a LIKE pattern", regexp.MustCompile(`%`)},
-		{"a domain suffix", regexp.MustCompile(`^[@.][\w.-]+\.(?:com|org|net|io|edu|gov)$`)},
+		{"a domain suffix", regexp.MustCompile(`^[@.][\w.-]+\.(?:com|org|net|io|edu|gov|example)$|^@[\w.-]+\.[a-z]{2}$`)},
 	}
 )
 
 // patternOf names the kind of pattern that a value looks like, or returns "".
 func patternOf(value string) string {
+	if !strings.ContainsFunc(value, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }) { // most values
+		return ""
+	}
 	if _, err := netip.ParseAddr(value); err == nil { // an IPv6 zone follows a %
 		return ""
 	}
