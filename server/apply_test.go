@@ -255,7 +255,7 @@ func TestLostAnswerOfApply(t *testing.T) {
 		until := grantOf("ben", "/b", "viewer")
 		until.Until = new("1h")
 		f.losing(1, nil)
-		if got := api.apply(until).Results[0].GetGrant(); got == nil || got.Changed != nil || got.Until != nil {
+		if got := api.apply(until).Results[0].GetGrant(); got == nil || got.Changed != nil || got.Until == nil {
 			t.Errorf("the answer of one is %v", got)
 		}
 	})

@@ -111,7 +111,7 @@ func TestConditionsInListFilters(t *testing.T) {
 	const table = `"resourceTemplate": "/d", "values": {"limit": "2.5", "me": "user:7"},
 		"valueTemplates": {"n": "{n:int}", "price": "{price:decimal}", "author": "user:{author:int}", "editor": "user:{editor:int}", "state": "{state}"}`
 	for condition, want := range map[string]string{
-		"author is principal": "author IN 7", "author is not principal": "author NOT_IN 7", "me is principal": "ALWAYS", "author = $principal": "NEVER",
+		"author is principal": "author IN 7", "author is not principal": "author NOT_IN 7", "me is principal": "ALWAYS", `author = "$principal"`: "NEVER",
 		"author != anna": "author NOT_NULL", "author not in user:1, user:02": "author NOT_IN 1", "unknown != x": "NEVER", "state is not $unknown": "NEVER",
 		"n < 2.5": "n LESS 3", "n <= 2.5": "n AT_MOST 2", "n > -2.5": "n GREATER -3", "n >= -2.5": "n AT_LEAST -2", "limit < $n": "n GREATER 2",
 		"n < 99999999999999999999": "n NOT_NULL", "n > 99999999999999999999": "NEVER", "n >= -99999999999999999999": "n NOT_NULL", "n <= 010": "n AT_MOST 10",
