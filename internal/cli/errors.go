@@ -118,6 +118,7 @@ func CommandGroup(cmd *cobra.Command, members ...*cobra.Command) *cobra.Command 
 		if len(args) == 0 {
 			return nil
 		}
+		nested := nestedCommands(cmd, args[0])
 		if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
 			distance := func(name string) int {
 				if found, _, err := cmd.Find([]string{name}); err == nil && slices.Contains(found.SuggestFor, args[0]) {
@@ -126,9 +127,11 @@ func CommandGroup(cmd *cobra.Command, members ...*cobra.Command) *cobra.Command 
 				return editDistance(args[0], name)
 			}
 			nearest := slices.MinFunc(near, func(a, b string) int { return cmp.Compare(distance(a), distance(b)) })
-			return Usagef("%s has no command %q: did you mean %q?", cmd.CommandPath(), args[0], nearest)
+			if len(nested) == 0 || distance(nearest) == 0 { // link is resource link, and not a typo of lint
+				return Usagef("%s has no command %q: did you mean %q?", cmd.CommandPath(), args[0], nearest)
+			}
 		}
-		if nested := nestedCommands(cmd, args[0]); len(nested) == 1 {
+		if len(nested) == 1 {
 			return Usagef("%s has no command %q: did you mean %q?", cmd.CommandPath(), args[0], nested[0])
 		}
 		return Usagef("%s has no command %q", cmd.CommandPath(), args[0])
