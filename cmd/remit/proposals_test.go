@@ -282,6 +282,10 @@ var comparedProposals = []string{
 	"role/split.go permission create", "role/split.go permission delete", // TestInterruptedSplit
 	"access/explain.go sync why", // TestExplanationPointsToTheRows
 	"api/advice.go sync why",     // TestOffboardingRemovesWhatItCanAndFails
+	// The tests of internal/recovery/impact run or compare these.
+	"impact/keys.go admin grant", "impact/keys.go command", "impact/keys.go login scim", "impact/keys.go start",
+	"impact/losses.go apply", "impact/losses.go deploy", "impact/losses.go export", "impact/losses.go organisation create",
+	"impact/losses.go project create", "impact/providers.go login configure",
 }
 
 // A new proposal needs a line in the lists above.

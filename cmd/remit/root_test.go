@@ -319,13 +319,14 @@ func TestVersion(t *testing.T) {
 var changing = []string{
 	"create", "update", "rename", "delete", "invalidate", "quotas", "grant", "revoke", "limits", "add", "remove", "move", "close", "open", "undo", "import", "apply", "stop", "start",
 	"configure", "scim", "link", "unlink", "name", "enforce", "report", "revocations", "hold", "release", "retire", "deploy",
+	"join", "leave", "promote", "demote", "transfer-leadership", "restore", "save",
 }
 
 func TestEveryChangeTakesAReason(t *testing.T) {
 	t.Parallel()
 	everyCommand(t, func(cmd *cobra.Command) {
 		reason, person := cmd.Flags().Lookup("reason"), cmd.Flags().Lookup("for")
-		if want := slices.Contains(changing, cmd.Name()) || cmd.CommandPath() == "remit restore"; (reason != nil) != want || want && person == nil {
+		if want := slices.Contains(changing, cmd.Name()); (reason != nil) != want || want && person == nil {
 			t.Errorf("%s: --reason %v, --for %v", cmd.CommandPath(), reason, person)
 		}
 	})

@@ -24,10 +24,12 @@ func NewCommand(c *api.Connection) *cobra.Command {
 finding says what to do. Run it when you upgrade. It changes nothing, and exits with 1 if it finds
 anything.
 
-It checks every project that the key can read, and names the checks for which the key lacks an admin
-permission. The checks are:
+The checks are:
 
-` + describeChecks(),
+` + describeChecks() + `
+
+It checks every project that the key can read, and names the checks for which the key lacks an admin
+permission.`,
 		Example: `  remit lint
   remit lint --project production -o json
   remit lint --skip conditions`,
@@ -50,7 +52,7 @@ permission. The checks are:
 	}
 	c.AllProjects = true
 	c.AddFlags(cmd)
-	cmd.Flag("project").Usage = "check only the project with this `name`; defaults to all projects that the key can read"
+	cmd.Flag("project").Usage = "check only the project with this `name`; defaults to all projects that the key can read (env REMIT_PROJECT)"
 	cmd.Flags().StringSliceVar(&skipped, "skip", nil, "leave out the `check` with this name, once you have reviewed its findings; repeatable")
 	return cmd
 }

@@ -163,7 +163,7 @@ func holdLine(status *clusterv1.GetStatusResponse) string {
 	}
 	line := "since " + cli.Instant(status.GetHeldSince()) + ": no node serves checks until you run "
 	if left := int(status.GetUnrepairedOrganisations()); left > 0 {
-		line += "remit recover revocations for " + cli.Count(left, "organisation") + ", and then "
+		line += "remit recover revocations (for " + cli.Count(left, "organisation") + "), and then "
 	}
 	return line + "remit release"
 }

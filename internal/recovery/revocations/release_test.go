@@ -33,7 +33,7 @@ func TestOneRunRepairsAllOrganisations(t *testing.T) {
 
 	clitest.Mentions(t, cli.ExitError, "on hold", "check carl read --on /a"+second)
 	clitest.Mentions(t, cli.ExitOK, "allowed", "check carl read --on /a --allow-stale"+second)
-	clitest.Mentions(t, cli.ExitOK, "remit recover revocations for 2 organisations", "status")
+	clitest.Mentions(t, cli.ExitOK, "remit recover revocations (for 2 organisations)", "status")
 	says(t, cli.ExitOK, "--dry-run", "to carl on /a (project default of organisation second)")
 	says(t, cli.ExitError, "", "--yes")
 	clitest.Mentions(t, cli.ExitError, "(2 in all)", "release")

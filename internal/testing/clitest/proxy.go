@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
 
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	"github.com/remit-io/remit/proto/reason"
@@ -114,7 +115,10 @@ func (p *Proxy) handle(_ any, stream grpc.ServerStream) error {
 }
 
 func newMessage(described protoreflect.MessageDescriptor) proto.Message {
-	kind, _ := registry.Types.FindMessageByName(described.FullName()) // generated with its service
+	kind, err := registry.Types.FindMessageByName(described.FullName())
+	if err != nil { // such as a health check
+		kind, _ = protoregistry.GlobalTypes.FindMessageByName(described.FullName()) // generated with its service
+	}
 	return kind.New().Interface()
 }
 
