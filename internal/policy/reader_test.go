@@ -278,11 +278,12 @@ func TestMistakes(t *testing.T) {
 func TestSchemaIsInStep(t *testing.T) {
 	const alternativesSample = "permissions: {a: {requires: [{if: mfa = true}, {any: [{if: [x = 1, y = 2]}, b]}]}, b: }"
 	const elsewhereSample = "{owns: {grants_of: a}, managed_elsewhere: [links, {permission: b, role: [c], group: d}]}"
+	const grantableSample = "roles: {member: {tenant_grantable: true}}"
 	schema, err := jsonschema.NewCompiler().Compile(schemaFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, text := range []string{sample, typedSample, alternativesSample, elsewhereSample} {
+	for _, text := range []string{sample, typedSample, alternativesSample, elsewhereSample, grantableSample} {
 		if err := schema.Validate(asJSON(t, text)); err != nil {
 			t.Errorf("a sample: %v", err)
 		}
@@ -303,7 +304,7 @@ func TestSchemaIsInStep(t *testing.T) {
 	}
 	known := schemaKeys(&whole)
 	for _, key := range known {
-		if !strings.Contains(sample+typedSample+alternativesSample+elsewhereSample, key+":") {
+		if !strings.Contains(sample+typedSample+alternativesSample+elsewhereSample+grantableSample, key+":") {
 			t.Errorf("the sample has no %s", key)
 		}
 	}

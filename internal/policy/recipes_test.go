@@ -35,7 +35,8 @@ var recipeSteps = map[string]string{
 		+ max issue.delete BOTH --value mfa=true; - anna issue.delete BOTH --value mfa=false; - max issue.delete BOTH; - gina issue.delete BOTH --value mfa=true`,
 	"Office network": `tenant grant max --permission issue.export --on /ws/1
 		+ max issue.export BOTH --value ip=fd00::1; - anna issue.export BOTH --value ip=203.0.113.9; - max issue.export BOTH`,
-	"Office network per tenant": `tenant grant max --role office-2 --on /ws/1; never grant max --permission network.office --on /ws/1
+	"Office network per tenant": `never grant max --role office-2 --on /ws/1; grant max --role office-2 --on /ws/1
+		never grant max --permission network.office --on /ws/1
 		+ max issue.export BOTH --value ws=1 --value ip=10.1.2.3; - max issue.export BOTH --value ws=1 --value ip=203.0.113.9
 		- eve issue.export BOTH --value ws=2 --value ip=203.0.113.9; + eve issue.export /ws/2/issue/1 --value ws=2`,
 	"Confidential item": `grant eve --permission issue.read_confidential --on /ws/2; grant anna --permission issue.read_confidential --on /ws/1

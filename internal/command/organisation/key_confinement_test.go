@@ -127,7 +127,7 @@ func TestTenantLiftsOnlyItsOwnRestrictions(t *testing.T) {
 	clitest.Stage(t,
 		"stop ben --on /ws/1/first --yes", "stop ben --on /ws/1/old --yes", "resource move /ws/1/old /ws/1/merged --yes",
 		"resource close /ws/1/shut --yes", "resource close /ws/1/vault --yes",
-		"apply --yes -f "+clitest.Saved(t, "stops.yaml", "stops:\n  - {principal: ben, on: /ws/1/filed}\n"),
+		"apply --yes -f "+clitest.Saved(t, "stops.yaml", "owns: {exactly: /ws/1/filed}\nstops:\n  - {principal: ben, on: /ws/1/filed}\n"),
 		"grant ben --role viewer --on /ws/1/held/doc", "stop ben --on /ws/1/held --yes",
 	)
 	stopped := clitest.LastRevision(t)

@@ -163,7 +163,7 @@ remit: role "nobody" does not exist in project "production": create it first
 hint: remit role list shows the existing ones
 `, "role", "update", "nobody", "--rename", "x")
 	clitest.Fails(t, `
-remit: nothing to change: specify --rename, --description, --permission, --add-permission, --remove-permission, --add-role, --remove-role, --add-if or --remove-if
+remit: nothing to change: specify --rename, --description, --permission, --add-permission, --remove-permission, --add-role, --remove-role, --add-if, --remove-if or --tenant-grantable
 hint: run remit role update --help for usage
 `, "role", "update", "document_editor")
 	clitest.Fails(t, `
