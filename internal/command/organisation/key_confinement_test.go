@@ -130,11 +130,11 @@ func TestTenantLiftsOnlyItsOwnRestrictions(t *testing.T) {
 		"apply --yes -f "+clitest.Saved(t, "stops.yaml", "owns: {exactly: /ws/1/filed}\nstops:\n  - {principal: ben, on: /ws/1/filed}\n"),
 		"grant ben --role viewer --on /ws/1/held/doc", "stop ben --on /ws/1/held --yes",
 	)
-	stopped := clitest.LastRevision(t)
+	k.cannot("is the project's", "undo "+clitest.LastRevision(t)+" --yes")
 	k.can("stop ben --on /ws/1/held --yes", "resource close /ws/1/vault --yes")
 	k.cannot("is the project's",
 		"start ben --on /ws/1/held", "start ben --on /ws/1/first", "start ben --on /ws/1/merged", "start ben --on /ws/1/filed",
-		"undo "+stopped+" --yes", "resource remove /ws/1/held --remove-stops --yes",
+		"resource remove /ws/1/held --remove-stops --yes",
 		"resource move /ws/1/held /ws/1/free --yes", "resource move /ws/1/held/doc /ws/1/free --yes --leave-stops",
 	)
 	k.cannot("closed by the project",

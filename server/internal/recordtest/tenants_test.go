@@ -41,7 +41,7 @@ var tenantFields = map[protoreflect.Name]struct{ shown, withheld []protoreflect.
 		[]protoreflect.Name{"name", "description", "until", "conditions", "parent_uri"},
 		[]protoreflect.Name{
 			"sensitive", "quotas", "history_limits", "rate_limits", "review", "actor_id", "requirements", "reserved", "resource_types",
-			"enforced", "backup", "like", "occurred_at",
+			"enforced", "backup", "like", "occurred_at", "tenant_grantable",
 		},
 	},
 	"NamedRecord": {[]protoreflect.Name{"id", "name"}, []protoreflect.Name{"until", "conditions"}},
