@@ -146,7 +146,9 @@ func (w *world) eachChange() []proto.Message {
 		&changesv1.LinkResourceRequest{ResourceUri: "/f/1", ParentUri: "/f/2"}, &changesv1.UnlinkResourceRequest{ResourceUri: "/f/1", ParentUri: "/f/2"},
 		&changesv1.SetDisplayNameRequest{ResourceUri: "/f/1", DisplayName: "Salaries"},
 		&changesv1.SetPrincipalNameRequest{PrincipalId: "anna", DisplayName: "Anna"},
-		&accessv1.SetResourceTypesRequest{ResourceTypes: &accessv1.ResourceTypes{Types: []*accessv1.ResourceType{{Name: "bill", Path: "/bills/{id}"}}}},
+		&accessv1.SetResourceTypesRequest{
+			ResourceTypes: &accessv1.ResourceTypes{Types: []*accessv1.ResourceType{{Name: "bill", Path: "/bills/{id}"}}}, Enforced: new(false),
+		},
 		&changesv1.SetCursorRequest{Name: "outbox", Value: "1"},
 		&changesv1.UpdateDeploymentRequest{Name: "billing", Added: []*changesv1.Declaration{{Kind: "role", Name: "auditor"}}},
 		&changesv1.UndeleteRequest{Id: deleted},

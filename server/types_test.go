@@ -47,7 +47,7 @@ func newTracker(t *testing.T) *tenantWorld {
 		{"linkResource": {"resourceUri": "/ws/1/team/6", "parentUri": "/old/1"}}, {"setDisplayName": {"resourceUri": "/wss/1", "displayName": "Old"}},
 		{"grant": {"userId": "anna", "resourceUri": "/wss/1", "permissions": ["read"]}}, {"grant": {"userId": "anna", "resourceUri": "/wss/2", "permissions": ["read"]}},
 		{"grant": {"userId": "ben", "resourceUri": "/ws/undefined", "permissions": ["read"]}}`)
-	w.setUp("AccessService/SetResourceTypes", `"resourceTypes": `+trackerTypes)
+	w.setUp("AccessService/SetResourceTypes", `"enforced": false, "resourceTypes": `+trackerTypes)
 	return w
 }
 
@@ -192,6 +192,24 @@ func TestTypesChangeAndAreUndone(t *testing.T) {
 	w.shows(w.ctx, "ChangesService/Apply", `"changes": [`+switches+`{"setResourceTypes": {}}]`, "REQUEST_TOO_LARGE")
 	w.setUpIn(project, "", strings.TrimSuffix(switches, ", "))
 	w.shows(w.ctx, set, `"projectName": "remit", `+doc, "BUILT_IN_PROJECT")
+}
+
+func TestFirstTypes(t *testing.T) {
+	t.Parallel()
+	const get, set = "AccessService/GetResourceTypes", "AccessService/SetResourceTypes"
+	const page = `"resourceTypes": {"types": [{"name": "page", "path": "/page/{id:int}"}]}`
+	const doc = `"resourceTypes": {"types": [{"name": "doc", "path": "/doc/{id:int}"}]}`
+	w := &tenantWorld{apiClient: newNode(t).ready().client(serviceName)}
+	w.setUp(set, page)
+	w.shows(w.ctx, get, "", `"enforced":true`)
+
+	w.setUpIn(project, "", `{"createPermission": {"name": "read"}}, {"grant": {"everyone": true, "resourceUri": "/", "permissions": ["read"]}}`)
+	w.setUp(set, `"resourceTypes": {}`)
+	w.shows(w.ctx, set, page, "ENFORCEMENT_UNSTATED")
+	w.shows(w.ctx, "ChangesService/Apply", `"changes": [{"setResourceTypes": {`+page+`}}]`, "ENFORCEMENT_UNSTATED")
+	w.setUp(set, `"enforced": false, `+page)
+	w.setUp(set, doc)
+	w.shows(w.ctx, get, "", `"name":"doc"`, "!enforced")
 }
 
 func TestExportPagesHaveTypesAndNamesOnce(t *testing.T) {

@@ -143,7 +143,8 @@ func randomTypes(r *rand.Rand) *changesv1.Change {
 	types := []*accessv1.ResourceType{{Name: "one", Path: pick("/a", "/c"), Subpaths: r.IntN(2) == 0}}
 	switch r.IntN(4) {
 	case 0:
-		return changeWith(&accessv1.SetResourceTypesRequest{ResourceTypes: &accessv1.ResourceTypes{Types: types[r.IntN(4)/3:]}})
+		declared := &accessv1.ResourceTypes{Types: types[r.IntN(4)/3:]}
+		return changeWith(&accessv1.SetResourceTypesRequest{ResourceTypes: declared, Enforced: new(false)})
 	case 1:
 		return changeWith(&accessv1.SetResourceTypesRequest{Enforced: new(r.IntN(2) == 0)})
 	}

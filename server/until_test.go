@@ -162,7 +162,9 @@ func TestWhatCanEnd(t *testing.T) {
 		&changesv1.LinkResourceRequest{ResourceUri: "/f/1", ParentUri: "/f/2"}, &changesv1.UnlinkResourceRequest{ResourceUri: "/f/1", ParentUri: "/f/2"},
 		&changesv1.SetDisplayNameRequest{ResourceUri: "/f/1", DisplayName: "Salaries"},
 		&changesv1.SetPrincipalNameRequest{PrincipalId: "anna", DisplayName: "Anna"},
-		&accessv1.SetResourceTypesRequest{ResourceTypes: &accessv1.ResourceTypes{Types: []*accessv1.ResourceType{{Name: "bill", Path: "/bills/{id}"}}}},
+		&accessv1.SetResourceTypesRequest{
+			ResourceTypes: &accessv1.ResourceTypes{Types: []*accessv1.ResourceType{{Name: "bill", Path: "/bills/{id}"}}}, Enforced: new(false),
+		},
 		&changesv1.SetCursorRequest{Name: "outbox", Value: "1"},
 		&changesv1.UpdateDeploymentRequest{Name: "billing"},
 		&accessv1.CreateScopedRoleRequest{Name: "new", Scope: "/a"}, &accessv1.CreateScopedGroupRequest{Name: "group:new", Scope: "/a"},

@@ -45,7 +45,7 @@ func (s *session) deployTeams(cmd *cobra.Command) error {
 	if err := s.releaseMoved(ctx, deployed, teams); err != nil {
 		return err
 	}
-	if err := s.endEnforcement(ctx); err != nil {
+	if err := s.prepareEnforcement(ctx); err != nil {
 		return err
 	}
 	failed := attempt(cmd, s.steps(teams, deployed))

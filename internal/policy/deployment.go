@@ -293,7 +293,7 @@ func (d *Deployment) Narrowing(endsEarly, isRevivable map[planner.Record]bool, m
 		}
 	}
 	types := whole.types
-	types.desired.enforced = types.staysEnforced()
+	types.desired.enforced = types.staysEnforced() || types.isByDefault
 	comparison := planner.Comparison{Stored: whole.comparison.Stored, Desired: desired, Boundary: func(r planner.Record) bool { return isChanged[r] }}
 	part := *d
 	part.plan = d.newPlan(comparison, types, nil)

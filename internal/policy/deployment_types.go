@@ -16,14 +16,13 @@ import (
 func (d *Deployment) planTypes() (typesPlan, error) {
 	declared := d.file.types
 	stored := d.looker.types
-	enforced, err := d.planEnforcement()
-	if err != nil {
+	var err error
+	if declared.enforced, err = d.planEnforcement(); err != nil {
 		return typesPlan{}, err
 	}
-	declared.enforced = &enforced
 	isDropped := func(one Declaration) bool { return d.target.Earlier[one] && !d.target.Peers.has(one) }
 	types := declared.plan(stored, isDropped)
-	if stored.enforced && enforced && types.desired.schema == nil {
+	if d.othersEnforce() && types.desired.schema == nil {
 		types = declared.plan(stored, func(Declaration) bool { return false })
 		for one := range typeDeclarations(stored.schema.Declarations()) {
 			d.Declares[one] = true
@@ -36,35 +35,71 @@ func (d *Deployment) planTypes() (typesPlan, error) {
 	if err := d.requireFittingPeers(types); err != nil {
 		return types, err
 	}
+	if types.isByDefault {
+		d.Declares[enforcementDeclaration] = true
+	}
 	d.addOthersTypes(types)
 	return types, nil
 }
 
-// planEnforcement returns whether the project will enforce its types. That stays on for as long as an operator or any deployment wants it.
-func (d *Deployment) planEnforcement() (isEnforced bool, _ error) {
-	peers := d.target.Peers
-	wasEnforced := d.looker.types.enforced
-	isDeployed := d.target.Earlier[enforcementDeclaration] || peers.has(enforcementDeclaration)
-	if !d.file.types.enforces() {
-		isEnforced = wasEnforced && (peers.has(enforcementDeclaration) || !isDeployed)
-		if isEnforced && d.file.types.enforced != nil {
+// othersEnforce reports whether the types are enforced because an operator or another deployment wants that.
+func (d *Deployment) othersEnforce() bool {
+	isOnlyOurs := d.target.Earlier[enforcementDeclaration] && !d.target.Peers.has(enforcementDeclaration)
+	return d.looker.types.enforced && !isOnlyOurs
+}
+
+// planEnforcement returns whether the project will enforce its types, or nil if the file has no say. That stays on for as long as an
+// operator or any deployment wants it.
+func (d *Deployment) planEnforcement() (isEnforced *bool, _ error) {
+	declared := d.file.types
+	if declared.enforced == nil {
+		if declared.hasOwn() && d.wasEnforcing() { // so that the file can still turn it off
+			d.Declares[enforcementDeclaration] = true
+		}
+		return nil, nil
+	}
+	if declared.onlyReports() {
+		if d.othersEnforce() {
 			d.Others = append(d.Others, "enforce types: true")
 		}
-		return isEnforced, nil
+		return new(d.othersEnforce()), nil
 	}
-	for _, peer := range peers {
-		if !wasEnforced && !peer.Declares[enforcementDeclaration] {
-			return false, &cli.Failure{
-				Message: "nothing was changed: enforce_types applies to the whole project, so it could fail the checks of the deployment " + cli.Name(peer.Name),
-				Hint:    "deploy without it; once remit type errors finds nothing for any team, run remit type enforce, and add it to the file",
-			}
-		}
+	if err := d.requireReadyPeers(); err != nil {
+		return nil, err
 	}
+	peers := d.target.Peers
+	isDeployed := d.wasEnforcing() || peers.has(enforcementDeclaration)
 	isFirst := d.target.Earlier == nil && len(peers) == 0 // which cannot tell remit apply from an operator
-	if !wasEnforced || isDeployed || isFirst {
+	if !d.looker.types.enforced || isDeployed || isFirst {
 		d.Declares[enforcementDeclaration] = true
 	}
-	return true, nil
+	return new(true), nil
+}
+
+// wasEnforcing reports whether an earlier version has declared the enforcement, or an earlier step of this one has started it.
+func (d *Deployment) wasEnforcing() bool {
+	reviewed := d.target.Reviewed
+	return d.target.Earlier[enforcementDeclaration] || reviewed != nil && reviewed.Declares[enforcementDeclaration]
+}
+
+// requireReadyPeers fails if starting to enforce the types could fail the checks of another deployment.
+func (d *Deployment) requireReadyPeers() error {
+	stored := d.looker.types
+	unready := slices.IndexFunc(d.target.Peers, func(peer Deployed) bool { return !peer.Declares[enforcementDeclaration] })
+	if stored.enforced || unready < 0 {
+		return nil
+	}
+	if stored.schema == nil { // where the default would enforce them, a file can say so
+		hasGrants, err := d.looker.hasGrants()
+		if err != nil || !hasGrants {
+			return err
+		}
+	}
+	return &cli.Failure{
+		Message: "nothing was changed: enforce_types applies to the whole project, so it could fail the checks of the deployment " +
+			cli.Name(d.target.Peers[unready].Name),
+		Hint: "deploy with enforce_types: false; once remit type errors finds nothing for any team, run remit type enforce, and set it to true",
+	}
 }
 
 // blameDroppedType explains a conflict if a peer's type refers to one that the file has dropped. checkTypes reports any other.

@@ -192,6 +192,27 @@ func (s *fileSet) requireComplete(cmd *cobra.Command) error {
 	return nil
 }
 
+// enforcement returns what the files say about it, or nil. It lasts while any of them wants it.
+func (s *fileSet) enforcement() (isEnforced *bool) {
+	for _, f := range s.files {
+		if f.types.enforces() {
+			return new(true)
+		}
+		if f.types.onlyReports() {
+			isEnforced = new(false)
+		}
+	}
+	return isEnforced
+}
+
+func (s *fileSet) hasTypes() bool {
+	return slices.ContainsFunc(s.files, func(f *file) bool { return f.types.hasOwn() })
+}
+
+// enforcesTypes reports whether a new project with these files would.
 func (s *fileSet) enforcesTypes() bool {
-	return slices.ContainsFunc(s.files, func(f *file) bool { return f.types.enforces() })
+	if stated := s.enforcement(); stated != nil {
+		return *stated
+	}
+	return s.hasTypes()
 }

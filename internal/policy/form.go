@@ -59,12 +59,18 @@ type resourceTypes struct {
 	parts []typePart
 	// schema also has those of the files that were read with this one. It is nil if they refer to a type that only a project has.
 	schema         *fsm.Schema
-	enforced       *bool  // nil leaves the mode as it is
+	enforced       *bool  // nil leaves the mode as it is, unless these are the project's first types
 	permissions    []name // those that the types list
 	at, enforcedAt place
+	// defersEnforcement is set if the caller decides whether a project's first types are enforced.
+	defersEnforcement bool
 }
 
 func (t resourceTypes) enforces() bool { return t.enforced != nil && *t.enforced }
+
+func (t resourceTypes) onlyReports() bool { return t.enforced != nil && !*t.enforced }
+
+func (t resourceTypes) hasOwn() bool { return len(t.own.Types) > 0 }
 
 func newFile(path string) *file { return &file{path: path, ownsExactly: map[string]bool{}} }
 

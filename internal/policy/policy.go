@@ -103,5 +103,8 @@ func (p *Policy) Project() string { return p.file.project.text }
 // Choose makes a command about that project, and fails if a flag names another.
 func (p *Policy) Choose(cmd *cobra.Command) error { return choose(cmd, p.Path, p.Project()) }
 
-// EnforcesTypes reports whether the file or a dependency has enforce_types: true. Without that, a project can still enforce them.
+// EnforcesTypes reports whether a new project with the file and its dependencies would enforce its types. An existing one can differ.
 func (p *Policy) EnforcesTypes() bool { return p.set.enforcesTypes() }
+
+// Enforcement returns what the file and its dependencies say with enforce_types, or nil.
+func (p *Policy) Enforcement() *bool { return p.set.enforcement() }

@@ -65,6 +65,11 @@ func (l looker) checkTypes(cmd *cobra.Command, f *file, p *plan) error {
 				"only its deployment removes a type, or else remit apply --prune of a file that owns permissions or /",
 		}
 	}
+	if p.types.isByDefault {
+		if err := l.requireNoGrants(f.path); err != nil {
+			return err
+		}
+	}
 	var wrong mistakes
 	s := p.types.desired.schema
 	if f.types.enforces() && s == nil {

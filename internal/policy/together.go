@@ -28,11 +28,12 @@ func (p *Policy) Definitions() Declarations {
 	return all
 }
 
-// WithoutEnforcement returns a policy whose deployment ignores its enforce_types.
+// WithoutEnforcement returns a policy whose deployment leaves it to the caller whether the types are enforced.
 func (p *Policy) WithoutEnforcement() *Policy {
 	other := *p
 	other.file = shallowCopy(p.file)
 	other.file.types.enforced = nil
+	other.file.types.defersEnforcement = true
 	return &other
 }
 
@@ -75,7 +76,7 @@ func (k *Knot) Obstacles(d Deployed) (all []Declaration) {
 
 // types replaces those of all deployments at once.
 func (k *Knot) types() typesPlan {
-	all := resourceTypes{own: k.set.files[0].types.schema.Declarations()}
+	all := resourceTypes{own: k.set.files[0].types.schema.Declarations(), defersEnforcement: true}
 	return all.plan(k.looker.types, k.deployed.has)
 }
 

@@ -30,6 +30,9 @@ type typesPlan struct {
 	stored, desired typeState
 	// conflict says why the file's types and the kept ones make no valid schema. The desired one is then the stored one.
 	conflict error
+	// isByDefault is set if these are the project's first types, and the file does not say whether to enforce them. They are then enforced
+	// from their first moment: after an interruption, the same file would leave them as they are.
+	isByDefault bool
 }
 
 // plan compares what a file says about types with those of a project. isDropped selects which go, of those that the file lacks.
@@ -43,8 +46,11 @@ func (t resourceTypes) plan(stored typeState, isDropped func(Declaration) bool) 
 	if merged.String() != stored.schema.String() {
 		p.desired.schema = merged
 	}
+	p.isByDefault = p.areFirst() && t.enforced == nil && !t.defersEnforcement
 	if t.enforced != nil {
 		p.desired.enforced = *t.enforced
+	} else if p.isByDefault {
+		p.desired.enforced = true
 	}
 	p.desired.enforced = p.desired.enforced && p.desired.schema != nil
 	return p
@@ -101,6 +107,7 @@ func (t typesPlan) altered() (all []Declaration) {
 	return all
 }
 
+func (t typesPlan) areFirst() bool       { return t.stored.schema == nil && t.desired.schema != nil }
 func (t typesPlan) replaces() bool       { return t.stored.schema.String() != t.desired.schema.String() }
 func (t typesPlan) staysEnforced() bool  { return t.stored.enforced && t.desired.enforced }
 func (t typesPlan) startsEnforced() bool { return !t.stored.enforced && t.desired.enforced }
@@ -111,7 +118,9 @@ func (t typesPlan) first() []*changesv1.Change {
 	if t.replaces() {
 		request.ResourceTypes = typesMessage(t.desired.schema)
 	}
-	if t.stored.enforced && !t.desired.enforced {
+	if t.areFirst() {
+		request.Enforced = new(t.isByDefault)
+	} else if t.stored.enforced && !t.desired.enforced {
 		request.Enforced = new(false)
 	}
 	if request.ResourceTypes == nil && request.Enforced == nil {
@@ -122,7 +131,7 @@ func (t typesPlan) first() []*changesv1.Change {
 
 // last returns the change that follows all others, if there is one.
 func (t typesPlan) last() []*changesv1.Change {
-	if !t.startsEnforced() {
+	if !t.startsEnforced() || t.isByDefault {
 		return nil
 	}
 	return setEnforced(true)

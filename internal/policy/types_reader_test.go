@@ -91,7 +91,7 @@ var wrongTypes = []wrongFile{
 		"f:2:37: the file has no permission raed: did you mean read?", false},
 	{"principal_names: {group:a: A}",
 		`f:1:19: "group:a" cannot have a display name because it is a group or a key: give the group a description instead`, false},
-	{oneType + "owns: /\ngrants: {/dco/1: {a: {permission: p}}}", "", false}, // a warning
+	{oneType + "owns: /\nenforce_types: false\ngrants: {/dco/1: {a: {permission: p}}}", "", false}, // a warning
 	{oneType + "owns: /\nenforce_types: true\ngrants: {/dco/1: {a: {permission: p}, b: {permission: p}}, /old: {a: []}}",
 		`f:5:10: the path "/dco/1" fits no resource type: did you mean "/doc/1"?`, false},
 	{oneType + "owns: /\nenforce_types: true\nclosed: /a\nstops: {principal: a, on: /b}\nlinks: {/dir/1: /doc/1}\ndisplay_names: {/c: C}\n" +

@@ -88,7 +88,7 @@ func TestChangesOfTypes_Long(t *testing.T) {
 	}{
 		{name: "nothing to enforce", file: "enforce_types: true", stderr: "1:16: project types has no types to enforce", isRejected: true},
 		{name: "old data", file: begin + roles + grants + legacy, stdout: "+ ben: role r on /old/1"},
-		{name: "first types", file: "types: {doc: '/doc/{id:int}'}", stdout: "+ type doc: /doc/{id:int}",
+		{name: "first types", file: "enforce_types: false\ntypes: {doc: '/doc/{id:int}'}", stdout: "+ type doc: /doc/{id:int}",
 			stderr: "warning: 3 stored records would not fit the types:\n  role old: the condition"},
 		{name: "reported", file: begin + roles + grants + legacy + "  /old/2: {carl: r}", stdout: "+ carl", stderr: "6:3: warning: " + misfit},
 		{name: "enforced by the file", file: doc + "enforce_types: true\n" + roles + grants + legacy, stderr: "9:3: " + misfit, isRejected: true},
@@ -129,10 +129,58 @@ func TestChangesOfTypes_Long(t *testing.T) {
 	}
 }
 
+func TestFirstTypes(t *testing.T) {
+	t.Parallel()
+	node := newSession(t)
+	const types = "types: {page: '/page/{id:int}'}\n"
+	const begin = "owns: [groups, /]\npermissions: {read: }\n"
+	for name, c := range map[string]struct {
+		before, file, failure string
+		isEnforced            bool
+	}{
+		"empty":      {file: types + begin + "grants: {/page/1: {anna: {permission: read}}}", isEnforced: true},
+		"no-grants":  {before: begin + "groups: {eng: [anna]}\nstops: {principal: ben, on: /page, permissions: [read]}", file: types, isEnforced: true},
+		"misfit":     {file: types + begin + "grants: {/page/007: {anna: {permission: read}}}", failure: "fits no resource type"},
+		"reporting":  {file: types + "enforce_types: false"},
+		"has-types":  {before: "types: {a: /a}\nenforce_types: false", file: types},
+		"has-grants": {before: begin + "grants: {/page/1: {anna: {permission: read}}}", file: types, failure: "must say whether to enforce"},
+		"public":     {before: begin + "everyone: {/: {permission: read}}", file: types, failure: "must say whether to enforce"},
+		"stated":     {before: begin + "everyone: {/: {permission: read}}", file: types + "enforce_types: true", isEnforced: true},
+	} {
+		s := node.in(t, name)
+		if c.before != "" {
+			s.apply(c.before)
+		}
+		_, stderr, err := s.run("apply", c.file)
+		if (err != nil) != (c.failure != "") || !strings.Contains(fmt.Sprint(stderr, err), c.failure) || s.isEnforced() != c.isEnforced {
+			t.Errorf("%s: enforced is %t after %s%v", name, s.isEnforced(), stderr, err)
+		}
+		if c.failure != "" {
+			continue
+		}
+		if stdout, _, err := s.run("diff", types); err != nil {
+			t.Errorf("%s: a file without enforce_types differs: %s%v", name, stdout, err)
+		}
+		if text, _ := s.exported(); !strings.Contains(text, fmt.Sprintf("enforce_types: %t", c.isEnforced)) {
+			t.Errorf("%s: the export is\n%s", name, text)
+		}
+	}
+}
+
+// Otherwise an interruption would leave types that the same file never enforces.
+func TestDefaultEnforcementComesWithTheTypes(t *testing.T) {
+	f, _ := read("f", []byte("types: {a: /a}\ngroups: {g: "+numbered("u", maxNames+1)+"}"))
+	parts := newPlan(f, &project{}, false, time.Now()).parts()
+	first := parts[0][0].GetSetResourceTypes()
+	if len(parts) < 2 || first.GetResourceTypes() == nil || !first.GetEnforced() {
+		t.Errorf("%d calls, from %v", len(parts), first)
+	}
+}
+
 func TestExportOfWhatCannotBeCopied(t *testing.T) {
 	t.Parallel()
 	s := newSession(t).in(t, "old")
-	s.apply("owns: /\npermissions: {read: , gone: }\ntypes: {doc: {path: /doc, permissions: gone}}\ngrants: {/old: {anna: {permission: read}}}")
+	s.apply("owns: /\nenforce_types: false\npermissions: {read: , gone: }\ntypes: {doc: {path: /doc, permissions: gone}}\ngrants: {/old: {anna: {permission: read}}}")
 	s.change("'delete_permission': {'name': 'gone'}", "'set_resource_types': {'enforced': true}")
 	text, notes := s.exported()
 	if len(notes) != 2 || !strings.Contains(notes[0], `"/old"`) || !strings.HasSuffix(notes[1], "type doc: gone") {
@@ -146,7 +194,7 @@ func TestExportOfWhatCannotBeCopied(t *testing.T) {
 func TestPlansWithTypes(t *testing.T) {
 	t.Parallel()
 	s := newSession(t).in(t, "plans")
-	s.apply("types: {a: /a, b: /b}")
+	s.apply("types: {a: /a, b: /b}\nenforce_types: false")
 	path := s.dir + "/plan.json"
 	save := func() {
 		if _, stderr, err := s.run("diff", "owns: permissions\ntypes: {a: /a}\nenforce_types: true", "--prune", "--out", path); !errors.Is(err, cli.ErrDiffers) {
@@ -194,7 +242,8 @@ func TestTypesInSeveralCalls_Long(t *testing.T) {
 	t.Parallel()
 	s := newSession(t).in(t, "large")
 	const begin = "owns: /\npermissions: {read: }\n"
-	s.apply(begin + "types: {doc: '/doc/{id}'}\nrequest_values: {a: int}\nroles: {r: {permissions: [read], if: a < 3}}\ngrants: {/new/1: {leaver: {permission: read}}}")
+	s.apply(begin + "enforce_types: false\ntypes: {doc: '/doc/{id}'}\nrequest_values: {a: int}\nroles: {r: {permissions: [read], if: a < 3}}\n" +
+		"grants: {/new/1: {leaver: {permission: read}}}")
 	s.apply("enforce_types: true")
 	var large strings.Builder
 	large.WriteString(begin + "types: {new: '/new/{id}'}\nrequest_values: {b: int}\nroles: {r: {permissions: [read], if: b < 3}}\nclosed: /new/2\ngrants:\n")
@@ -247,7 +296,7 @@ func TestEnforcementComesLast(t *testing.T) {
 	parts := newPlan(f, &project{}, false, time.Now()).parts()
 	changes := slices.Concat(parts...)
 	first, last := changes[0].GetSetResourceTypes(), changes[len(changes)-1].GetSetResourceTypes()
-	if len(parts) < 2 || first.GetResourceTypes() == nil || first.Enforced != nil || !last.GetEnforced() {
+	if len(parts) < 2 || first.GetResourceTypes() == nil || first.GetEnforced() || !last.GetEnforced() {
 		t.Errorf("%d calls, from %v to %v", len(parts), first, last)
 	}
 }

@@ -56,7 +56,7 @@ func startScalable(t *testing.T) *member {
 func (m *member) setType(path string) {
 	types := &accessv1.ResourceTypes{Types: []*accessv1.ResourceType{{Name: "doc", Path: path}}}
 	mustCall(m, accessv1.NewAccessServiceClient, accessv1.AccessServiceClient.SetResourceTypes,
-		&accessv1.SetResourceTypesRequest{ProjectName: project, ResourceTypes: types})
+		&accessv1.SetResourceTypesRequest{ProjectName: project, ResourceTypes: types, Enforced: new(false)})
 }
 
 func (m *member) addDisposable(name string) *member {

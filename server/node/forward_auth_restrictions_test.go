@@ -26,7 +26,7 @@ func TestForwardAuthWithRestrictions(t *testing.T) {
 		{`{"stop_on_resource":{"principal_id":"corp/anna","resource_uri":"/wiki"}}`, "403", "200"},
 		{`{"start_on_resource":{"principal_id":"corp/anna","resource_uri":"/wiki"}}`, "200 corp/anna", "200"},
 		{`{"stop_on_resource":{"everyone":true,"resource_uri":"/shared","permissions":["plan"]}}`, "200 corp/anna", noCredentials},
-		{`{"set_resource_types":{"resource_types":{"types":[{"name":"doc","path":"/doc"}]}}}`, "200 corp/anna", noCredentials},
+		{`{"set_resource_types":{"enforced":false,"resource_types":{"types":[{"name":"doc","path":"/doc"}]}}}`, "200 corp/anna", noCredentials},
 		{`{"set_resource_types":{"enforced":true}}`, "403", "403"},
 	} {
 		request := new(changesv1.ApplyRequest)

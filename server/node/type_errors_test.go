@@ -30,7 +30,8 @@ func TestTypeErrorsOfCluster_Long(t *testing.T) {
 	}
 	must(b, func(ctx context.Context, conn *grpc.ClientConn) error {
 		types := &accessv1.ResourceTypes{Types: []*accessv1.ResourceType{{Name: "doc", Path: "/doc/{id:int}"}}}
-		_, err := accessv1.NewAccessServiceClient(conn).SetResourceTypes(ctx, &accessv1.SetResourceTypesRequest{ProjectName: project, ResourceTypes: types})
+		request := &accessv1.SetResourceTypesRequest{ProjectName: project, ResourceTypes: types, Enforced: new(false)}
+		_, err := accessv1.NewAccessServiceClient(conn).SetResourceTypes(ctx, request)
 		return err
 	})
 	for uri, m := range map[string]*member{"/docs/1": a, "/docs/2": b, "/doc/null": b} {

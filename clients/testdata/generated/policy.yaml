@@ -8,6 +8,9 @@ roles:
 
 request_values: {ip: ip, mfa: bool, risk.score: decimal}
 
+# Some tests look at type errors, and others turn enforcement on.
+enforce_types: false
+
 types:
   settings: /settings
   team: {path: "/ws/{workspace_id:int}/team/{id:escaped}", permissions: [team.manage]}

@@ -26,6 +26,7 @@ grants: {/ws/1/team/1: {dana: member}}
 `
 
 const gatedTypes = `
+enforce_types: false
 types:
   team: /ws/{ws:int}/team/{id:int}
   gate: /ws/{ws:int}/gate/{id:int}

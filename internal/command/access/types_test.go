@@ -222,8 +222,9 @@ func TestRowWithInvalidSegment(t *testing.T) {
 		{"name": "doc", "path": "/doc/{id}", "parents": [{"parent_uri": "/folder/{folder_id}"}]}]}`), types); err != nil {
 		t.Fatal(err)
 	}
+	request := &accessv1.SetResourceTypesRequest{ResourceTypes: types, Enforced: new(false)}
 	clitest.StartEmptyNode(t).Apply(clitest.CreatePermission("read"),
-		&changesv1.Change{Change: &changesv1.Change_SetResourceTypes{SetResourceTypes: &accessv1.SetResourceTypesRequest{ResourceTypes: types}}})
+		&changesv1.Change{Change: &changesv1.Change_SetResourceTypes{SetResourceTypes: request}})
 	for value, want := range map[string]bool{"/folder/a": true, "*": true, "..": true, "a": false, "": false} {
 		got := clitest.Remit(t, "check", "anna", "read", "--on", "/doc/1", "--row", "folder_id="+value)
 		if got.Code != cli.ExitDenied || strings.Contains(got.Stderr, "the row has no folder, because the column folder_id is") != want {

@@ -90,13 +90,31 @@ func TestOperatorsChangesStay(t *testing.T) {
 
 func TestOperatorsTypesStay(t *testing.T) {
 	start(t)
-	clitest.Stage(t, "apply -f "+clitest.Saved(t, "types.yaml", "{owns: [], types: {a: /a}}"))
+	clitest.Stage(t, "apply -f "+clitest.Saved(t, "types.yaml", "{owns: [], types: {a: /a}, enforce_types: false}"))
 	deploys(t, base+"types: {a: {path: /a, subpaths: true}}", "", cli.ExitError, "no rollback restores, such as type a")
 	deploys(t, base+"types: {b: /b}", "", cli.ExitOK, "add it to them):\n  type a")
 	deploys(t, base+"types: {a: /a}", "", cli.ExitOK, "- type b", "a rollback removes it:\n  type a")
 	clitest.Stage(t, "type enforce")
 	deploys(t, base+"types: {}", "", cli.ExitOK, "nothing to deploy", "an operator enforces them")
 	deploys(t, base, "", cli.ExitOK, "nothing to deploy", "an operator enforces them")
+}
+
+func TestFirstTypesAreEnforced(t *testing.T) {
+	t.Parallel()
+	clitest.StartEmptyNode(t)
+	const typed = base + "types: {a: '/a/{id:int}'}\n"
+	deploys(t, typed, "", cli.ExitOK, "~ enforce types: true")
+	says(t, "check anna read --on /a/007", cli.ExitError, "fits no resource type")
+	deploys(t, typed, "--check", cli.ExitOK, "matches the files")
+	deploys(t, typed+"request_values: {mfa: bool}", "", cli.ExitOK, "deployed")
+	says(t, "type list", cli.ExitOK, "The types are enforced")
+
+	deploys(t, base, "", cli.ExitOK, "- type a")
+	deploys(t, typed, "", cli.ExitError, "must say whether to enforce")
+	deploys(t, typed+"enforce_types: true", "", cli.ExitOK, "~ enforce types: true")
+	deploys(t, typed, "--check", cli.ExitOK, "matches the files")
+	deploys(t, typed+"enforce_types: false", "", cli.ExitOK, "~ enforce types: false")
+	deploys(t, typed, "--check", cli.ExitOK, "matches the files")
 }
 
 func TestStoppedPermissionKeepsItsRequirement(t *testing.T) {
@@ -195,7 +213,7 @@ func TestProjectFile(t *testing.T) {
 		{[]string{"remit.yaml", "policy: gone.yaml"}, cli.ExitError, "gone.yaml"},
 		{[]string{"remit.yaml", "\npolcy: a.yaml"}, cli.ExitError, "field polcy not found\n"},
 		{[]string{"remit.yaml", "generate: [{package: a}]"}, cli.ExitError, "needs the field file"},
-		{[]string{"policy.yaml", base + "types: {a: /a}", "remit.yaml", "generate: [{file: types.ts}]"}, cli.ExitDenied, "generated code that does not match"},
+		{[]string{"policy.yaml", base + "types: {a: /a}\nenforce_types: true", "remit.yaml", "generate: [{file: types.ts}]"}, cli.ExitDenied, "generated code that does not match"},
 		{[]string{"policy.yaml", base, "mapping.yaml", "# later\n"}, cli.ExitError, "the mapping is empty"},
 		{[]string{"policy.yaml", base, "mapping.yaml", "tables:\n  t: [grant: {to: a, role: viewr, on: /t}]"}, cli.ExitError, `line 2: role "viewr"`},
 		{[]string{"policy.yaml", base, "mapping.yaml", "tables: {t: [close: {on: '/t/{id}'}]}"}, cli.ExitError, "needs a PostgreSQL URL"},

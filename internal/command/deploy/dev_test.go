@@ -143,13 +143,12 @@ permissions: {org.read: }
 roles: {member: [org.read], admin: {includes: [reader]}}
 types: {team: {path: "/org/{org:int}/team/{id:int}", links: [doc]}}
 `
-		enforced = "enforce_types: true\n"
 	)
 	r := startDev(t, write(t, tree{
 		"app/remit.yaml":       "{deployment: app, depends_on: [../platform]}",
 		"app/policy.yaml":      app,
 		"platform/remit.yaml":  "{deployment: platform, depends_on: [../app]}",
-		"platform/policy.yaml": platform + enforced,
+		"platform/policy.yaml": platform,
 	}))
 	r.matches("app", "platform")
 	clitest.ExpectAccess(t, "anna org.read /org/1/doc/2")
@@ -157,7 +156,8 @@ types: {team: {path: "/org/{org:int}/team/{id:int}", links: [doc]}}
 	r.awaitCode(cli.ExitError, misfit...)
 	clitest.Says(t, cli.ExitOK, command(t, "", "remit.yaml", "deployment: by-hand", "policy.yaml", "permissions: {other: }"), "deployed")
 
-	r.save(tree{"platform/policy.yaml": strings.Replace(platform, "member: [org.read]", "member: []", 1)}, "platform/policy.yaml\n  ~ role member")
+	narrowed := strings.Replace(platform, "member: [org.read]", "member: []", 1) + "enforce_types: false\n"
+	r.save(tree{"platform/policy.yaml": narrowed}, "platform/policy.yaml\n  ~ role member")
 	clitest.ExpectAccess(t, "!anna org.read /org/1/doc/2")
 	r.awaitCode(cli.ExitDenied, misfit...)
 

@@ -220,7 +220,11 @@ func TestDependencies(t *testing.T) {
 			"billing/policy.yaml":  billingPolicy + "closed: [/org/1/invoice/9]\nlinks: {/org/1/invoice/8: /org/1/team/1}\nstops: [{principal: x, on: /org/1/invoice}]",
 		}, cli.ExitOK, []string{passed}},
 		"no types of its own": {
-			tree{"billing/policy.yaml": "tests: [anna may org.read on /org/1/invoice/2]"}, cli.ExitOK, []string{"warning:", "1 assertion passed"},
+			tree{"billing/policy.yaml": "tests: [anna may org.read on /org/1/invoice/2]"}, cli.ExitError, []string{"enforced by default"},
+		},
+		"no types of its own, and none enforced": {
+			tree{"billing/policy.yaml": "tests: [anna may org.read on /org/1/invoice/2]\nenforce_types: false"},
+			cli.ExitOK, []string{"warning:", "1 assertion passed"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -19,6 +19,7 @@ groups: {"group:staff": [anna]}
 grants: {/org/acme: {anna: admin}}
 types: {org: "/org/{org}", team: "/team/{id:int}"}
 request_values: {mfa: bool}
+enforce_types: false
 `
 	billing = `
 owns: [/org]
@@ -142,11 +143,13 @@ func TestEnforcementLastsWhileATeamWantsIt(t *testing.T) {
 	t.Parallel()
 	clitest.StartEmptyNode(t)
 	const enforce = "enforce_types: true\n"
-	teamDeploys(t, "platform", platform+enforce, "", cli.ExitOK)
+	teamDeploys(t, "platform", replaced(platform, "enforce_types: false\n", enforce), "", cli.ExitOK)
 	teamDeploys(t, "billing", billing+enforce, "", cli.ExitOK)
 	teamDeploys(t, "platform", platform, "", cli.ExitOK)
 	says(t, "type list", cli.ExitOK, "The types are enforced")
 	teamDeploys(t, "billing", billing, "", cli.ExitOK)
+	says(t, "type list", cli.ExitOK, "The types are enforced")
+	teamDeploys(t, "billing", billing+"enforce_types: false", "", cli.ExitOK)
 	says(t, "type list", cli.ExitOK, "not enforced")
 }
 
@@ -296,7 +299,7 @@ func TestManyTeamsDeployAtOnce(t *testing.T) {
 	var teams sync.WaitGroup
 	const count = 8
 	for i := range count {
-		policy := fmt.Sprintf("roles: {role%d: [read]}\ntypes: {type%[1]d: /path%[1]d}", i)
+		policy := fmt.Sprintf("roles: {role%d: [read]}\ntypes: {type%[1]d: /path%[1]d}\nenforce_types: false", i)
 		teams.Go(func() { teamDeploys(t, fmt.Sprint("team", i), policy, "", cli.ExitOK, "deployed") })
 	}
 	teams.Wait()

@@ -19,4 +19,5 @@ var checks = []check{
 	{"conditions", "conditions that compare with literal text, but look like a pattern or an expression", findConditions},
 	{"tenant-keys", "tenants' keys of an earlier release, which are not confined", findUnconfinedKeys},
 	{"providers", "identity providers that admit every account of a public issuer, such as Google", findProviders},
+	{"types", "resource types that are not enforced", findUnenforcedTypes},
 }

@@ -18,8 +18,8 @@ func NewCommand(c *api.Connection) *cobra.Command {
 		Long: `A resource type describes the path of a resource, and the parents and values that a check of it sends.
 Declare types in a policy file, and ship them with remit deploy. They never allow anything.
 
-At first, a project only reports the paths, links, conditions and values that do not fit its types.
-Once you have fixed those, enforce the types to reject them.`,
+A project that enforces its types rejects the paths, links, conditions and values that do not fit them.
+A new project does so by default. One that is in use can only report them at first, until you have fixed them.`,
 		Example: `  remit type list
   remit type errors
   remit type enforce`,

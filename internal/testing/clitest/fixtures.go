@@ -147,8 +147,8 @@ func StartTracker(t *testing.T) *Node {
 	if err := protojson.Unmarshal([]byte(trackerTypes), types); err != nil {
 		t.Fatal(err)
 	}
-	n.Apply(CreatePermission("issue.read"),
-		&changesv1.Change{Change: &changesv1.Change_SetResourceTypes{SetResourceTypes: &accessv1.SetResourceTypesRequest{ResourceTypes: types}}})
+	request := &accessv1.SetResourceTypesRequest{ResourceTypes: types, Enforced: new(false)}
+	n.Apply(CreatePermission("issue.read"), &changesv1.Change{Change: &changesv1.Change_SetResourceTypes{SetResourceTypes: request}})
 	Succeeds(t, "role", "create", "reporter", "--permission", "issue.read", "--if", "reporter is principal")
 	Stage(t, "role create member --permission issue.read --if confidential=false", "grant user:7 --role member --on /ws/1/team/3",
 		"grant --everyone --role reporter --on /ws/2")

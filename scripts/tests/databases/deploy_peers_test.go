@@ -27,7 +27,7 @@ func TestDeployMappingBesideOtherTeams(t *testing.T) {
 	const (
 		noDatabase = "REMIT_DATABASE="
 		app        = "permissions: {comment: }\n"
-		platform   = standardPolicy + `types: {root: "/ws/{ws}/root", doc: "/ws/{ws}/doc/{id}", org: "/org/{id}"}` + "\n"
+		platform   = standardPolicy + `types: {root: "/ws/{ws}/root", doc: "/ws/{ws}/doc/{id}", org: "/org/{id}"}` + "\nenforce_types: false\n"
 		mapping    = baseMapping + sharesRule
 	)
 	without := func(text string) string { return strings.Replace(platform, text, "", 1) }

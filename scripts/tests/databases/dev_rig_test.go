@@ -27,7 +27,7 @@ type devRig struct {
 }
 
 const (
-	devPolicy = standardPolicy + `types: {root: "/ws/{ws:int}/root"}` + "\n"
+	devPolicy = standardPolicy + `types: {root: "/ws/{ws:int}/root"}` + "\nenforce_types: false\n"
 	devTables = `
 		CREATE TABLE members (id int PRIMARY KEY, ws int NOT NULL, role text NOT NULL);
 		INSERT INTO members VALUES (1, 1, 'viewer'), (2, 1, 'editor')`

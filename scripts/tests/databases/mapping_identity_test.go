@@ -92,7 +92,7 @@ func (v identityVector) inMapping() (placeholder, let string) {
 // warnsOfDifferences expects a warning for exactly the vectors in which the mapping and the SDKs differ.
 func (s *mappingRig) warnsOfDifferences(vectors []identityVector) {
 	tables := []string{"tables:"}
-	types := []string{identityPolicy + "types:"}
+	types := []string{identityPolicy + "enforce_types: false\ntypes:"}
 	for i, v := range vectors {
 		placeholder, let := v.inMapping()
 		tables = append(tables, fmt.Sprintf(`  t%d: {%s rules: [grant: {to: anna, role: viewer, on: "/t%[1]d/%[3]s"}]}`, i, let, placeholder))
@@ -219,7 +219,7 @@ func (s *mappingRig) testIdentityTypes() {
 	const mapping = `tables: {pages: [grant: {to: anna, role: viewer, on: "/page/{slug}"}]}`
 	const unescaped = "page.slug is not escaped"
 	declare := func(segment string) {
-		s.prints("", "apply --yes -f "+s.file(identityPolicy+`types: {page: "/page/`+segment+`"}`))
+		s.prints("", "apply --yes -f "+s.file(identityPolicy+"enforce_types: false\n"+`types: {page: "/page/`+segment+`"}`))
 	}
 	awaitStatus := func(want bool) {
 		s.eventually(func() error {

@@ -383,7 +383,7 @@ func (r *writersRun) changeSettings() {
 	r.do("login configure corp --cli-client-id app --issuer " + signintest.New(r.t).URL)
 	r.do("login scim corp")
 	r.do("login delete corp --yes")
-	r.do("apply --yes -f " + r.file(`types: {page: "/page/{id}"}`))
+	r.do("apply --yes -f " + r.file(`{types: {page: "/page/{id}"}, enforce_types: false}`))
 	r.do("type enforce --force")
 	r.do("type report")
 	r.do("apply --yes --prune -f " + r.file("owns: [permissions]\ntypes: {}"))

@@ -297,6 +297,10 @@ var (
 	EntriesFilterWrong = reason.New(codes.InvalidArgument, "INVALID_ENTRY", "id, name and external_id cannot be combined: specify only one")
 )
 
+// EnforcementUnstated is the error for first resource types that could reject the checks of a running application.
+var EnforcementUnstated = reason.New(codes.FailedPrecondition, "ENFORCEMENT_UNSTATED",
+	"the project has grants, so its first resource types must say whether to enforce them: set enforced to true, or to false to only report errors")
+
 // Errors for local replicas.
 var (
 	ReplicaUnsupported = reason.New(codes.FailedPrecondition, "REPLICA_UNSUPPORTED",

@@ -102,6 +102,9 @@ DISK_LOW: >-
   space](../operations/troubleshooting.md#low-disk-space).
 DUPLICATE_ID: >-
   Two projects of a new organisation were given the same ID. Send the request again as a new request.
+ENFORCEMENT_UNSTATED: >-
+  The project has grants, and these are its first [resource types](../concepts/types.md#enforcement). Set `enforced` to say whether to
+  enforce them.
 ENTRY_CHANGED: >-
   The provisioned user or group has changed since you read it. Read it again, and retry with its current version.
 ENTRY_EXISTS: >-

@@ -13,6 +13,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/server/internal/convert"
+	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
 	"github.com/remit-io/remit/server/internal/typecheck"
 )
@@ -39,6 +40,14 @@ func (s *Service) SetResourceTypes(ctx context.Context, req *accessv1.SetResourc
 			return nil, err
 		}
 		command.Types = new(schema.String())
+		areFirst := schema != nil && v.Project.Schema() == nil
+		if areFirst && req.Enforced == nil {
+			// Enforcement could fail the checks of a running application, and without it /page/007 escapes a restriction of /page/7.
+			if v.Project.IsGranted("/") {
+				return nil, problem.EnforcementUnstated.With()
+			}
+			command.Enforced = new(true)
+		}
 	}
 	result, token, err := s.Write(ctx, c, command)
 	return &accessv1.SetResourceTypesResponse{Changed: new(len(result.Changes) > 0), Token: token}, err

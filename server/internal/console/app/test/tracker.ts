@@ -36,7 +36,7 @@ export async function setUpTracker(node: Node) {
     { create_role: { name: 'member', permissions: ['issue.read'] } },
     { set_role_conditions: { role: 'member', conditions: ['confidential = false'] } },
     { create_role: { name: 'lead', permissions: ['issue.read', 'issue.edit'] } },
-    { set_resource_types: { resource_types: { types, request_values: { mfa: 'bool' } } } },
+    { set_resource_types: { resource_types: { types, request_values: { mfa: 'bool' } }, enforced: false } },
     { link_resource: { resource_uri: '/ws/1/team/7', parent_uri: '/ws/1/department/2' } },
     { set_display_name: { resource_uri: '/ws/1/team/8', display_name: 'Billing' } },
     grant('user:4', 'member', '/ws/1/department/2'),
