@@ -59,11 +59,6 @@ func (s *Source) classify() {
 		}
 		w.tenant = s.tenantIn(w)
 		w.user = s.userIn(w)
-		if s.audienceOf(w) == allTenants && s.mapping.tenant != nil {
-			s.warn("a row of %s does not tell which tenants the rules of %s affect, so all of them wait for a change of %s there: "+
-				"give it a column for the tenant, and keep the paths and groups of the rules within that",
-				w.Relation.Name, s.Name, strings.Join(w.AccessColumns, ", "))
-		}
 	}
 }
 
