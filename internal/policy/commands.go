@@ -115,6 +115,9 @@ func readProject(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInte
 	if err := f.resolve("project "+cli.Name(c.Project), now).failure(cmd, f.path); err != nil {
 		return looker{}, nil, err
 	}
+	if err := f.doubtfulRestrictions(now).failure(cmd, f.path); err != nil {
+		return looker{}, nil, err
+	}
 	if err := f.reservedInScopes(now).failure(cmd, f.path); err != nil {
 		return looker{}, nil, err
 	}

@@ -83,6 +83,19 @@ func (f *file) openDoubts(now *project) (open mistakes) {
 	return open
 }
 
+// doubtfulRestrictions returns the open doubts about a stop or a closed resource. Those are errors: a wrong name restricts nothing.
+func (f *file) doubtfulRestrictions(now *project) mistakes {
+	isRestricting := map[place]bool{}
+	for _, closed := range f.closed {
+		isRestricting[closed.at] = true
+	}
+	for _, s := range f.stops {
+		isRestricting[s.principal.at] = true
+		isRestricting[s.resource.at] = true
+	}
+	return slices.DeleteFunc(f.openDoubts(now), func(m mistake) bool { return !isRestricting[m.at] })
+}
+
 func (m mistakes) has(at place) bool {
 	return slices.ContainsFunc(m, func(other mistake) bool { return other.at == at })
 }

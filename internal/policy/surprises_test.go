@@ -38,6 +38,27 @@ func TestSeveralNamesInOneScalar(t *testing.T) {
 	}
 }
 
+func TestRestrictionWithDoubtfulNameIsRejected(t *testing.T) {
+	t.Parallel()
+	s := newSession(t).in(t, "doubts")
+	for text, isRejected := range map[string]bool{
+		"closed: /a, /b":                             true,
+		"closed: ['/c, /d']":                         false,
+		"stops:\n- principal: anna, ben\n  on: /a":   true,
+		"stops:\n- principal: anna\n  on: /a, /b":    true,
+		"stops: [{principal: everyone, on: /a}]":     true,
+		"stops: [{principal: 'Berg, Anna', on: /a}]": false,
+		"stops: [{everyone: true, on: /frozen}]":     false,
+	} {
+		path := s.write("owns: /\n" + text)
+		for _, command := range [][]string{{"test", "-f", path}, {"apply", "-f", path, "--project", s.project}} {
+			if _, stderr, err := s.remit(command...); (err != nil) != isRejected {
+				t.Errorf("%s of %q: %s%v", command[0], text, stderr, err)
+			}
+		}
+	}
+}
+
 func TestCauseIsNamed(t *testing.T) {
 	for text, want := range map[string]string{
 		"owns: /\ngrants:\n  /a:\n    x:\n      role: a, b":       "write multiple roles as a list",

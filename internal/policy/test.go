@@ -76,7 +76,7 @@ func (s *fileSet) requireTestable(cmd *cobra.Command, tested []*file) error {
 		return err
 	}
 	for _, f := range tested {
-		if err := f.bindRows().failure(cmd, f.path); err != nil {
+		if err := append(f.bindRows(), f.doubtfulRestrictions(&project{})...).failure(cmd, f.path); err != nil {
 			return err
 		}
 	}

@@ -8897,8 +8897,7 @@ type SetResourceTypesRequest struct {
 	// All types of the project, up to 256 KiB. An empty message removes them, and ends enforcement.
 	ResourceTypes *ResourceTypes `protobuf:"bytes,2,opt,name=resource_types,json=resourceTypes,proto3,oneof" json:"resource_types,omitempty"`
 	// Whether to reject what does not fit, in checks and in writes. Revocations, undos and restores are
-	// never rejected. With a project's first types, it is required if the project has grants, and
-	// otherwise defaults to true.
+	// never rejected.
 	Enforced *bool `protobuf:"varint,3,opt,name=enforced,proto3,oneof" json:"enforced,omitempty"`
 	// The reason for the change, up to 256 bytes. Recorded in the history.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
