@@ -8896,8 +8896,8 @@ type SetResourceTypesRequest struct {
 	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
 	// All types of the project, up to 256 KiB. An empty message removes them, and ends enforcement.
 	ResourceTypes *ResourceTypes `protobuf:"bytes,2,opt,name=resource_types,json=resourceTypes,proto3,oneof" json:"resource_types,omitempty"`
-	// Whether to reject what does not fit, in checks and in writes. Revocations, undos and restores are
-	// never rejected.
+	// Whether to reject checks and writes that do not fit, except revocations, undos and restores. For a
+	// project's first types, it is required if the project has grants, and otherwise defaults to true.
 	Enforced *bool `protobuf:"varint,3,opt,name=enforced,proto3,oneof" json:"enforced,omitempty"`
 	// The reason for the change, up to 256 bytes. Recorded in the history.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
