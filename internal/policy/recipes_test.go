@@ -71,16 +71,23 @@ func TestRecipesAreSafeAsPrinted(t *testing.T) {
 			clitest.StartEmptyNode(t)
 			clitest.Stage(t, "apply --yes -f "+clitest.Saved(t, "tenants.yaml", recipeTenants), "resource link /ws/1/folder/7 --to /ws/2/root")
 			if m := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindStringSubmatch(section); m != nil {
-				clitest.Stage(t, "apply --yes -f "+clitest.Saved(t, "recipe.yaml", m[1]))
+				runWithoutWarning(t, "apply --yes -f "+clitest.Saved(t, "recipe.yaml", m[1]))
 			}
 			for _, m := range regexp.MustCompile(`(?m)^(?:\$ )?remit ((?:grant|stop) [^>\n]*)`).FindAllStringSubmatch(section, -1) {
-				clitest.Stage(t, strings.ReplaceAll(m[1], "'", ""))
+				runWithoutWarning(t, strings.ReplaceAll(m[1], "'", ""))
 			}
 			key := clitest.TenantKey(t, "/ws/1")
 			for step := range strings.FieldsFuncSeq(recipeSteps[title], func(r rune) bool { return r == ';' || r == '\n' }) {
 				runRecipeStep(t, key, strings.Fields(step))
 			}
 		})
+	}
+}
+
+func runWithoutWarning(t *testing.T, command string) {
+	t.Helper()
+	if got := clitest.Succeeds(t, strings.Fields(command)...); strings.Contains(got.Stderr, "warning") {
+		t.Errorf("remit %s: %s", command, got.Stderr)
 	}
 }
 
