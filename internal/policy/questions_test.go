@@ -99,8 +99,12 @@ tests:
 	}
 }
 
-func TestMisfitDataOnlyWarnsOffline(t *testing.T) {
-	stdout, stderr, err := offline(oneType + "owns: /\ngrants: {/dco/1: {a: {permission: p}}}\ntests: a may not p on /doc/1")
+func TestMisfitDataOffline(t *testing.T) {
+	const file = oneType + "owns: /\ngrants: {/dco/1: {a: {permission: p}}}\ntests: a may not p on /doc/1"
+	if stdout, stderr, err := offline(file); err == nil || !strings.HasPrefix(stderr, `input:4:10: the path "/dco/1" fits no`) {
+		t.Error(stdout, stderr, err)
+	}
+	stdout, stderr, err := offline(file + "\nenforce_types: false")
 	if stdout != "1 assertion passed\n" || !strings.HasPrefix(stderr, `input:4:10: warning: the path "/dco/1" fits no`) || err != nil {
 		t.Error(stdout, stderr, err)
 	}
