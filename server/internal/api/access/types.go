@@ -40,7 +40,7 @@ func (s *Service) SetResourceTypes(ctx context.Context, req *accessv1.SetResourc
 			return nil, err
 		}
 		command.Types = new(schema.String())
-		areFirst := schema != nil && v.Project.Schema() == nil
+		areFirst := schema != nil && v.Project.Schema() == nil && !v.Project.IsBuiltIn() // which the command rejects
 		if areFirst && req.Enforced == nil {
 			// Enforcement could fail the checks of a running application, and without it /page/007 escapes a restriction of /page/7.
 			if v.Project.IsGranted("/") {
