@@ -41,7 +41,7 @@ func (s *fileSet) test(cmd *cobra.Command, tested []*file) error {
 		askedHere, failedHere, wrong := all.ask(s.whole, s.madeAt)
 		if err := append(wrong, misfits...).failure(cmd, f.path); err != nil {
 			if len(misfits) > 0 && s.enforcement() == nil {
-				return cli.AddHint(err, "types are enforced by default: correct the file or the types; if the project only reports, set enforce_types: false")
+				return cli.AddHint(err, "types are enforced by default: correct the file or the types, or set enforce_types: false")
 			}
 			return err
 		}

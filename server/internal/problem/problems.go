@@ -299,7 +299,7 @@ var (
 
 // EnforcementUnstated is the error for first resource types that could reject the checks of a running application.
 var EnforcementUnstated = reason.New(codes.FailedPrecondition, "ENFORCEMENT_UNSTATED",
-	"the project has grants, so its first resource types must say whether to enforce them: set enforced to true, or to false to only report errors")
+	"the project has grants, so its first resource types must say whether to enforce them: set enforced to true or false")
 
 // Errors for local replicas.
 var (
