@@ -14,14 +14,14 @@ func TestDeletedRolesOfSnapshots(t *testing.T) {
 		role  *DeletedRole
 		want  bool
 	}{
-		{base.LevelOfTransactions, 3, &DeletedRole{[]number{0, 4}, []number{5}, nil, ""}, true},
-		{base.LevelOfTransactions - 1, 3, &DeletedRole{[]number{0, 4}, nil, nil, ""}, false},
-		{base.LevelOfTransactions, 2, &DeletedRole{[]number{0, 4}, nil, nil, ""}, false},
-		{base.LevelOfTransactions, 3, &DeletedRole{[]number{4, 0}, nil, nil, ""}, false},
-		{base.LevelOfTransactions, 3, &DeletedRole{[]number{0, 20}, nil, nil, ""}, false}, // somebody could get that number later
-		{base.LevelOfTransactions, 3, &DeletedRole{[]number{5}, nil, nil, ""}, false},
-		{base.LevelOfTransactions, 3, &DeletedRole{nil, []number{4}, nil, ""}, false},
-		{base.LevelOfScopes, 3, &DeletedRole{nil, nil, nil, "/ws/1"}, false}, // the project has no scopes
+		{base.LevelOfTransactions, 3, &DeletedRole{[]number{0, 4}, []number{5}, nil, "", false}, true},
+		{base.LevelOfTransactions - 1, 3, &DeletedRole{[]number{0, 4}, nil, nil, "", false}, false},
+		{base.LevelOfTransactions, 2, &DeletedRole{[]number{0, 4}, nil, nil, "", false}, false},
+		{base.LevelOfTransactions, 3, &DeletedRole{[]number{4, 0}, nil, nil, "", false}, false},
+		{base.LevelOfTransactions, 3, &DeletedRole{[]number{0, 20}, nil, nil, "", false}, false}, // somebody could get that number later
+		{base.LevelOfTransactions, 3, &DeletedRole{[]number{5}, nil, nil, "", false}, false},
+		{base.LevelOfTransactions, 3, &DeletedRole{nil, []number{4}, nil, "", false}, false},
+		{base.LevelOfScopes, 3, &DeletedRole{nil, nil, nil, "/ws/1", false}, false}, // the project has no scopes
 	} {
 		d := &DeletionsRecord{ID{1}, []Deletion{{Revision: 5, Number: c.of, ID: ID{2}, Role: c.role}}}
 		if err := NewLoader(c.level, false).loadDeletions(&Project{nextNumber: 10}, d); (err == nil) != c.want {
