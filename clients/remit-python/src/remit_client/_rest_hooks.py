@@ -18,6 +18,19 @@ def deny_with(view: Any, error: Exception) -> None:
     view.permission_denied = permission_denied
 
 
+def before_handler(view: Any, method: str, check: Callable[[], object]) -> None:
+    """Run a check if the view's permissions admit the request. REST framework looks up the handler after that."""
+    handler = getattr(view, method, None)
+    if handler is None:
+        return
+
+    def checking(*args: object, **kwargs: object) -> Any:
+        check()
+        return handler(*args, **kwargs)
+
+    setattr(view, method, checking)
+
+
 def before_success(view: Any, check: Callable[[], None]) -> None:
     """Run a check after the handler, if that has a successful response. An error of the check replaces the response."""
     finalize = view.finalize_response

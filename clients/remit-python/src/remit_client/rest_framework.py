@@ -7,8 +7,8 @@ from typing import Any, ClassVar, Generic, TypeVar
 
 from django.core.exceptions import ImproperlyConfigured
 from django.http import Http404
-from rest_framework.exceptions import APIException, NotFound
-from rest_framework.permissions import SAFE_METHODS, BasePermission
+from rest_framework.exceptions import APIException, NotFound, PermissionDenied
+from rest_framework.permissions import NOT, SAFE_METHODS, BasePermission, BasePermissionMetaclass, SingleOperandHolder
 
 from ._authorization import require_flags
 from ._authorizer import Authorizer
@@ -17,7 +17,7 @@ from ._django_authorization import Authorization
 from ._django_saves import check_saves_of, checking_saves, row_from, stored_row
 from ._model_table import _mentions
 from ._rest_errors import api_error
-from ._rest_hooks import before_success, collecting_object_checks, deny_with
+from ._rest_hooks import before_handler, before_success, collecting_object_checks, deny_with
 from .typed import AccessDeniedError, ResourceType
 
 __all__ = ["ViewPermissions"]
@@ -90,19 +90,21 @@ class ViewPermissions(Generic[P]):
                 raise
             raise api_error(response_status(error)) from error
 
-    def _permission_for(self, authorizer: Authorizer, request: Any, view: Any) -> P:
+    def _configured_permission(self, request: Any, view: Any) -> P | None:
         action = getattr(view, "action", None)
-        permission: P | None
         if action in self._actions or action not in _STANDARD_ACTIONS:
-            permission = self._actions.get(str(action))
-        elif request.method in SAFE_METHODS:
-            permission = self._read
-        elif _is_detail(view):
-            permission = self._by_method.get(request.method)
-        else:
-            permission = self._create if request.method == "POST" else None
+            return self._actions.get(str(action))
+        if request.method in SAFE_METHODS:
+            return self._read
+        if _is_detail(view):
+            return self._by_method.get(request.method)
+        return self._create if request.method == "POST" else None
+
+    def _permission_for(self, authorizer: Authorizer, request: Any, view: Any) -> P:
+        permission = self._configured_permission(request, view)
         if permission is None:
-            raise authorizer._caller.denial(AccessDeniedError(f"a permission for {action or request.method}", ""))
+            operation = getattr(view, "action", None) or request.method
+            raise authorizer._caller.denial(AccessDeniedError(f"a permission for {operation}", ""))
         return permission
 
     def _admits(self, request: Any, view: Any) -> bool:
@@ -117,7 +119,19 @@ class ViewPermissions(Generic[P]):
         decisions[key] = is_admitted
         for row in loaded:
             view.check_object_permissions(request, row)
+        if not is_admitted and not loaded and request.method != "OPTIONS":
+            self._guard_denied(request, view)
         return is_admitted
+
+    def _guard_denied(self, request: Any, view: Any) -> None:
+        """Another class can still admit the request, and one that checks only rows admits any that loads none."""
+        if not hasattr(view, "get_object"):
+            return
+        if _is_detail(view):
+            before_handler(view, request.method.lower(), view.get_object)
+        elif _lists_rows(request, view) and self.filter_backend in view.filter_backends:
+            permission = self._configured_permission(request, view) or self._read
+            before_success(view, partial(self._require_filtered, view, permission))
 
     def _check_view(self, request: Any, view: Any) -> None:
         with self._authorizing(request) as authorizer:
@@ -244,10 +258,18 @@ class _Writes:
             authorizer.require(kind, permission, row)
 
 
-class _Permission(BasePermission):  # type: ignore[misc]
+class _PermissionMetaclass(BasePermissionMetaclass):  # type: ignore[misc]
+    def __invert__(self) -> Any:
+        return SingleOperandHolder(NOT, type(self.__name__, (self,), {"is_negated": True}))
+
+
+class _Permission(BasePermission, metaclass=_PermissionMetaclass):  # type: ignore[misc]
     rules: ClassVar[ViewPermissions[Any]]
+    is_negated: ClassVar[bool] = False
 
     def has_permission(self, request: Any, view: Any) -> bool:
+        if self.is_negated and self.rules._configured_permission(request, view) is None:
+            raise PermissionDenied  # `~` would allow everybody what nothing has checked
         return self.rules._admits(request, view)
 
     def has_object_permission(self, request: Any, view: Any, obj: object) -> bool:

@@ -307,6 +307,16 @@ def test_combined_classes_check_the_row_of_a_handler_that_never_loads_it():
     assert [client_of(user).post("/ours-or-owner/101").status_code for user in (2, 8, 9)] == [200, 200, 403]
 
 
+def test_a_class_that_checks_only_rows_admits_no_anonymous_user():
+    assert client_of(None).post("/ours-or-owner/101").status_code == 401
+    with pytest.raises(ImproperlyConfigured, match="newest has not checked"):
+        client_of(None).get("/ours-or-owner/ws/1/newest")
+
+
+def test_negation_denies_an_operation_without_a_permission():
+    assert client_of(9).delete("/not-ours/101").status_code == 403
+
+
 def test_another_class_keeps_its_message():
     assert client_of(1).get("/either-then-owner/101").json() == {"detail": IsOwner.message}
 
