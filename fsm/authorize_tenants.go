@@ -148,13 +148,17 @@ func (b *batch) mayHandOutAll(p *project.Draft, collect func() project.CombinedG
 	return b.mayHandOut(p, found.Numbers)
 }
 
-// grantsThrough returns those that reach the parent of a link, and that the child does not inherit by its path.
+// grantsThrough returns those that reach the parent of a link, and that the child does not inherit by its path. Closed resources hide none
+// of the parent's, because they can be opened later. Nor do they hide the child's, if the tenant could open them itself.
 func grantsThrough(p *project.Draft, link Link) project.CombinedGrants {
 	closedAboveChild := p.ClosedAbove(link.Child)
+	for closedAboveChild != "" && p.IsOnlyTenants(closed(closedAboveChild)) {
+		closedAboveChild = p.ClosedAbove(eval.Parent(closedAboveChild))
+	}
 	found := inheritance{project: p, isInclusive: true, skips: func(pattern string) bool {
 		return index.Covers(pattern, link.Child) && eval.Counts(pattern, closedAboveChild)
 	}}
-	graph := eval.Graph{Closed: p.ClosedSet(), Stored: p.LinkIndex(), MaxFollowed: MaxAncestorLinks}
+	graph := eval.Graph{Stored: p.LinkIndex(), MaxFollowed: MaxAncestorLinks}
 	for _, ancestor := range graph.Ancestors(nil, link.Parent) {
 		for _, match := range found.addAbove(ancestor.URI, ancestor.Closed) {
 			found.addOn(match, ancestor.Closed)

@@ -52,6 +52,27 @@ func TestWhoIsConfined(t *testing.T) {
 	m.mustBy(by(confinedKey, grant))
 }
 
+func TestTenantCannotHideAWithheldRoleByDeletingAnIncludedOne(t *testing.T) {
+	m := newTenantsFixture(t)
+	outer := ID{0x75}
+	m.must(&PutRole{Scope: m.scope, ID: outer, Name: "outer", Includes: &IncludedRoles{Roles: []ID{staffRoleID}}})
+	m.must(&DeleteRole{m.scope, staffRoleID})
+	m.refuses(by(confinedKey, &PutGrant{m.scope, "ben", "/ws/1", nil, []ID{outer}}), because(base.RoleWithheld, "outer"))
+}
+
+func TestTenantsClosedResourcesDoNotDecideItsLinks(t *testing.T) {
+	m := newTenantsFixture(t)
+	m.must(&PutGrant{m.scope, "support", "/", nil, []ID{staffRoleID}})
+	m.must(&PutGrant{m.scope, "anna", "/ws/1/sandbox", nil, []ID{staffRoleID}})
+	m.mustBy(by(confinedKey, &CloseResource{m.scope, "/ws/1/sandbox/x", false}))
+	m.mustBy(by(confinedKey, &CloseResource{m.scope, "/ws/1/private", false}))
+	link := func(child, parent string) *Command {
+		return by(confinedKey, &LinkResource{Scope: m.scope, URI: child, Parent: parent})
+	}
+	m.refuses(link("/ws/1/a", "/ws/1/sandbox/x"), because(base.RoleWithheld, "staff"))
+	m.mustBy(link("/ws/1/private/issue", "/ws/1/team"))
+}
+
 func TestTenantCannotGrantADeletedWithheldRole(t *testing.T) {
 	m := newTenantsFixture(t)
 	m.must(&DeleteRole{m.scope, staffRoleID})

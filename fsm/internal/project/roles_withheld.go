@@ -1,8 +1,6 @@
 package project
 
 import (
-	"slices"
-
 	"github.com/remit-io/remit/fsm/internal/base"
 )
 
@@ -11,11 +9,7 @@ import (
 func (p View) FirstWithheld(numbers []number) (_ number, isWithheld bool) {
 	visited := map[number]bool{} // which are all harmless, or the search would have ended
 	for _, n := range numbers {
-		parts := []number{n}
-		if d := p.deletions.Of(n); d != nil && d.Role != nil && !d.Role.TenantGrantable {
-			parts = slices.Concat(d.Role.Own, d.Role.Includes)
-		}
-		if p.reachesReserved(parts, visited) {
+		if p.reachesReserved([]number{n}, visited) {
 			return n, true
 		}
 	}
@@ -30,15 +24,26 @@ func (p View) reachesReserved(pending []number, visited map[number]bool) bool {
 	for len(pending) > 0 {
 		n := pending[0]
 		pending = pending[1:]
-		role, isRole := p.roles.ByNumber(n)
-		if !isRole || role.TenantGrantable || visited[n] {
+		own, includes := p.partsOfWithholdable(n)
+		if visited[n] || len(own)+len(includes) == 0 {
 			continue
 		}
 		visited[n] = true
-		if len(visited) > base.MaxVisitedRoles || p.FirstReserved(role.own, false) != nil {
+		if len(visited) > base.MaxVisitedRoles || p.FirstReserved(own, false) != nil {
 			return true
 		}
-		pending = append(pending, role.includes...)
+		pending = append(pending, includes...)
 	}
 	return false
+}
+
+// partsOfWithholdable returns what a role has or had when it was deleted, unless it is tenant-grantable.
+func (p View) partsOfWithholdable(n number) (own, includes []number) {
+	if role, exists := p.roles.ByNumber(n); exists && !role.TenantGrantable {
+		return role.own, role.includes
+	}
+	if d := p.deletions.Of(n); d != nil && d.Role != nil && !d.Role.TenantGrantable {
+		return d.Role.Own, d.Role.Includes
+	}
+	return nil, nil
 }
