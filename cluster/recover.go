@@ -24,6 +24,8 @@ type RecoverConfig struct {
 	FSM raft.FSM
 	// Logger receives log lines; nil discards them.
 	Logger *slog.Logger
+	// OnRecovered can write further files, before those of root are given to the directory's owner. It may be nil.
+	OnRecovered func()
 }
 
 // recoverStep is a point of Recover at which a crash leaves the folder different.
@@ -80,7 +82,13 @@ func recoverFolder(cfg RecoverConfig, step func(recoverStep) error) error {
 	if cfg.FSM == nil {
 		return errors.New("recover: a state machine is required")
 	}
-	return withSurvivor(cfg, func(n *Node) error { return n.recoverAlone(cfg.FSM, step) })
+	return withSurvivor(cfg, func(n *Node) error {
+		err := n.recoverAlone(cfg.FSM, step)
+		if err == nil && cfg.OnRecovered != nil {
+			cfg.OnRecovered()
+		}
+		return err
+	})
 }
 
 // newOfflineNode returns a node for working on a data directory, without Raft or connections.

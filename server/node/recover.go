@@ -23,9 +23,11 @@ type RecoverConfig struct {
 // Recover makes the node of a data directory the only member of its cluster, and returns its state, which is in a new epoch.
 func Recover(cfg RecoverConfig) (*fsm.State, error) {
 	r := recovering{stateMachine: stateMachine{fsm.NewStore(cfg.Halt)}, epoch: seed.NewID(), time: time.Now(), hold: !cfg.NoHold}
-	if err := cluster.Recover(cluster.RecoverConfig{DataDir: cfg.DataDir, FSM: r, Logger: cfg.Logger}); err != nil {
+	err := cluster.Recover(cluster.RecoverConfig{
+		DataDir: cfg.DataDir, FSM: r, Logger: cfg.Logger, OnRecovered: func() { noteRecovery(cfg.DataDir, cfg.Logger) },
+	})
+	if err != nil {
 		return nil, err
 	}
-	noteRecovery(cfg.DataDir, cfg.Logger)
 	return r.recovered()
 }
