@@ -2,6 +2,7 @@ package setup
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
 	"os"
@@ -30,7 +31,11 @@ var keyVariables = []string{gossipVariable, replicaVariable}
 type keyRotation struct {
 	progress
 	Keys map[string]keyChange `json:"keys,omitempty"` // by variable
+	// Retired has the fingerprints of the keys that earlier rotations have removed.
+	Retired []string `json:"retired,omitempty"`
 }
+
+func fingerprint(key string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(key))) }
 
 // A keyChange replaces the keys of one setting.
 type keyChange struct {
@@ -133,6 +138,9 @@ func (r *keyRotation) begin(cmd *cobra.Command, path string) error {
 			change.New = previous.New // the step is being repeated, and some nodes may have this key already
 		}
 		change.Old = slices.DeleteFunc(cli.Map(strings.Split(value, ","), strings.TrimSpace), func(key string) bool { return key == change.New })
+		if slices.ContainsFunc(change.Old, func(key string) bool { return slices.Contains(r.Retired, fingerprint(key)) }) {
+			return cli.Usagef("--current has a retired key in %s: pass the remit.env of a running voter that has finished the last rotation", variable)
+		}
 		changes[variable] = change
 	}
 	if err := checkGossipKeys(changes[gossipVariable].Old); err != nil {
@@ -173,6 +181,7 @@ func (d *directory) commitKeys(s step, files update) error {
 	rotation := &d.state.Gossip
 	if s == stepRetire {
 		for variable, change := range rotation.Keys {
+			rotation.Retired = append(rotation.Retired, cli.Map(change.Old, fingerprint)...)
 			rotation.Keys[variable] = keyChange{New: change.New}
 		}
 	}

@@ -241,6 +241,8 @@ func TestGossipKeyRotation(t *testing.T) {
 		}
 		oldGossip, oldReplica = newGossip, newReplica
 	}
+	writeText(t, "machine.env", "REMIT_GOSSIP_KEY="+handKey+"\n")
+	rejects(t, "rotate gossip-key add --current machine.env", "has a retired key")
 }
 
 func TestRecoveryHasNewKeys(t *testing.T) {
