@@ -44,7 +44,7 @@ type Removal struct {
 	isFeeding bool
 	// isLoading means that records which fit the patterns can be somebody else's, since a relay of level 33 stores them before its load.
 	isLoading bool
-	// isUnrepaired means that a restore may have brought back records whose rows are gone. It is known only without a database.
+	// isUnrepaired means that a restore may have brought back records whose rows are gone.
 	isUnrepaired bool
 	// digests are those by which the project remembers the mapping, so that it can be reinstalled.
 	digests []string
@@ -95,6 +95,11 @@ func NewRemovalOf(ctx context.Context, project *remote.Project, db *store.Databa
 		return nil, fmt.Errorf("%s, so nothing was removed: check --database, --addr and --project", divergence.Why)
 	}
 	r := &Removal{project: project, name: state.File.Name, db: db, isLoading: state.IsLoading()}
+	listed, err := project.Registry().ListMappings(ctx, &mappingsv1.ListMappingsRequest{ProjectName: project.Name})
+	if err != nil {
+		return nil, err
+	}
+	r.isUnrepaired = slices.ContainsFunc(listed.Mappings, func(m *mappingsv1.Mapping) bool { return m.Name == r.name && m.Unrepaired })
 	r.digests = []string{DigestWithStatements(state.Fingerprint.File, &state.File)}
 	isFirstLoad := state.Progress.Load != nil && state.Progress.Load.IsFirst
 	r.isFeeding = p.cursor.Value != "" && !isFirstLoad

@@ -58,7 +58,7 @@ const loading = "loading the mapping"
 
 const unfinishedDeployment = "a deployment of the mapping is unfinished: unless it is still running, run remit deploy again"
 
-const restoredProblem = "remit has been restored, and can allow revoked access until a running relay has repaired it"
+const restoredProblem = "remit has been restored, and lacks revocations until a running relay has repaired it"
 
 const mismatchProblem = "after a restore, the installed mapping is not the one that was deployed with the project's policy, so authorizers " +
 	"fail and the relay only revokes: run remit deploy with the files of the version that should be in force"

@@ -223,6 +223,8 @@ type Timeline struct {
 	// Newest is its last point that can be restored. IsCut says that it has objects beyond a missing one.
 	Newest backup.Point
 	IsCut  bool
+	// Oldest is its first point that can be restored.
+	Oldest backup.Point
 	// HasOthers says that the backup has further timelines, which a recovery or another cluster has begun.
 	HasOthers bool
 	line      *backup.Timeline
@@ -249,7 +251,10 @@ func (s *Source) OpenTimeline(cmd *cobra.Command, location string, epoch fsm.Epo
 			return nil, fmt.Errorf("cannot list the backup in %s: %w", cli.Name(store.String()), err)
 		} else if len(ranges) > 0 {
 			isCut := len(gaps) > 0 && gaps[len(gaps)-1].Before.Revision == 0
-			return &Timeline{Newest: ranges[len(ranges)-1].Last, IsCut: isCut, HasOthers: len(timelines) > 1, line: line, all: timelines, reader: reader}, nil
+			return &Timeline{
+				Newest: ranges[len(ranges)-1].Last, IsCut: isCut, Oldest: ranges[0].First, HasOthers: len(timelines) > 1,
+				line: line, all: timelines, reader: reader,
+			}, nil
 		}
 	}
 	return nil, &cli.Failure{Message: fmt.Sprintf("the backup in %s has no epoch %s", cli.Name(store.String()), epoch), Hint: "remit backup list shows what it has"}

@@ -62,7 +62,7 @@ If the database is gone, use --name instead of --database. If the command is int
 	cmd.Flags().BoolVar(&f.deletes, "delete", false, "delete the mapping's records")
 	cmd.Flags().StringVar(&f.name, "name", "", "remove the mapping with this `name` from remit, without a database; pass an empty name if the mapping file has none")
 	cmd.Flags().BoolVar(&f.acceptsRestored, "accept-restored-access", false,
-		"with --keep and --name, keep the records although no relay has repaired them since a restore")
+		"with --keep, keep the records although no relay has repaired them since a restore")
 	cmd.Flags().DurationVar(&f.wait, "wait", time.Minute, "with --keep, maximum time to wait for remit to catch up")
 	f.confirm.AddFlag(cmd)
 	e.AddReasonFlags(cmd)
@@ -73,12 +73,6 @@ func (f *removeFlags) removeByName(cmd *cobra.Command, conn grpc.ClientConnInter
 	removal, err := relay.NewRemoval(cmd.Context(), &remote.Project{Conn: conn, Name: f.Project}, f.name)
 	if err != nil {
 		return err
-	}
-	if f.keeps && removal.IsUnrepaired() && !f.acceptsRestored {
-		return &cli.Failure{
-			Message: "no relay has repaired the mapping since a restore, so its records may allow revoked access: nothing was removed",
-			Hint:    "let a relay repair it, use --delete, or add --accept-restored-access",
-		}
 	}
 	if err := f.review(cmd, removal, f.Project); err != nil {
 		return err
@@ -127,6 +121,12 @@ func (f *removeFlags) requireAllRestrictions(ctx context.Context, db *pgxpool.Po
 }
 
 func (f *removeFlags) review(cmd *cobra.Command, removal *relay.Removal, project string) error {
+	if f.keeps && removal.IsUnrepaired() && !f.acceptsRestored {
+		return &cli.Failure{
+			Message: "no relay has repaired the mapping since a restore, so its records may allow revoked access: nothing was removed",
+			Hint:    "let a relay repair it, use --delete, or add --accept-restored-access",
+		}
+	}
 	deed := strings.TrimSpace("the mapping "+cli.Printable(removal.Name())) + " of project " + cli.Name(project)
 	if f.keeps {
 		deed += ", whose records then no longer follow the tables"

@@ -112,11 +112,9 @@ type auditReader struct {
 	// covered is the revision of the base's epoch up to which no log is needed. isJoined says that one goes back that far.
 	covered  uint64
 	isJoined bool
-	// reachesBase says that one goes on at least to the last change that was not lost.
-	reachesBase bool
-	missing     map[api.Position]int // by lost event, how many of its lines are still to come
-	seen        map[lineID]bool
-	gapAfter    *uint64 // set by a gap record, until the next line shows whether it matters
+	missing  map[api.Position]int // by lost event, how many of its lines are still to come
+	seen     map[lineID]bool
+	gapAfter *uint64 // set by a gap record, until the next line shows whether it matters
 }
 
 type lineID struct {
@@ -213,8 +211,6 @@ func (a *auditReader) readLine(name string, text []byte) (isValid bool) {
 func (a *auditReader) findGaps() {
 	if !a.isJoined {
 		a.gap("no audit log goes back to revision %d of epoch %s", a.covered, a.LostEpoch)
-	} else if !a.reachesBase && a.From == "" {
-		a.gap("the audit logs end before revision %d of epoch %s, so they have none of the lost changes", a.LostAfter, a.LostEpoch)
 	}
 	var partial, skipped, holes []string
 	previous := a.covered

@@ -109,12 +109,22 @@ func newLoss(base fsm.Ancestor, here api.Position, except Revisions) *loss {
 	}
 }
 
-// has reports whether a change was lost. That includes the epochs of the restores between the base and the current one.
+// has reports whether a change was lost. That includes the epochs between the base and the current one, which can be another cluster's.
 func (l *loss) has(at place) bool {
 	if at.Epoch == l.base.Epoch {
 		return at.Revision > l.base.Revision
 	}
-	return l.isEarlierEpoch(at) && l.base.Time != 0 && at.time.UnixMilli() > l.base.Time
+	return at.Epoch != l.here.Epoch && l.base.Time != 0 && at.time.UnixMilli() > l.base.Time
+}
+
+// end returns the time of the latest lost change, or zero.
+func (l *loss) end() (latest time.Time) {
+	for _, at := range l.last {
+		if at.time.After(latest) {
+			latest = at.time
+		}
+	}
+	return latest
 }
 
 func (l *loss) isEarlierEpoch(at place) bool {

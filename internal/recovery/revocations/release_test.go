@@ -3,6 +3,7 @@ package revocations_test
 import (
 	"crypto/rand"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -165,7 +166,7 @@ func TestRepairNeedsASourceOfTheLostChanges(t *testing.T) {
 
 func TestOtherSourceMustReachATrimmedHistory(t *testing.T) {
 	t.Parallel()
-	i := newIncident(t, "history limits --max-size 1MiB --yes")
+	i := newIncident(t, "history limits --max-size 1MiB --yes; organisation create idle")
 	stage(t, "permission create later; snapshot save "+i.snapshot+".early; principal remove ben --yes")
 	for part := range 12 {
 		var rows strings.Builder
@@ -182,6 +183,9 @@ func TestOtherSourceMustReachATrimmedHistory(t *testing.T) {
 	clitest.Mentions(t, cli.ExitError, "have not been repeated", "release")
 	says(t, cli.ExitOK, "--yes --from "+i.backup.Dir, "repeated 2 of 2")
 	clitest.Stage(t, "release")
+
+	stage(t, "permission create recent; snapshot save --replace "+i.snapshot+"; snapshot restore --yes "+i.snapshot)
+	says(t, cli.ExitOK, "--yes", "recorded the repair of 2 organisations") // although one has no event left
 }
 
 func TestRemovalsOfANewerMappingAreRepeated(t *testing.T) {
@@ -192,4 +196,73 @@ func TestRemovalsOfANewerMappingAreRepeated(t *testing.T) {
 	i.Deliver(clitest.GrantRole("user:3", "viewer", "/ws/1"))
 	stage(t, "snapshot restore --yes "+i.snapshot+"; recover revocations --yes; release")
 	clitest.ExpectAccess(t, "user:1 read /ws/1; !user:2 read /ws/1; user:3 read /ws/1")
+}
+
+func TestBackupMustReachTheRestoredData(t *testing.T) {
+	t.Parallel()
+	i := newIncident(t, "")
+	i.settle()
+	stalled := t.TempDir()
+	if err := os.CopyFS(stalled, os.DirFS(i.backup.Dir)); err != nil {
+		t.Fatal(err)
+	}
+	stage(t, "permission create later; snapshot save --replace "+i.snapshot+"; principal remove ben --yes")
+	i.recover()
+	says(t, cli.ExitError, "--yes --from "+stalled, "the sources end before")
+	clitest.Mentions(t, cli.ExitError, "have not been repeated", "release")
+}
+
+func TestLaterTimelinesOfTheBackup(t *testing.T) {
+	t.Parallel()
+	i := newIncident(t, "")
+	i.settle()
+	if err := i.Close(); err != nil {
+		t.Fatal(err)
+	}
+	successor := i.backup.Successor()
+	stage(t, "recover snapshot "+i.snapshot+" --hold=false --data-dir "+i.data)
+	clitest.StartEmptyNode(t, successor.Attach, func(c *node.Config) { c.DataDir = i.data })
+	successor.Start(t)
+	epoch := clitest.Field(t, "status", "epoch")
+	stage(t, "principal remove ben --yes")
+	clitest.AwaitBackup(t)
+
+	data := t.TempDir()
+	stage(t, "recover snapshot "+i.snapshot+" --data-dir "+data)
+	clitest.StartEmptyNode(t, func(c *node.Config) { c.DataDir = data })
+	from := "--from " + i.backup.Dir
+	says(t, cli.ExitError, "--yes "+from, "--include "+epoch)
+	clitest.Mentions(t, cli.ExitError, "have not been repeated", "release")
+	says(t, cli.ExitOK, "--dry-run --except "+epoch+" "+from, "nothing to repeat")
+	says(t, cli.ExitOK, "--yes --include "+epoch+" "+from, "repeated 2 of 2", "recorded the repair")
+}
+
+func TestExceptNamesAnEpoch(t *testing.T) {
+	t.Parallel()
+	i := newIncident(t, "")
+	epoch := clitest.Field(t, "status", "epoch")
+	stage(t, "principal remove ben --yes")
+	mistake := clitest.LastRevision(t)
+	stage(t, "snapshot restore --yes "+i.snapshot)
+	says(t, cli.ExitError, "--yes --except 6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11:"+mistake, "matches no lost change")
+	says(t, cli.ExitError, "--yes --except "+epoch+":", "must be revisions")
+	says(t, cli.ExitOK, "--yes --except "+epoch+":"+mistake, "nothing to repeat", "recorded the repair")
+}
+
+// Without a hold, or after remit recover for a cluster key, nothing has confined the key.
+func TestGrantsOfAnInvalidatedKeyFailTheRepair(t *testing.T) {
+	t.Parallel()
+	i := newIncident(t, "")
+	id, leaked := clitest.CreateKey(t, "key create leaked --admin-role editor")
+	stage(t, "snapshot save --replace "+i.snapshot+"; key invalidate "+id)
+	i.settle()
+	stage(t, "recover snapshot "+i.snapshot+" --hold=false --data-dir "+i.data)
+	clitest.StartEmptyNode(t, func(c *node.Config) { c.DataDir = i.data })
+	stage(t, "grant eve --role viewer --on /ws/1 --key "+leaked)
+	granted := clitest.LastRevision(t)
+	for range 2 {
+		says(t, cli.ExitError, "--yes "+i.audit, "undo the revisions "+granted)
+	}
+	stage(t, "undo --yes "+granted)
+	says(t, cli.ExitOK, "--yes "+i.audit, "nothing to repeat")
 }

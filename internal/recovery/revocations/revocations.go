@@ -28,8 +28,10 @@ type Options struct {
 	Backup      backupsource.Source
 	After       uint64
 	Except      Revisions
-	DryRun      bool
-	Confirm     cli.Confirmation
+	// Include has the epochs of other clusters in the backup whose removals were lost too.
+	Include []string
+	DryRun  bool
+	Confirm cli.Confirmation
 }
 
 // A repair is one run of the command.
@@ -45,6 +47,9 @@ type repair struct {
 	coversAll     bool
 	// needsRepair means that a release waits for this loss.
 	needsRepair bool
+	// reachesBase means that the backup or an audit log goes on at least to the last change that was not lost.
+	reachesBase bool
+	recent      recentGrants
 }
 
 // A report is the command's output.
@@ -63,7 +68,7 @@ type report struct {
 
 // Run repeats the lost removals.
 func Run(cmd *cobra.Command, c *api.Connection, o *Options) (err error) {
-	r := &repair{Options: o, cmd: cmd, c: c}
+	r := &repair{Options: o, cmd: cmd, c: c, recent: newRecentGrants()}
 	r.me, err = organisationv1.NewOrganisationServiceClient(c.Node()).WhoAmI(cmd.Context(), &organisationv1.WhoAmIRequest{
 		Pagination: api.Page(1), Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
 	})
@@ -104,13 +109,19 @@ func (r *repair) findLoss() error {
 	case r.Epoch == "" && r.After != 0:
 		return cli.Usagef("--after requires --epoch")
 	case r.After != 0: // without a time, no other epoch counts as lost
+		if slices.ContainsFunc(lineage, (*organisationv1.Ancestor).GetNeedsRepair) {
+			r.Notes = append(r.Notes, "a run with --after does not count for remit release")
+		}
 	case i < 0:
 		return &cli.Failure{
 			Message: "the cluster has no record of such a recovery or restore",
 			Hint:    "if an earlier release made one, name the state that it restored with --epoch and --after",
 		}
 	default:
-		if base = ancestors[i]; i+1 < len(ancestors) {
+		base = ancestors[i]
+		if r.needsRepair && slices.ContainsFunc(lineage[i+1:], (*organisationv1.Ancestor).GetNeedsRepair) {
+			r.Notes = append(r.Notes, "the recovery before this one is unrepaired too, so run this command once more")
+		} else if !r.needsRepair && i+1 < len(ancestors) {
 			r.Notes = append(r.Notes, "unless you have done so, also repair the recovery before this one, with --epoch "+ancestors[i+1].Epoch.String())
 		}
 	}
@@ -180,7 +191,7 @@ func (r *repair) execute() error {
 			Hint:    "handle each as listed; --except then leaves its revision out",
 		}
 	} else if len(r.Gaps) > 0 {
-		return &cli.Failure{Message: "access may remain: " + r.Gaps[0], Hint: "add older files or the backup, or use another node's audit log instead"}
+		return &cli.Failure{Message: "access may remain: " + r.Gaps[0], Hint: "add the backup or further audit logs, or use another node's audit log instead"}
 	}
 	return nil
 }

@@ -118,11 +118,14 @@ func (p *projectPlan) compareKeys(subjects []subject) error {
 	for _, key := range found.GetApiKeys() {
 		s := subject{aspect: apiKey, part: key.Id}
 		d, isDecided := p.decisions[s]
+		if problem := p.recent.problemOf(key.Id); isDecided && d.until <= p.now && problem != "" {
+			p.add(d, "revert the changes of key "+cli.Name(key.Name), problem)
+		}
 		if !isDecided || key.Invalidated || planner.ExpiryOf(key.Until) <= d.until {
 			continue
 		}
 		r := p.add(d, p.describe(s), "")
-		p.Notes = slices.Compact(append(p.Notes, "the listed keys have worked since the recovery: remit undo --by reverts what they have done"))
+		p.Notes = slices.Compact(append(p.Notes, "the listed keys could read and remove access since the recovery: see remit history --by"))
 		r.changes = []*changesv1.Change{{Change: &changesv1.Change_InvalidateKey{InvalidateKey: &organisationv1.InvalidateAPIKeyRequest{
 			OrganisationId: p.organisation, Id: key.Id,
 		}}}}

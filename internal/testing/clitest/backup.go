@@ -19,6 +19,7 @@ import (
 type LateBackup struct {
 	node.Backup
 	Dir     string
+	config  backup.Config
 	started chan struct{}
 }
 
@@ -31,8 +32,13 @@ func NewBackup(t *testing.T) *LateBackup {
 		t.Fatal(err)
 	}
 	Setenv(t, "REMIT_BACKUP_PRIVATE_KEY_FILE", keyFile)
-	uploader := backup.NewUploader(backup.Config{Store: store, Keys: keys, Interval: 60 * time.Millisecond})
-	return &LateBackup{uploader, dir, make(chan struct{})}
+	config := backup.Config{Store: store, Keys: keys, Interval: 60 * time.Millisecond}
+	return &LateBackup{backup.NewUploader(config), dir, config, make(chan struct{})}
+}
+
+// Successor returns a backup to the same directory, for another node.
+func (b *LateBackup) Successor() *LateBackup {
+	return &LateBackup{backup.NewUploader(b.config), b.Dir, b.config, make(chan struct{})}
 }
 
 // Attach is an option of StartEmptyNode.
