@@ -57,7 +57,7 @@ func TestEveryKindIsRead(t *testing.T) {
 	differences := c.Differences()
 	// The planner compares none of these. Policy files compare the resource types as a whole.
 	types := strings.Fields(`RECORD_TYPE_UNSPECIFIED CLUSTER ORGANISATION PROJECT API_KEY BACKUP REVIEW RESOURCE_TYPES
-		PROVIDER PROVIDER_USER PROVIDER_GROUP PROVIDER_MEMBERSHIP`)
+		PROVIDER PROVIDER_USER PROVIDER_GROUP PROVIDER_MEMBERSHIP NODE`)
 	for k := range planner.Kinds {
 		if types = append(types, strings.ToUpper(k.String())); !slices.ContainsFunc(differences, func(d *planner.Difference) bool { return d.Kind == k }) {
 			t.Errorf("everyKind has no %s", k)

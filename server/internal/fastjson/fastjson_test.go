@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/dynamicpb"
 	_ "google.golang.org/protobuf/types/known/structpb"
 
@@ -28,9 +29,8 @@ import (
 
 // allTypes returns the messages of the API and the well-known types, by name.
 func allTypes() (all []protoreflect.MessageType) {
-	for t := range registry.Types.RangeMessages {
-		all = append(all, t)
-	}
+	all = slices.AppendSeq(all, registry.Types.RangeMessages)
+	all = slices.AppendSeq(all, protoregistry.GlobalTypes.RangeMessages)
 	slices.SortFunc(all, func(a, b protoreflect.MessageType) int {
 		return cmp.Compare(a.Descriptor().FullName(), b.Descriptor().FullName())
 	})
