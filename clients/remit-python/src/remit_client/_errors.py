@@ -96,7 +96,7 @@ class RulesWarning(UserWarning):
 
 
 class ConditionWarning(UserWarning):
-    """A node that is not upgraded yet has stored an ambiguous condition, such as `ip in 10.0.0.0/8`. Newer nodes reject it."""
+    """An older node has stored an ambiguous condition, such as `ip in 10.0.0.0/8`. Newer nodes reject it."""
 
 
 _BY_CODE = {kind.code: kind for kind in RemitError.__subclasses__()}
