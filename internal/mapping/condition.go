@@ -52,7 +52,8 @@ func (t *template) comparisons(value func(name string) []byte) ([]string, error)
 		fromColumns = append(fromColumns, text)
 		isPlain := plainValue.MatchString(text)
 		areAllPlain = areAllPlain && isPlain
-		if isPlain && strings.ContainsAny(text, "0123456789") { // the parser must see a number or an address itself
+		mayBeNumberOrAddress := isPlain && strings.ContainsAny(text, "0123456789") && !strings.Contains(text[1:], "-")
+		if mayBeNumberOrAddress { // which the parser must see itself
 			return []byte(text)
 		}
 		word := fmt.Sprintf("%s%dv", standInPrefix, len(pairs))

@@ -51,7 +51,17 @@ var (
 	sentence = regexp.MustCompile(`(?i) (?:is|not in) `)
 	// logic is what may be meant as logic in a value.
 	logic = regexp.MustCompile(` (?:AND|OR)(?: |$)| (?:and|or)(?: \P{Lu}|$| \p{Lu}+$)|&&|\||^(?:not |NOT |!)|^[^(]*\)$`)
+	// providerID is an ID such as auth0|123.
+	providerID = regexp.MustCompile(`\b[a-z][\w-]*\|[a-f]*\d[\w-]*`)
 )
+
+// hasLogic reports whether a value may be meant as logic. An excluded ID needs quotes, because a mistake there allows everybody.
+func hasLogic(value string, excludes bool) bool {
+	if !excludes {
+		value = providerID.ReplaceAllString(value, "_")
+	}
+	return logic.MatchString(value)
+}
 
 // A Comparison is one condition as nodes store it.
 type Comparison struct {
@@ -173,7 +183,7 @@ func parseOne(text, bare string) (Comparison, error) {
 		}
 		one.Doubt = fmt.Sprintf("%s compares %s with the literal text %s: did you mean '%[2]s %[4]s %[5]s'? If you mean the text, quote it",
 			shown(one.Text), c.Name, meant[1], is, right)
-	case isList || logic.MatchString(value) || excludes && sentence.MatchString(value):
+	case isList || hasLogic(value, excludes) || excludes && sentence.MatchString(value):
 		one.Doubt = fmt.Sprintf("%s compares %s with the string %s: for multiple values, use a list as in 'region %s eu, us'; %s",
 			shown(one.Text), c.Name, shown(strings.Join(c.Operands, ", ")), list, quoteIt)
 	}
@@ -188,7 +198,7 @@ func parseOne(text, bare string) (Comparison, error) {
 	unquoted := unquotedValues(c, value)
 	one.IsQuoted = len(c.Operands) > 0 && len(unquoted) == 0
 	for _, operand := range unquoted {
-		if doubt := PatternDoubt(c, operand); doubt != "" {
+		if doubt := writtenDoubt(c, operand); doubt != "" {
 			one.isPattern = one.Doubt == ""
 			one.Doubt = doubt
 			break
@@ -276,7 +286,7 @@ func Unformat(texts []string) (stored []string) {
 func mayNeedQuotes(c fsm.Condition) bool {
 	return slices.ContainsFunc(c.Operands, func(value string) bool {
 		isKeyword := slices.Contains([]string{"and", "or", "not", "is", "in", "principal"}, strings.ToLower(value))
-		return isKeyword || !isWord(value) || comparesText(c) && patternOf(value) != ""
+		return isKeyword || !isWord(value) || writtenDoubt(c, value) != ""
 	})
 }
 

@@ -14,7 +14,20 @@ import (
 // PatternDoubt explains the mistake if a value of a condition looks like a pattern, which remit compares as literal text. Otherwise it
 // returns "".
 func PatternDoubt(c fsm.Condition, value string) string {
+	return doubtOf(c, value, patternOf(value))
+}
+
+// writtenDoubt is PatternDoubt for a value that somebody has typed. It suspects more of an excluded one, where a mistake allows everybody
+// and quotes cost little.
+func writtenDoubt(c fsm.Condition, value string) string {
 	kind := patternOf(value)
+	if kind == "" && Excludes(c) {
+		kind = excludedPatternOf(value)
+	}
+	return doubtOf(c, value, kind)
+}
+
+func doubtOf(c fsm.Condition, value, kind string) string {
 	if kind == "" || !comparesText(c) {
 		return ""
 	}
@@ -48,6 +61,11 @@ const (
 	instant      = `(?:\d\d?:\d\d(?::\d\d)?|\d{4}-\d\d-\d\d)`
 )
 
+type pattern struct {
+	kind string
+	*regexp.Regexp
+}
+
 var (
 	// harmless matches ordinary uses of ? and %: a query string, a question, a percentage and percent-encoding.
 	harmless = regexp.MustCompile(`\?[\w.-]+=|^\p{Lu}\p{Ll}+\?$| [\pL\d]+\?$|(?:^|[ (])[+-]?\d+(?:[.,]\d+)? ?%(?:$|[ )])|` +
@@ -55,10 +73,7 @@ var (
 	hyphenated = regexp.MustCompile(`^(-?(?:0|[1-9]\d*)(?:\.\d+)?)-([1-9]\d*(?:\.\d+)?|0\.\d+)$`)
 
 	// patterns are tried in order, since a regular expression can contain wildcards. A bare | is part of IDs such as auth0|123.
-	patterns = []struct {
-		kind string
-		*regexp.Regexp
-	}{
+	patterns = []pattern{
 		{ipRange, regexp.MustCompile(`^\d+(?:\.\d+){3}(?:/\d+(?:\.\d+){0,3}| ?- ?\d+(?:(?:\.\d+){3})?)$|^\d+(?:\.\d+){1,2}(?:\.[xX]){1,2}$`)},
 		{numericRange, regexp.MustCompile(`^` + number + `(?: ?\.\.[.=<]? ?| ?– ?| - | to )` + number + `$|^` + number + `(?:\+|\.\.)$|^\.\.` + number + `$`)},
 		{"a time range", regexp.MustCompile(`^` + instant + ` ?(?:\.\.|-|–|to) ?` + instant + `$`)},
@@ -68,7 +83,29 @@ var (
 		{"a LIKE pattern", regexp.MustCompile(`%`)},
 		{"a domain suffix", regexp.MustCompile(`^[@.][\w.-]+\.(?:com|org|net|io|edu|gov|example)$|^@[\w.-]+\.[a-z]{2}$`)},
 	}
+
+	// excludedPatterns are also plausible as plain values.
+	excludedPatterns = []pattern{
+		{ipRange, regexp.MustCompile(`^\d+(?:\.\d+){0,2}/\d\d?$|^\d+(?:\.(?:\d+|[xX]))*\.[xX]$|^[\da-fA-F:]*::[\da-fA-F:]*-[\da-fA-F:]+$`)},
+		{"a time range", regexp.MustCompile(`(?i)^\d\d?(?::\d\d)? ?(?:[ap]m)? ?- ?\d\d?(?::\d\d)? ?[ap]m$`)},
+		{numericRange, regexp.MustCompile(`^\d{1,5}-\d{1,5}$`)},
+		{"a domain suffix", regexp.MustCompile(`^[@.][\w-]+(?:\.[\w-]+)+$`)},
+		{"a reference to the principal", regexp.MustCompile(`(?i)^principal(?:\.\w+)*$`)},
+	}
+	month = regexp.MustCompile(`^\d{4}-(?:0[1-9]|1[0-2])$`)
 )
+
+func excludedPatternOf(value string) string {
+	if month.MatchString(value) {
+		return ""
+	}
+	for _, p := range excludedPatterns {
+		if p.MatchString(value) {
+			return p.kind
+		}
+	}
+	return ""
+}
 
 // patternOf names the kind of pattern that a value looks like, or returns "".
 func patternOf(value string) string {

@@ -52,6 +52,26 @@ func TestPatternsNeedQuotes(t *testing.T) {
 	}
 }
 
+func TestExcludedValuesAreSuspectedSooner(t *testing.T) {
+	for _, value := range []string{
+		"@rival.dev", "@Rival.COM", ".rival.co.uk", "10/8", "192.168.0/24", "10.x.x.x", "fd00::1-fd00::ff", "09-17", "22-06", "9am-5pm",
+		"1024-49151", "2020-2024", "principal.id", "Principal", "auth0|123",
+	} {
+		stored := "x != " + value
+		if _, err := ParseStrictly(stored); err == nil {
+			t.Errorf("%s is accepted", stored)
+		}
+		if got, err := ParseStrictly(Format(stored)); err != nil || !slices.Equal(got, []string{stored}) {
+			t.Errorf("%s is written as %s, and read as %q, %v", stored, Format(stored), got, err)
+		}
+	}
+	for _, text := range []string{"x = 555-1234", "x = auth0|123", "x in auth0|1, auth0|2", "x != 2027-01", "x != @anna", "x != a@rival.dev"} {
+		if _, err := ParseStrictly(text); err != nil {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
 // Earlier releases wrote a stored requirement without quotes around patterns.
 func TestRequoted(t *testing.T) {
 	for text, want := range map[string]string{
