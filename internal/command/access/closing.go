@@ -76,6 +76,9 @@ func newClosingCommand(c *api.Connection, cmd *cobra.Command, keep *[]string) *c
 			closing.uri = canonical
 		}
 		if !closing.opens {
+			if err := namecheck.RejectListOfPaths(closing.uri); err != nil {
+				return err
+			}
 			if err := closing.keep(*keep...); err != nil {
 				return err
 			}

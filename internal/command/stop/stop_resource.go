@@ -63,6 +63,9 @@ func stopOnResource(c *api.Connection, cmd *cobra.Command, s *accessv1.ResourceS
 	if mistake := cli.MistakenForEveryone(s.PrincipalId); mistake != "" {
 		return cli.Usagef("%s: use --everyone instead", mistake)
 	}
+	if err := namecheck.RejectListOfPaths(s.ResourceUri); err != nil {
+		return err
+	}
 	request := &accessv1.StopOnResourceRequest{PrincipalId: s.PrincipalId, Everyone: s.Everyone, ResourceUri: s.ResourceUri, Permissions: s.Permissions}
 	preview.Deed = "stop " + sources.Stopped(s)
 	change := &changesv1.Change{Change: &changesv1.Change_StopOnResource{StopOnResource: request}}

@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -70,6 +71,9 @@ func splitHint(separator string) string {
 
 // listIn returns the items of a cell of principals or resources that may be a list, and whether it can hardly be anything else.
 func listIn(cell string, f field) (all []string, isCertain bool) {
+	if all, isArray := jsonArray(cell); isArray && len(all) > 0 {
+		return all, true
+	}
 	if f == resource {
 		if all = splitAt(cell, ",;|"); len(all) > 0 && all[0] != cell && every(all, func(item string) bool { return item[0] == '/' }) {
 			return all, true
@@ -98,6 +102,9 @@ var (
 // splitAt returns the items between separators, without spaces and empty ones. The brackets and quotes of a list from Python, JSON or
 // PostgreSQL go, too.
 func splitAt(cell, separators string) (all []string) {
+	if all, isArray := jsonArray(cell); isArray {
+		return all
+	}
 	last := len(cell) - 1
 	isList := last > 0 && (cell[0] == '[' && cell[last] == ']' || cell[0] == '{' && cell[last] == '}' && strings.ContainsAny(cell, separators))
 	if isList {
@@ -112,6 +119,14 @@ func splitAt(cell, separators string) (all []string) {
 		}
 	}
 	return all
+}
+
+// jsonArray returns the items of a JSON array of strings, in which a comma can be a part of a name.
+func jsonArray(cell string) (all []string, isArray bool) {
+	if !strings.HasPrefix(cell, "[") || json.Unmarshal([]byte(cell), &all) != nil {
+		return nil, false
+	}
+	return slices.DeleteFunc(cli.Map(all, strings.TrimSpace), func(item string) bool { return item == "" }), true
 }
 
 func every(items []string, is func(string) bool) bool {
@@ -137,6 +152,9 @@ func (n *names) several(text string, f field, split string) []string {
 		}
 	} else if !strings.HasPrefix(text, "/") { // read/write is two, but sales/admins is the path of a group
 		separators += "/"
+	}
+	if strings.Trim(text, "+/") != text { // pro+ is another role than pro
+		separators = usual
 	}
 	if text == "[]" || text == "{}" {
 		return nil

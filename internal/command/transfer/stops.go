@@ -84,6 +84,7 @@ func (l *layout) mayBeStop(row table.Row) bool {
 // readStop returns a stop for each principal and permission of a row, or why it is invalid.
 func (r *reader) readStop(row table.Row) (entries []entry, causes []string) {
 	cells := map[field][]string{}
+	doubts := len(r.maybeLists)
 	for _, f := range fields {
 		if r.templates[f] == nil { // a flag for all rows is about the grants
 			values, wrong := r.values(row, f, func(cell string) ([]string, string) { return r.items(cell, f, row.Line) })
@@ -95,6 +96,9 @@ func (r *reader) readStop(row table.Row) (entries []entry, causes []string) {
 		return nil, causes
 	case len(cells[role])+len(cells[resource])+len(cells[group])+len(cells[until]) > 0:
 		return nil, []string{"a row with " + stoppedOn + " is a stop, which has no role, resource, group or expiry"}
+	case len(r.maybeLists) > doubts && !r.isExport: // as one name, it would stop nobody
+		r.maybeLists = r.maybeLists[:doubts]
+		return nil, []string{"the principal of the stop looks like a list: " + splitHint(",")}
 	case len(cells[principal]) > 1 && len(cells[permission]) > 1:
 		return nil, []string{"it has multiple principals and multiple permissions: write one row per principal"}
 	}
