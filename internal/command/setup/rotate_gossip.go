@@ -37,6 +37,16 @@ type keyRotation struct {
 
 func fingerprint(key string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(key))) }
 
+func (r *keyRotation) retire(keys []string) {
+	for _, key := range keys {
+		if sum := fingerprint(key); key != "" && !slices.Contains(r.Retired, sum) {
+			r.Retired = append(r.Retired, sum)
+		}
+	}
+}
+
+func splitKeys(value string) []string { return cli.Map(strings.Split(value, ","), strings.TrimSpace) }
+
 // A keyChange replaces the keys of one setting.
 type keyChange struct {
 	Old []string `json:"old,omitempty"`
@@ -137,7 +147,7 @@ func (r *keyRotation) begin(cmd *cobra.Command, path string) error {
 		if previous, ok := r.Keys[variable]; ok && r.Step == stepAdd {
 			change.New = previous.New // the step is being repeated, and some nodes may have this key already
 		}
-		change.Old = slices.DeleteFunc(cli.Map(strings.Split(value, ","), strings.TrimSpace), func(key string) bool { return key == change.New })
+		change.Old = slices.DeleteFunc(splitKeys(value), func(key string) bool { return key == change.New })
 		if slices.ContainsFunc(change.Old, func(key string) bool { return slices.Contains(r.Retired, fingerprint(key)) }) {
 			return cli.Usagef("--current has a retired key in %s: pass the remit.env of a running voter that has finished the last rotation", variable)
 		}
@@ -181,7 +191,7 @@ func (d *directory) commitKeys(s step, files update) error {
 	rotation := &d.state.Gossip
 	if s == stepRetire {
 		for variable, change := range rotation.Keys {
-			rotation.Retired = append(rotation.Retired, cli.Map(change.Old, fingerprint)...)
+			rotation.retire(change.Old)
 			rotation.Keys[variable] = keyChange{New: change.New}
 		}
 	}

@@ -67,6 +67,9 @@ func (d *directory) rotateForRecovery(cmd *cobra.Command) error {
 		if err != nil {
 			return err
 		}
+		for _, variable := range keyVariables {
+			d.state.Gossip.retire(splitKeys(envFile(text).get(variable)))
+		}
 		if envFile(text).get(replicaVariable) != "" {
 			keys[replicaVariable] = keyChange{New: newKey()}
 		}

@@ -271,6 +271,13 @@ func TestRecoveryHasNewKeys(t *testing.T) {
 }
 
 // Whoever rotates the CA by hand has to change the file that their CLI trusts, in one of these ways.
+func TestRecoveryRetiresTheOldKeys(t *testing.T) {
+	setUpGrownCluster(t)
+	writeText(t, "machine.env", readText(t, "cluster/node1/remit.env"))
+	run(t, "rotate for-recovery")
+	rejects(t, "rotate gossip-key add --current machine.env", "has a retired key")
+}
+
 func TestRecoveryDetectsRetiredCA(t *testing.T) {
 	for name, change := range map[string]func(t *testing.T){
 		"replaced": func(t *testing.T) { writeText(t, "cluster/ca.pem", readText(t, "certs/ca.pem")) },

@@ -188,7 +188,7 @@ func (a *auditReader) readLine(name string, text []byte) (isValid bool) {
 		a.gap("%s lacks the events between revisions %d and %d", name, *a.gapAfter, at.Revision)
 	}
 	a.gapAfter, a.isJoined = nil, a.isJoined || a.loss.isBefore(at) || at.Epoch == a.loss.base.Epoch && at.Revision <= a.covered+1
-	a.reachesBase = a.reachesBase || a.loss.has(at) || at.Epoch == a.loss.base.Epoch && at.time.UnixMilli() >= a.loss.base.Time
+	a.reachesBase = a.reachesBase || at.Epoch == a.loss.base.Epoch && (a.loss.has(at) || at.time.UnixMilli() >= a.loss.base.Time)
 	if line.Mapped {
 		a.loss.addMapped(at, line.Organisation, c)
 	} else {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/backup"
@@ -13,9 +12,6 @@ import (
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/server/events"
 )
-
-// backupLag is how far a working backup can trail its cluster.
-const backupLag = 10 * time.Second
 
 // readBackup returns the revision of the base's epoch up to which nothing is missing.
 func (r *repair) readBackup() (covered uint64, _ error) {
@@ -32,9 +28,8 @@ func (r *repair) readBackup() (covered uint64, _ error) {
 	if err != nil {
 		return 0, err
 	}
-	// A survivor is usually a little ahead of its backup.
-	trailsSurvivor := base.Cluster == r.loss.here.Cluster && time.UnixMilli(base.Time).Sub(line.Newest.Time) <= backupLag
-	r.reachesBase = line.Newest.Revision >= base.Revision || line.Newest.Time.UnixMilli() >= base.Time || trailsSurvivor
+	isOfSurvivor := base.Cluster == r.loss.here.Cluster // which is usually ahead of its backup, and then has all that is known
+	r.reachesBase = line.Newest.Revision >= base.Revision || line.Newest.Time.UnixMilli() >= base.Time || isOfSurvivor
 	isWhole, err := r.readTimeline(line, r.LostAfter)
 	if err != nil {
 		return 0, err

@@ -253,16 +253,20 @@ func TestExceptNamesAnEpoch(t *testing.T) {
 func TestGrantsOfAnInvalidatedKeyFailTheRepair(t *testing.T) {
 	t.Parallel()
 	i := newIncident(t, "")
-	id, leaked := clitest.CreateKey(t, "key create leaked --admin-role editor")
+	id, leaked := clitest.CreateKey(t, "key create leaked --admin-role owner")
 	stage(t, "snapshot save --replace "+i.snapshot+"; key invalidate "+id)
 	i.settle()
 	stage(t, "recover snapshot "+i.snapshot+" --hold=false --data-dir "+i.data)
 	clitest.StartEmptyNode(t, func(c *node.Config) { c.DataDir = i.data })
-	stage(t, "grant eve --role viewer --on /ws/1 --key "+leaked)
+	_, child := clitest.CreateKey(t, "key create child --admin-role editor --key "+leaked)
+	created := clitest.LastRevision(t)
+	stage(t, "grant eve --role viewer --on /ws/1 --key "+child)
 	granted := clitest.LastRevision(t)
 	for range 2 {
-		says(t, cli.ExitError, "--yes "+i.audit, "undo the revisions "+granted)
+		says(t, cli.ExitError, "--yes "+i.audit, "undo the revisions "+created+" in project", granted+" in project production")
 	}
 	stage(t, "undo --yes "+granted)
-	says(t, cli.ExitOK, "--yes "+i.audit, "nothing to repeat")
+	if out := says(t, cli.ExitError, "--yes "+i.audit, created+" in project"); strings.Contains(out, granted+" in project") {
+		t.Errorf("the grant is undone, but still listed: %s", out)
+	}
 }

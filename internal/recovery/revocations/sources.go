@@ -50,10 +50,7 @@ func (r *repair) readSources() error {
 	case !hasOthers && !hasEnd && r.After == 0:
 		r.gap("the cluster's history lacks the last changes of epoch %s, which ended with a recovery or in another cluster", r.LostEpoch)
 	}
-	r.KnownUntil = othersEnd
-	if hasEnd || !hasOthers {
-		r.KnownUntil = r.loss.end()
-	}
+	r.KnownUntil = r.loss.last[base.Epoch].time // later epochs say nothing of the changes that this one has lost
 	if r.KnownUntil.IsZero() && base.Time != 0 && (hasEnd || r.reachesBase) {
 		r.KnownUntil = time.UnixMilli(base.Time).UTC()
 	}

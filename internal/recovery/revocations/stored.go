@@ -132,7 +132,7 @@ func (p *projectPlan) compareKeys(subjects []subject) error {
 		if d.until > p.now {
 			r.Description, r.changes[0].Until = r.Description+" at "+d.until.String(), new(d.until.String())
 		} else if key.Id == p.me.ApiKey.GetId() {
-			r.Problem = "this is your key: run the command with another"
+			r.Problem = "this is your key: run the command with another, such as one from remit recover key"
 		}
 	}
 	return err
