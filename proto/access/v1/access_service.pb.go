@@ -1108,7 +1108,10 @@ type ExplainResponse struct {
 	TypeError *TypeError `protobuf:"bytes,11,opt,name=type_error,json=typeError,proto3,oneof" json:"type_error,omitempty"`
 	// Set to true if a mapping feeds the project. The remedy for a denial is then a row, and not a
 	// grant, which would outlive the principal's rows.
-	HasMapping    *bool `protobuf:"varint,12,opt,name=has_mapping,json=hasMapping,proto3,oneof" json:"has_mapping,omitempty"`
+	HasMapping *bool `protobuf:"varint,12,opt,name=has_mapping,json=hasMapping,proto3,oneof" json:"has_mapping,omitempty"`
+	// The one cause of the denial. If both the principal and its actor are denied, it is the
+	// principal's.
+	Cause         *DenialCause `protobuf:"bytes,13,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1227,6 +1230,294 @@ func (x *ExplainResponse) GetHasMapping() bool {
 	return false
 }
 
+func (x *ExplainResponse) GetCause() *DenialCause {
+	if x != nil {
+		return x.Cause
+	}
+	return nil
+}
+
+// DenialCause is the one obstacle that best explains a denial. Removing it allows the check, or
+// reveals another cause.
+type DenialCause struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What the obstacle is. A code keeps its meaning, but later releases may add others.
+	//
+	// Names: NO_SUCH_PERMISSION, UNKNOWN_PRINCIPAL.
+	//
+	// Restrictions: STOPPED, DEACTIVATED, STOPPED_ON_RESOURCE, CLOSED, CONDITION_NOT_MET,
+	// REQUIREMENT_NOT_MET.
+	//
+	// Lost access: GRANT_EXPIRED, GRANT_REVOKED, MEMBERSHIP_EXPIRED, LEFT_GROUP, GROUP_DELETED,
+	// ROLE_CHANGED, ROLE_DELETED, PERMISSION_DELETED, UNLINKED.
+	//
+	// Otherwise: NOT_GRANTED.
+	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	// One sentence with display names, for support staff and logs. Do not show it to the denied user:
+	// it can name resources, groups and rules that are secret. Its wording may change.
+	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// The only part of an explanation that is safe to show to the denied user. It contains no name.
+	PublicMessage string `protobuf:"bytes,3,opt,name=public_message,json=publicMessage,proto3" json:"public_message,omitempty"`
+	// What the message is about.
+	Facts *CauseFacts `protobuf:"bytes,4,opt,name=facts,proto3" json:"facts,omitempty"`
+	// What would remove the obstacle: GRANT for a grant of facts.permission on facts.resource_uri,
+	// START for lifting the stop, or CHANGE_ROW if a mapping decides. Empty if none of them is
+	// appropriate. A request that omitted a part of its row may need none.
+	Remedy string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	// A sentence on what to do, if there is more to say than the remedy.
+	Advice        string `protobuf:"bytes,6,opt,name=advice,proto3" json:"advice,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DenialCause) Reset() {
+	*x = DenialCause{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DenialCause) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DenialCause) ProtoMessage() {}
+
+func (x *DenialCause) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DenialCause.ProtoReflect.Descriptor instead.
+func (*DenialCause) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *DenialCause) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *DenialCause) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *DenialCause) GetPublicMessage() string {
+	if x != nil {
+		return x.PublicMessage
+	}
+	return ""
+}
+
+func (x *DenialCause) GetFacts() *CauseFacts {
+	if x != nil {
+		return x.Facts
+	}
+	return nil
+}
+
+func (x *DenialCause) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
+func (x *DenialCause) GetAdvice() string {
+	if x != nil {
+		return x.Advice
+	}
+	return ""
+}
+
+// CauseFacts identifies what a cause is about. Fields that do not apply to its code, or that the
+// caller may not see, are empty.
+type CauseFacts struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The principal or actor that lacks the permission.
+	PrincipalId string `protobuf:"bytes,1,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
+	// Whether an anonymous user lacks it. If so, principal_id is empty.
+	Everyone bool `protobuf:"varint,2,opt,name=everyone,proto3" json:"everyone,omitempty"`
+	// Whether it is the actor that lacks it.
+	Actor bool `protobuf:"varint,3,opt,name=actor,proto3" json:"actor,omitempty"`
+	// The permission that is lacking: the requested one, or one that it requires. For a requirement
+	// with conditions or alternatives, the whole requirement as text.
+	Permission string `protobuf:"bytes,4,opt,name=permission,proto3" json:"permission,omitempty"`
+	// The resource on which it is lacking.
+	ResourceUri string `protobuf:"bytes,5,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// The permission that requires it, if it is not the requested one.
+	RequiredBy string `protobuf:"bytes,6,opt,name=required_by,json=requiredBy,proto3" json:"required_by,omitempty"`
+	// The resource of the obstacle: that of the stop or of the grant, the closed one, or the one that
+	// was unlinked.
+	On string `protobuf:"bytes,7,opt,name=on,proto3" json:"on,omitempty"`
+	// Whose grant or membership it is: the principal, or one of its groups. Empty for a grant to
+	// everyone.
+	Holder string `protobuf:"bytes,8,opt,name=holder,proto3" json:"holder,omitempty"`
+	// The group that the holder has left, or that was deleted.
+	Group string `protobuf:"bytes,9,opt,name=group,proto3" json:"group,omitempty"`
+	// The role that was granted, changed or deleted, or that has the condition.
+	Role string `protobuf:"bytes,10,opt,name=role,proto3" json:"role,omitempty"`
+	// With UNLINKED, the former parent.
+	ParentUri string `protobuf:"bytes,11,opt,name=parent_uri,json=parentUri,proto3" json:"parent_uri,omitempty"`
+	// With CONDITION_NOT_MET, the condition and the value that it tested.
+	Condition *UnmetCondition `protobuf:"bytes,12,opt,name=condition,proto3,oneof" json:"condition,omitempty"`
+	// With STOPPED_ON_RESOURCE, the stop.
+	Stop *ResourceStop `protobuf:"bytes,13,opt,name=stop,proto3,oneof" json:"stop,omitempty"`
+	// The name of the mapping that has placed the stop or closed the resource, if it has one.
+	Mapping string `protobuf:"bytes,14,opt,name=mapping,proto3" json:"mapping,omitempty"`
+	// The event that created the obstacle, with only that change.
+	Event         *v11.Event `protobuf:"bytes,15,opt,name=event,proto3,oneof" json:"event,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CauseFacts) Reset() {
+	*x = CauseFacts{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CauseFacts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CauseFacts) ProtoMessage() {}
+
+func (x *CauseFacts) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CauseFacts.ProtoReflect.Descriptor instead.
+func (*CauseFacts) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *CauseFacts) GetPrincipalId() string {
+	if x != nil {
+		return x.PrincipalId
+	}
+	return ""
+}
+
+func (x *CauseFacts) GetEveryone() bool {
+	if x != nil {
+		return x.Everyone
+	}
+	return false
+}
+
+func (x *CauseFacts) GetActor() bool {
+	if x != nil {
+		return x.Actor
+	}
+	return false
+}
+
+func (x *CauseFacts) GetPermission() string {
+	if x != nil {
+		return x.Permission
+	}
+	return ""
+}
+
+func (x *CauseFacts) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *CauseFacts) GetRequiredBy() string {
+	if x != nil {
+		return x.RequiredBy
+	}
+	return ""
+}
+
+func (x *CauseFacts) GetOn() string {
+	if x != nil {
+		return x.On
+	}
+	return ""
+}
+
+func (x *CauseFacts) GetHolder() string {
+	if x != nil {
+		return x.Holder
+	}
+	return ""
+}
+
+func (x *CauseFacts) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *CauseFacts) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *CauseFacts) GetParentUri() string {
+	if x != nil {
+		return x.ParentUri
+	}
+	return ""
+}
+
+func (x *CauseFacts) GetCondition() *UnmetCondition {
+	if x != nil {
+		return x.Condition
+	}
+	return nil
+}
+
+func (x *CauseFacts) GetStop() *ResourceStop {
+	if x != nil {
+		return x.Stop
+	}
+	return nil
+}
+
+func (x *CauseFacts) GetMapping() string {
+	if x != nil {
+		return x.Mapping
+	}
+	return ""
+}
+
+func (x *CauseFacts) GetEvent() *v11.Event {
+	if x != nil {
+		return x.Event
+	}
+	return nil
+}
+
 // Source is a grant that provides access.
 type Source struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1267,7 +1558,7 @@ type Source struct {
 
 func (x *Source) Reset() {
 	*x = Source{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[9]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1279,7 +1570,7 @@ func (x *Source) String() string {
 func (*Source) ProtoMessage() {}
 
 func (x *Source) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[9]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1292,7 +1583,7 @@ func (x *Source) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Source.ProtoReflect.Descriptor instead.
 func (*Source) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{9}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Source) GetResourceUri() string {
@@ -1373,7 +1664,7 @@ type Denial struct {
 	// If the permission does not exist, permissions in the project with similar names. This list and
 	// roles contain only what the caller is allowed to see.
 	SimilarPermissions []string `protobuf:"bytes,2,rep,name=similar_permissions,json=similarPermissions,proto3" json:"similar_permissions,omitempty"`
-	// If the principal has no grants, principals with similar names that do.
+	// If remit does not know the principal, principals with similar names that have grants.
 	SimilarPrincipals []string `protobuf:"bytes,3,rep,name=similar_principals,json=similarPrincipals,proto3" json:"similar_principals,omitempty"`
 	// Other resources on and below which the principal has the permission. See also
 	// held_conditionally and unmet_requirement.
@@ -1410,15 +1701,17 @@ type Denial struct {
 	// held_on then describe only the grants on and below this path.
 	SearchedBelow *string `protobuf:"bytes,14,opt,name=searched_below,json=searchedBelow,proto3,oneof" json:"searched_below,omitempty"`
 	// Set if the principal has the permission on the resources in held_on only in requests whose parents
-	// provide this required permission.
+	// provide this required permission, and this request does not meet it.
 	UnmetRequirement *string `protobuf:"bytes,15,opt,name=unmet_requirement,json=unmetRequirement,proto3,oneof" json:"unmet_requirement,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The cause of this denial.
+	Cause         *DenialCause `protobuf:"bytes,16,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Denial) Reset() {
 	*x = Denial{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[10]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1430,7 +1723,7 @@ func (x *Denial) String() string {
 func (*Denial) ProtoMessage() {}
 
 func (x *Denial) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[10]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1443,7 +1736,7 @@ func (x *Denial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Denial.ProtoReflect.Descriptor instead.
 func (*Denial) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{10}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Denial) GetReason() DenialReason {
@@ -1551,6 +1844,13 @@ func (x *Denial) GetUnmetRequirement() string {
 	return ""
 }
 
+func (x *Denial) GetCause() *DenialCause {
+	if x != nil {
+		return x.Cause
+	}
+	return nil
+}
+
 // ClosedParent is a closed resource that blocks inheritance through links.
 type ClosedParent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1565,7 +1865,7 @@ type ClosedParent struct {
 
 func (x *ClosedParent) Reset() {
 	*x = ClosedParent{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[11]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1577,7 +1877,7 @@ func (x *ClosedParent) String() string {
 func (*ClosedParent) ProtoMessage() {}
 
 func (x *ClosedParent) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[11]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1590,7 +1890,7 @@ func (x *ClosedParent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClosedParent.ProtoReflect.Descriptor instead.
 func (*ClosedParent) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{11}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ClosedParent) GetResourceUri() string {
@@ -1620,14 +1920,16 @@ type UnmetCondition struct {
 	// The name of the value that the condition tests.
 	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	// The value in the request. Unset if the request has none.
-	Value         *string `protobuf:"bytes,5,opt,name=value,proto3,oneof" json:"value,omitempty"`
+	Value *string `protobuf:"bytes,5,opt,name=value,proto3,oneof" json:"value,omitempty"`
+	// Why the request does not meet it, such as "amount is 600".
+	Failure       *string `protobuf:"bytes,6,opt,name=failure,proto3,oneof" json:"failure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UnmetCondition) Reset() {
 	*x = UnmetCondition{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[12]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1639,7 +1941,7 @@ func (x *UnmetCondition) String() string {
 func (*UnmetCondition) ProtoMessage() {}
 
 func (x *UnmetCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[12]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1652,7 +1954,7 @@ func (x *UnmetCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnmetCondition.ProtoReflect.Descriptor instead.
 func (*UnmetCondition) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{12}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *UnmetCondition) GetRole() *v11.NamedRecord {
@@ -1686,6 +1988,13 @@ func (x *UnmetCondition) GetName() string {
 func (x *UnmetCondition) GetValue() string {
 	if x != nil && x.Value != nil {
 		return *x.Value
+	}
+	return ""
+}
+
+func (x *UnmetCondition) GetFailure() string {
+	if x != nil && x.Failure != nil {
+		return *x.Failure
 	}
 	return ""
 }
@@ -1745,13 +2054,16 @@ type ListHoldersRequest struct {
 	// Without include_below, omit the exceptions below the resource. The holders are then exact only
 	// for the resource itself.
 	OmitStopsBelow bool `protobuf:"varint,19,opt,name=omit_stops_below,json=omitStopsBelow,proto3" json:"omit_stops_below,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// List only principals whose ID starts with this, such as "user:". Grants to everyone and
+	// unresolved_groups are still listed, since such principals can have access through them.
+	PrincipalPrefix string `protobuf:"bytes,20,opt,name=principal_prefix,json=principalPrefix,proto3" json:"principal_prefix,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ListHoldersRequest) Reset() {
 	*x = ListHoldersRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[13]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1763,7 +2075,7 @@ func (x *ListHoldersRequest) String() string {
 func (*ListHoldersRequest) ProtoMessage() {}
 
 func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[13]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1776,7 +2088,7 @@ func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersRequest.ProtoReflect.Descriptor instead.
 func (*ListHoldersRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{13}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListHoldersRequest) GetProjectName() string {
@@ -1912,6 +2224,13 @@ func (x *ListHoldersRequest) GetOmitStopsBelow() bool {
 	return false
 }
 
+func (x *ListHoldersRequest) GetPrincipalPrefix() string {
+	if x != nil {
+		return x.PrincipalPrefix
+	}
+	return ""
+}
+
 // ListHoldersResponse is one page of holders.
 type ListHoldersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1956,13 +2275,15 @@ type ListHoldersResponse struct {
 	// The same without resource types: the permission has requirements, which a principal that is not
 	// listed can meet through the parents that a check sends.
 	DependsOnParents *bool `protobuf:"varint,16,opt,name=depends_on_parents,json=dependsOnParents,proto3,oneof" json:"depends_on_parents,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The prefix to which the list is limited. An older node ignores it, and leaves this unset.
+	PrincipalPrefix *string `protobuf:"bytes,17,opt,name=principal_prefix,json=principalPrefix,proto3,oneof" json:"principal_prefix,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ListHoldersResponse) Reset() {
 	*x = ListHoldersResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[14]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1974,7 +2295,7 @@ func (x *ListHoldersResponse) String() string {
 func (*ListHoldersResponse) ProtoMessage() {}
 
 func (x *ListHoldersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[14]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1987,7 +2308,7 @@ func (x *ListHoldersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersResponse.ProtoReflect.Descriptor instead.
 func (*ListHoldersResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{14}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListHoldersResponse) GetHolders() []*Holder {
@@ -2102,6 +2423,13 @@ func (x *ListHoldersResponse) GetDependsOnParents() bool {
 	return false
 }
 
+func (x *ListHoldersResponse) GetPrincipalPrefix() string {
+	if x != nil && x.PrincipalPrefix != nil {
+		return *x.PrincipalPrefix
+	}
+	return ""
+}
+
 // Holder is a principal that has the permission on a resource.
 type Holder struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2132,7 +2460,7 @@ type Holder struct {
 
 func (x *Holder) Reset() {
 	*x = Holder{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[15]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2144,7 +2472,7 @@ func (x *Holder) String() string {
 func (*Holder) ProtoMessage() {}
 
 func (x *Holder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[15]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2157,7 +2485,7 @@ func (x *Holder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holder.ProtoReflect.Descriptor instead.
 func (*Holder) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{15}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Holder) GetPrincipalId() string {
@@ -2274,7 +2602,7 @@ type ListResourcesRequest struct {
 
 func (x *ListResourcesRequest) Reset() {
 	*x = ListResourcesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[16]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2286,7 +2614,7 @@ func (x *ListResourcesRequest) String() string {
 func (*ListResourcesRequest) ProtoMessage() {}
 
 func (x *ListResourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[16]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2299,7 +2627,7 @@ func (x *ListResourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResourcesRequest.ProtoReflect.Descriptor instead.
 func (*ListResourcesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{16}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListResourcesRequest) GetProjectName() string {
@@ -2460,7 +2788,7 @@ type ListResourcesResponse struct {
 
 func (x *ListResourcesResponse) Reset() {
 	*x = ListResourcesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[17]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2472,7 +2800,7 @@ func (x *ListResourcesResponse) String() string {
 func (*ListResourcesResponse) ProtoMessage() {}
 
 func (x *ListResourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[17]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2485,7 +2813,7 @@ func (x *ListResourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResourcesResponse.ProtoReflect.Descriptor instead.
 func (*ListResourcesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{17}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListResourcesResponse) GetResourceUris() []string {
@@ -2586,7 +2914,7 @@ type ListHeldPermissionsRequest struct {
 
 func (x *ListHeldPermissionsRequest) Reset() {
 	*x = ListHeldPermissionsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[18]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2598,7 +2926,7 @@ func (x *ListHeldPermissionsRequest) String() string {
 func (*ListHeldPermissionsRequest) ProtoMessage() {}
 
 func (x *ListHeldPermissionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[18]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2611,7 +2939,7 @@ func (x *ListHeldPermissionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHeldPermissionsRequest.ProtoReflect.Descriptor instead.
 func (*ListHeldPermissionsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{18}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListHeldPermissionsRequest) GetProjectName() string {
@@ -2706,7 +3034,7 @@ type ListHeldPermissionsResponse struct {
 
 func (x *ListHeldPermissionsResponse) Reset() {
 	*x = ListHeldPermissionsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[19]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2718,7 +3046,7 @@ func (x *ListHeldPermissionsResponse) String() string {
 func (*ListHeldPermissionsResponse) ProtoMessage() {}
 
 func (x *ListHeldPermissionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[19]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2731,7 +3059,7 @@ func (x *ListHeldPermissionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHeldPermissionsResponse.ProtoReflect.Descriptor instead.
 func (*ListHeldPermissionsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{19}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListHeldPermissionsResponse) GetPermissions() []string {
@@ -2772,7 +3100,7 @@ type DescribeGrantsRequest struct {
 
 func (x *DescribeGrantsRequest) Reset() {
 	*x = DescribeGrantsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[20]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2784,7 +3112,7 @@ func (x *DescribeGrantsRequest) String() string {
 func (*DescribeGrantsRequest) ProtoMessage() {}
 
 func (x *DescribeGrantsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[20]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2797,7 +3125,7 @@ func (x *DescribeGrantsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGrantsRequest.ProtoReflect.Descriptor instead.
 func (*DescribeGrantsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{20}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DescribeGrantsRequest) GetProjectName() string {
@@ -2846,7 +3174,7 @@ type GrantName struct {
 
 func (x *GrantName) Reset() {
 	*x = GrantName{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[21]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2858,7 +3186,7 @@ func (x *GrantName) String() string {
 func (*GrantName) ProtoMessage() {}
 
 func (x *GrantName) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[21]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2871,7 +3199,7 @@ func (x *GrantName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantName.ProtoReflect.Descriptor instead.
 func (*GrantName) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{21}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GrantName) GetPrincipalId() string {
@@ -2923,7 +3251,7 @@ type DescribeGrantsResponse struct {
 
 func (x *DescribeGrantsResponse) Reset() {
 	*x = DescribeGrantsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[22]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2935,7 +3263,7 @@ func (x *DescribeGrantsResponse) String() string {
 func (*DescribeGrantsResponse) ProtoMessage() {}
 
 func (x *DescribeGrantsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[22]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2948,7 +3276,7 @@ func (x *DescribeGrantsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGrantsResponse.ProtoReflect.Descriptor instead.
 func (*DescribeGrantsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{22}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DescribeGrantsResponse) GetGrants() []*GrantDescription {
@@ -3005,7 +3333,7 @@ type GrantDescription struct {
 
 func (x *GrantDescription) Reset() {
 	*x = GrantDescription{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[23]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3017,7 +3345,7 @@ func (x *GrantDescription) String() string {
 func (*GrantDescription) ProtoMessage() {}
 
 func (x *GrantDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[23]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3030,7 +3358,7 @@ func (x *GrantDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantDescription.ProtoReflect.Descriptor instead.
 func (*GrantDescription) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{23}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GrantDescription) GetGranted() *v11.Event {
@@ -3083,7 +3411,7 @@ type SearchRequest struct {
 
 func (x *SearchRequest) Reset() {
 	*x = SearchRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[24]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3095,7 +3423,7 @@ func (x *SearchRequest) String() string {
 func (*SearchRequest) ProtoMessage() {}
 
 func (x *SearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[24]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3108,7 +3436,7 @@ func (x *SearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRequest.ProtoReflect.Descriptor instead.
 func (*SearchRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{24}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SearchRequest) GetProjectName() string {
@@ -3186,7 +3514,7 @@ type SearchResponse struct {
 
 func (x *SearchResponse) Reset() {
 	*x = SearchResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[25]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3198,7 +3526,7 @@ func (x *SearchResponse) String() string {
 func (*SearchResponse) ProtoMessage() {}
 
 func (x *SearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[25]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3211,7 +3539,7 @@ func (x *SearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchResponse.ProtoReflect.Descriptor instead.
 func (*SearchResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{25}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SearchResponse) GetPrincipals() []string {
@@ -3313,7 +3641,7 @@ type ListChildResourcesRequest struct {
 
 func (x *ListChildResourcesRequest) Reset() {
 	*x = ListChildResourcesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[26]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3325,7 +3653,7 @@ func (x *ListChildResourcesRequest) String() string {
 func (*ListChildResourcesRequest) ProtoMessage() {}
 
 func (x *ListChildResourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[26]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3338,7 +3666,7 @@ func (x *ListChildResourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChildResourcesRequest.ProtoReflect.Descriptor instead.
 func (*ListChildResourcesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{26}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListChildResourcesRequest) GetProjectName() string {
@@ -3398,7 +3726,7 @@ type ListChildResourcesResponse struct {
 
 func (x *ListChildResourcesResponse) Reset() {
 	*x = ListChildResourcesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[27]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3410,7 +3738,7 @@ func (x *ListChildResourcesResponse) String() string {
 func (*ListChildResourcesResponse) ProtoMessage() {}
 
 func (x *ListChildResourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[27]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3423,7 +3751,7 @@ func (x *ListChildResourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChildResourcesResponse.ProtoReflect.Descriptor instead.
 func (*ListChildResourcesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListChildResourcesResponse) GetResourceUris() []string {
@@ -3467,7 +3795,7 @@ type ListEndingsRequest struct {
 
 func (x *ListEndingsRequest) Reset() {
 	*x = ListEndingsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[28]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3479,7 +3807,7 @@ func (x *ListEndingsRequest) String() string {
 func (*ListEndingsRequest) ProtoMessage() {}
 
 func (x *ListEndingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[28]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3492,7 +3820,7 @@ func (x *ListEndingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEndingsRequest.ProtoReflect.Descriptor instead.
 func (*ListEndingsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListEndingsRequest) GetProjectName() string {
@@ -3545,7 +3873,7 @@ type ListEndingsResponse struct {
 
 func (x *ListEndingsResponse) Reset() {
 	*x = ListEndingsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[29]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3557,7 +3885,7 @@ func (x *ListEndingsResponse) String() string {
 func (*ListEndingsResponse) ProtoMessage() {}
 
 func (x *ListEndingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[29]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3570,7 +3898,7 @@ func (x *ListEndingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEndingsResponse.ProtoReflect.Descriptor instead.
 func (*ListEndingsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListEndingsResponse) GetEndings() []*Ending {
@@ -3619,7 +3947,7 @@ type Ending struct {
 
 func (x *Ending) Reset() {
 	*x = Ending{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[30]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3631,7 +3959,7 @@ func (x *Ending) String() string {
 func (*Ending) ProtoMessage() {}
 
 func (x *Ending) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[30]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3644,7 +3972,7 @@ func (x *Ending) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ending.ProtoReflect.Descriptor instead.
 func (*Ending) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Ending) GetUntil() *timestamppb.Timestamp {
@@ -3728,7 +4056,7 @@ type SignReviewRequest struct {
 
 func (x *SignReviewRequest) Reset() {
 	*x = SignReviewRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[31]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3740,7 +4068,7 @@ func (x *SignReviewRequest) String() string {
 func (*SignReviewRequest) ProtoMessage() {}
 
 func (x *SignReviewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[31]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3753,7 +4081,7 @@ func (x *SignReviewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignReviewRequest.ProtoReflect.Descriptor instead.
 func (*SignReviewRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{31}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SignReviewRequest) GetProjectName() string {
@@ -3816,7 +4144,7 @@ type SignReviewResponse struct {
 
 func (x *SignReviewResponse) Reset() {
 	*x = SignReviewResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[32]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3828,7 +4156,7 @@ func (x *SignReviewResponse) String() string {
 func (*SignReviewResponse) ProtoMessage() {}
 
 func (x *SignReviewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[32]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3841,7 +4169,7 @@ func (x *SignReviewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignReviewResponse.ProtoReflect.Descriptor instead.
 func (*SignReviewResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SignReviewResponse) GetToken() string {
@@ -3869,7 +4197,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[33]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3881,7 +4209,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[33]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3894,7 +4222,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{33}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Group) GetName() string {
@@ -3944,7 +4272,7 @@ type CreateGroupRequest struct {
 
 func (x *CreateGroupRequest) Reset() {
 	*x = CreateGroupRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[34]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3956,7 +4284,7 @@ func (x *CreateGroupRequest) String() string {
 func (*CreateGroupRequest) ProtoMessage() {}
 
 func (x *CreateGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[34]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3969,7 +4297,7 @@ func (x *CreateGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGroupRequest.ProtoReflect.Descriptor instead.
 func (*CreateGroupRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{34}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CreateGroupRequest) GetProjectName() string {
@@ -4022,7 +4350,7 @@ type CreateGroupResponse struct {
 
 func (x *CreateGroupResponse) Reset() {
 	*x = CreateGroupResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[35]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4034,7 +4362,7 @@ func (x *CreateGroupResponse) String() string {
 func (*CreateGroupResponse) ProtoMessage() {}
 
 func (x *CreateGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[35]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4047,7 +4375,7 @@ func (x *CreateGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGroupResponse.ProtoReflect.Descriptor instead.
 func (*CreateGroupResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{35}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CreateGroupResponse) GetGroup() *Group {
@@ -4088,7 +4416,7 @@ type GetGroupRequest struct {
 
 func (x *GetGroupRequest) Reset() {
 	*x = GetGroupRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[36]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4100,7 +4428,7 @@ func (x *GetGroupRequest) String() string {
 func (*GetGroupRequest) ProtoMessage() {}
 
 func (x *GetGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[36]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4113,7 +4441,7 @@ func (x *GetGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetGroupRequest.ProtoReflect.Descriptor instead.
 func (*GetGroupRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{36}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *GetGroupRequest) GetProjectName() string {
@@ -4157,7 +4485,7 @@ type GetGroupResponse struct {
 
 func (x *GetGroupResponse) Reset() {
 	*x = GetGroupResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[37]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4169,7 +4497,7 @@ func (x *GetGroupResponse) String() string {
 func (*GetGroupResponse) ProtoMessage() {}
 
 func (x *GetGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[37]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4182,7 +4510,7 @@ func (x *GetGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetGroupResponse.ProtoReflect.Descriptor instead.
 func (*GetGroupResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{37}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *GetGroupResponse) GetGroup() *Group {
@@ -4216,7 +4544,7 @@ type DeleteGroupRequest struct {
 
 func (x *DeleteGroupRequest) Reset() {
 	*x = DeleteGroupRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[38]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4228,7 +4556,7 @@ func (x *DeleteGroupRequest) String() string {
 func (*DeleteGroupRequest) ProtoMessage() {}
 
 func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[38]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4241,7 +4569,7 @@ func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupRequest.ProtoReflect.Descriptor instead.
 func (*DeleteGroupRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{38}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *DeleteGroupRequest) GetProjectName() string {
@@ -4285,7 +4613,7 @@ type DeleteGroupResponse struct {
 
 func (x *DeleteGroupResponse) Reset() {
 	*x = DeleteGroupResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[39]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4297,7 +4625,7 @@ func (x *DeleteGroupResponse) String() string {
 func (*DeleteGroupResponse) ProtoMessage() {}
 
 func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[39]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4310,7 +4638,7 @@ func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupResponse.ProtoReflect.Descriptor instead.
 func (*DeleteGroupResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{39}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *DeleteGroupResponse) GetToken() string {
@@ -4347,7 +4675,7 @@ type ListGroupsRequest struct {
 
 func (x *ListGroupsRequest) Reset() {
 	*x = ListGroupsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[40]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4359,7 +4687,7 @@ func (x *ListGroupsRequest) String() string {
 func (*ListGroupsRequest) ProtoMessage() {}
 
 func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[40]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4372,7 +4700,7 @@ func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{40}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ListGroupsRequest) GetProjectName() string {
@@ -4425,7 +4753,7 @@ type ListGroupsResponse struct {
 
 func (x *ListGroupsResponse) Reset() {
 	*x = ListGroupsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[41]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4437,7 +4765,7 @@ func (x *ListGroupsResponse) String() string {
 func (*ListGroupsResponse) ProtoMessage() {}
 
 func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[41]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4450,7 +4778,7 @@ func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{41}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ListGroupsResponse) GetGroups() []*Group {
@@ -4494,7 +4822,7 @@ type AddGroupMembersRequest struct {
 
 func (x *AddGroupMembersRequest) Reset() {
 	*x = AddGroupMembersRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[42]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4506,7 +4834,7 @@ func (x *AddGroupMembersRequest) String() string {
 func (*AddGroupMembersRequest) ProtoMessage() {}
 
 func (x *AddGroupMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[42]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4519,7 +4847,7 @@ func (x *AddGroupMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddGroupMembersRequest.ProtoReflect.Descriptor instead.
 func (*AddGroupMembersRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{42}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *AddGroupMembersRequest) GetProjectName() string {
@@ -4576,7 +4904,7 @@ type AddGroupMembersResponse struct {
 
 func (x *AddGroupMembersResponse) Reset() {
 	*x = AddGroupMembersResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[43]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4588,7 +4916,7 @@ func (x *AddGroupMembersResponse) String() string {
 func (*AddGroupMembersResponse) ProtoMessage() {}
 
 func (x *AddGroupMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[43]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4601,7 +4929,7 @@ func (x *AddGroupMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddGroupMembersResponse.ProtoReflect.Descriptor instead.
 func (*AddGroupMembersResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{43}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *AddGroupMembersResponse) GetAdded() int32 {
@@ -4651,7 +4979,7 @@ type RemoveGroupMembersRequest struct {
 
 func (x *RemoveGroupMembersRequest) Reset() {
 	*x = RemoveGroupMembersRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[44]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4663,7 +4991,7 @@ func (x *RemoveGroupMembersRequest) String() string {
 func (*RemoveGroupMembersRequest) ProtoMessage() {}
 
 func (x *RemoveGroupMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[44]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4676,7 +5004,7 @@ func (x *RemoveGroupMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveGroupMembersRequest.ProtoReflect.Descriptor instead.
 func (*RemoveGroupMembersRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{44}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RemoveGroupMembersRequest) GetProjectName() string {
@@ -4731,7 +5059,7 @@ type RemoveGroupMembersResponse struct {
 
 func (x *RemoveGroupMembersResponse) Reset() {
 	*x = RemoveGroupMembersResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[45]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4743,7 +5071,7 @@ func (x *RemoveGroupMembersResponse) String() string {
 func (*RemoveGroupMembersResponse) ProtoMessage() {}
 
 func (x *RemoveGroupMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[45]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4756,7 +5084,7 @@ func (x *RemoveGroupMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveGroupMembersResponse.ProtoReflect.Descriptor instead.
 func (*RemoveGroupMembersResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{45}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RemoveGroupMembersResponse) GetRemoved() int32 {
@@ -4808,7 +5136,7 @@ type ListGroupMembersRequest struct {
 
 func (x *ListGroupMembersRequest) Reset() {
 	*x = ListGroupMembersRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[46]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4820,7 +5148,7 @@ func (x *ListGroupMembersRequest) String() string {
 func (*ListGroupMembersRequest) ProtoMessage() {}
 
 func (x *ListGroupMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[46]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4833,7 +5161,7 @@ func (x *ListGroupMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListGroupMembersRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{46}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ListGroupMembersRequest) GetProjectName() string {
@@ -4893,7 +5221,7 @@ type ListGroupMembersResponse struct {
 
 func (x *ListGroupMembersResponse) Reset() {
 	*x = ListGroupMembersResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[47]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4905,7 +5233,7 @@ func (x *ListGroupMembersResponse) String() string {
 func (*ListGroupMembersResponse) ProtoMessage() {}
 
 func (x *ListGroupMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[47]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4918,7 +5246,7 @@ func (x *ListGroupMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListGroupMembersResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{47}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ListGroupMembersResponse) GetMembers() []*Membership {
@@ -4957,7 +5285,7 @@ type Membership struct {
 
 func (x *Membership) Reset() {
 	*x = Membership{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[48]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4969,7 +5297,7 @@ func (x *Membership) String() string {
 func (*Membership) ProtoMessage() {}
 
 func (x *Membership) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[48]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4982,7 +5310,7 @@ func (x *Membership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Membership.ProtoReflect.Descriptor instead.
 func (*Membership) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{48}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Membership) GetPrincipalId() string {
@@ -5030,7 +5358,7 @@ type SetRoleConditionsRequest struct {
 
 func (x *SetRoleConditionsRequest) Reset() {
 	*x = SetRoleConditionsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[49]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5042,7 +5370,7 @@ func (x *SetRoleConditionsRequest) String() string {
 func (*SetRoleConditionsRequest) ProtoMessage() {}
 
 func (x *SetRoleConditionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[49]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5055,7 +5383,7 @@ func (x *SetRoleConditionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleConditionsRequest.ProtoReflect.Descriptor instead.
 func (*SetRoleConditionsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{49}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SetRoleConditionsRequest) GetProjectName() string {
@@ -5117,7 +5445,7 @@ type SetRoleConditionsResponse struct {
 
 func (x *SetRoleConditionsResponse) Reset() {
 	*x = SetRoleConditionsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[50]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5129,7 +5457,7 @@ func (x *SetRoleConditionsResponse) String() string {
 func (*SetRoleConditionsResponse) ProtoMessage() {}
 
 func (x *SetRoleConditionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[50]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5142,7 +5470,7 @@ func (x *SetRoleConditionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleConditionsResponse.ProtoReflect.Descriptor instead.
 func (*SetRoleConditionsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{50}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SetRoleConditionsResponse) GetRole() *v1.Role {
@@ -5191,7 +5519,7 @@ type StopPrincipalRequest struct {
 
 func (x *StopPrincipalRequest) Reset() {
 	*x = StopPrincipalRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[51]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5203,7 +5531,7 @@ func (x *StopPrincipalRequest) String() string {
 func (*StopPrincipalRequest) ProtoMessage() {}
 
 func (x *StopPrincipalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[51]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5216,7 +5544,7 @@ func (x *StopPrincipalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopPrincipalRequest.ProtoReflect.Descriptor instead.
 func (*StopPrincipalRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{51}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *StopPrincipalRequest) GetProjectName() string {
@@ -5268,7 +5596,7 @@ type StopPrincipalResponse struct {
 
 func (x *StopPrincipalResponse) Reset() {
 	*x = StopPrincipalResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[52]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5280,7 +5608,7 @@ func (x *StopPrincipalResponse) String() string {
 func (*StopPrincipalResponse) ProtoMessage() {}
 
 func (x *StopPrincipalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[52]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5293,7 +5621,7 @@ func (x *StopPrincipalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopPrincipalResponse.ProtoReflect.Descriptor instead.
 func (*StopPrincipalResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{52}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *StopPrincipalResponse) GetChanged() bool {
@@ -5351,7 +5679,7 @@ type StopReceipt struct {
 
 func (x *StopReceipt) Reset() {
 	*x = StopReceipt{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[53]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5363,7 +5691,7 @@ func (x *StopReceipt) String() string {
 func (*StopReceipt) ProtoMessage() {}
 
 func (x *StopReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[53]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5376,7 +5704,7 @@ func (x *StopReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopReceipt.ProtoReflect.Descriptor instead.
 func (*StopReceipt) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{53}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *StopReceipt) GetNodeId() string {
@@ -5424,7 +5752,7 @@ type StartPrincipalRequest struct {
 
 func (x *StartPrincipalRequest) Reset() {
 	*x = StartPrincipalRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[54]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5436,7 +5764,7 @@ func (x *StartPrincipalRequest) String() string {
 func (*StartPrincipalRequest) ProtoMessage() {}
 
 func (x *StartPrincipalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[54]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5449,7 +5777,7 @@ func (x *StartPrincipalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartPrincipalRequest.ProtoReflect.Descriptor instead.
 func (*StartPrincipalRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{54}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *StartPrincipalRequest) GetProjectName() string {
@@ -5495,7 +5823,7 @@ type StartPrincipalResponse struct {
 
 func (x *StartPrincipalResponse) Reset() {
 	*x = StartPrincipalResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[55]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5507,7 +5835,7 @@ func (x *StartPrincipalResponse) String() string {
 func (*StartPrincipalResponse) ProtoMessage() {}
 
 func (x *StartPrincipalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[55]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5520,7 +5848,7 @@ func (x *StartPrincipalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartPrincipalResponse.ProtoReflect.Descriptor instead.
 func (*StartPrincipalResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{55}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *StartPrincipalResponse) GetChanged() bool {
@@ -5561,7 +5889,7 @@ type ListStoppedPrincipalsRequest struct {
 
 func (x *ListStoppedPrincipalsRequest) Reset() {
 	*x = ListStoppedPrincipalsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[56]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5573,7 +5901,7 @@ func (x *ListStoppedPrincipalsRequest) String() string {
 func (*ListStoppedPrincipalsRequest) ProtoMessage() {}
 
 func (x *ListStoppedPrincipalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[56]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5586,7 +5914,7 @@ func (x *ListStoppedPrincipalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStoppedPrincipalsRequest.ProtoReflect.Descriptor instead.
 func (*ListStoppedPrincipalsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{56}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ListStoppedPrincipalsRequest) GetProjectName() string {
@@ -5632,7 +5960,7 @@ type ListStoppedPrincipalsResponse struct {
 
 func (x *ListStoppedPrincipalsResponse) Reset() {
 	*x = ListStoppedPrincipalsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5644,7 +5972,7 @@ func (x *ListStoppedPrincipalsResponse) String() string {
 func (*ListStoppedPrincipalsResponse) ProtoMessage() {}
 
 func (x *ListStoppedPrincipalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5657,7 +5985,7 @@ func (x *ListStoppedPrincipalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStoppedPrincipalsResponse.ProtoReflect.Descriptor instead.
 func (*ListStoppedPrincipalsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{57}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ListStoppedPrincipalsResponse) GetPrincipalIds() []string {
@@ -5707,7 +6035,7 @@ type CreateScopedRoleRequest struct {
 
 func (x *CreateScopedRoleRequest) Reset() {
 	*x = CreateScopedRoleRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5719,7 +6047,7 @@ func (x *CreateScopedRoleRequest) String() string {
 func (*CreateScopedRoleRequest) ProtoMessage() {}
 
 func (x *CreateScopedRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5732,7 +6060,7 @@ func (x *CreateScopedRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateScopedRoleRequest.ProtoReflect.Descriptor instead.
 func (*CreateScopedRoleRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{58}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *CreateScopedRoleRequest) GetProjectName() string {
@@ -5806,7 +6134,7 @@ type CreateScopedRoleResponse struct {
 
 func (x *CreateScopedRoleResponse) Reset() {
 	*x = CreateScopedRoleResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5818,7 +6146,7 @@ func (x *CreateScopedRoleResponse) String() string {
 func (*CreateScopedRoleResponse) ProtoMessage() {}
 
 func (x *CreateScopedRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5831,7 +6159,7 @@ func (x *CreateScopedRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateScopedRoleResponse.ProtoReflect.Descriptor instead.
 func (*CreateScopedRoleResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{59}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *CreateScopedRoleResponse) GetRole() *v1.Role {
@@ -5876,7 +6204,7 @@ type ListScopedRolesRequest struct {
 
 func (x *ListScopedRolesRequest) Reset() {
 	*x = ListScopedRolesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5888,7 +6216,7 @@ func (x *ListScopedRolesRequest) String() string {
 func (*ListScopedRolesRequest) ProtoMessage() {}
 
 func (x *ListScopedRolesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5901,7 +6229,7 @@ func (x *ListScopedRolesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScopedRolesRequest.ProtoReflect.Descriptor instead.
 func (*ListScopedRolesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{60}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ListScopedRolesRequest) GetProjectName() string {
@@ -5961,7 +6289,7 @@ type ListScopedRolesResponse struct {
 
 func (x *ListScopedRolesResponse) Reset() {
 	*x = ListScopedRolesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5973,7 +6301,7 @@ func (x *ListScopedRolesResponse) String() string {
 func (*ListScopedRolesResponse) ProtoMessage() {}
 
 func (x *ListScopedRolesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5986,7 +6314,7 @@ func (x *ListScopedRolesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScopedRolesResponse.ProtoReflect.Descriptor instead.
 func (*ListScopedRolesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{61}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ListScopedRolesResponse) GetRoles() []*v1.Role {
@@ -6032,7 +6360,7 @@ type CreateScopedGroupRequest struct {
 
 func (x *CreateScopedGroupRequest) Reset() {
 	*x = CreateScopedGroupRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6044,7 +6372,7 @@ func (x *CreateScopedGroupRequest) String() string {
 func (*CreateScopedGroupRequest) ProtoMessage() {}
 
 func (x *CreateScopedGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6057,7 +6385,7 @@ func (x *CreateScopedGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateScopedGroupRequest.ProtoReflect.Descriptor instead.
 func (*CreateScopedGroupRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{62}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *CreateScopedGroupRequest) GetProjectName() string {
@@ -6117,7 +6445,7 @@ type CreateScopedGroupResponse struct {
 
 func (x *CreateScopedGroupResponse) Reset() {
 	*x = CreateScopedGroupResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6129,7 +6457,7 @@ func (x *CreateScopedGroupResponse) String() string {
 func (*CreateScopedGroupResponse) ProtoMessage() {}
 
 func (x *CreateScopedGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6142,7 +6470,7 @@ func (x *CreateScopedGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateScopedGroupResponse.ProtoReflect.Descriptor instead.
 func (*CreateScopedGroupResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{63}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *CreateScopedGroupResponse) GetGroup() *Group {
@@ -6187,7 +6515,7 @@ type ListScopedGroupsRequest struct {
 
 func (x *ListScopedGroupsRequest) Reset() {
 	*x = ListScopedGroupsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6199,7 +6527,7 @@ func (x *ListScopedGroupsRequest) String() string {
 func (*ListScopedGroupsRequest) ProtoMessage() {}
 
 func (x *ListScopedGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6212,7 +6540,7 @@ func (x *ListScopedGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScopedGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListScopedGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{64}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ListScopedGroupsRequest) GetProjectName() string {
@@ -6272,7 +6600,7 @@ type ListScopedGroupsResponse struct {
 
 func (x *ListScopedGroupsResponse) Reset() {
 	*x = ListScopedGroupsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6284,7 +6612,7 @@ func (x *ListScopedGroupsResponse) String() string {
 func (*ListScopedGroupsResponse) ProtoMessage() {}
 
 func (x *ListScopedGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6297,7 +6625,7 @@ func (x *ListScopedGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScopedGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListScopedGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{65}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ListScopedGroupsResponse) GetGroups() []*Group {
@@ -6338,7 +6666,7 @@ type DescribeResourcesRequest struct {
 
 func (x *DescribeResourcesRequest) Reset() {
 	*x = DescribeResourcesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6350,7 +6678,7 @@ func (x *DescribeResourcesRequest) String() string {
 func (*DescribeResourcesRequest) ProtoMessage() {}
 
 func (x *DescribeResourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6363,7 +6691,7 @@ func (x *DescribeResourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResourcesRequest.ProtoReflect.Descriptor instead.
 func (*DescribeResourcesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{66}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *DescribeResourcesRequest) GetProjectName() string {
@@ -6407,7 +6735,7 @@ type DescribeResourcesResponse struct {
 
 func (x *DescribeResourcesResponse) Reset() {
 	*x = DescribeResourcesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6419,7 +6747,7 @@ func (x *DescribeResourcesResponse) String() string {
 func (*DescribeResourcesResponse) ProtoMessage() {}
 
 func (x *DescribeResourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6432,7 +6760,7 @@ func (x *DescribeResourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResourcesResponse.ProtoReflect.Descriptor instead.
 func (*DescribeResourcesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{67}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *DescribeResourcesResponse) GetResources() []*Resource {
@@ -6466,7 +6794,7 @@ type Resource struct {
 
 func (x *Resource) Reset() {
 	*x = Resource{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6478,7 +6806,7 @@ func (x *Resource) String() string {
 func (*Resource) ProtoMessage() {}
 
 func (x *Resource) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6491,7 +6819,7 @@ func (x *Resource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resource.ProtoReflect.Descriptor instead.
 func (*Resource) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{68}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Resource) GetResourceUri() string {
@@ -6546,7 +6874,7 @@ type ListLinksRequest struct {
 
 func (x *ListLinksRequest) Reset() {
 	*x = ListLinksRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6558,7 +6886,7 @@ func (x *ListLinksRequest) String() string {
 func (*ListLinksRequest) ProtoMessage() {}
 
 func (x *ListLinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6571,7 +6899,7 @@ func (x *ListLinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLinksRequest.ProtoReflect.Descriptor instead.
 func (*ListLinksRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{69}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ListLinksRequest) GetProjectName() string {
@@ -6638,7 +6966,7 @@ type ListLinksResponse struct {
 
 func (x *ListLinksResponse) Reset() {
 	*x = ListLinksResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[70]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6650,7 +6978,7 @@ func (x *ListLinksResponse) String() string {
 func (*ListLinksResponse) ProtoMessage() {}
 
 func (x *ListLinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[70]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6663,7 +6991,7 @@ func (x *ListLinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLinksResponse.ProtoReflect.Descriptor instead.
 func (*ListLinksResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{70}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ListLinksResponse) GetLinks() []*v1.Link {
@@ -6736,7 +7064,7 @@ type GetListFilterRequest struct {
 
 func (x *GetListFilterRequest) Reset() {
 	*x = GetListFilterRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[71]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6748,7 +7076,7 @@ func (x *GetListFilterRequest) String() string {
 func (*GetListFilterRequest) ProtoMessage() {}
 
 func (x *GetListFilterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[71]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6761,7 +7089,7 @@ func (x *GetListFilterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetListFilterRequest.ProtoReflect.Descriptor instead.
 func (*GetListFilterRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{71}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *GetListFilterRequest) GetProjectName() string {
@@ -6891,7 +7219,7 @@ type GetListFilterResponse struct {
 
 func (x *GetListFilterResponse) Reset() {
 	*x = GetListFilterResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[72]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6903,7 +7231,7 @@ func (x *GetListFilterResponse) String() string {
 func (*GetListFilterResponse) ProtoMessage() {}
 
 func (x *GetListFilterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[72]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6916,7 +7244,7 @@ func (x *GetListFilterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetListFilterResponse.ProtoReflect.Descriptor instead.
 func (*GetListFilterResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{72}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *GetListFilterResponse) GetFilter() *Expression {
@@ -6972,7 +7300,7 @@ type Expression struct {
 
 func (x *Expression) Reset() {
 	*x = Expression{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[73]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6984,7 +7312,7 @@ func (x *Expression) String() string {
 func (*Expression) ProtoMessage() {}
 
 func (x *Expression) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[73]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6997,7 +7325,7 @@ func (x *Expression) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expression.ProtoReflect.Descriptor instead.
 func (*Expression) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{73}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Expression) GetOperator() Operator {
@@ -7041,7 +7369,7 @@ type Column struct {
 
 func (x *Column) Reset() {
 	*x = Column{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[74]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7053,7 +7381,7 @@ func (x *Column) String() string {
 func (*Column) ProtoMessage() {}
 
 func (x *Column) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[74]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7066,7 +7394,7 @@ func (x *Column) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Column.ProtoReflect.Descriptor instead.
 func (*Column) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{74}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Column) GetName() string {
@@ -7109,7 +7437,7 @@ type UpdatePermissionRulesRequest struct {
 
 func (x *UpdatePermissionRulesRequest) Reset() {
 	*x = UpdatePermissionRulesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[75]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7121,7 +7449,7 @@ func (x *UpdatePermissionRulesRequest) String() string {
 func (*UpdatePermissionRulesRequest) ProtoMessage() {}
 
 func (x *UpdatePermissionRulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[75]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7134,7 +7462,7 @@ func (x *UpdatePermissionRulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePermissionRulesRequest.ProtoReflect.Descriptor instead.
 func (*UpdatePermissionRulesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{75}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *UpdatePermissionRulesRequest) GetProjectName() string {
@@ -7214,7 +7542,7 @@ type SplitPermissionRequest struct {
 
 func (x *SplitPermissionRequest) Reset() {
 	*x = SplitPermissionRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[76]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7226,7 +7554,7 @@ func (x *SplitPermissionRequest) String() string {
 func (*SplitPermissionRequest) ProtoMessage() {}
 
 func (x *SplitPermissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[76]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7239,7 +7567,7 @@ func (x *SplitPermissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitPermissionRequest.ProtoReflect.Descriptor instead.
 func (*SplitPermissionRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{76}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *SplitPermissionRequest) GetProjectName() string {
@@ -7325,7 +7653,7 @@ type SplitPermissionResponse struct {
 
 func (x *SplitPermissionResponse) Reset() {
 	*x = SplitPermissionResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[77]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7337,7 +7665,7 @@ func (x *SplitPermissionResponse) String() string {
 func (*SplitPermissionResponse) ProtoMessage() {}
 
 func (x *SplitPermissionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[77]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7350,7 +7678,7 @@ func (x *SplitPermissionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitPermissionResponse.ProtoReflect.Descriptor instead.
 func (*SplitPermissionResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{77}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *SplitPermissionResponse) GetMore() bool {
@@ -7426,7 +7754,7 @@ type SplitCounts struct {
 
 func (x *SplitCounts) Reset() {
 	*x = SplitCounts{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[78]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7438,7 +7766,7 @@ func (x *SplitCounts) String() string {
 func (*SplitCounts) ProtoMessage() {}
 
 func (x *SplitCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[78]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7451,7 +7779,7 @@ func (x *SplitCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitCounts.ProtoReflect.Descriptor instead.
 func (*SplitCounts) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{78}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *SplitCounts) GetRoles() int64 {
@@ -7499,7 +7827,7 @@ type UpdatePermissionRulesResponse struct {
 
 func (x *UpdatePermissionRulesResponse) Reset() {
 	*x = UpdatePermissionRulesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[79]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7511,7 +7839,7 @@ func (x *UpdatePermissionRulesResponse) String() string {
 func (*UpdatePermissionRulesResponse) ProtoMessage() {}
 
 func (x *UpdatePermissionRulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[79]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7524,7 +7852,7 @@ func (x *UpdatePermissionRulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePermissionRulesResponse.ProtoReflect.Descriptor instead.
 func (*UpdatePermissionRulesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{79}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *UpdatePermissionRulesResponse) GetPermission() *v1.Permission {
@@ -7585,7 +7913,7 @@ type RequirementResult struct {
 
 func (x *RequirementResult) Reset() {
 	*x = RequirementResult{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[80]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7597,7 +7925,7 @@ func (x *RequirementResult) String() string {
 func (*RequirementResult) ProtoMessage() {}
 
 func (x *RequirementResult) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[80]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7610,7 +7938,7 @@ func (x *RequirementResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequirementResult.ProtoReflect.Descriptor instead.
 func (*RequirementResult) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{80}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *RequirementResult) GetPermission() string {
@@ -7696,7 +8024,7 @@ type ResourceStop struct {
 
 func (x *ResourceStop) Reset() {
 	*x = ResourceStop{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[81]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7708,7 +8036,7 @@ func (x *ResourceStop) String() string {
 func (*ResourceStop) ProtoMessage() {}
 
 func (x *ResourceStop) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[81]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7721,7 +8049,7 @@ func (x *ResourceStop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceStop.ProtoReflect.Descriptor instead.
 func (*ResourceStop) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{81}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ResourceStop) GetPrincipalId() string {
@@ -7773,7 +8101,7 @@ type HolderException struct {
 
 func (x *HolderException) Reset() {
 	*x = HolderException{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[82]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7785,7 +8113,7 @@ func (x *HolderException) String() string {
 func (*HolderException) ProtoMessage() {}
 
 func (x *HolderException) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[82]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7798,7 +8126,7 @@ func (x *HolderException) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HolderException.ProtoReflect.Descriptor instead.
 func (*HolderException) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{82}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *HolderException) GetPrincipalId() string {
@@ -7839,7 +8167,7 @@ type StopOnResourceRequest struct {
 
 func (x *StopOnResourceRequest) Reset() {
 	*x = StopOnResourceRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[83]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7851,7 +8179,7 @@ func (x *StopOnResourceRequest) String() string {
 func (*StopOnResourceRequest) ProtoMessage() {}
 
 func (x *StopOnResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[83]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7864,7 +8192,7 @@ func (x *StopOnResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopOnResourceRequest.ProtoReflect.Descriptor instead.
 func (*StopOnResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{83}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *StopOnResourceRequest) GetProjectName() string {
@@ -7943,7 +8271,7 @@ type StopOnResourceResponse struct {
 
 func (x *StopOnResourceResponse) Reset() {
 	*x = StopOnResourceResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[84]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7955,7 +8283,7 @@ func (x *StopOnResourceResponse) String() string {
 func (*StopOnResourceResponse) ProtoMessage() {}
 
 func (x *StopOnResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[84]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7968,7 +8296,7 @@ func (x *StopOnResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopOnResourceResponse.ProtoReflect.Descriptor instead.
 func (*StopOnResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{84}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *StopOnResourceResponse) GetChanged() bool {
@@ -8033,7 +8361,7 @@ type RemainingAccess struct {
 
 func (x *RemainingAccess) Reset() {
 	*x = RemainingAccess{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[85]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8045,7 +8373,7 @@ func (x *RemainingAccess) String() string {
 func (*RemainingAccess) ProtoMessage() {}
 
 func (x *RemainingAccess) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[85]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8058,7 +8386,7 @@ func (x *RemainingAccess) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemainingAccess.ProtoReflect.Descriptor instead.
 func (*RemainingAccess) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{85}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *RemainingAccess) GetResourceUri() string {
@@ -8101,7 +8429,7 @@ type StartOnResourceRequest struct {
 
 func (x *StartOnResourceRequest) Reset() {
 	*x = StartOnResourceRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[86]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8113,7 +8441,7 @@ func (x *StartOnResourceRequest) String() string {
 func (*StartOnResourceRequest) ProtoMessage() {}
 
 func (x *StartOnResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[86]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8126,7 +8454,7 @@ func (x *StartOnResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartOnResourceRequest.ProtoReflect.Descriptor instead.
 func (*StartOnResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{86}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *StartOnResourceRequest) GetProjectName() string {
@@ -8200,7 +8528,7 @@ type StartOnResourceResponse struct {
 
 func (x *StartOnResourceResponse) Reset() {
 	*x = StartOnResourceResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[87]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8212,7 +8540,7 @@ func (x *StartOnResourceResponse) String() string {
 func (*StartOnResourceResponse) ProtoMessage() {}
 
 func (x *StartOnResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[87]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8225,7 +8553,7 @@ func (x *StartOnResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartOnResourceResponse.ProtoReflect.Descriptor instead.
 func (*StartOnResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{87}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *StartOnResourceResponse) GetChanged() bool {
@@ -8276,7 +8604,7 @@ type ListResourceStopsRequest struct {
 
 func (x *ListResourceStopsRequest) Reset() {
 	*x = ListResourceStopsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[88]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8288,7 +8616,7 @@ func (x *ListResourceStopsRequest) String() string {
 func (*ListResourceStopsRequest) ProtoMessage() {}
 
 func (x *ListResourceStopsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[88]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8301,7 +8629,7 @@ func (x *ListResourceStopsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResourceStopsRequest.ProtoReflect.Descriptor instead.
 func (*ListResourceStopsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{88}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ListResourceStopsRequest) GetProjectName() string {
@@ -8382,7 +8710,7 @@ type ListResourceStopsResponse struct {
 
 func (x *ListResourceStopsResponse) Reset() {
 	*x = ListResourceStopsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[89]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8394,7 +8722,7 @@ func (x *ListResourceStopsResponse) String() string {
 func (*ListResourceStopsResponse) ProtoMessage() {}
 
 func (x *ListResourceStopsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[89]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8407,7 +8735,7 @@ func (x *ListResourceStopsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResourceStopsResponse.ProtoReflect.Descriptor instead.
 func (*ListResourceStopsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{89}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ListResourceStopsResponse) GetStops() []*ResourceStop {
@@ -8445,7 +8773,7 @@ type ResourceTypes struct {
 
 func (x *ResourceTypes) Reset() {
 	*x = ResourceTypes{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[90]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8457,7 +8785,7 @@ func (x *ResourceTypes) String() string {
 func (*ResourceTypes) ProtoMessage() {}
 
 func (x *ResourceTypes) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[90]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8470,7 +8798,7 @@ func (x *ResourceTypes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceTypes.ProtoReflect.Descriptor instead.
 func (*ResourceTypes) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{90}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ResourceTypes) GetTypes() []*ResourceType {
@@ -8511,7 +8839,7 @@ type ResourceType struct {
 
 func (x *ResourceType) Reset() {
 	*x = ResourceType{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[91]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8523,7 +8851,7 @@ func (x *ResourceType) String() string {
 func (*ResourceType) ProtoMessage() {}
 
 func (x *ResourceType) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[91]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8536,7 +8864,7 @@ func (x *ResourceType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceType.ProtoReflect.Descriptor instead.
 func (*ResourceType) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{91}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ResourceType) GetName() string {
@@ -8611,7 +8939,7 @@ type TypeError struct {
 
 func (x *TypeError) Reset() {
 	*x = TypeError{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[92]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8623,7 +8951,7 @@ func (x *TypeError) String() string {
 func (*TypeError) ProtoMessage() {}
 
 func (x *TypeError) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[92]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8636,7 +8964,7 @@ func (x *TypeError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TypeError.ProtoReflect.Descriptor instead.
 func (*TypeError) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{92}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *TypeError) GetKind() TypeErrorKind {
@@ -8705,7 +9033,7 @@ type ChainEnd struct {
 
 func (x *ChainEnd) Reset() {
 	*x = ChainEnd{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[93]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8717,7 +9045,7 @@ func (x *ChainEnd) String() string {
 func (*ChainEnd) ProtoMessage() {}
 
 func (x *ChainEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[93]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8730,7 +9058,7 @@ func (x *ChainEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainEnd.ProtoReflect.Descriptor instead.
 func (*ChainEnd) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{93}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ChainEnd) GetResourceUri() string {
@@ -8776,7 +9104,7 @@ type GetResourceTypesRequest struct {
 
 func (x *GetResourceTypesRequest) Reset() {
 	*x = GetResourceTypesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[94]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8788,7 +9116,7 @@ func (x *GetResourceTypesRequest) String() string {
 func (*GetResourceTypesRequest) ProtoMessage() {}
 
 func (x *GetResourceTypesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[94]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8801,7 +9129,7 @@ func (x *GetResourceTypesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResourceTypesRequest.ProtoReflect.Descriptor instead.
 func (*GetResourceTypesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{94}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *GetResourceTypesRequest) GetProjectName() string {
@@ -8840,7 +9168,7 @@ type GetResourceTypesResponse struct {
 
 func (x *GetResourceTypesResponse) Reset() {
 	*x = GetResourceTypesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[95]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8852,7 +9180,7 @@ func (x *GetResourceTypesResponse) String() string {
 func (*GetResourceTypesResponse) ProtoMessage() {}
 
 func (x *GetResourceTypesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[95]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8865,7 +9193,7 @@ func (x *GetResourceTypesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResourceTypesResponse.ProtoReflect.Descriptor instead.
 func (*GetResourceTypesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{95}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *GetResourceTypesResponse) GetResourceTypes() *ResourceTypes {
@@ -8909,7 +9237,7 @@ type SetResourceTypesRequest struct {
 
 func (x *SetResourceTypesRequest) Reset() {
 	*x = SetResourceTypesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[96]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8921,7 +9249,7 @@ func (x *SetResourceTypesRequest) String() string {
 func (*SetResourceTypesRequest) ProtoMessage() {}
 
 func (x *SetResourceTypesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[96]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8934,7 +9262,7 @@ func (x *SetResourceTypesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetResourceTypesRequest.ProtoReflect.Descriptor instead.
 func (*SetResourceTypesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{96}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *SetResourceTypesRequest) GetProjectName() string {
@@ -8985,7 +9313,7 @@ type SetResourceTypesResponse struct {
 
 func (x *SetResourceTypesResponse) Reset() {
 	*x = SetResourceTypesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[97]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8997,7 +9325,7 @@ func (x *SetResourceTypesResponse) String() string {
 func (*SetResourceTypesResponse) ProtoMessage() {}
 
 func (x *SetResourceTypesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[97]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9010,7 +9338,7 @@ func (x *SetResourceTypesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetResourceTypesResponse.ProtoReflect.Descriptor instead.
 func (*SetResourceTypesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{97}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *SetResourceTypesResponse) GetChanged() bool {
@@ -9047,7 +9375,7 @@ type ListStoredTypeErrorsRequest struct {
 
 func (x *ListStoredTypeErrorsRequest) Reset() {
 	*x = ListStoredTypeErrorsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[98]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9059,7 +9387,7 @@ func (x *ListStoredTypeErrorsRequest) String() string {
 func (*ListStoredTypeErrorsRequest) ProtoMessage() {}
 
 func (x *ListStoredTypeErrorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[98]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9072,7 +9400,7 @@ func (x *ListStoredTypeErrorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStoredTypeErrorsRequest.ProtoReflect.Descriptor instead.
 func (*ListStoredTypeErrorsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{98}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *ListStoredTypeErrorsRequest) GetProjectName() string {
@@ -9125,7 +9453,7 @@ type ListStoredTypeErrorsResponse struct {
 
 func (x *ListStoredTypeErrorsResponse) Reset() {
 	*x = ListStoredTypeErrorsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[99]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9137,7 +9465,7 @@ func (x *ListStoredTypeErrorsResponse) String() string {
 func (*ListStoredTypeErrorsResponse) ProtoMessage() {}
 
 func (x *ListStoredTypeErrorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[99]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9150,7 +9478,7 @@ func (x *ListStoredTypeErrorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStoredTypeErrorsResponse.ProtoReflect.Descriptor instead.
 func (*ListStoredTypeErrorsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{99}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *ListStoredTypeErrorsResponse) GetErrors() []*StoredTypeError {
@@ -9192,7 +9520,7 @@ type StoredTypeError struct {
 
 func (x *StoredTypeError) Reset() {
 	*x = StoredTypeError{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[100]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9204,7 +9532,7 @@ func (x *StoredTypeError) String() string {
 func (*StoredTypeError) ProtoMessage() {}
 
 func (x *StoredTypeError) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[100]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9217,7 +9545,7 @@ func (x *StoredTypeError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredTypeError.ProtoReflect.Descriptor instead.
 func (*StoredTypeError) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{100}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *StoredTypeError) GetError() *TypeError {
@@ -9265,7 +9593,7 @@ type DescribePrincipalsRequest struct {
 
 func (x *DescribePrincipalsRequest) Reset() {
 	*x = DescribePrincipalsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[101]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9277,7 +9605,7 @@ func (x *DescribePrincipalsRequest) String() string {
 func (*DescribePrincipalsRequest) ProtoMessage() {}
 
 func (x *DescribePrincipalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[101]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9290,7 +9618,7 @@ func (x *DescribePrincipalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribePrincipalsRequest.ProtoReflect.Descriptor instead.
 func (*DescribePrincipalsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{101}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *DescribePrincipalsRequest) GetProjectName() string {
@@ -9334,7 +9662,7 @@ type DescribePrincipalsResponse struct {
 
 func (x *DescribePrincipalsResponse) Reset() {
 	*x = DescribePrincipalsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[102]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9346,7 +9674,7 @@ func (x *DescribePrincipalsResponse) String() string {
 func (*DescribePrincipalsResponse) ProtoMessage() {}
 
 func (x *DescribePrincipalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[102]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9359,7 +9687,7 @@ func (x *DescribePrincipalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribePrincipalsResponse.ProtoReflect.Descriptor instead.
 func (*DescribePrincipalsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{102}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *DescribePrincipalsResponse) GetPrincipals() []*NamedPrincipal {
@@ -9389,7 +9717,7 @@ type NamedPrincipal struct {
 
 func (x *NamedPrincipal) Reset() {
 	*x = NamedPrincipal{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[103]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9401,7 +9729,7 @@ func (x *NamedPrincipal) String() string {
 func (*NamedPrincipal) ProtoMessage() {}
 
 func (x *NamedPrincipal) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[103]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9414,7 +9742,7 @@ func (x *NamedPrincipal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedPrincipal.ProtoReflect.Descriptor instead.
 func (*NamedPrincipal) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{103}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *NamedPrincipal) GetPrincipalId() string {
@@ -9444,7 +9772,7 @@ type ParseConditionsRequest struct {
 
 func (x *ParseConditionsRequest) Reset() {
 	*x = ParseConditionsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[104]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9456,7 +9784,7 @@ func (x *ParseConditionsRequest) String() string {
 func (*ParseConditionsRequest) ProtoMessage() {}
 
 func (x *ParseConditionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[104]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9469,7 +9797,7 @@ func (x *ParseConditionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParseConditionsRequest.ProtoReflect.Descriptor instead.
 func (*ParseConditionsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{104}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ParseConditionsRequest) GetProjectName() string {
@@ -9500,7 +9828,7 @@ type ParseConditionsResponse struct {
 
 func (x *ParseConditionsResponse) Reset() {
 	*x = ParseConditionsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[105]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9512,7 +9840,7 @@ func (x *ParseConditionsResponse) String() string {
 func (*ParseConditionsResponse) ProtoMessage() {}
 
 func (x *ParseConditionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[105]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9525,7 +9853,7 @@ func (x *ParseConditionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParseConditionsResponse.ProtoReflect.Descriptor instead.
 func (*ParseConditionsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{105}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ParseConditionsResponse) GetConditions() []string {
@@ -9556,14 +9884,16 @@ type ListPeopleRequest struct {
 	// The consistency level of the read. Each page is read at the revision of its own call.
 	Consistency v1.Consistency `protobuf:"varint,5,opt,name=consistency,proto3,enum=permissions.v1.Consistency" json:"consistency,omitempty"`
 	// A revision token from an earlier response. The data read is at least as fresh.
-	Token         string `protobuf:"bytes,6,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,6,opt,name=token,proto3" json:"token,omitempty"`
+	// List only those whose ID starts with this, such as "user:".
+	PrincipalPrefix string `protobuf:"bytes,7,opt,name=principal_prefix,json=principalPrefix,proto3" json:"principal_prefix,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ListPeopleRequest) Reset() {
 	*x = ListPeopleRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[106]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9575,7 +9905,7 @@ func (x *ListPeopleRequest) String() string {
 func (*ListPeopleRequest) ProtoMessage() {}
 
 func (x *ListPeopleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[106]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9588,7 +9918,7 @@ func (x *ListPeopleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeopleRequest.ProtoReflect.Descriptor instead.
 func (*ListPeopleRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{106}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ListPeopleRequest) GetProjectName() string {
@@ -9633,6 +9963,13 @@ func (x *ListPeopleRequest) GetToken() string {
 	return ""
 }
 
+func (x *ListPeopleRequest) GetPrincipalPrefix() string {
+	if x != nil {
+		return x.PrincipalPrefix
+	}
+	return ""
+}
+
 // ListPeopleResponse is one page of a tenant's people.
 type ListPeopleResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -9648,13 +9985,15 @@ type ListPeopleResponse struct {
 	HiddenGroups []string `protobuf:"bytes,5,rep,name=hidden_groups,json=hiddenGroups,proto3" json:"hidden_groups,omitempty"`
 	// Up to 100 groups with access that do not exist in remit. Checks supply their members.
 	UnresolvedGroups []string `protobuf:"bytes,6,rep,name=unresolved_groups,json=unresolvedGroups,proto3" json:"unresolved_groups,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The prefix to which the list is limited. An older node ignores it, and leaves this unset.
+	PrincipalPrefix *string `protobuf:"bytes,7,opt,name=principal_prefix,json=principalPrefix,proto3,oneof" json:"principal_prefix,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ListPeopleResponse) Reset() {
 	*x = ListPeopleResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[107]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9666,7 +10005,7 @@ func (x *ListPeopleResponse) String() string {
 func (*ListPeopleResponse) ProtoMessage() {}
 
 func (x *ListPeopleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[107]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9679,7 +10018,7 @@ func (x *ListPeopleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeopleResponse.ProtoReflect.Descriptor instead.
 func (*ListPeopleResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{107}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ListPeopleResponse) GetPeople() []*TenantPerson {
@@ -9724,6 +10063,13 @@ func (x *ListPeopleResponse) GetUnresolvedGroups() []string {
 	return nil
 }
 
+func (x *ListPeopleResponse) GetPrincipalPrefix() string {
+	if x != nil && x.PrincipalPrefix != nil {
+		return *x.PrincipalPrefix
+	}
+	return ""
+}
+
 // TenantPerson is what is stored for a principal in a tenant.
 type TenantPerson struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -9750,7 +10096,7 @@ type TenantPerson struct {
 
 func (x *TenantPerson) Reset() {
 	*x = TenantPerson{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[108]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9762,7 +10108,7 @@ func (x *TenantPerson) String() string {
 func (*TenantPerson) ProtoMessage() {}
 
 func (x *TenantPerson) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[108]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9775,7 +10121,7 @@ func (x *TenantPerson) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantPerson.ProtoReflect.Descriptor instead.
 func (*TenantPerson) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{108}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *TenantPerson) GetPrincipalId() string {
@@ -9855,7 +10201,7 @@ type TenantAccess struct {
 
 func (x *TenantAccess) Reset() {
 	*x = TenantAccess{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[109]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9867,7 +10213,7 @@ func (x *TenantAccess) String() string {
 func (*TenantAccess) ProtoMessage() {}
 
 func (x *TenantAccess) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[109]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9880,7 +10226,7 @@ func (x *TenantAccess) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantAccess.ProtoReflect.Descriptor instead.
 func (*TenantAccess) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{109}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *TenantAccess) GetRole() string {
@@ -10010,7 +10356,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\t\n" +
-	"\a_acting\"\xd9\x04\n" +
+	"\a_acting\"\x96\x05\n" +
 	"\x0fExplainResponse\x12\x18\n" +
 	"\aallowed\x18\x01 \x01(\bR\aallowed\x12+\n" +
 	"\asources\x18\x02 \x03(\v2\x11.access.v1.SourceR\asources\x12)\n" +
@@ -10026,13 +10372,48 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\n" +
 	"type_error\x18\v \x01(\v2\x14.access.v1.TypeErrorH\x03R\ttypeError\x88\x01\x01\x12$\n" +
 	"\vhas_mapping\x18\f \x01(\bH\x04R\n" +
-	"hasMapping\x88\x01\x01B\b\n" +
+	"hasMapping\x88\x01\x01\x121\n" +
+	"\x05cause\x18\r \x01(\v2\x16.access.v1.DenialCauseH\x05R\x05cause\x88\x01\x01B\b\n" +
 	"\x06_actorB\v\n" +
 	"\t_redactedB\n" +
 	"\n" +
 	"\b_omittedB\r\n" +
 	"\v_type_errorB\x0e\n" +
-	"\f_has_mapping\"\xd6\x03\n" +
+	"\f_has_mappingB\b\n" +
+	"\x06_cause\"\xbf\x01\n" +
+	"\vDenialCause\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12%\n" +
+	"\x0epublic_message\x18\x03 \x01(\tR\rpublicMessage\x12+\n" +
+	"\x05facts\x18\x04 \x01(\v2\x15.access.v1.CauseFactsR\x05facts\x12\x16\n" +
+	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12\x16\n" +
+	"\x06advice\x18\x06 \x01(\tR\x06advice\"\x8f\x04\n" +
+	"\n" +
+	"CauseFacts\x12!\n" +
+	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12\x1a\n" +
+	"\beveryone\x18\x02 \x01(\bR\beveryone\x12\x14\n" +
+	"\x05actor\x18\x03 \x01(\bR\x05actor\x12\x1e\n" +
+	"\n" +
+	"permission\x18\x04 \x01(\tR\n" +
+	"permission\x12!\n" +
+	"\fresource_uri\x18\x05 \x01(\tR\vresourceUri\x12\x1f\n" +
+	"\vrequired_by\x18\x06 \x01(\tR\n" +
+	"requiredBy\x12\x0e\n" +
+	"\x02on\x18\a \x01(\tR\x02on\x12\x16\n" +
+	"\x06holder\x18\b \x01(\tR\x06holder\x12\x14\n" +
+	"\x05group\x18\t \x01(\tR\x05group\x12\x12\n" +
+	"\x04role\x18\n" +
+	" \x01(\tR\x04role\x12\x1d\n" +
+	"\n" +
+	"parent_uri\x18\v \x01(\tR\tparentUri\x12<\n" +
+	"\tcondition\x18\f \x01(\v2\x19.access.v1.UnmetConditionH\x00R\tcondition\x88\x01\x01\x120\n" +
+	"\x04stop\x18\r \x01(\v2\x17.access.v1.ResourceStopH\x01R\x04stop\x88\x01\x01\x12\x18\n" +
+	"\amapping\x18\x0e \x01(\tR\amapping\x12,\n" +
+	"\x05event\x18\x0f \x01(\v2\x11.history.v1.EventH\x02R\x05event\x88\x01\x01B\f\n" +
+	"\n" +
+	"_conditionB\a\n" +
+	"\x05_stopB\b\n" +
+	"\x06_event\"\xd6\x03\n" +
 	"\x06Source\x12!\n" +
 	"\fresource_uri\x18\x01 \x01(\tR\vresourceUri\x129\n" +
 	"\vpermissions\x18\x02 \x03(\v2\x17.history.v1.NamedRecordR\vpermissions\x12-\n" +
@@ -10047,7 +10428,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"more_links\x18\n" +
 	" \x01(\bH\x01R\tmoreLinks\x88\x01\x01B\b\n" +
 	"\x06_untilB\r\n" +
-	"\v_more_links\"\xee\x06\n" +
+	"\v_more_links\"\xab\a\n" +
 	"\x06Denial\x12/\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x17.access.v1.DenialReasonR\x06reason\x12/\n" +
 	"\x13similar_permissions\x18\x02 \x03(\tR\x12similarPermissions\x12-\n" +
@@ -10066,7 +10447,8 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\n" +
 	"chain_ends\x18\r \x03(\v2\x13.access.v1.ChainEndR\tchainEnds\x12*\n" +
 	"\x0esearched_below\x18\x0e \x01(\tH\x05R\rsearchedBelow\x88\x01\x01\x120\n" +
-	"\x11unmet_requirement\x18\x0f \x01(\tH\x06R\x10unmetRequirement\x88\x01\x01B\r\n" +
+	"\x11unmet_requirement\x18\x0f \x01(\tH\x06R\x10unmetRequirement\x88\x01\x01\x121\n" +
+	"\x05cause\x18\x10 \x01(\v2\x16.access.v1.DenialCauseH\aR\x05cause\x88\x01\x01B\r\n" +
 	"\v_closed_offB\x10\n" +
 	"\x0e_closed_parentB\x15\n" +
 	"\x13_held_conditionallyB\a\n" +
@@ -10074,17 +10456,21 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\n" +
 	"\b_blockedB\x11\n" +
 	"\x0f_searched_belowB\x14\n" +
-	"\x12_unmet_requirement\"\\\n" +
+	"\x12_unmet_requirementB\b\n" +
+	"\x06_cause\"\\\n" +
 	"\fClosedParent\x12!\n" +
 	"\fresource_uri\x18\x01 \x01(\tR\vresourceUri\x12)\n" +
-	"\x06source\x18\x02 \x01(\v2\x11.access.v1.SourceR\x06source\"\xb7\x01\n" +
+	"\x06source\x18\x02 \x01(\v2\x11.access.v1.SourceR\x06source\"\xe2\x01\n" +
 	"\x0eUnmetCondition\x12+\n" +
 	"\x04role\x18\x01 \x01(\v2\x17.history.v1.NamedRecordR\x04role\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x1c\n" +
 	"\tcondition\x18\x03 \x01(\tR\tcondition\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x19\n" +
-	"\x05value\x18\x05 \x01(\tH\x00R\x05value\x88\x01\x01B\b\n" +
-	"\x06_value\"\x8f\a\n" +
+	"\x05value\x18\x05 \x01(\tH\x00R\x05value\x88\x01\x01\x12\x1d\n" +
+	"\afailure\x18\x06 \x01(\tH\x01R\afailure\x88\x01\x01B\b\n" +
+	"\x06_valueB\n" +
+	"\n" +
+	"\b_failure\"\xba\a\n" +
 	"\x12ListHoldersRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x1e\n" +
 	"\n" +
@@ -10109,11 +10495,12 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x14max_closed_resources\x18\x10 \x01(\x05R\x12maxClosedResources\x12.\n" +
 	"\aparents\x18\x11 \x03(\v2\x14.permissions.v1.LinkR\aparents\x12!\n" +
 	"\faccept_stops\x18\x12 \x01(\bR\vacceptStops\x12(\n" +
-	"\x10omit_stops_below\x18\x13 \x01(\bR\x0eomitStopsBelow\x1a9\n" +
+	"\x10omit_stops_below\x18\x13 \x01(\bR\x0eomitStopsBelow\x12)\n" +
+	"\x10principal_prefix\x18\x14 \x01(\tR\x0fprincipalPrefix\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\r\n" +
-	"\v_pagination\"\xc3\x06\n" +
+	"\v_pagination\"\x88\a\n" +
 	"\x13ListHoldersResponse\x12+\n" +
 	"\aholders\x18\x01 \x03(\v2\x11.access.v1.HolderR\aholders\x12F\n" +
 	"\n" +
@@ -10136,7 +10523,8 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\n" +
 	"type_error\x18\x0e \x01(\v2\x14.access.v1.TypeErrorH\x06R\ttypeError\x88\x01\x01\x12\x1b\n" +
 	"\trow_types\x18\x0f \x03(\tR\browTypes\x121\n" +
-	"\x12depends_on_parents\x18\x10 \x01(\bH\aR\x10dependsOnParents\x88\x01\x01B\r\n" +
+	"\x12depends_on_parents\x18\x10 \x01(\bH\aR\x10dependsOnParents\x88\x01\x01\x12.\n" +
+	"\x10principal_prefix\x18\x11 \x01(\tH\bR\x0fprincipalPrefix\x88\x01\x01B\r\n" +
 	"\v_paginationB\t\n" +
 	"\a_storedB\x18\n" +
 	"\x16_more_closed_resourcesB\v\n" +
@@ -10145,7 +10533,8 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\n" +
 	"\b_omittedB\r\n" +
 	"\v_type_errorB\x15\n" +
-	"\x13_depends_on_parents\"\xd2\x02\n" +
+	"\x13_depends_on_parentsB\x13\n" +
+	"\x11_principal_prefix\"\xd2\x02\n" +
 	"\x06Holder\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12+\n" +
@@ -10893,7 +11282,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\n" +
 	"conditions\x18\x01 \x03(\tR\n" +
 	"conditions\x12\x1a\n" +
-	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"\x9c\x02\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"\xc7\x02\n" +
 	"\x11ListPeopleRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x16\n" +
@@ -10902,8 +11291,9 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"pagination\x18\x04 \x01(\v2 .pagination.v1.PaginationRequestH\x00R\n" +
 	"pagination\x88\x01\x01\x12=\n" +
 	"\vconsistency\x18\x05 \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
-	"\x05token\x18\x06 \x01(\tR\x05tokenB\r\n" +
-	"\v_pagination\"\xa7\x02\n" +
+	"\x05token\x18\x06 \x01(\tR\x05token\x12)\n" +
+	"\x10principal_prefix\x18\a \x01(\tR\x0fprincipalPrefixB\r\n" +
+	"\v_pagination\"\xec\x02\n" +
 	"\x12ListPeopleResponse\x12/\n" +
 	"\x06people\x18\x01 \x03(\v2\x17.access.v1.TenantPersonR\x06people\x12F\n" +
 	"\n" +
@@ -10912,8 +11302,10 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x05token\x18\x03 \x01(\tR\x05token\x12!\n" +
 	"\fnames_hidden\x18\x04 \x01(\bR\vnamesHidden\x12#\n" +
 	"\rhidden_groups\x18\x05 \x03(\tR\fhiddenGroups\x12+\n" +
-	"\x11unresolved_groups\x18\x06 \x03(\tR\x10unresolvedGroupsB\r\n" +
-	"\v_pagination\"\xa0\x02\n" +
+	"\x11unresolved_groups\x18\x06 \x03(\tR\x10unresolvedGroups\x12.\n" +
+	"\x10principal_prefix\x18\a \x01(\tH\x01R\x0fprincipalPrefix\x88\x01\x01B\r\n" +
+	"\v_paginationB\x13\n" +
+	"\x11_principal_prefix\"\xa0\x02\n" +
 	"\fTenantPerson\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12/\n" +
@@ -11039,7 +11431,7 @@ func file_proto_access_v1_access_service_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_access_v1_access_service_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 122)
+var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 124)
 var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(DenialReason)(0),                     // 0: access.v1.DenialReason
 	(Operator)(0),                         // 1: access.v1.Operator
@@ -11054,390 +11446,398 @@ var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(*FilterResponse)(nil),                // 10: access.v1.FilterResponse
 	(*ExplainRequest)(nil),                // 11: access.v1.ExplainRequest
 	(*ExplainResponse)(nil),               // 12: access.v1.ExplainResponse
-	(*Source)(nil),                        // 13: access.v1.Source
-	(*Denial)(nil),                        // 14: access.v1.Denial
-	(*ClosedParent)(nil),                  // 15: access.v1.ClosedParent
-	(*UnmetCondition)(nil),                // 16: access.v1.UnmetCondition
-	(*ListHoldersRequest)(nil),            // 17: access.v1.ListHoldersRequest
-	(*ListHoldersResponse)(nil),           // 18: access.v1.ListHoldersResponse
-	(*Holder)(nil),                        // 19: access.v1.Holder
-	(*ListResourcesRequest)(nil),          // 20: access.v1.ListResourcesRequest
-	(*ListResourcesResponse)(nil),         // 21: access.v1.ListResourcesResponse
-	(*ListHeldPermissionsRequest)(nil),    // 22: access.v1.ListHeldPermissionsRequest
-	(*ListHeldPermissionsResponse)(nil),   // 23: access.v1.ListHeldPermissionsResponse
-	(*DescribeGrantsRequest)(nil),         // 24: access.v1.DescribeGrantsRequest
-	(*GrantName)(nil),                     // 25: access.v1.GrantName
-	(*DescribeGrantsResponse)(nil),        // 26: access.v1.DescribeGrantsResponse
-	(*GrantDescription)(nil),              // 27: access.v1.GrantDescription
-	(*SearchRequest)(nil),                 // 28: access.v1.SearchRequest
-	(*SearchResponse)(nil),                // 29: access.v1.SearchResponse
-	(*ListChildResourcesRequest)(nil),     // 30: access.v1.ListChildResourcesRequest
-	(*ListChildResourcesResponse)(nil),    // 31: access.v1.ListChildResourcesResponse
-	(*ListEndingsRequest)(nil),            // 32: access.v1.ListEndingsRequest
-	(*ListEndingsResponse)(nil),           // 33: access.v1.ListEndingsResponse
-	(*Ending)(nil),                        // 34: access.v1.Ending
-	(*SignReviewRequest)(nil),             // 35: access.v1.SignReviewRequest
-	(*SignReviewResponse)(nil),            // 36: access.v1.SignReviewResponse
-	(*Group)(nil),                         // 37: access.v1.Group
-	(*CreateGroupRequest)(nil),            // 38: access.v1.CreateGroupRequest
-	(*CreateGroupResponse)(nil),           // 39: access.v1.CreateGroupResponse
-	(*GetGroupRequest)(nil),               // 40: access.v1.GetGroupRequest
-	(*GetGroupResponse)(nil),              // 41: access.v1.GetGroupResponse
-	(*DeleteGroupRequest)(nil),            // 42: access.v1.DeleteGroupRequest
-	(*DeleteGroupResponse)(nil),           // 43: access.v1.DeleteGroupResponse
-	(*ListGroupsRequest)(nil),             // 44: access.v1.ListGroupsRequest
-	(*ListGroupsResponse)(nil),            // 45: access.v1.ListGroupsResponse
-	(*AddGroupMembersRequest)(nil),        // 46: access.v1.AddGroupMembersRequest
-	(*AddGroupMembersResponse)(nil),       // 47: access.v1.AddGroupMembersResponse
-	(*RemoveGroupMembersRequest)(nil),     // 48: access.v1.RemoveGroupMembersRequest
-	(*RemoveGroupMembersResponse)(nil),    // 49: access.v1.RemoveGroupMembersResponse
-	(*ListGroupMembersRequest)(nil),       // 50: access.v1.ListGroupMembersRequest
-	(*ListGroupMembersResponse)(nil),      // 51: access.v1.ListGroupMembersResponse
-	(*Membership)(nil),                    // 52: access.v1.Membership
-	(*SetRoleConditionsRequest)(nil),      // 53: access.v1.SetRoleConditionsRequest
-	(*SetRoleConditionsResponse)(nil),     // 54: access.v1.SetRoleConditionsResponse
-	(*StopPrincipalRequest)(nil),          // 55: access.v1.StopPrincipalRequest
-	(*StopPrincipalResponse)(nil),         // 56: access.v1.StopPrincipalResponse
-	(*StopReceipt)(nil),                   // 57: access.v1.StopReceipt
-	(*StartPrincipalRequest)(nil),         // 58: access.v1.StartPrincipalRequest
-	(*StartPrincipalResponse)(nil),        // 59: access.v1.StartPrincipalResponse
-	(*ListStoppedPrincipalsRequest)(nil),  // 60: access.v1.ListStoppedPrincipalsRequest
-	(*ListStoppedPrincipalsResponse)(nil), // 61: access.v1.ListStoppedPrincipalsResponse
-	(*CreateScopedRoleRequest)(nil),       // 62: access.v1.CreateScopedRoleRequest
-	(*CreateScopedRoleResponse)(nil),      // 63: access.v1.CreateScopedRoleResponse
-	(*ListScopedRolesRequest)(nil),        // 64: access.v1.ListScopedRolesRequest
-	(*ListScopedRolesResponse)(nil),       // 65: access.v1.ListScopedRolesResponse
-	(*CreateScopedGroupRequest)(nil),      // 66: access.v1.CreateScopedGroupRequest
-	(*CreateScopedGroupResponse)(nil),     // 67: access.v1.CreateScopedGroupResponse
-	(*ListScopedGroupsRequest)(nil),       // 68: access.v1.ListScopedGroupsRequest
-	(*ListScopedGroupsResponse)(nil),      // 69: access.v1.ListScopedGroupsResponse
-	(*DescribeResourcesRequest)(nil),      // 70: access.v1.DescribeResourcesRequest
-	(*DescribeResourcesResponse)(nil),     // 71: access.v1.DescribeResourcesResponse
-	(*Resource)(nil),                      // 72: access.v1.Resource
-	(*ListLinksRequest)(nil),              // 73: access.v1.ListLinksRequest
-	(*ListLinksResponse)(nil),             // 74: access.v1.ListLinksResponse
-	(*GetListFilterRequest)(nil),          // 75: access.v1.GetListFilterRequest
-	(*GetListFilterResponse)(nil),         // 76: access.v1.GetListFilterResponse
-	(*Expression)(nil),                    // 77: access.v1.Expression
-	(*Column)(nil),                        // 78: access.v1.Column
-	(*UpdatePermissionRulesRequest)(nil),  // 79: access.v1.UpdatePermissionRulesRequest
-	(*SplitPermissionRequest)(nil),        // 80: access.v1.SplitPermissionRequest
-	(*SplitPermissionResponse)(nil),       // 81: access.v1.SplitPermissionResponse
-	(*SplitCounts)(nil),                   // 82: access.v1.SplitCounts
-	(*UpdatePermissionRulesResponse)(nil), // 83: access.v1.UpdatePermissionRulesResponse
-	(*RequirementResult)(nil),             // 84: access.v1.RequirementResult
-	(*ResourceStop)(nil),                  // 85: access.v1.ResourceStop
-	(*HolderException)(nil),               // 86: access.v1.HolderException
-	(*StopOnResourceRequest)(nil),         // 87: access.v1.StopOnResourceRequest
-	(*StopOnResourceResponse)(nil),        // 88: access.v1.StopOnResourceResponse
-	(*RemainingAccess)(nil),               // 89: access.v1.RemainingAccess
-	(*StartOnResourceRequest)(nil),        // 90: access.v1.StartOnResourceRequest
-	(*StartOnResourceResponse)(nil),       // 91: access.v1.StartOnResourceResponse
-	(*ListResourceStopsRequest)(nil),      // 92: access.v1.ListResourceStopsRequest
-	(*ListResourceStopsResponse)(nil),     // 93: access.v1.ListResourceStopsResponse
-	(*ResourceTypes)(nil),                 // 94: access.v1.ResourceTypes
-	(*ResourceType)(nil),                  // 95: access.v1.ResourceType
-	(*TypeError)(nil),                     // 96: access.v1.TypeError
-	(*ChainEnd)(nil),                      // 97: access.v1.ChainEnd
-	(*GetResourceTypesRequest)(nil),       // 98: access.v1.GetResourceTypesRequest
-	(*GetResourceTypesResponse)(nil),      // 99: access.v1.GetResourceTypesResponse
-	(*SetResourceTypesRequest)(nil),       // 100: access.v1.SetResourceTypesRequest
-	(*SetResourceTypesResponse)(nil),      // 101: access.v1.SetResourceTypesResponse
-	(*ListStoredTypeErrorsRequest)(nil),   // 102: access.v1.ListStoredTypeErrorsRequest
-	(*ListStoredTypeErrorsResponse)(nil),  // 103: access.v1.ListStoredTypeErrorsResponse
-	(*StoredTypeError)(nil),               // 104: access.v1.StoredTypeError
-	(*DescribePrincipalsRequest)(nil),     // 105: access.v1.DescribePrincipalsRequest
-	(*DescribePrincipalsResponse)(nil),    // 106: access.v1.DescribePrincipalsResponse
-	(*NamedPrincipal)(nil),                // 107: access.v1.NamedPrincipal
-	(*ParseConditionsRequest)(nil),        // 108: access.v1.ParseConditionsRequest
-	(*ParseConditionsResponse)(nil),       // 109: access.v1.ParseConditionsResponse
-	(*ListPeopleRequest)(nil),             // 110: access.v1.ListPeopleRequest
-	(*ListPeopleResponse)(nil),            // 111: access.v1.ListPeopleResponse
-	(*TenantPerson)(nil),                  // 112: access.v1.TenantPerson
-	(*TenantAccess)(nil),                  // 113: access.v1.TenantAccess
-	nil,                                   // 114: access.v1.Question.ValuesEntry
-	nil,                                   // 115: access.v1.Problem.MetadataEntry
-	nil,                                   // 116: access.v1.FilterRequest.ValuesEntry
-	nil,                                   // 117: access.v1.ExplainRequest.ValuesEntry
-	nil,                                   // 118: access.v1.ListHoldersRequest.ValuesEntry
-	nil,                                   // 119: access.v1.ListResourcesRequest.ValuesEntry
-	nil,                                   // 120: access.v1.ListHeldPermissionsRequest.ValuesEntry
-	nil,                                   // 121: access.v1.GetListFilterRequest.ValueTemplatesEntry
-	nil,                                   // 122: access.v1.GetListFilterRequest.ValuesEntry
-	nil,                                   // 123: access.v1.GetListFilterRequest.FixedColumnsEntry
-	nil,                                   // 124: access.v1.ResourceTypes.RequestValuesEntry
-	nil,                                   // 125: access.v1.ResourceType.ValuesEntry
-	(v1.Consistency)(0),                   // 126: permissions.v1.Consistency
-	(*v1.Acting)(nil),                     // 127: permissions.v1.Acting
-	(*v1.Link)(nil),                       // 128: permissions.v1.Link
-	(*v1.Omitted)(nil),                    // 129: permissions.v1.Omitted
-	(*v11.NamedRecord)(nil),               // 130: history.v1.NamedRecord
-	(*v11.Event)(nil),                     // 131: history.v1.Event
-	(*timestamppb.Timestamp)(nil),         // 132: google.protobuf.Timestamp
-	(*v12.PaginationRequest)(nil),         // 133: pagination.v1.PaginationRequest
-	(*v12.PaginationResponse)(nil),        // 134: pagination.v1.PaginationResponse
-	(*v1.Role)(nil),                       // 135: permissions.v1.Role
-	(*v1.IncludedRoles)(nil),              // 136: permissions.v1.IncludedRoles
-	(*v1.Requirement)(nil),                // 137: permissions.v1.Requirement
-	(*v1.Permission)(nil),                 // 138: permissions.v1.Permission
-	(v11.RecordType)(0),                   // 139: history.v1.RecordType
+	(*DenialCause)(nil),                   // 13: access.v1.DenialCause
+	(*CauseFacts)(nil),                    // 14: access.v1.CauseFacts
+	(*Source)(nil),                        // 15: access.v1.Source
+	(*Denial)(nil),                        // 16: access.v1.Denial
+	(*ClosedParent)(nil),                  // 17: access.v1.ClosedParent
+	(*UnmetCondition)(nil),                // 18: access.v1.UnmetCondition
+	(*ListHoldersRequest)(nil),            // 19: access.v1.ListHoldersRequest
+	(*ListHoldersResponse)(nil),           // 20: access.v1.ListHoldersResponse
+	(*Holder)(nil),                        // 21: access.v1.Holder
+	(*ListResourcesRequest)(nil),          // 22: access.v1.ListResourcesRequest
+	(*ListResourcesResponse)(nil),         // 23: access.v1.ListResourcesResponse
+	(*ListHeldPermissionsRequest)(nil),    // 24: access.v1.ListHeldPermissionsRequest
+	(*ListHeldPermissionsResponse)(nil),   // 25: access.v1.ListHeldPermissionsResponse
+	(*DescribeGrantsRequest)(nil),         // 26: access.v1.DescribeGrantsRequest
+	(*GrantName)(nil),                     // 27: access.v1.GrantName
+	(*DescribeGrantsResponse)(nil),        // 28: access.v1.DescribeGrantsResponse
+	(*GrantDescription)(nil),              // 29: access.v1.GrantDescription
+	(*SearchRequest)(nil),                 // 30: access.v1.SearchRequest
+	(*SearchResponse)(nil),                // 31: access.v1.SearchResponse
+	(*ListChildResourcesRequest)(nil),     // 32: access.v1.ListChildResourcesRequest
+	(*ListChildResourcesResponse)(nil),    // 33: access.v1.ListChildResourcesResponse
+	(*ListEndingsRequest)(nil),            // 34: access.v1.ListEndingsRequest
+	(*ListEndingsResponse)(nil),           // 35: access.v1.ListEndingsResponse
+	(*Ending)(nil),                        // 36: access.v1.Ending
+	(*SignReviewRequest)(nil),             // 37: access.v1.SignReviewRequest
+	(*SignReviewResponse)(nil),            // 38: access.v1.SignReviewResponse
+	(*Group)(nil),                         // 39: access.v1.Group
+	(*CreateGroupRequest)(nil),            // 40: access.v1.CreateGroupRequest
+	(*CreateGroupResponse)(nil),           // 41: access.v1.CreateGroupResponse
+	(*GetGroupRequest)(nil),               // 42: access.v1.GetGroupRequest
+	(*GetGroupResponse)(nil),              // 43: access.v1.GetGroupResponse
+	(*DeleteGroupRequest)(nil),            // 44: access.v1.DeleteGroupRequest
+	(*DeleteGroupResponse)(nil),           // 45: access.v1.DeleteGroupResponse
+	(*ListGroupsRequest)(nil),             // 46: access.v1.ListGroupsRequest
+	(*ListGroupsResponse)(nil),            // 47: access.v1.ListGroupsResponse
+	(*AddGroupMembersRequest)(nil),        // 48: access.v1.AddGroupMembersRequest
+	(*AddGroupMembersResponse)(nil),       // 49: access.v1.AddGroupMembersResponse
+	(*RemoveGroupMembersRequest)(nil),     // 50: access.v1.RemoveGroupMembersRequest
+	(*RemoveGroupMembersResponse)(nil),    // 51: access.v1.RemoveGroupMembersResponse
+	(*ListGroupMembersRequest)(nil),       // 52: access.v1.ListGroupMembersRequest
+	(*ListGroupMembersResponse)(nil),      // 53: access.v1.ListGroupMembersResponse
+	(*Membership)(nil),                    // 54: access.v1.Membership
+	(*SetRoleConditionsRequest)(nil),      // 55: access.v1.SetRoleConditionsRequest
+	(*SetRoleConditionsResponse)(nil),     // 56: access.v1.SetRoleConditionsResponse
+	(*StopPrincipalRequest)(nil),          // 57: access.v1.StopPrincipalRequest
+	(*StopPrincipalResponse)(nil),         // 58: access.v1.StopPrincipalResponse
+	(*StopReceipt)(nil),                   // 59: access.v1.StopReceipt
+	(*StartPrincipalRequest)(nil),         // 60: access.v1.StartPrincipalRequest
+	(*StartPrincipalResponse)(nil),        // 61: access.v1.StartPrincipalResponse
+	(*ListStoppedPrincipalsRequest)(nil),  // 62: access.v1.ListStoppedPrincipalsRequest
+	(*ListStoppedPrincipalsResponse)(nil), // 63: access.v1.ListStoppedPrincipalsResponse
+	(*CreateScopedRoleRequest)(nil),       // 64: access.v1.CreateScopedRoleRequest
+	(*CreateScopedRoleResponse)(nil),      // 65: access.v1.CreateScopedRoleResponse
+	(*ListScopedRolesRequest)(nil),        // 66: access.v1.ListScopedRolesRequest
+	(*ListScopedRolesResponse)(nil),       // 67: access.v1.ListScopedRolesResponse
+	(*CreateScopedGroupRequest)(nil),      // 68: access.v1.CreateScopedGroupRequest
+	(*CreateScopedGroupResponse)(nil),     // 69: access.v1.CreateScopedGroupResponse
+	(*ListScopedGroupsRequest)(nil),       // 70: access.v1.ListScopedGroupsRequest
+	(*ListScopedGroupsResponse)(nil),      // 71: access.v1.ListScopedGroupsResponse
+	(*DescribeResourcesRequest)(nil),      // 72: access.v1.DescribeResourcesRequest
+	(*DescribeResourcesResponse)(nil),     // 73: access.v1.DescribeResourcesResponse
+	(*Resource)(nil),                      // 74: access.v1.Resource
+	(*ListLinksRequest)(nil),              // 75: access.v1.ListLinksRequest
+	(*ListLinksResponse)(nil),             // 76: access.v1.ListLinksResponse
+	(*GetListFilterRequest)(nil),          // 77: access.v1.GetListFilterRequest
+	(*GetListFilterResponse)(nil),         // 78: access.v1.GetListFilterResponse
+	(*Expression)(nil),                    // 79: access.v1.Expression
+	(*Column)(nil),                        // 80: access.v1.Column
+	(*UpdatePermissionRulesRequest)(nil),  // 81: access.v1.UpdatePermissionRulesRequest
+	(*SplitPermissionRequest)(nil),        // 82: access.v1.SplitPermissionRequest
+	(*SplitPermissionResponse)(nil),       // 83: access.v1.SplitPermissionResponse
+	(*SplitCounts)(nil),                   // 84: access.v1.SplitCounts
+	(*UpdatePermissionRulesResponse)(nil), // 85: access.v1.UpdatePermissionRulesResponse
+	(*RequirementResult)(nil),             // 86: access.v1.RequirementResult
+	(*ResourceStop)(nil),                  // 87: access.v1.ResourceStop
+	(*HolderException)(nil),               // 88: access.v1.HolderException
+	(*StopOnResourceRequest)(nil),         // 89: access.v1.StopOnResourceRequest
+	(*StopOnResourceResponse)(nil),        // 90: access.v1.StopOnResourceResponse
+	(*RemainingAccess)(nil),               // 91: access.v1.RemainingAccess
+	(*StartOnResourceRequest)(nil),        // 92: access.v1.StartOnResourceRequest
+	(*StartOnResourceResponse)(nil),       // 93: access.v1.StartOnResourceResponse
+	(*ListResourceStopsRequest)(nil),      // 94: access.v1.ListResourceStopsRequest
+	(*ListResourceStopsResponse)(nil),     // 95: access.v1.ListResourceStopsResponse
+	(*ResourceTypes)(nil),                 // 96: access.v1.ResourceTypes
+	(*ResourceType)(nil),                  // 97: access.v1.ResourceType
+	(*TypeError)(nil),                     // 98: access.v1.TypeError
+	(*ChainEnd)(nil),                      // 99: access.v1.ChainEnd
+	(*GetResourceTypesRequest)(nil),       // 100: access.v1.GetResourceTypesRequest
+	(*GetResourceTypesResponse)(nil),      // 101: access.v1.GetResourceTypesResponse
+	(*SetResourceTypesRequest)(nil),       // 102: access.v1.SetResourceTypesRequest
+	(*SetResourceTypesResponse)(nil),      // 103: access.v1.SetResourceTypesResponse
+	(*ListStoredTypeErrorsRequest)(nil),   // 104: access.v1.ListStoredTypeErrorsRequest
+	(*ListStoredTypeErrorsResponse)(nil),  // 105: access.v1.ListStoredTypeErrorsResponse
+	(*StoredTypeError)(nil),               // 106: access.v1.StoredTypeError
+	(*DescribePrincipalsRequest)(nil),     // 107: access.v1.DescribePrincipalsRequest
+	(*DescribePrincipalsResponse)(nil),    // 108: access.v1.DescribePrincipalsResponse
+	(*NamedPrincipal)(nil),                // 109: access.v1.NamedPrincipal
+	(*ParseConditionsRequest)(nil),        // 110: access.v1.ParseConditionsRequest
+	(*ParseConditionsResponse)(nil),       // 111: access.v1.ParseConditionsResponse
+	(*ListPeopleRequest)(nil),             // 112: access.v1.ListPeopleRequest
+	(*ListPeopleResponse)(nil),            // 113: access.v1.ListPeopleResponse
+	(*TenantPerson)(nil),                  // 114: access.v1.TenantPerson
+	(*TenantAccess)(nil),                  // 115: access.v1.TenantAccess
+	nil,                                   // 116: access.v1.Question.ValuesEntry
+	nil,                                   // 117: access.v1.Problem.MetadataEntry
+	nil,                                   // 118: access.v1.FilterRequest.ValuesEntry
+	nil,                                   // 119: access.v1.ExplainRequest.ValuesEntry
+	nil,                                   // 120: access.v1.ListHoldersRequest.ValuesEntry
+	nil,                                   // 121: access.v1.ListResourcesRequest.ValuesEntry
+	nil,                                   // 122: access.v1.ListHeldPermissionsRequest.ValuesEntry
+	nil,                                   // 123: access.v1.GetListFilterRequest.ValueTemplatesEntry
+	nil,                                   // 124: access.v1.GetListFilterRequest.ValuesEntry
+	nil,                                   // 125: access.v1.GetListFilterRequest.FixedColumnsEntry
+	nil,                                   // 126: access.v1.ResourceTypes.RequestValuesEntry
+	nil,                                   // 127: access.v1.ResourceType.ValuesEntry
+	(v1.Consistency)(0),                   // 128: permissions.v1.Consistency
+	(*v1.Acting)(nil),                     // 129: permissions.v1.Acting
+	(*v1.Link)(nil),                       // 130: permissions.v1.Link
+	(*v1.Omitted)(nil),                    // 131: permissions.v1.Omitted
+	(*v11.Event)(nil),                     // 132: history.v1.Event
+	(*v11.NamedRecord)(nil),               // 133: history.v1.NamedRecord
+	(*timestamppb.Timestamp)(nil),         // 134: google.protobuf.Timestamp
+	(*v12.PaginationRequest)(nil),         // 135: pagination.v1.PaginationRequest
+	(*v12.PaginationResponse)(nil),        // 136: pagination.v1.PaginationResponse
+	(*v1.Role)(nil),                       // 137: permissions.v1.Role
+	(*v1.IncludedRoles)(nil),              // 138: permissions.v1.IncludedRoles
+	(*v1.Requirement)(nil),                // 139: permissions.v1.Requirement
+	(*v1.Permission)(nil),                 // 140: permissions.v1.Permission
+	(v11.RecordType)(0),                   // 141: history.v1.RecordType
 }
 var file_proto_access_v1_access_service_proto_depIdxs = []int32{
 	5,   // 0: access.v1.BatchCheckRequest.checks:type_name -> access.v1.Question
-	126, // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
-	127, // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
-	114, // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
-	128, // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
+	128, // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
+	129, // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
+	116, // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
+	130, // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
 	7,   // 5: access.v1.BatchCheckResponse.results:type_name -> access.v1.Answer
 	8,   // 6: access.v1.Answer.error:type_name -> access.v1.Problem
-	115, // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
-	126, // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
-	127, // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
-	116, // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
-	128, // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
-	126, // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
-	127, // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
-	117, // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
-	128, // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
-	13,  // 16: access.v1.ExplainResponse.sources:type_name -> access.v1.Source
-	14,  // 17: access.v1.ExplainResponse.denial:type_name -> access.v1.Denial
+	117, // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
+	128, // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
+	129, // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
+	118, // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
+	130, // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
+	128, // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
+	129, // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
+	119, // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
+	130, // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
+	15,  // 16: access.v1.ExplainResponse.sources:type_name -> access.v1.Source
+	16,  // 17: access.v1.ExplainResponse.denial:type_name -> access.v1.Denial
 	12,  // 18: access.v1.ExplainResponse.actor:type_name -> access.v1.ExplainResponse
-	84,  // 19: access.v1.ExplainResponse.requirements:type_name -> access.v1.RequirementResult
-	129, // 20: access.v1.ExplainResponse.omitted:type_name -> permissions.v1.Omitted
-	96,  // 21: access.v1.ExplainResponse.type_error:type_name -> access.v1.TypeError
-	130, // 22: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
-	130, // 23: access.v1.Source.roles:type_name -> history.v1.NamedRecord
-	131, // 24: access.v1.Source.granted:type_name -> history.v1.Event
-	130, // 25: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
-	132, // 26: access.v1.Source.until:type_name -> google.protobuf.Timestamp
-	128, // 27: access.v1.Source.links:type_name -> permissions.v1.Link
-	0,   // 28: access.v1.Denial.reason:type_name -> access.v1.DenialReason
-	130, // 29: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
-	131, // 30: access.v1.Denial.revoked:type_name -> history.v1.Event
-	13,  // 31: access.v1.Denial.closed_off:type_name -> access.v1.Source
-	16,  // 32: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
-	15,  // 33: access.v1.Denial.closed_parent:type_name -> access.v1.ClosedParent
-	85,  // 34: access.v1.Denial.stop:type_name -> access.v1.ResourceStop
-	13,  // 35: access.v1.Denial.blocked:type_name -> access.v1.Source
-	97,  // 36: access.v1.Denial.chain_ends:type_name -> access.v1.ChainEnd
-	13,  // 37: access.v1.ClosedParent.source:type_name -> access.v1.Source
-	130, // 38: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
-	133, // 39: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	126, // 40: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
-	118, // 41: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
-	128, // 42: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
-	19,  // 43: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
-	134, // 44: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	129, // 45: access.v1.ListHoldersResponse.omitted:type_name -> permissions.v1.Omitted
-	96,  // 46: access.v1.ListHoldersResponse.type_error:type_name -> access.v1.TypeError
-	13,  // 47: access.v1.Holder.sources:type_name -> access.v1.Source
-	86,  // 48: access.v1.Holder.exceptions:type_name -> access.v1.HolderException
-	133, // 49: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	126, // 50: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	127, // 51: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
-	119, // 52: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
-	128, // 53: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
-	134, // 54: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	19,  // 55: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
-	133, // 56: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	126, // 57: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
-	127, // 58: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
-	120, // 59: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
-	128, // 60: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
-	134, // 61: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	25,  // 62: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
-	126, // 63: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
-	27,  // 64: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
-	132, // 65: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
-	131, // 66: access.v1.GrantDescription.granted:type_name -> history.v1.Event
-	132, // 67: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
-	126, // 68: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
-	72,  // 69: access.v1.SearchResponse.named_resources:type_name -> access.v1.Resource
-	107, // 70: access.v1.SearchResponse.named_principals:type_name -> access.v1.NamedPrincipal
-	133, // 71: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	126, // 72: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	134, // 73: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	133, // 74: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	126, // 75: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
-	34,  // 76: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
-	134, // 77: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	132, // 78: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
-	130, // 79: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
-	130, // 80: access.v1.Ending.role:type_name -> history.v1.NamedRecord
-	132, // 81: access.v1.Group.until:type_name -> google.protobuf.Timestamp
-	37,  // 82: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
-	126, // 83: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
-	37,  // 84: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
-	133, // 85: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	126, // 86: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
-	37,  // 87: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
-	134, // 88: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	132, // 89: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	132, // 90: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	133, // 91: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	126, // 92: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
-	52,  // 93: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
-	134, // 94: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	132, // 95: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
-	135, // 96: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
-	57,  // 97: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
-	132, // 98: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
-	133, // 99: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	126, // 100: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	134, // 101: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	136, // 102: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
-	135, // 103: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
-	133, // 104: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	126, // 105: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
-	135, // 106: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
-	134, // 107: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	37,  // 108: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
-	133, // 109: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	126, // 110: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
-	37,  // 111: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
-	134, // 112: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	126, // 113: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	72,  // 114: access.v1.DescribeResourcesResponse.resources:type_name -> access.v1.Resource
-	133, // 115: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	126, // 116: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
-	128, // 117: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
-	134, // 118: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	128, // 119: access.v1.GetListFilterRequest.parent_templates:type_name -> permissions.v1.Link
-	121, // 120: access.v1.GetListFilterRequest.value_templates:type_name -> access.v1.GetListFilterRequest.ValueTemplatesEntry
-	122, // 121: access.v1.GetListFilterRequest.values:type_name -> access.v1.GetListFilterRequest.ValuesEntry
-	127, // 122: access.v1.GetListFilterRequest.acting:type_name -> permissions.v1.Acting
-	126, // 123: access.v1.GetListFilterRequest.consistency:type_name -> permissions.v1.Consistency
-	123, // 124: access.v1.GetListFilterRequest.fixed_columns:type_name -> access.v1.GetListFilterRequest.FixedColumnsEntry
-	77,  // 125: access.v1.GetListFilterResponse.filter:type_name -> access.v1.Expression
-	77,  // 126: access.v1.GetListFilterResponse.candidates:type_name -> access.v1.Expression
-	1,   // 127: access.v1.Expression.operator:type_name -> access.v1.Operator
-	77,  // 128: access.v1.Expression.operands:type_name -> access.v1.Expression
-	78,  // 129: access.v1.Expression.columns:type_name -> access.v1.Column
-	2,   // 130: access.v1.Column.type:type_name -> access.v1.ColumnType
-	137, // 131: access.v1.UpdatePermissionRulesRequest.add_requirements:type_name -> permissions.v1.Requirement
-	137, // 132: access.v1.UpdatePermissionRulesRequest.remove_requirements:type_name -> permissions.v1.Requirement
-	82,  // 133: access.v1.SplitPermissionResponse.counts:type_name -> access.v1.SplitCounts
-	138, // 134: access.v1.SplitPermissionResponse.permission:type_name -> permissions.v1.Permission
-	138, // 135: access.v1.UpdatePermissionRulesResponse.permission:type_name -> permissions.v1.Permission
-	13,  // 136: access.v1.RequirementResult.sources:type_name -> access.v1.Source
-	14,  // 137: access.v1.RequirementResult.denial:type_name -> access.v1.Denial
-	84,  // 138: access.v1.RequirementResult.alternatives:type_name -> access.v1.RequirementResult
-	57,  // 139: access.v1.StopOnResourceResponse.nodes:type_name -> access.v1.StopReceipt
-	89,  // 140: access.v1.StopOnResourceResponse.remaining:type_name -> access.v1.RemainingAccess
-	133, // 141: access.v1.ListResourceStopsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	126, // 142: access.v1.ListResourceStopsRequest.consistency:type_name -> permissions.v1.Consistency
-	85,  // 143: access.v1.ListResourceStopsResponse.stops:type_name -> access.v1.ResourceStop
-	134, // 144: access.v1.ListResourceStopsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	95,  // 145: access.v1.ResourceTypes.types:type_name -> access.v1.ResourceType
-	124, // 146: access.v1.ResourceTypes.request_values:type_name -> access.v1.ResourceTypes.RequestValuesEntry
-	128, // 147: access.v1.ResourceType.parents:type_name -> permissions.v1.Link
-	125, // 148: access.v1.ResourceType.values:type_name -> access.v1.ResourceType.ValuesEntry
-	3,   // 149: access.v1.TypeError.kind:type_name -> access.v1.TypeErrorKind
-	128, // 150: access.v1.ChainEnd.links:type_name -> permissions.v1.Link
-	126, // 151: access.v1.GetResourceTypesRequest.consistency:type_name -> permissions.v1.Consistency
-	94,  // 152: access.v1.GetResourceTypesResponse.resource_types:type_name -> access.v1.ResourceTypes
-	94,  // 153: access.v1.SetResourceTypesRequest.resource_types:type_name -> access.v1.ResourceTypes
-	94,  // 154: access.v1.ListStoredTypeErrorsRequest.resource_types:type_name -> access.v1.ResourceTypes
-	133, // 155: access.v1.ListStoredTypeErrorsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	126, // 156: access.v1.ListStoredTypeErrorsRequest.consistency:type_name -> permissions.v1.Consistency
-	104, // 157: access.v1.ListStoredTypeErrorsResponse.errors:type_name -> access.v1.StoredTypeError
-	134, // 158: access.v1.ListStoredTypeErrorsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	96,  // 159: access.v1.StoredTypeError.error:type_name -> access.v1.TypeError
-	139, // 160: access.v1.StoredTypeError.record_type:type_name -> history.v1.RecordType
-	126, // 161: access.v1.DescribePrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	107, // 162: access.v1.DescribePrincipalsResponse.principals:type_name -> access.v1.NamedPrincipal
-	133, // 163: access.v1.ListPeopleRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	126, // 164: access.v1.ListPeopleRequest.consistency:type_name -> permissions.v1.Consistency
-	112, // 165: access.v1.ListPeopleResponse.people:type_name -> access.v1.TenantPerson
-	134, // 166: access.v1.ListPeopleResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	113, // 167: access.v1.TenantPerson.access:type_name -> access.v1.TenantAccess
-	85,  // 168: access.v1.TenantPerson.stops:type_name -> access.v1.ResourceStop
-	132, // 169: access.v1.TenantAccess.until:type_name -> google.protobuf.Timestamp
-	4,   // 170: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
-	9,   // 171: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
-	11,  // 172: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
-	17,  // 173: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
-	110, // 174: access.v1.AccessService.ListPeople:input_type -> access.v1.ListPeopleRequest
-	20,  // 175: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
-	22,  // 176: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
-	24,  // 177: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
-	28,  // 178: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
-	30,  // 179: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
-	32,  // 180: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
-	35,  // 181: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
-	38,  // 182: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
-	40,  // 183: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
-	42,  // 184: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
-	44,  // 185: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
-	46,  // 186: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
-	48,  // 187: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
-	50,  // 188: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
-	53,  // 189: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
-	55,  // 190: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
-	58,  // 191: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
-	60,  // 192: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
-	62,  // 193: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
-	64,  // 194: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
-	66,  // 195: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
-	68,  // 196: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
-	70,  // 197: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
-	73,  // 198: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
-	75,  // 199: access.v1.AccessService.GetListFilter:input_type -> access.v1.GetListFilterRequest
-	79,  // 200: access.v1.AccessService.UpdatePermissionRules:input_type -> access.v1.UpdatePermissionRulesRequest
-	108, // 201: access.v1.AccessService.ParseConditions:input_type -> access.v1.ParseConditionsRequest
-	80,  // 202: access.v1.AccessService.SplitPermission:input_type -> access.v1.SplitPermissionRequest
-	87,  // 203: access.v1.AccessService.StopOnResource:input_type -> access.v1.StopOnResourceRequest
-	90,  // 204: access.v1.AccessService.StartOnResource:input_type -> access.v1.StartOnResourceRequest
-	92,  // 205: access.v1.AccessService.ListResourceStops:input_type -> access.v1.ListResourceStopsRequest
-	98,  // 206: access.v1.AccessService.GetResourceTypes:input_type -> access.v1.GetResourceTypesRequest
-	100, // 207: access.v1.AccessService.SetResourceTypes:input_type -> access.v1.SetResourceTypesRequest
-	102, // 208: access.v1.AccessService.ListStoredTypeErrors:input_type -> access.v1.ListStoredTypeErrorsRequest
-	105, // 209: access.v1.AccessService.DescribePrincipals:input_type -> access.v1.DescribePrincipalsRequest
-	6,   // 210: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
-	10,  // 211: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
-	12,  // 212: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
-	18,  // 213: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
-	111, // 214: access.v1.AccessService.ListPeople:output_type -> access.v1.ListPeopleResponse
-	21,  // 215: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
-	23,  // 216: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
-	26,  // 217: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
-	29,  // 218: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
-	31,  // 219: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
-	33,  // 220: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
-	36,  // 221: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
-	39,  // 222: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
-	41,  // 223: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
-	43,  // 224: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
-	45,  // 225: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
-	47,  // 226: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
-	49,  // 227: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
-	51,  // 228: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
-	54,  // 229: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
-	56,  // 230: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
-	59,  // 231: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
-	61,  // 232: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
-	63,  // 233: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
-	65,  // 234: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
-	67,  // 235: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
-	69,  // 236: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
-	71,  // 237: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
-	74,  // 238: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
-	76,  // 239: access.v1.AccessService.GetListFilter:output_type -> access.v1.GetListFilterResponse
-	83,  // 240: access.v1.AccessService.UpdatePermissionRules:output_type -> access.v1.UpdatePermissionRulesResponse
-	109, // 241: access.v1.AccessService.ParseConditions:output_type -> access.v1.ParseConditionsResponse
-	81,  // 242: access.v1.AccessService.SplitPermission:output_type -> access.v1.SplitPermissionResponse
-	88,  // 243: access.v1.AccessService.StopOnResource:output_type -> access.v1.StopOnResourceResponse
-	91,  // 244: access.v1.AccessService.StartOnResource:output_type -> access.v1.StartOnResourceResponse
-	93,  // 245: access.v1.AccessService.ListResourceStops:output_type -> access.v1.ListResourceStopsResponse
-	99,  // 246: access.v1.AccessService.GetResourceTypes:output_type -> access.v1.GetResourceTypesResponse
-	101, // 247: access.v1.AccessService.SetResourceTypes:output_type -> access.v1.SetResourceTypesResponse
-	103, // 248: access.v1.AccessService.ListStoredTypeErrors:output_type -> access.v1.ListStoredTypeErrorsResponse
-	106, // 249: access.v1.AccessService.DescribePrincipals:output_type -> access.v1.DescribePrincipalsResponse
-	210, // [210:250] is the sub-list for method output_type
-	170, // [170:210] is the sub-list for method input_type
-	170, // [170:170] is the sub-list for extension type_name
-	170, // [170:170] is the sub-list for extension extendee
-	0,   // [0:170] is the sub-list for field type_name
+	86,  // 19: access.v1.ExplainResponse.requirements:type_name -> access.v1.RequirementResult
+	131, // 20: access.v1.ExplainResponse.omitted:type_name -> permissions.v1.Omitted
+	98,  // 21: access.v1.ExplainResponse.type_error:type_name -> access.v1.TypeError
+	13,  // 22: access.v1.ExplainResponse.cause:type_name -> access.v1.DenialCause
+	14,  // 23: access.v1.DenialCause.facts:type_name -> access.v1.CauseFacts
+	18,  // 24: access.v1.CauseFacts.condition:type_name -> access.v1.UnmetCondition
+	87,  // 25: access.v1.CauseFacts.stop:type_name -> access.v1.ResourceStop
+	132, // 26: access.v1.CauseFacts.event:type_name -> history.v1.Event
+	133, // 27: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
+	133, // 28: access.v1.Source.roles:type_name -> history.v1.NamedRecord
+	132, // 29: access.v1.Source.granted:type_name -> history.v1.Event
+	133, // 30: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
+	134, // 31: access.v1.Source.until:type_name -> google.protobuf.Timestamp
+	130, // 32: access.v1.Source.links:type_name -> permissions.v1.Link
+	0,   // 33: access.v1.Denial.reason:type_name -> access.v1.DenialReason
+	133, // 34: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
+	132, // 35: access.v1.Denial.revoked:type_name -> history.v1.Event
+	15,  // 36: access.v1.Denial.closed_off:type_name -> access.v1.Source
+	18,  // 37: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
+	17,  // 38: access.v1.Denial.closed_parent:type_name -> access.v1.ClosedParent
+	87,  // 39: access.v1.Denial.stop:type_name -> access.v1.ResourceStop
+	15,  // 40: access.v1.Denial.blocked:type_name -> access.v1.Source
+	99,  // 41: access.v1.Denial.chain_ends:type_name -> access.v1.ChainEnd
+	13,  // 42: access.v1.Denial.cause:type_name -> access.v1.DenialCause
+	15,  // 43: access.v1.ClosedParent.source:type_name -> access.v1.Source
+	133, // 44: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
+	135, // 45: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	128, // 46: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
+	120, // 47: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
+	130, // 48: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
+	21,  // 49: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
+	136, // 50: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	131, // 51: access.v1.ListHoldersResponse.omitted:type_name -> permissions.v1.Omitted
+	98,  // 52: access.v1.ListHoldersResponse.type_error:type_name -> access.v1.TypeError
+	15,  // 53: access.v1.Holder.sources:type_name -> access.v1.Source
+	88,  // 54: access.v1.Holder.exceptions:type_name -> access.v1.HolderException
+	135, // 55: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	128, // 56: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	129, // 57: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
+	121, // 58: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
+	130, // 59: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
+	136, // 60: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	21,  // 61: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
+	135, // 62: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	128, // 63: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
+	129, // 64: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
+	122, // 65: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
+	130, // 66: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
+	136, // 67: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	27,  // 68: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
+	128, // 69: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
+	29,  // 70: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
+	134, // 71: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
+	132, // 72: access.v1.GrantDescription.granted:type_name -> history.v1.Event
+	134, // 73: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
+	128, // 74: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
+	74,  // 75: access.v1.SearchResponse.named_resources:type_name -> access.v1.Resource
+	109, // 76: access.v1.SearchResponse.named_principals:type_name -> access.v1.NamedPrincipal
+	135, // 77: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	128, // 78: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	136, // 79: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	135, // 80: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	128, // 81: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
+	36,  // 82: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
+	136, // 83: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	134, // 84: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
+	133, // 85: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
+	133, // 86: access.v1.Ending.role:type_name -> history.v1.NamedRecord
+	134, // 87: access.v1.Group.until:type_name -> google.protobuf.Timestamp
+	39,  // 88: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
+	128, // 89: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
+	39,  // 90: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
+	135, // 91: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	128, // 92: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	39,  // 93: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
+	136, // 94: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	134, // 95: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	134, // 96: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	135, // 97: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	128, // 98: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
+	54,  // 99: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
+	136, // 100: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	134, // 101: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
+	137, // 102: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
+	59,  // 103: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
+	134, // 104: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
+	135, // 105: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	128, // 106: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	136, // 107: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	138, // 108: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
+	137, // 109: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
+	135, // 110: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	128, // 111: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
+	137, // 112: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
+	136, // 113: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	39,  // 114: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
+	135, // 115: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	128, // 116: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	39,  // 117: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
+	136, // 118: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	128, // 119: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	74,  // 120: access.v1.DescribeResourcesResponse.resources:type_name -> access.v1.Resource
+	135, // 121: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	128, // 122: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
+	130, // 123: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
+	136, // 124: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	130, // 125: access.v1.GetListFilterRequest.parent_templates:type_name -> permissions.v1.Link
+	123, // 126: access.v1.GetListFilterRequest.value_templates:type_name -> access.v1.GetListFilterRequest.ValueTemplatesEntry
+	124, // 127: access.v1.GetListFilterRequest.values:type_name -> access.v1.GetListFilterRequest.ValuesEntry
+	129, // 128: access.v1.GetListFilterRequest.acting:type_name -> permissions.v1.Acting
+	128, // 129: access.v1.GetListFilterRequest.consistency:type_name -> permissions.v1.Consistency
+	125, // 130: access.v1.GetListFilterRequest.fixed_columns:type_name -> access.v1.GetListFilterRequest.FixedColumnsEntry
+	79,  // 131: access.v1.GetListFilterResponse.filter:type_name -> access.v1.Expression
+	79,  // 132: access.v1.GetListFilterResponse.candidates:type_name -> access.v1.Expression
+	1,   // 133: access.v1.Expression.operator:type_name -> access.v1.Operator
+	79,  // 134: access.v1.Expression.operands:type_name -> access.v1.Expression
+	80,  // 135: access.v1.Expression.columns:type_name -> access.v1.Column
+	2,   // 136: access.v1.Column.type:type_name -> access.v1.ColumnType
+	139, // 137: access.v1.UpdatePermissionRulesRequest.add_requirements:type_name -> permissions.v1.Requirement
+	139, // 138: access.v1.UpdatePermissionRulesRequest.remove_requirements:type_name -> permissions.v1.Requirement
+	84,  // 139: access.v1.SplitPermissionResponse.counts:type_name -> access.v1.SplitCounts
+	140, // 140: access.v1.SplitPermissionResponse.permission:type_name -> permissions.v1.Permission
+	140, // 141: access.v1.UpdatePermissionRulesResponse.permission:type_name -> permissions.v1.Permission
+	15,  // 142: access.v1.RequirementResult.sources:type_name -> access.v1.Source
+	16,  // 143: access.v1.RequirementResult.denial:type_name -> access.v1.Denial
+	86,  // 144: access.v1.RequirementResult.alternatives:type_name -> access.v1.RequirementResult
+	59,  // 145: access.v1.StopOnResourceResponse.nodes:type_name -> access.v1.StopReceipt
+	91,  // 146: access.v1.StopOnResourceResponse.remaining:type_name -> access.v1.RemainingAccess
+	135, // 147: access.v1.ListResourceStopsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	128, // 148: access.v1.ListResourceStopsRequest.consistency:type_name -> permissions.v1.Consistency
+	87,  // 149: access.v1.ListResourceStopsResponse.stops:type_name -> access.v1.ResourceStop
+	136, // 150: access.v1.ListResourceStopsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	97,  // 151: access.v1.ResourceTypes.types:type_name -> access.v1.ResourceType
+	126, // 152: access.v1.ResourceTypes.request_values:type_name -> access.v1.ResourceTypes.RequestValuesEntry
+	130, // 153: access.v1.ResourceType.parents:type_name -> permissions.v1.Link
+	127, // 154: access.v1.ResourceType.values:type_name -> access.v1.ResourceType.ValuesEntry
+	3,   // 155: access.v1.TypeError.kind:type_name -> access.v1.TypeErrorKind
+	130, // 156: access.v1.ChainEnd.links:type_name -> permissions.v1.Link
+	128, // 157: access.v1.GetResourceTypesRequest.consistency:type_name -> permissions.v1.Consistency
+	96,  // 158: access.v1.GetResourceTypesResponse.resource_types:type_name -> access.v1.ResourceTypes
+	96,  // 159: access.v1.SetResourceTypesRequest.resource_types:type_name -> access.v1.ResourceTypes
+	96,  // 160: access.v1.ListStoredTypeErrorsRequest.resource_types:type_name -> access.v1.ResourceTypes
+	135, // 161: access.v1.ListStoredTypeErrorsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	128, // 162: access.v1.ListStoredTypeErrorsRequest.consistency:type_name -> permissions.v1.Consistency
+	106, // 163: access.v1.ListStoredTypeErrorsResponse.errors:type_name -> access.v1.StoredTypeError
+	136, // 164: access.v1.ListStoredTypeErrorsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	98,  // 165: access.v1.StoredTypeError.error:type_name -> access.v1.TypeError
+	141, // 166: access.v1.StoredTypeError.record_type:type_name -> history.v1.RecordType
+	128, // 167: access.v1.DescribePrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	109, // 168: access.v1.DescribePrincipalsResponse.principals:type_name -> access.v1.NamedPrincipal
+	135, // 169: access.v1.ListPeopleRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	128, // 170: access.v1.ListPeopleRequest.consistency:type_name -> permissions.v1.Consistency
+	114, // 171: access.v1.ListPeopleResponse.people:type_name -> access.v1.TenantPerson
+	136, // 172: access.v1.ListPeopleResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	115, // 173: access.v1.TenantPerson.access:type_name -> access.v1.TenantAccess
+	87,  // 174: access.v1.TenantPerson.stops:type_name -> access.v1.ResourceStop
+	134, // 175: access.v1.TenantAccess.until:type_name -> google.protobuf.Timestamp
+	4,   // 176: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
+	9,   // 177: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
+	11,  // 178: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
+	19,  // 179: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
+	112, // 180: access.v1.AccessService.ListPeople:input_type -> access.v1.ListPeopleRequest
+	22,  // 181: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
+	24,  // 182: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
+	26,  // 183: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
+	30,  // 184: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
+	32,  // 185: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
+	34,  // 186: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
+	37,  // 187: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
+	40,  // 188: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
+	42,  // 189: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
+	44,  // 190: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
+	46,  // 191: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
+	48,  // 192: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
+	50,  // 193: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
+	52,  // 194: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
+	55,  // 195: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
+	57,  // 196: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
+	60,  // 197: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
+	62,  // 198: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
+	64,  // 199: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
+	66,  // 200: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
+	68,  // 201: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
+	70,  // 202: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
+	72,  // 203: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
+	75,  // 204: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
+	77,  // 205: access.v1.AccessService.GetListFilter:input_type -> access.v1.GetListFilterRequest
+	81,  // 206: access.v1.AccessService.UpdatePermissionRules:input_type -> access.v1.UpdatePermissionRulesRequest
+	110, // 207: access.v1.AccessService.ParseConditions:input_type -> access.v1.ParseConditionsRequest
+	82,  // 208: access.v1.AccessService.SplitPermission:input_type -> access.v1.SplitPermissionRequest
+	89,  // 209: access.v1.AccessService.StopOnResource:input_type -> access.v1.StopOnResourceRequest
+	92,  // 210: access.v1.AccessService.StartOnResource:input_type -> access.v1.StartOnResourceRequest
+	94,  // 211: access.v1.AccessService.ListResourceStops:input_type -> access.v1.ListResourceStopsRequest
+	100, // 212: access.v1.AccessService.GetResourceTypes:input_type -> access.v1.GetResourceTypesRequest
+	102, // 213: access.v1.AccessService.SetResourceTypes:input_type -> access.v1.SetResourceTypesRequest
+	104, // 214: access.v1.AccessService.ListStoredTypeErrors:input_type -> access.v1.ListStoredTypeErrorsRequest
+	107, // 215: access.v1.AccessService.DescribePrincipals:input_type -> access.v1.DescribePrincipalsRequest
+	6,   // 216: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
+	10,  // 217: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
+	12,  // 218: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
+	20,  // 219: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
+	113, // 220: access.v1.AccessService.ListPeople:output_type -> access.v1.ListPeopleResponse
+	23,  // 221: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
+	25,  // 222: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
+	28,  // 223: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
+	31,  // 224: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
+	33,  // 225: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
+	35,  // 226: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
+	38,  // 227: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
+	41,  // 228: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
+	43,  // 229: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
+	45,  // 230: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
+	47,  // 231: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
+	49,  // 232: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
+	51,  // 233: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
+	53,  // 234: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
+	56,  // 235: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
+	58,  // 236: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
+	61,  // 237: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
+	63,  // 238: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
+	65,  // 239: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
+	67,  // 240: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
+	69,  // 241: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
+	71,  // 242: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
+	73,  // 243: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
+	76,  // 244: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
+	78,  // 245: access.v1.AccessService.GetListFilter:output_type -> access.v1.GetListFilterResponse
+	85,  // 246: access.v1.AccessService.UpdatePermissionRules:output_type -> access.v1.UpdatePermissionRulesResponse
+	111, // 247: access.v1.AccessService.ParseConditions:output_type -> access.v1.ParseConditionsResponse
+	83,  // 248: access.v1.AccessService.SplitPermission:output_type -> access.v1.SplitPermissionResponse
+	90,  // 249: access.v1.AccessService.StopOnResource:output_type -> access.v1.StopOnResourceResponse
+	93,  // 250: access.v1.AccessService.StartOnResource:output_type -> access.v1.StartOnResourceResponse
+	95,  // 251: access.v1.AccessService.ListResourceStops:output_type -> access.v1.ListResourceStopsResponse
+	101, // 252: access.v1.AccessService.GetResourceTypes:output_type -> access.v1.GetResourceTypesResponse
+	103, // 253: access.v1.AccessService.SetResourceTypes:output_type -> access.v1.SetResourceTypesResponse
+	105, // 254: access.v1.AccessService.ListStoredTypeErrors:output_type -> access.v1.ListStoredTypeErrorsResponse
+	108, // 255: access.v1.AccessService.DescribePrincipals:output_type -> access.v1.DescribePrincipalsResponse
+	216, // [216:256] is the sub-list for method output_type
+	176, // [176:216] is the sub-list for method input_type
+	176, // [176:176] is the sub-list for extension type_name
+	176, // [176:176] is the sub-list for extension extendee
+	0,   // [0:176] is the sub-list for field type_name
 }
 
 func init() { file_proto_access_v1_access_service_proto_init() }
@@ -11450,66 +11850,67 @@ func file_proto_access_v1_access_service_proto_init() {
 	file_proto_access_v1_access_service_proto_msgTypes[5].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[7].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[8].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[9].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[10].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[11].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[12].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[13].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[14].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[15].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[16].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[17].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[18].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[19].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[23].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[20].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[21].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[25].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[26].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[27].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[28].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[29].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[30].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[33].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[31].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[32].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[35].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[39].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[40].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[37].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[41].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[42].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[43].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[45].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[46].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[47].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[48].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[49].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[50].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[52].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[53].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[54].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[55].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[56].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[57].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[58].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[59].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[60].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[61].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[62].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[63].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[64].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[65].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[69].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[70].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[66].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[67].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[71].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[72].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[75].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[73].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[74].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[77].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[79].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[80].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[81].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[84].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[87].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[88].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[82].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[83].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[86].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[89].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[96].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[97].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[90].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[91].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[98].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[99].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[106].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[107].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[100].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[101].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[108].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[109].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[111].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		TypeRegistry: registry.Types,
@@ -11518,7 +11919,7 @@ func file_proto_access_v1_access_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_access_v1_access_service_proto_rawDesc), len(file_proto_access_v1_access_service_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   122,
+			NumMessages:   124,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
