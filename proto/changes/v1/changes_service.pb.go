@@ -1764,8 +1764,11 @@ type Difference struct {
 	GainedUntil *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=gained_until,json=gainedUntil,proto3,oneof" json:"gained_until,omitempty"`
 	// In unmet_differences, the required permission that the principal lacks.
 	UnmetRequirement *string `protobuf:"bytes,13,opt,name=unmet_requirement,json=unmetRequirement,proto3,oneof" json:"unmet_requirement,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// True if this compares only the path that a moved resource leaves or takes, and nothing else is
+	// stored there. It is not counted: moved_differences says what changes for the resource itself.
+	PathOnly      *bool `protobuf:"varint,14,opt,name=path_only,json=pathOnly,proto3,oneof" json:"path_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Difference) Reset() {
@@ -1887,6 +1890,13 @@ func (x *Difference) GetUnmetRequirement() string {
 		return *x.UnmetRequirement
 	}
 	return ""
+}
+
+func (x *Difference) GetPathOnly() bool {
+	if x != nil && x.PathOnly != nil {
+		return *x.PathOnly
+	}
+	return false
 }
 
 // Result is the result of one change, given as the response of the equivalent standalone call.
@@ -7111,7 +7121,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"incomplete\x12\x16\n" +
 	"\x06groups\x18\x04 \x03(\tR\x06groupsB\x14\n" +
 	"\x12_history_max_bytesB\x10\n" +
-	"\x0e_history_bytes\"\xa0\x05\n" +
+	"\x0e_history_bytes\"\xd0\x05\n" +
 	"\n" +
 	"Difference\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12\x1e\n" +
@@ -7131,12 +7141,15 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	" \x01(\v2\x1a.google.protobuf.TimestampH\x01R\x05until\x88\x01\x01\x12F\n" +
 	"\x0eprevious_until\x18\v \x01(\v2\x1a.google.protobuf.TimestampH\x02R\rpreviousUntil\x88\x01\x01\x12B\n" +
 	"\fgained_until\x18\f \x01(\v2\x1a.google.protobuf.TimestampH\x03R\vgainedUntil\x88\x01\x01\x120\n" +
-	"\x11unmet_requirement\x18\r \x01(\tH\x04R\x10unmetRequirement\x88\x01\x01B\x18\n" +
+	"\x11unmet_requirement\x18\r \x01(\tH\x04R\x10unmetRequirement\x88\x01\x01\x12 \n" +
+	"\tpath_only\x18\x0e \x01(\bH\x05R\bpathOnly\x88\x01\x01B\x18\n" +
 	"\x16_previous_resource_uriB\b\n" +
 	"\x06_untilB\x11\n" +
 	"\x0f_previous_untilB\x0f\n" +
 	"\r_gained_untilB\x14\n" +
-	"\x12_unmet_requirement\"\x8d\x18\n" +
+	"\x12_unmet_requirementB\f\n" +
+	"\n" +
+	"_path_only\"\x8d\x18\n" +
 	"\x06Result\x12W\n" +
 	"\x11create_permission\x18\x01 \x01(\v2(.permissions.v1.CreatePermissionResponseH\x00R\x10createPermission\x12W\n" +
 	"\x11update_permission\x18\x02 \x01(\v2(.permissions.v1.UpdatePermissionResponseH\x00R\x10updatePermission\x12W\n" +
