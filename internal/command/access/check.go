@@ -9,6 +9,7 @@ import (
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
+	"github.com/remit-io/remit/internal/client/checkflags"
 	"github.com/remit-io/remit/internal/client/namecheck"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -39,7 +40,7 @@ Use --everyone instead of PRINCIPAL to check an anonymous user, who has only wha
 everyone.
 
 --group adds group memberships that remit does not store, such as groups from your identity
-provider.` + questionText + parentText + rowText + `
+provider.` + checkflags.Text + checkflags.ParentText + checkflags.RowText + `
 
 --explain shows which grants allow the check. If it is denied, it shows the stop or unmet requirement
 that denies it, or the closest matching grants. It takes one permission and one resource, and
@@ -77,10 +78,10 @@ The exit code is 0 if the check is allowed, 1 if it is denied, and 2 on error.`,
 					return cli.Usagef("permission %q contains a comma: separate permissions with spaces", name)
 				}
 			}
-			if asked.row.isGiven() && len(on) > 1 {
+			if asked.Row.IsGiven() && len(on) > 1 {
 				return cli.Usagef("--row describes one resource: specify --on once")
 			}
-			if err := asked.row.bind(c, cmd, fresh, resources[0], &asked.parents, &asked.values); err != nil {
+			if err := asked.Row.Bind(c, cmd, fresh, resources[0], &asked.Parents, &asked.Values); err != nil {
 				return err
 			}
 			if explain {
@@ -91,7 +92,7 @@ The exit code is 0 if the check is allowed, 1 if it is denied, and 2 on error.`,
 					return cli.Usagef("--explain cannot be combined with --expected")
 				}
 				return explainCheck(c, cmd, &asked, &accessv1.ExplainRequest{
-					PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.groups, Values: asked.values, Parents: asked.parents,
+					PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.Groups, Values: asked.Values, Parents: asked.Parents,
 					Permission: permissions[0], ResourceUri: resources[0], Consistency: fresh.Consistency, Token: fresh.Token,
 				})
 			}
@@ -100,8 +101,8 @@ The exit code is 0 if the check is allowed, 1 if it is denied, and 2 on error.`,
 				PrincipalId:  principal,
 				Everyone:     everyone,
 				Acting:       acting,
-				Values:       asked.values,
-				Parents:      asked.parents,
+				Values:       asked.Values,
+				Parents:      asked.Parents,
 				Permissions:  permissions,
 				ResourceUris: resources,
 				Consistency:  fresh.Consistency,
@@ -109,14 +110,14 @@ The exit code is 0 if the check is allowed, 1 if it is denied, and 2 on error.`,
 				Expected:     expected.answer,
 			}
 			var decision *permissionsv1.CheckPermissionResponse
-			if len(asked.groups) > 0 && len(permissions)*len(on) > 1 && expected.answer != nil && !*expected.answer {
+			if len(asked.Groups) > 0 && len(permissions)*len(on) > 1 && expected.answer != nil && !*expected.answer {
 				return cli.Usagef("--expected denied with --group takes exactly one permission and one resource")
 			}
 			var err error
-			if len(asked.groups) == 0 {
+			if len(asked.Groups) == 0 {
 				decision, err = client.Check(cmd.Context(), request)
 			} else {
-				decision, err = checkInGroups(c, cmd, asked.groups, request)
+				decision, err = checkInGroups(c, cmd, asked.Groups, request)
 			}
 			if err != nil {
 				return err
@@ -134,7 +135,7 @@ The exit code is 0 if the check is allowed, 1 if it is denied, and 2 on error.`,
 	}
 	c.AddFlags(cmd)
 	asked.addFlags(c, cmd, "check an anonymous user instead of PRINCIPAL")
-	asked.row.addFlag(c, cmd)
+	asked.Row.AddFlag(c, cmd)
 	cmd.Flags().StringArrayVar(&on, "on", nil, "`resource` to check, such as /project/456/documents/789; can be repeated")
 	cmd.Flags().BoolVar(&explain, "explain", false, "show the grants that allow the check, or the closest matches if it is denied")
 	cmd.Flags().Var(&expected, "expected", "`decision` of another system to compare with: allowed or denied")
@@ -170,17 +171,17 @@ func describe(decision *permissionsv1.CheckPermissionResponse) string {
 
 // hintAtTypes says on stderr what in a denied check does not fit the resource types, and what else the denial depends on.
 func hintAtTypes(c *api.Connection, cmd *cobra.Command, asked *question, decision *permissionsv1.CheckPermissionResponse) {
-	types, denied := asked.row.peek(c, cmd), decision.GetMissingPermissions()
+	types, denied := asked.Row.Peek(c, cmd), decision.GetMissingPermissions()
 	for _, m := range denied[:min(len(denied), maxHintedNames)] {
-		namecheck.WarnOfMisfit(cmd, types.Misfit(asked.misfit(types, m.GetResourceUri())))
+		namecheck.WarnOfMisfit(cmd, types.Misfit(asked.Misfit(types, m.GetResourceUri())))
 		omitted, what := m.GetOmitted(), "this"
-		if len(asked.groups) > 0 {
-			omitted = asked.omitted(types, m.GetResourceUri())
+		if len(asked.Groups) > 0 {
+			omitted = asked.Omitted(types, m.GetResourceUri())
 		}
 		if len(denied) > 1 {
 			what = "a check of " + cli.Name(m.GetResourceUri()) + " alone"
 		}
-		if d := asked.row.missing(c, cmd, m.GetResourceUri(), omitted); d.exist() {
+		if d := asked.Row.Missing(c, cmd, m.GetResourceUri(), omitted); d.Exist() {
 			cmd.PrintErrf("hint: %s %s\n", what, d)
 		}
 	}
@@ -195,14 +196,14 @@ func hintAtNames(c *api.Connection, cmd *cobra.Command, asked *question, decisio
 	hint := func(format string, args ...any) {
 		fmt.Fprintf(cmd.ErrOrStderr(), "hint: "+format+"\n", args...)
 	}
-	for _, principal := range []string{asked.principal, string(asked.actor)} {
+	for _, principal := range []string{asked.principal, string(asked.Actor)} {
 		if principal != "" && namecheck.HintIfUnknown(c, cmd, principal) {
 			if text := mistakenForID(c, cmd, principal); text != "" {
 				hint("%s", text)
 			}
 		}
 	}
-	for _, link := range asked.parents {
+	for _, link := range asked.Parents {
 		if strings.Contains(link.ParentUri, ",/") {
 			hint("%s is treated as one parent: repeat --parent to supply several", cli.Name(link.ParentUri))
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
+	"github.com/remit-io/remit/internal/client/checkflags"
 	"github.com/remit-io/remit/internal/client/namecheck"
 	"github.com/remit-io/remit/internal/client/sources"
 
@@ -33,11 +34,11 @@ func explainCheck(c *api.Connection, cmd *cobra.Command, asked *question, reques
 	lines := []string{word(answer.GetAllowed())}
 	if c.Output != cli.AsJSON {
 		e := &explainer{
-			c: c, cmd: cmd, row: &asked.row, uri: request.GetResourceUri(), permission: request.GetPermission(),
-			missing: asked.row.missing(c, cmd, request.GetResourceUri(), answer.GetOmitted()),
-			names:   c.PeekAtPrincipalNames(cmd.Context(), asked.principal, string(asked.actor)),
+			c: c, cmd: cmd, row: &asked.Row, uri: request.GetResourceUri(), permission: request.GetPermission(),
+			missing: asked.Row.Missing(c, cmd, request.GetResourceUri(), answer.GetOmitted()),
+			names:   c.PeekAtPrincipalNames(cmd.Context(), asked.principal, string(asked.Actor)),
 		}
-		if lines = append(lines, e.reasonLines(asked, request, answer)...); len(e.missing.ofRow) > 0 { // an unmet condition names a request value
+		if lines = append(lines, e.reasonLines(asked, request, answer)...); len(e.missing.OfRow) > 0 { // an unmet condition names a request value
 			lines = append(lines, "this "+e.missing.String())
 		}
 	}
@@ -56,8 +57,8 @@ type explainer struct {
 	c               *api.Connection
 	cmd             *cobra.Command
 	uri, permission string // of the check; a requirement can have others
-	row             *row
-	missing         *dependencies
+	row             *checkflags.Row
+	missing         *checkflags.Dependencies
 	names           map[string]string // of principals
 }
 
@@ -76,7 +77,7 @@ func (e *explainer) reasonLines(asked *question, request *accessv1.ExplainReques
 		}
 		return append(lines, e.denialLines(&asked.subject, request, answer)...)
 	}
-	actor := &subject{principal: string(asked.actor)}
+	actor := &subject{principal: string(asked.Actor)}
 	principal, agent := e.label(&asked.subject), e.label(actor)
 	if actor.principal == "" {
 		agent, actor.principal = "the key's actor", "ACTOR" // the response does not name it
@@ -239,7 +240,7 @@ func (e *explainer) grantLines(who *subject, asked *accessv1.ExplainRequest, ans
 	case accessv1.DenialReason_NO_SUCH_PERMISSION, accessv1.DenialReason_CONDITION_NOT_MET: // another grant would go around the condition
 		return lines
 	}
-	if remedy == "" || len(e.missing.ofRow) > 0 { // the access may exist already
+	if remedy == "" || len(e.missing.OfRow) > 0 { // the access may exist already
 		return lines
 	}
 	if scope := c.ScopeOfGroup(ctx, who.principal); scope != "" && !api.IsBelow(asked.GetResourceUri(), scope) {
@@ -285,11 +286,11 @@ func (e *explainer) needs(unmet *accessv1.UnmetCondition, asked *accessv1.Explai
 	var facts []string
 	for _, name := range names {
 		value, ok := asked.GetValues()[name]
-		switch column := e.row.columnOf(e.uri, name); {
+		switch column := e.row.ColumnOf(e.uri, name); {
 		case ok:
-		case e.row.isNull(column):
+		case e.row.IsNull(column):
 			return text + column + " is NULL"
-		case slices.Contains(e.missing.ofRow, name): // the last line has the flag
+		case slices.Contains(e.missing.OfRow, name): // the last line has the flag
 			return text + name + " is missing"
 		default:
 			return text + fmt.Sprintf("%s is missing: add --value %[1]s=...", name)

@@ -100,7 +100,7 @@ func (e *explainer) unmetLines(who *subject, asked *accessv1.ExplainRequest, ans
 		if isAlternative { // a grant is only one of the remedies
 			return e.grantLines(who, term, denied, "")
 		}
-		if advice := insteadOfGrant(r, denied, rules().IsReserved(r.GetPermission())); advice != "" && len(e.missing.ofRow) == 0 {
+		if advice := insteadOfGrant(r, denied, rules().IsReserved(r.GetPermission())); advice != "" && len(e.missing.OfRow) == 0 {
 			return append(e.grantLines(who, term, denied, ""), advice)
 		}
 		return e.grantLines(who, term, denied, "to meet it")

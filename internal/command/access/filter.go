@@ -13,6 +13,7 @@ import (
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
+	"github.com/remit-io/remit/internal/client/checkflags"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
@@ -38,7 +39,7 @@ func NewFilterCommand(c *api.Connection) *cobra.Command {
 permission, in the same order. Empty lines and lines that start with # are ignored.
 
 A line that is not a valid resource, or does not fit enforced resource types, is reported with its line
-number. The other lines are still checked, and the exit code is 2.` + questionText + parentText,
+number. The other lines are still checked, and the exit code is 2.` + checkflags.Text + checkflags.ParentText,
 		Example: `  remit filter usr_123 document.read < paths.txt
   find documents -type f | sed 's,^,/,' | remit filter usr_123 document.read`,
 		Args: asked.args(cli.ExactArgs, "PERMISSION"),
@@ -50,7 +51,7 @@ number. The other lines are still checked, and the exit code is 2.` + questionTe
 			}
 			all, lines := &accessv1.FilterResponse{}, newResourceLines(cmd)
 			// A parent without a child counts as a link for each resource.
-			batch := max(1, min(filterBatch, (fsm.MaxRequestLinks-len(asked.parents))/max(1, len(asked.parents.withoutChild()))))
+			batch := max(1, min(filterBatch, (fsm.MaxRequestLinks-len(asked.Parents))/max(1, len(asked.Parents.WithoutChild()))))
 			var denied []string // in the first batch that has any
 			for more := true; more; {
 				named, err := cli.Await(cmd, "", func() ([]resourceLine, error) { return lines.next(batch) })
@@ -61,8 +62,8 @@ number. The other lines are still checked, and the exit code is 2.` + questionTe
 					continue
 				}
 				request := &accessv1.FilterRequest{
-					ProjectName: c.Project, PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.groups, Values: asked.values,
-					Permission: permission, Consistency: fresh.Consistency, Token: fresh.Token, Parents: asked.parents,
+					ProjectName: c.Project, PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.Groups, Values: asked.Values,
+					Permission: permission, Consistency: fresh.Consistency, Token: fresh.Token, Parents: asked.Parents,
 				}
 				allowed, err := keepAllowed(cmd, client, request, named, lines.refuse)
 				if err != nil {

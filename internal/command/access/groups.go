@@ -1,9 +1,6 @@
 package access
 
 import (
-	"errors"
-	"strings"
-
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
 
@@ -14,26 +11,6 @@ import (
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
 )
-
-// addGroupFlag adds the flag that names more groups of a principal.
-func addGroupFlag(cmd *cobra.Command, groups *[]string) {
-	cmd.Flags().Var((*groupNames)(groups), "group", "additional `group` that the principal belongs to, such as engineering; can be repeated")
-}
-
-// groupNames are the values of a flag that names groups.
-type groupNames []string
-
-func (g *groupNames) String() string { return strings.Join(*g, ", ") }
-
-func (g *groupNames) Type() string { return "stringArray" }
-
-func (g *groupNames) Set(name string) error {
-	if name == "" {
-		return errors.New("must not be empty")
-	}
-	*g = append(*g, cli.GroupName(name))
-	return nil
-}
 
 // groupsOf names groups that a principal is in, as far as the key may see.
 func groupsOf(c *api.Connection, cmd *cobra.Command, principal string) []string {

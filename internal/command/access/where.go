@@ -8,6 +8,7 @@ import (
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
+	"github.com/remit-io/remit/internal/client/checkflags"
 	"github.com/remit-io/remit/internal/client/namecheck"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 )
@@ -32,7 +33,7 @@ closed, or because the principal is stopped there.
 
 Without PERMISSION, it lists all resources on which the principal has any permission.
 
-Requires permission to read grants, which the viewer admin role has.` + questionText + `
+Requires permission to read grants, which the viewer admin role has.` + checkflags.Text + `
 
 A resource that inherits access through links is listed under its own path. --parent CHILD=PARENT
 supplies a link that remit does not store.` + listFilterText,
@@ -53,7 +54,7 @@ supplies a link that remit does not store.` + listFilterText,
 			if err != nil {
 				return err
 			}
-			if bare := asked.parents.withoutChild(); len(bare) > 0 && !isFilter {
+			if bare := asked.Parents.WithoutChild(); len(bare) > 0 && !isFilter {
 				if templateColumn.MatchString(bare[0]) {
 					return cli.Usagef("--parent %s is a template, which requires --resource, such as '/doc/{id:int}'", cli.Name(bare[0]))
 				}
@@ -68,20 +69,20 @@ supplies a link that remit does not store.` + listFilterText,
 					return err
 				}
 				response, err := client.GetListFilter(cmd.Context(), &accessv1.GetListFilterRequest{
-					ProjectName: c.Project, PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.groups, Values: asked.values,
+					ProjectName: c.Project, PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.Groups, Values: asked.Values,
 					Permission: permission, Below: string(below), Consistency: list.Consistency, Token: list.Token,
-					ResourceTemplate: table.resource, ParentTemplates: asked.parents, ValueTemplates: table.columns, FixedColumns: table.fixed.values,
+					ResourceTemplate: table.resource, ParentTemplates: asked.Parents, ValueTemplates: table.columns, FixedColumns: table.fixed.Values,
 				})
 				if err != nil {
 					return err
 				}
-				table.warn(cmd, asked.values)
+				table.warn(cmd, asked.Values)
 				return table.print(c, cmd, response)
 			}
 			all, err := api.Collect(cmd.Context(), &list, client.ListResources, &accessv1.ListResourcesRequest{
-				ProjectName: c.Project, PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.groups, Values: asked.values,
+				ProjectName: c.Project, PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.Groups, Values: asked.Values,
 				Permission: permission, Below: c.Resource(cmp.Or(string(below), "/")), IncludeSources: true, AcceptClosedResources: known.accepted(c),
-				AcceptPagedClosedResources: true, Parents: asked.parents,
+				AcceptPagedClosedResources: true, Parents: asked.Parents,
 			})
 			if err != nil {
 				return err
@@ -112,7 +113,7 @@ supplies a link that remit does not store.` + listFilterText,
 	c.AddFlags(cmd)
 	asked.addFlags(c, cmd, "list the resources for an anonymous user instead of PRINCIPAL")
 	if !c.Admin {
-		table.addFlags(cmd, &asked.parents)
+		table.addFlags(cmd, &asked.Parents)
 	}
 	cmd.Flags().Var(&below, "below", "list only this resource and those below it")
 	known.addFlag(cmd, "closed_resources, which includes stopped resources")

@@ -15,6 +15,7 @@ import (
 	"github.com/remit-io/remit/index/sqlfilter"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
+	"github.com/remit-io/remit/internal/client/checkflags"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
@@ -36,12 +37,12 @@ A filter names every linked resource that the principal can access. To keep it s
 type listFilter struct {
 	typeName string
 	resource string
-	columns  values
+	columns  checkflags.Values
 	fixed    fixedColumns
 	dialect  sqlDialect
 }
 
-func (f *listFilter) addFlags(cmd *cobra.Command, links *parents) {
+func (f *listFilter) addFlags(cmd *cobra.Command, links *checkflags.Parents) {
 	cmd.Flags().StringVar(&f.resource, "resource", "", "print a filter for a table whose rows have this resource `template`, such as '/doc/{id:int}'")
 	cmd.Flags().StringVar(&f.typeName, "type", "", "print a filter for the table of the resource type with this `name`")
 	cmd.Flags().Var(valueTemplates{&f.columns}, "column", "condition `value` that comes from the row, such as 'author=user:{author_id}'; can be repeated")
@@ -89,11 +90,11 @@ func (f *listFilter) takeType(c *api.Connection, cmd *cobra.Command, fresh api.F
 		return err
 	}
 	f.resource, f.columns = t.Path, maps.Clone(t.Values)
-	for name := range asked.values {
+	for name := range asked.Values {
 		delete(f.columns, name)
 	}
 	for _, p := range t.Parents {
-		asked.parents = append(asked.parents, &permissionsv1.Link{ResourceUri: p.Child, ParentUri: p.Parent})
+		asked.Parents = append(asked.Parents, &permissionsv1.Link{ResourceUri: p.Child, ParentUri: p.Parent})
 	}
 	return nil
 }
@@ -101,7 +102,7 @@ func (f *listFilter) takeType(c *api.Connection, cmd *cobra.Command, fresh api.F
 var templateColumn = regexp.MustCompile(`\{[\w.]+(:\w+)?\}`)
 
 // warn points out descriptions that are valid, but probably select other rows than the user means.
-func (f *listFilter) warn(cmd *cobra.Command, constants values) {
+func (f *listFilter) warn(cmd *cobra.Command, constants checkflags.Values) {
 	switch {
 	case !templateColumn.MatchString(f.resource):
 		cmd.PrintErrf("warning: --resource %s has no {column}, so all rows have this same resource: did you mean a template, such as '/doc/{id:int}'?\n",
@@ -117,7 +118,7 @@ func (f *listFilter) warn(cmd *cobra.Command, constants values) {
 }
 
 func (f *listFilter) print(c *api.Connection, cmd *cobra.Command, response *accessv1.GetListFilterResponse) error {
-	if len(f.fixed.values) > 0 && response.GetCandidates() == nil { // the node has ignored --fixed, so the filter selects too many rows
+	if len(f.fixed.Values) > 0 && response.GetCandidates() == nil { // the node has ignored --fixed, so the filter selects too many rows
 		return api.ErrOlderNode
 	}
 	if f.dialect == "" {
@@ -198,27 +199,27 @@ func (d *sqlDialect) Set(name string) error {
 }
 
 // valueTemplates is the value of --column.
-type valueTemplates struct{ *values }
+type valueTemplates struct{ *checkflags.Values }
 
 func (v valueTemplates) Set(text string) error {
 	if _, template, _ := strings.Cut(text, "="); !strings.Contains(template, "{") {
 		return errors.New("expected NAME=TEMPLATE with a {column}, such as 'author=user:{author_id}'; for a constant, use --value")
 	}
-	return v.values.Set(text)
+	return v.Values.Set(text)
 }
 
 // fixedColumns is the value of --fixed.
-type fixedColumns struct{ values }
+type fixedColumns struct{ checkflags.Values }
 
 func (f *fixedColumns) Set(text string) error {
 	if name, _, found := strings.Cut(text, "="); !found || !fsm.IsValueName(name) {
 		return errors.New("expected COLUMN=VALUE, such as folder_id=3")
 	}
-	return f.values.Set(text)
+	return f.Values.Set(text)
 }
 
 // parentTemplates also accepts a path column at either end of a link. Every other template is a valid path.
-type parentTemplates struct{ *parents }
+type parentTemplates struct{ *checkflags.Parents }
 
 func (p parentTemplates) Set(text string) error {
 	at := strings.Index(text, "=/")
@@ -226,8 +227,8 @@ func (p parentTemplates) Set(text string) error {
 	case at < 0 && strings.HasSuffix(text, ":path}"):
 		at = strings.LastIndex(text, "={")
 	case !strings.HasPrefix(text, "{"):
-		return p.parents.Set(text)
+		return p.Parents.Set(text)
 	}
-	*p.parents = append(*p.parents, &permissionsv1.Link{ResourceUri: text[:max(at, 0)], ParentUri: text[at+1:]})
+	*p.Parents = append(*p.Parents, &permissionsv1.Link{ResourceUri: text[:max(at, 0)], ParentUri: text[at+1:]})
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
+	"github.com/remit-io/remit/internal/client/checkflags"
 	"github.com/remit-io/remit/internal/client/namecheck"
 	"github.com/remit-io/remit/internal/client/sources"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -21,7 +22,7 @@ func NewWhoCommand(c *api.Connection) *cobra.Command {
 		request accessv1.ListHoldersRequest
 		on      cli.Resource
 		asIs    bool
-		given   row
+		given   checkflags.Row
 		known   exceptions
 		stops   exceptions // a script that has --exceptions may be older than these
 	)
@@ -44,7 +45,7 @@ has a row for it.
 --below includes principals that have access only below the resource. --groups lists groups instead
 of expanding them to their members.
 
-Requires permission to read grants, which the viewer admin role has.` + parentText + rowText,
+Requires permission to read grants, which the viewer admin role has.` + checkflags.ParentText + checkflags.RowText,
 		Example: `  remit who document.read --on /project/456
   remit who document.write --on /project/456 --value author=anna
   remit who issue.read --on /ws/1/issue/123 --row team_id=4 --row confidential=false
@@ -58,11 +59,11 @@ Requires permission to read grants, which the viewer admin role has.` + parentTe
 				request.Permission = args[0]
 			}
 			request.ProjectName, request.ResourceUri = c.Project, c.Resource(string(on))
-			if err := given.bind(c, cmd, list.Freshness, request.ResourceUri, (*parents)(&request.Parents), (*values)(&request.Values)); err != nil {
+			if err := given.Bind(c, cmd, list.Freshness, request.ResourceUri, (*checkflags.Parents)(&request.Parents), (*checkflags.Values)(&request.Values)); err != nil {
 				return err
 			}
 			request.ExpandGroups = !asIs
-			request.AcceptClosedResources, request.IncludeConditional = known.accepted(c), known.accepted(c) && len(request.Values) == 0 && !given.hasNullValue(request.ResourceUri)
+			request.AcceptClosedResources, request.IncludeConditional = known.accepted(c), known.accepted(c) && len(request.Values) == 0 && !given.HasNullValue(request.ResourceUri)
 			request.AcceptPagedClosedResources, request.AcceptStops = true, stops.accepted(c)
 			all, err := api.Collect(cmd.Context(), &list, client.ListHolders, &request)
 			if err != nil {
@@ -83,7 +84,7 @@ Requires permission to read grants, which the viewer admin role has.` + parentTe
 			if omitted != nil && request.IncludeConditional { // the rows have the conditions on them
 				omitted.RequestValues = nil
 			}
-			if d := given.missing(c, cmd, request.ResourceUri, omitted); d.exist() {
+			if d := given.Missing(c, cmd, request.ResourceUri, omitted); d.Exist() {
 				if !all.GetRedacted() {
 					nobody = "Nobody that remit knows of"
 				}
@@ -120,9 +121,9 @@ Requires permission to read grants, which the viewer admin role has.` + parentTe
 	cmd.Flags().Var(&on, "on", "resource path, such as /project/456")
 	cmd.Flags().BoolVar(&request.IncludeBelow, "below", false, "include principals that have access only below the resource")
 	cmd.Flags().BoolVar(&asIs, "groups", false, "list groups instead of their members")
-	cmd.Flags().Var((*values)(&request.Values), "value", "context `value` for role conditions, such as author=anna; can be repeated")
-	(*parents)(&request.Parents).addFlag(c, cmd)
-	given.addFlag(c, cmd)
+	cmd.Flags().Var((*checkflags.Values)(&request.Values), "value", "context `value` for role conditions, such as author=anna; can be repeated")
+	(*checkflags.Parents)(&request.Parents).AddFlag(c, cmd)
+	given.AddFlag(c, cmd)
 	known.addFlag(cmd, "closed_resources and conditions")
 	cmd.Flags().BoolVar(&stops.inJSON, "stop-exceptions", false, "with -o json, accept holders that stops limit; your script must then handle their exceptions")
 	list.AddFlags(cmd)

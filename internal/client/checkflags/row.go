@@ -1,4 +1,4 @@
-package access
+package checkflags
 
 import (
 	"cmp"
@@ -17,54 +17,58 @@ import (
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
-const rowText = `
+// RowText explains --row.
+const RowText = `
 
 --row gives a column of the resource's row, from which its resource type derives the parents and
 values. The columns of the path come from --on. An empty value, as in team_id=, is NULL. Until all
 columns are given, the output says what the result depends on.`
 
-// A row is the value of --row. An empty text is NULL.
-type row struct {
-	columns values
+// A Row is the value of --row. An empty text is NULL.
+type Row struct {
+	columns Values
 	types   *api.Types // once they are read
 }
 
-func (r *row) addFlag(c *api.Connection, cmd *cobra.Command) {
+// AddFlag adds --row.
+func (r *Row) AddFlag(c *api.Connection, cmd *cobra.Command) {
 	if !c.Admin {
 		cmd.Flags().Var(r, "row", "`column` of the resource's row, such as team_id=4, or team_id= for NULL; can be repeated")
 	}
 }
 
-func (r *row) String() string { return "" }
+func (r *Row) String() string { return "" }
 
 // Type is that of the flags of pflag that can be repeated.
-func (r *row) Type() string { return "stringArray" }
+func (r *Row) Type() string { return "stringArray" }
 
-func (r *row) Set(text string) error {
+func (r *Row) Set(text string) error {
 	if name, _, found := strings.Cut(text, "="); !found || !fsm.IsValueName(name) {
 		return errors.New("expected COLUMN=VALUE, such as team_id=4, or COLUMN= for NULL")
 	}
 	return r.columns.Set(text)
 }
 
-func (r *row) isGiven() bool { return len(r.columns) > 0 }
+// IsGiven reports whether it has any column.
+func (r *Row) IsGiven() bool { return len(r.columns) > 0 }
 
-func (r *row) isNull(column string) bool {
+// IsNull reports whether a column is given as NULL.
+func (r *Row) IsNull(column string) bool {
 	value, isGiven := r.columns[column]
 	return isGiven && value == ""
 }
 
-// peek returns the project's types, as far as the key may read them.
-func (r *row) peek(c *api.Connection, cmd *cobra.Command) api.Types {
+// Peek returns the project's types, as far as the key may read them.
+func (r *Row) Peek(c *api.Connection, cmd *cobra.Command) api.Types {
 	if r.types == nil {
 		r.types = new(c.PeekAtTypes(cmd.Context()))
 	}
 	return *r.types
 }
 
-// bind adds the parents and values that the row gives a resource to those of a request.
-func (r *row) bind(c *api.Connection, cmd *cobra.Command, fresh api.Freshness, resource string, links *parents, sent *values) error {
-	if !r.isGiven() {
+// Bind adds the parents and values that the row gives a resource to those of a request.
+func (r *Row) Bind(c *api.Connection, cmd *cobra.Command, fresh api.Freshness, resource string, links *Parents, sent *Values) error {
+	if !r.IsGiven() {
 		return nil
 	}
 	uri, err := index.ParseURI(resource)
@@ -96,7 +100,7 @@ func (r *row) bind(c *api.Connection, cmd *cobra.Command, fresh api.Freshness, r
 	}
 	for _, v := range t.RowValues {
 		_, isSent := (*sent)[v.Name]
-		if value, isBound := bound.Values[v.Name]; isSent && (r.isNull(v.Column) || isBound && value != (*sent)[v.Name]) {
+		if value, isBound := bound.Values[v.Name]; isSent && (r.IsNull(v.Column) || isBound && value != (*sent)[v.Name]) {
 			return cli.Usagef("--value %s contradicts the column %s: omit one of them", v.Name, v.Column)
 		} else if isBound && !isSent {
 			_ = sent.Set(v.Name + "=" + value) // the name is valid and new
@@ -109,7 +113,7 @@ func hasColumn(t *fsm.ResourceType, name string) bool {
 	return slices.ContainsFunc(t.Columns, func(c fsm.Column) bool { return c.Name == name })
 }
 
-func (r *row) boundTo(t *fsm.ResourceType, uri string) (fsm.BoundRow, error) {
+func (r *Row) boundTo(t *fsm.ResourceType, uri string) (fsm.BoundRow, error) {
 	all := t.RowOf(uri)
 	for _, name := range slices.Sorted(maps.Keys(r.columns)) {
 		value := r.columns[name]
@@ -128,7 +132,7 @@ func (r *row) boundTo(t *fsm.ResourceType, uri string) (fsm.BoundRow, error) {
 }
 
 // noteInvalidSegments says which parents the row lacks although their column is given, as for a whole path in place of an ID.
-func (r *row) noteInvalidSegments(cmd *cobra.Command, t *fsm.ResourceType) {
+func (r *Row) noteInvalidSegments(cmd *cobra.Command, t *fsm.ResourceType) {
 	for _, e := range t.Edges {
 		for _, p := range e.Parent {
 			value, segment := r.columns[p.Column], fsm.ResourceType{Resource: fsm.Template{p}, Columns: t.Columns}
@@ -140,9 +144,9 @@ func (r *row) noteInvalidSegments(cmd *cobra.Command, t *fsm.ResourceType) {
 	}
 }
 
-// columnOf returns the column from which a resource's type takes a value. It is empty if there is none, or the types were not read.
-func (r *row) columnOf(uri, value string) string {
-	if t := r.typeOf(uri); t != nil {
+// ColumnOf returns the column from which a resource's type takes a value. It is empty if there is none, or the types were not read.
+func (r *Row) ColumnOf(uri, value string) string {
+	if t := r.TypeOf(uri); t != nil {
 		for _, v := range t.RowValues {
 			if v.Name == value {
 				return v.Column
@@ -152,14 +156,14 @@ func (r *row) columnOf(uri, value string) string {
 	return ""
 }
 
-// hasNullValue reports whether the row settles that a resource lacks one of its values.
-func (r *row) hasNullValue(uri string) bool {
-	t := r.typeOf(uri)
-	return t != nil && slices.ContainsFunc(t.RowValues, func(v fsm.TypeValue) bool { return r.isNull(v.Column) })
+// HasNullValue reports whether the row settles that a resource lacks one of its values.
+func (r *Row) HasNullValue(uri string) bool {
+	t := r.TypeOf(uri)
+	return t != nil && slices.ContainsFunc(t.RowValues, func(v fsm.TypeValue) bool { return r.IsNull(v.Column) })
 }
 
-// typeOf returns nil if a resource has no type, or the types were not read.
-func (r *row) typeOf(resource string) *fsm.ResourceType {
+// TypeOf returns nil if a resource has no type, or the types were not read.
+func (r *Row) TypeOf(resource string) *fsm.ResourceType {
 	uri, err := index.ParseURI(resource)
 	if err != nil || r.types == nil {
 		return nil

@@ -1,4 +1,4 @@
-package access
+package checkflags
 
 import (
 	"errors"
@@ -11,30 +11,30 @@ import (
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
-// parentText explains --parent for a command that is about given resources.
-const parentText = `
+// ParentText explains --parent for a command that is about given resources.
+const ParentText = `
 
 --parent supplies a link that remit does not store, such as the folder of a document. PARENT is a
 parent of each requested resource. CHILD=PARENT links any two resources, for further hops. The value
 is split at "=/", so neither path can contain that.`
 
-// parents are the links that a request supplies.
-type parents []*permissionsv1.Link
+// Parents are the links that a request supplies.
+type Parents []*permissionsv1.Link
 
-// addFlag adds --parent. Admin permissions follow paths only.
-func (p *parents) addFlag(c *api.Connection, cmd *cobra.Command) {
+// AddFlag adds --parent. Admin permissions follow paths only.
+func (p *Parents) AddFlag(c *api.Connection, cmd *cobra.Command) {
 	if !c.Admin {
 		cmd.Flags().Var(p, "parent", "`link` for this request only, as PARENT or CHILD=PARENT; can be repeated")
 	}
 }
 
-func (p *parents) String() string { return "" }
+func (p *Parents) String() string { return "" }
 
 // Type is that of the flags of pflag that can be repeated.
-func (p *parents) Type() string { return "stringArray" }
+func (p *Parents) Type() string { return "stringArray" }
 
 // Set validates both paths, since filter would blame its input for a node's error about one.
-func (p *parents) Set(text string) error {
+func (p *Parents) Set(text string) error {
 	link, paths := &permissionsv1.Link{ParentUri: text}, []string{text}
 	switch child, parent, isPair := strings.Cut(text, "=/"); {
 	case child == "":
@@ -54,8 +54,8 @@ func (p *parents) Set(text string) error {
 	return nil
 }
 
-// withoutChild returns the parents that apply to each requested resource.
-func (p *parents) withoutChild() (uris []string) {
+// WithoutChild returns the parents that apply to each requested resource.
+func (p *Parents) WithoutChild() (uris []string) {
 	for _, link := range *p {
 		if link.ResourceUri == "" {
 			uris = append(uris, link.ParentUri)
