@@ -56,6 +56,7 @@ func (p *Plan) read(related []*entry, q *recordQuery) error {
 		isRole: map[fsm.ID]bool{}, zones: zones{}, behind: map[uint64][]Move{}, under: map[string][]*trail{}, removals: map[owner][]*entry{},
 		roles: map[fsm.ID][]roleEdit{}, deleted: map[fsm.ID]uint64{}, lifted: map[fsm.ID]uint64{}, dormant: map[fsm.ID]bool{},
 	}
+	p.OtherProjects = nil
 	for _, e := range related {
 		p.entries[e.Revision], e.alone[0] = e, e
 		q.Undos(e.Revision)
@@ -68,6 +69,7 @@ func (p *Plan) read(related []*entry, q *recordQuery) error {
 				undone.isVoid = undone.isUndone && e.UndoesIn == fsm.ID{} && !undone.isUndo()
 			}
 		}
+		p.noteUndoneIn(e)
 		for _, m := range p.followed(e) {
 			p.under[m.From], p.under[m.To] = nil, nil
 		}
@@ -114,6 +116,31 @@ func (p *Plan) read(related []*entry, q *recordQuery) error {
 		}
 	}
 	return nil
+}
+
+// noteUndoneIn marks the entries that an undo has reverted completely in its project, unless that undo was reverted later.
+func (p *Plan) noteUndoneIn(undo *entry) {
+	if slices.Contains(undo.undoneIn, undo.UndoesIn) {
+		return
+	}
+	for _, revision := range undo.Undoes {
+		_, partly := slices.BinarySearch(undo.UndoesPartly, revision)
+		if undone := p.entries[revision]; undone != nil && !partly {
+			undone.undoneIn = append(undone.undoneIn, undo.UndoesIn)
+		}
+	}
+}
+
+// noteOtherProject names the project of a change that this undo leaves. A single command is about one project, even if it changes the
+// built-in one along with it.
+func (p *Plan) noteOtherProject(e *entry, c *fsm.Change, isOtherPart bool) {
+	e.isOtherPart = isOtherPart
+	if e.Call != fsm.KindTransaction && !isOtherPart {
+		return
+	}
+	if !slices.Contains(e.undoneIn, c.Project) && !slices.Contains(p.OtherProjects, c.ProjectName) {
+		p.OtherProjects = append(p.OtherProjects, c.ProjectName)
+	}
 }
 
 func (p *Plan) isOfProject(undo *entry) bool {
@@ -191,11 +218,12 @@ func (p *Plan) isOfRelay(e *fsm.Entry) bool {
 // readSelected finds what of a selected entry can never be undone, or not by this caller.
 func (p *Plan) readSelected(e *entry, all *fsm.Entry, shows func(*fsm.Change) bool) {
 	isHidden := false
+	isOtherPart := e.Operation != "" && !e.stored.Mentions(string(p.Project.ID[:]))
 	for c := range all.Edits() {
 		switch {
 		case c.Project != p.Project.ID:
-			if e.Call == fsm.KindTransaction && !slices.Contains(p.OtherProjects, c.ProjectName) && shows(c) {
-				p.OtherProjects = append(p.OtherProjects, c.ProjectName)
+			if shows(c) {
+				p.noteOtherProject(e, c, isOtherPart)
 			}
 		case !shows(c):
 			isHidden = true

@@ -88,11 +88,25 @@ func (p *Plan) isKeyNewer(than int64) bool {
 // requireEvents fails if the caller has named a revision that it cannot see. That of a no-op is no event, but a conflict can name it.
 func (p *Plan) requireEvents() error {
 	for _, revision := range p.Revisions {
-		if e := p.entries[revision]; e == nil || !p.selected[revision] || !e.isEvent && (!e.isEmpty || !p.maySee(p.subjectOf(e).path())) {
+		if e := p.entries[revision]; e == nil || !p.selected[revision] || !p.mayName(e) {
 			return problem.EventNotFound.With(revision)
 		}
 	}
 	return nil
+}
+
+func (p *Plan) mayName(e *entry) bool {
+	return e.isEvent || e.isOtherPart && p.hasEventOf(e) || e.isEmpty && p.maySee(p.subjectOf(e).path())
+}
+
+// hasEventOf reports whether an entry's operation has an event in the project. Any of its revisions then stands for it in each project.
+func (p *Plan) hasEventOf(part *entry) bool {
+	for _, e := range p.entries {
+		if e.isEvent && e.Key == part.Key && e.Operation == part.Operation {
+			return true
+		}
+	}
+	return false
 }
 
 // subjectOf returns what an entry has decided about beside its changes: one record or resource, or else the whole project.

@@ -77,6 +77,9 @@ type entry struct {
 	isTaken          bool   // it has a change that is in effect
 	isPartial        bool   // some of it stays
 	end              int    // how many units are written once the last that reverts it is
+	// isOtherPart says that the caller sees a selected entry, which is a part of an operation that lies in other projects.
+	isOtherPart bool
+	undoneIn    []fsm.ID // the projects in which it is completely undone
 }
 
 func (e *entry) isUndo() bool { return len(e.Undoes) > 0 }
