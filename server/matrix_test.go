@@ -60,6 +60,7 @@ var documented = map[string]string{
 	"OrganisationService/CreateBackupKey":            "operator; apiKeys.create /organisation/{org}/project/{project}",
 	"OrganisationService/ListAPIKeys":                "project; apiKeys.list /organisation/{org}/project/{project}",
 	"OrganisationService/InvalidateAPIKey":           "project; apiKeys.invalidate /organisation/{org}/project/{project}",
+	"OrganisationService/GetRemainingAccess":         "project; principal.assignment.list /organisation/{org}/principal/{principal_id}",
 	"OrganisationService/WhoAmI":                     "any",
 }
 

@@ -67,6 +67,7 @@ var routes = map[string]struct{ verb, path string }{
 	"ListAPIKeys":                {"GET", "/organisation/{organisation_id}/api-key"},
 	"InvalidateAPIKey":           {"DELETE", "/organisation/{organisation_id}/api-key/{id}"},
 	"WhoAmI":                     {"GET", "/whoami"},
+	"GetRemainingAccess":         {"GET", "/remaining-access"},
 
 	"ListEvents":   {"GET", "/events"},
 	"PollEvents":   {"GET", "/events/next"},

@@ -181,6 +181,10 @@ var samples = map[string][]sample{
 	"OrganisationService/InvalidateAPIKey": {
 		{name: "one", request: invalidateRequest("{org}", project, "{ci}"), needs: on("apiKeys.invalidate " + orgURI + "/project/production")},
 	},
+	"OrganisationService/GetRemainingAccess": {
+		{name: "one", request: &organisationv1.GetRemainingAccessRequest{ProjectName: project, PrincipalId: "anna"},
+			needs: on("principal.assignment.list " + orgURI + "/principal/anna")},
+	},
 	"OrganisationService/WhoAmI": {
 		{name: "self", request: &organisationv1.WhoAmIRequest{}},
 	},

@@ -141,6 +141,227 @@ func (APIKeyAccess) EnumDescriptor() ([]byte, []int) {
 	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{1}
 }
 
+// KeyState says whether an API key works.
+type KeyState int32
+
+const (
+	// Not used.
+	KeyState_KEY_STATE_UNSPECIFIED KeyState = 0
+	// The key works.
+	KeyState_KEY_STATE_VALID KeyState = 1
+	// The key is rejected while it or its actor is stopped or deactivated.
+	KeyState_KEY_STATE_STOPPED KeyState = 2
+	// A restore may have brought the key back. It cannot give access until the lost removals have
+	// been repeated.
+	KeyState_KEY_STATE_UNVERIFIED KeyState = 3
+	// The key has expired.
+	KeyState_KEY_STATE_EXPIRED KeyState = 4
+	// The key has been invalidated.
+	KeyState_KEY_STATE_INVALIDATED KeyState = 5
+)
+
+// Enum value maps for KeyState.
+var (
+	KeyState_name = map[int32]string{
+		0: "KEY_STATE_UNSPECIFIED",
+		1: "KEY_STATE_VALID",
+		2: "KEY_STATE_STOPPED",
+		3: "KEY_STATE_UNVERIFIED",
+		4: "KEY_STATE_EXPIRED",
+		5: "KEY_STATE_INVALIDATED",
+	}
+	KeyState_value = map[string]int32{
+		"KEY_STATE_UNSPECIFIED": 0,
+		"KEY_STATE_VALID":       1,
+		"KEY_STATE_STOPPED":     2,
+		"KEY_STATE_UNVERIFIED":  3,
+		"KEY_STATE_EXPIRED":     4,
+		"KEY_STATE_INVALIDATED": 5,
+	}
+)
+
+func (x KeyState) Enum() *KeyState {
+	p := new(KeyState)
+	*p = x
+	return p
+}
+
+func (x KeyState) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (KeyState) Descriptor() protoreflect.EnumDescriptor {
+	return file_proto_organisation_v1_organisation_service_proto_enumTypes[2].Descriptor()
+}
+
+func (KeyState) Type() protoreflect.EnumType {
+	return &file_proto_organisation_v1_organisation_service_proto_enumTypes[2]
+}
+
+func (x KeyState) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use KeyState.Descriptor instead.
+func (KeyState) EnumDescriptor() ([]byte, []int) {
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{2}
+}
+
+// AccessVerdict says whether a principal has any access beyond what is granted to everyone.
+type AccessVerdict int32
+
+const (
+	// Not used.
+	AccessVerdict_ACCESS_VERDICT_UNSPECIFIED AccessVerdict = 0
+	// No access remains.
+	AccessVerdict_ACCESS_VERDICT_NONE AccessVerdict = 1
+	// Some access remains.
+	AccessVerdict_ACCESS_VERDICT_REMAINS AccessVerdict = 2
+	// No access was found, but some may remain where the caller or remit cannot see it.
+	AccessVerdict_ACCESS_VERDICT_UNKNOWN AccessVerdict = 3
+	// Access is still stored, but a stop or a deactivation blocks all of it.
+	AccessVerdict_ACCESS_VERDICT_BLOCKED AccessVerdict = 4
+)
+
+// Enum value maps for AccessVerdict.
+var (
+	AccessVerdict_name = map[int32]string{
+		0: "ACCESS_VERDICT_UNSPECIFIED",
+		1: "ACCESS_VERDICT_NONE",
+		2: "ACCESS_VERDICT_REMAINS",
+		3: "ACCESS_VERDICT_UNKNOWN",
+		4: "ACCESS_VERDICT_BLOCKED",
+	}
+	AccessVerdict_value = map[string]int32{
+		"ACCESS_VERDICT_UNSPECIFIED": 0,
+		"ACCESS_VERDICT_NONE":        1,
+		"ACCESS_VERDICT_REMAINS":     2,
+		"ACCESS_VERDICT_UNKNOWN":     3,
+		"ACCESS_VERDICT_BLOCKED":     4,
+	}
+)
+
+func (x AccessVerdict) Enum() *AccessVerdict {
+	p := new(AccessVerdict)
+	*p = x
+	return p
+}
+
+func (x AccessVerdict) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (AccessVerdict) Descriptor() protoreflect.EnumDescriptor {
+	return file_proto_organisation_v1_organisation_service_proto_enumTypes[3].Descriptor()
+}
+
+func (AccessVerdict) Type() protoreflect.EnumType {
+	return &file_proto_organisation_v1_organisation_service_proto_enumTypes[3]
+}
+
+func (x AccessVerdict) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use AccessVerdict.Descriptor instead.
+func (AccessVerdict) EnumDescriptor() ([]byte, []int) {
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{3}
+}
+
+// FindingKind says what a finding is about.
+type FindingKind int32
+
+const (
+	// Not used.
+	FindingKind_FINDING_KIND_UNSPECIFIED FindingKind = 0
+	// The principal's own grants and memberships.
+	FindingKind_FINDING_KIND_OWN FindingKind = 1
+	// A grant or membership that a mapping owns.
+	FindingKind_FINDING_KIND_MAPPED FindingKind = 2
+	// Access through a group whose members an identity provider has provisioned.
+	FindingKind_FINDING_KIND_PROVIDER_GROUP FindingKind = 3
+	// The principal's own admin roles or admin permissions.
+	FindingKind_FINDING_KIND_ADMIN FindingKind = 4
+	// With resource_uri, access through a grant above the resource, a wildcard, a link, or a group
+	// whose scope is not there.
+	FindingKind_FINDING_KIND_INHERITED FindingKind = 5
+	// Groups of an identity provider have access, and only tokens say who is in them.
+	FindingKind_FINDING_KIND_TOKEN_GROUPS FindingKind = 6
+	// Something that the caller is not allowed to see. It is reported whether or not it has access.
+	FindingKind_FINDING_KIND_HIDDEN FindingKind = 7
+	// The identity provider spells the user's name differently.
+	FindingKind_FINDING_KIND_OTHER_SPELLING FindingKind = 8
+	// Grants to everyone.
+	FindingKind_FINDING_KIND_EVERYONE FindingKind = 9
+	// The principal's display name.
+	FindingKind_FINDING_KIND_DISPLAY_NAME FindingKind = 10
+	// A valid API key that is bound to the principal, or whose name contains the principal's.
+	FindingKind_FINDING_KIND_API_KEY FindingKind = 11
+	// A project has more findings than are listed.
+	FindingKind_FINDING_KIND_MORE FindingKind = 12
+)
+
+// Enum value maps for FindingKind.
+var (
+	FindingKind_name = map[int32]string{
+		0:  "FINDING_KIND_UNSPECIFIED",
+		1:  "FINDING_KIND_OWN",
+		2:  "FINDING_KIND_MAPPED",
+		3:  "FINDING_KIND_PROVIDER_GROUP",
+		4:  "FINDING_KIND_ADMIN",
+		5:  "FINDING_KIND_INHERITED",
+		6:  "FINDING_KIND_TOKEN_GROUPS",
+		7:  "FINDING_KIND_HIDDEN",
+		8:  "FINDING_KIND_OTHER_SPELLING",
+		9:  "FINDING_KIND_EVERYONE",
+		10: "FINDING_KIND_DISPLAY_NAME",
+		11: "FINDING_KIND_API_KEY",
+		12: "FINDING_KIND_MORE",
+	}
+	FindingKind_value = map[string]int32{
+		"FINDING_KIND_UNSPECIFIED":    0,
+		"FINDING_KIND_OWN":            1,
+		"FINDING_KIND_MAPPED":         2,
+		"FINDING_KIND_PROVIDER_GROUP": 3,
+		"FINDING_KIND_ADMIN":          4,
+		"FINDING_KIND_INHERITED":      5,
+		"FINDING_KIND_TOKEN_GROUPS":   6,
+		"FINDING_KIND_HIDDEN":         7,
+		"FINDING_KIND_OTHER_SPELLING": 8,
+		"FINDING_KIND_EVERYONE":       9,
+		"FINDING_KIND_DISPLAY_NAME":   10,
+		"FINDING_KIND_API_KEY":        11,
+		"FINDING_KIND_MORE":           12,
+	}
+)
+
+func (x FindingKind) Enum() *FindingKind {
+	p := new(FindingKind)
+	*p = x
+	return p
+}
+
+func (x FindingKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (FindingKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_proto_organisation_v1_organisation_service_proto_enumTypes[4].Descriptor()
+}
+
+func (FindingKind) Type() protoreflect.EnumType {
+	return &file_proto_organisation_v1_organisation_service_proto_enumTypes[4]
+}
+
+func (x FindingKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use FindingKind.Descriptor instead.
+func (FindingKind) EnumDescriptor() ([]byte, []int) {
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{4}
+}
+
 // Organisation is an isolated user of the cluster. Its projects and keys are invisible to other organisations.
 type Organisation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -312,7 +533,9 @@ type APIKey struct {
 	Confined *bool `protobuf:"varint,105,opt,name=confined,proto3,oneof" json:"confined,omitempty"`
 	// In a list of keys, set for a tenant's key that is not confined, because it was created below
 	// feature level 34.
-	Unconfined    *Unconfined `protobuf:"bytes,106,opt,name=unconfined,proto3,oneof" json:"unconfined,omitempty"`
+	Unconfined *Unconfined `protobuf:"bytes,106,opt,name=unconfined,proto3,oneof" json:"unconfined,omitempty"`
+	// What the key can do now. Set by ListAPIKeys and WhoAmI.
+	Capabilities  *KeyCapabilities `protobuf:"bytes,107,opt,name=capabilities,proto3,oneof" json:"capabilities,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -438,6 +661,95 @@ func (x *APIKey) GetUnconfined() *Unconfined {
 	return nil
 }
 
+func (x *APIKey) GetCapabilities() *KeyCapabilities {
+	if x != nil {
+		return x.Capabilities
+	}
+	return nil
+}
+
+// KeyCapabilities says what an API key can do.
+type KeyCapabilities struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether the key works.
+	State KeyState `protobuf:"varint,1,opt,name=state,proto3,enum=organisation.v1.KeyState" json:"state,omitempty"`
+	// What the key can do while it works, for display, such as "checks only" or "editor on /ws/1".
+	Summary string `protobuf:"bytes,2,opt,name=summary,proto3" json:"summary,omitempty"`
+	// The first 20 admin grants that apply where the key is valid, sorted by resource.
+	Assignments []*Assignment `protobuf:"bytes,3,rep,name=assignments,proto3" json:"assignments,omitempty"`
+	// Whether the key has more admin grants.
+	MoreAssignments bool `protobuf:"varint,4,opt,name=more_assignments,json=moreAssignments,proto3" json:"more_assignments,omitempty"`
+	// Whether the caller is not allowed to see the key's admin grants.
+	Hidden        bool `protobuf:"varint,5,opt,name=hidden,proto3" json:"hidden,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyCapabilities) Reset() {
+	*x = KeyCapabilities{}
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyCapabilities) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyCapabilities) ProtoMessage() {}
+
+func (x *KeyCapabilities) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyCapabilities.ProtoReflect.Descriptor instead.
+func (*KeyCapabilities) Descriptor() ([]byte, []int) {
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *KeyCapabilities) GetState() KeyState {
+	if x != nil {
+		return x.State
+	}
+	return KeyState_KEY_STATE_UNSPECIFIED
+}
+
+func (x *KeyCapabilities) GetSummary() string {
+	if x != nil {
+		return x.Summary
+	}
+	return ""
+}
+
+func (x *KeyCapabilities) GetAssignments() []*Assignment {
+	if x != nil {
+		return x.Assignments
+	}
+	return nil
+}
+
+func (x *KeyCapabilities) GetMoreAssignments() bool {
+	if x != nil {
+		return x.MoreAssignments
+	}
+	return false
+}
+
+func (x *KeyCapabilities) GetHidden() bool {
+	if x != nil {
+		return x.Hidden
+	}
+	return false
+}
+
 // Unconfined says where a tenant's key keeps the powers of an earlier release.
 type Unconfined struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -449,7 +761,7 @@ type Unconfined struct {
 
 func (x *Unconfined) Reset() {
 	*x = Unconfined{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[3]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -461,7 +773,7 @@ func (x *Unconfined) String() string {
 func (*Unconfined) ProtoMessage() {}
 
 func (x *Unconfined) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[3]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -474,7 +786,7 @@ func (x *Unconfined) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unconfined.ProtoReflect.Descriptor instead.
 func (*Unconfined) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{3}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Unconfined) GetProjectNames() []string {
@@ -501,7 +813,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[4]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -513,7 +825,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[4]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -526,7 +838,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{4}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Assignment) GetResourceUri() string {
@@ -572,7 +884,7 @@ type CreateOrganisationRequest struct {
 
 func (x *CreateOrganisationRequest) Reset() {
 	*x = CreateOrganisationRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[5]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -584,7 +896,7 @@ func (x *CreateOrganisationRequest) String() string {
 func (*CreateOrganisationRequest) ProtoMessage() {}
 
 func (x *CreateOrganisationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[5]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -597,7 +909,7 @@ func (x *CreateOrganisationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateOrganisationRequest.ProtoReflect.Descriptor instead.
 func (*CreateOrganisationRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{5}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *CreateOrganisationRequest) GetName() string {
@@ -636,7 +948,7 @@ type CreateOrganisationResponse struct {
 
 func (x *CreateOrganisationResponse) Reset() {
 	*x = CreateOrganisationResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[6]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -648,7 +960,7 @@ func (x *CreateOrganisationResponse) String() string {
 func (*CreateOrganisationResponse) ProtoMessage() {}
 
 func (x *CreateOrganisationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[6]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -661,7 +973,7 @@ func (x *CreateOrganisationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateOrganisationResponse.ProtoReflect.Descriptor instead.
 func (*CreateOrganisationResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{6}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *CreateOrganisationResponse) GetOrganisation() *Organisation {
@@ -700,7 +1012,7 @@ type GetOrganisationRequest struct {
 
 func (x *GetOrganisationRequest) Reset() {
 	*x = GetOrganisationRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[7]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -712,7 +1024,7 @@ func (x *GetOrganisationRequest) String() string {
 func (*GetOrganisationRequest) ProtoMessage() {}
 
 func (x *GetOrganisationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[7]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -725,7 +1037,7 @@ func (x *GetOrganisationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOrganisationRequest.ProtoReflect.Descriptor instead.
 func (*GetOrganisationRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{7}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetOrganisationRequest) GetId() string {
@@ -762,7 +1074,7 @@ type GetOrganisationResponse struct {
 
 func (x *GetOrganisationResponse) Reset() {
 	*x = GetOrganisationResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[8]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -774,7 +1086,7 @@ func (x *GetOrganisationResponse) String() string {
 func (*GetOrganisationResponse) ProtoMessage() {}
 
 func (x *GetOrganisationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[8]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -787,7 +1099,7 @@ func (x *GetOrganisationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOrganisationResponse.ProtoReflect.Descriptor instead.
 func (*GetOrganisationResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{8}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetOrganisationResponse) GetOrganisation() *Organisation {
@@ -822,7 +1134,7 @@ type ListOrganisationsRequest struct {
 
 func (x *ListOrganisationsRequest) Reset() {
 	*x = ListOrganisationsRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[9]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -834,7 +1146,7 @@ func (x *ListOrganisationsRequest) String() string {
 func (*ListOrganisationsRequest) ProtoMessage() {}
 
 func (x *ListOrganisationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[9]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -847,7 +1159,7 @@ func (x *ListOrganisationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOrganisationsRequest.ProtoReflect.Descriptor instead.
 func (*ListOrganisationsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{9}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListOrganisationsRequest) GetPagination() *v1.PaginationRequest {
@@ -893,7 +1205,7 @@ type ListOrganisationsResponse struct {
 
 func (x *ListOrganisationsResponse) Reset() {
 	*x = ListOrganisationsResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[10]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -905,7 +1217,7 @@ func (x *ListOrganisationsResponse) String() string {
 func (*ListOrganisationsResponse) ProtoMessage() {}
 
 func (x *ListOrganisationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[10]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -918,7 +1230,7 @@ func (x *ListOrganisationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOrganisationsResponse.ProtoReflect.Descriptor instead.
 func (*ListOrganisationsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{10}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListOrganisationsResponse) GetOrganisations() []*Organisation {
@@ -959,7 +1271,7 @@ type UpdateOrganisationRequest struct {
 
 func (x *UpdateOrganisationRequest) Reset() {
 	*x = UpdateOrganisationRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[11]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -971,7 +1283,7 @@ func (x *UpdateOrganisationRequest) String() string {
 func (*UpdateOrganisationRequest) ProtoMessage() {}
 
 func (x *UpdateOrganisationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[11]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -984,7 +1296,7 @@ func (x *UpdateOrganisationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateOrganisationRequest.ProtoReflect.Descriptor instead.
 func (*UpdateOrganisationRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{11}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *UpdateOrganisationRequest) GetId() string {
@@ -1028,7 +1340,7 @@ type UpdateOrganisationResponse struct {
 
 func (x *UpdateOrganisationResponse) Reset() {
 	*x = UpdateOrganisationResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[12]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1040,7 +1352,7 @@ func (x *UpdateOrganisationResponse) String() string {
 func (*UpdateOrganisationResponse) ProtoMessage() {}
 
 func (x *UpdateOrganisationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[12]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1053,7 +1365,7 @@ func (x *UpdateOrganisationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateOrganisationResponse.ProtoReflect.Descriptor instead.
 func (*UpdateOrganisationResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{12}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *UpdateOrganisationResponse) GetOrganisation() *Organisation {
@@ -1085,7 +1397,7 @@ type DeleteOrganisationRequest struct {
 
 func (x *DeleteOrganisationRequest) Reset() {
 	*x = DeleteOrganisationRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[13]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1097,7 +1409,7 @@ func (x *DeleteOrganisationRequest) String() string {
 func (*DeleteOrganisationRequest) ProtoMessage() {}
 
 func (x *DeleteOrganisationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[13]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1110,7 +1422,7 @@ func (x *DeleteOrganisationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteOrganisationRequest.ProtoReflect.Descriptor instead.
 func (*DeleteOrganisationRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{13}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DeleteOrganisationRequest) GetId() string {
@@ -1145,7 +1457,7 @@ type DeleteOrganisationResponse struct {
 
 func (x *DeleteOrganisationResponse) Reset() {
 	*x = DeleteOrganisationResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[14]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1157,7 +1469,7 @@ func (x *DeleteOrganisationResponse) String() string {
 func (*DeleteOrganisationResponse) ProtoMessage() {}
 
 func (x *DeleteOrganisationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[14]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1170,7 +1482,7 @@ func (x *DeleteOrganisationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteOrganisationResponse.ProtoReflect.Descriptor instead.
 func (*DeleteOrganisationResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{14}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DeleteOrganisationResponse) GetToken() string {
@@ -1198,7 +1510,7 @@ type Quotas struct {
 
 func (x *Quotas) Reset() {
 	*x = Quotas{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[15]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1210,7 +1522,7 @@ func (x *Quotas) String() string {
 func (*Quotas) ProtoMessage() {}
 
 func (x *Quotas) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[15]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1223,7 +1535,7 @@ func (x *Quotas) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Quotas.ProtoReflect.Descriptor instead.
 func (*Quotas) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{15}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Quotas) GetGrants() int64 {
@@ -1271,7 +1583,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[16]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1283,7 +1595,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[16]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1296,7 +1608,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{16}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Usage) GetGrants() int64 {
@@ -1342,7 +1654,7 @@ type GetQuotasRequest struct {
 
 func (x *GetQuotasRequest) Reset() {
 	*x = GetQuotasRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[17]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1354,7 +1666,7 @@ func (x *GetQuotasRequest) String() string {
 func (*GetQuotasRequest) ProtoMessage() {}
 
 func (x *GetQuotasRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[17]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1367,7 +1679,7 @@ func (x *GetQuotasRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetQuotasRequest.ProtoReflect.Descriptor instead.
 func (*GetQuotasRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{17}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *GetQuotasRequest) GetId() string {
@@ -1408,7 +1720,7 @@ type GetQuotasResponse struct {
 
 func (x *GetQuotasResponse) Reset() {
 	*x = GetQuotasResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[18]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1420,7 +1732,7 @@ func (x *GetQuotasResponse) String() string {
 func (*GetQuotasResponse) ProtoMessage() {}
 
 func (x *GetQuotasResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[18]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1433,7 +1745,7 @@ func (x *GetQuotasResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetQuotasResponse.ProtoReflect.Descriptor instead.
 func (*GetQuotasResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{18}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *GetQuotasResponse) GetQuotas() *Quotas {
@@ -1487,7 +1799,7 @@ type UpdateQuotasRequest struct {
 
 func (x *UpdateQuotasRequest) Reset() {
 	*x = UpdateQuotasRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[19]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1499,7 +1811,7 @@ func (x *UpdateQuotasRequest) String() string {
 func (*UpdateQuotasRequest) ProtoMessage() {}
 
 func (x *UpdateQuotasRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[19]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1512,7 +1824,7 @@ func (x *UpdateQuotasRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateQuotasRequest.ProtoReflect.Descriptor instead.
 func (*UpdateQuotasRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{19}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *UpdateQuotasRequest) GetId() string {
@@ -1579,7 +1891,7 @@ type UpdateQuotasResponse struct {
 
 func (x *UpdateQuotasResponse) Reset() {
 	*x = UpdateQuotasResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[20]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1591,7 +1903,7 @@ func (x *UpdateQuotasResponse) String() string {
 func (*UpdateQuotasResponse) ProtoMessage() {}
 
 func (x *UpdateQuotasResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[20]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1604,7 +1916,7 @@ func (x *UpdateQuotasResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateQuotasResponse.ProtoReflect.Descriptor instead.
 func (*UpdateQuotasResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{20}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UpdateQuotasResponse) GetQuotas() *Quotas {
@@ -1645,7 +1957,7 @@ type RateLimits struct {
 
 func (x *RateLimits) Reset() {
 	*x = RateLimits{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[21]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1657,7 +1969,7 @@ func (x *RateLimits) String() string {
 func (*RateLimits) ProtoMessage() {}
 
 func (x *RateLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[21]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1670,7 +1982,7 @@ func (x *RateLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RateLimits.ProtoReflect.Descriptor instead.
 func (*RateLimits) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{21}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RateLimits) GetChecks() int32 {
@@ -1712,7 +2024,7 @@ type GetRateLimitsRequest struct {
 
 func (x *GetRateLimitsRequest) Reset() {
 	*x = GetRateLimitsRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[22]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1724,7 +2036,7 @@ func (x *GetRateLimitsRequest) String() string {
 func (*GetRateLimitsRequest) ProtoMessage() {}
 
 func (x *GetRateLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[22]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1737,7 +2049,7 @@ func (x *GetRateLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRateLimitsRequest.ProtoReflect.Descriptor instead.
 func (*GetRateLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{22}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GetRateLimitsRequest) GetOrganisationId() string {
@@ -1783,7 +2095,7 @@ type GetRateLimitsResponse struct {
 
 func (x *GetRateLimitsResponse) Reset() {
 	*x = GetRateLimitsResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[23]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1795,7 +2107,7 @@ func (x *GetRateLimitsResponse) String() string {
 func (*GetRateLimitsResponse) ProtoMessage() {}
 
 func (x *GetRateLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[23]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1808,7 +2120,7 @@ func (x *GetRateLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRateLimitsResponse.ProtoReflect.Descriptor instead.
 func (*GetRateLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{23}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *GetRateLimitsResponse) GetLimits() *RateLimits {
@@ -1852,7 +2164,7 @@ type UpdateRateLimitsRequest struct {
 
 func (x *UpdateRateLimitsRequest) Reset() {
 	*x = UpdateRateLimitsRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[24]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1864,7 +2176,7 @@ func (x *UpdateRateLimitsRequest) String() string {
 func (*UpdateRateLimitsRequest) ProtoMessage() {}
 
 func (x *UpdateRateLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[24]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1877,7 +2189,7 @@ func (x *UpdateRateLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRateLimitsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateRateLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{24}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *UpdateRateLimitsRequest) GetOrganisationId() string {
@@ -1926,7 +2238,7 @@ type UpdateRateLimitsResponse struct {
 
 func (x *UpdateRateLimitsResponse) Reset() {
 	*x = UpdateRateLimitsResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[25]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1938,7 +2250,7 @@ func (x *UpdateRateLimitsResponse) String() string {
 func (*UpdateRateLimitsResponse) ProtoMessage() {}
 
 func (x *UpdateRateLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[25]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1951,7 +2263,7 @@ func (x *UpdateRateLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRateLimitsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateRateLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{25}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *UpdateRateLimitsResponse) GetToken() string {
@@ -1978,7 +2290,7 @@ type CreateProjectRequest struct {
 
 func (x *CreateProjectRequest) Reset() {
 	*x = CreateProjectRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[26]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1990,7 +2302,7 @@ func (x *CreateProjectRequest) String() string {
 func (*CreateProjectRequest) ProtoMessage() {}
 
 func (x *CreateProjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[26]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2003,7 +2315,7 @@ func (x *CreateProjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateProjectRequest.ProtoReflect.Descriptor instead.
 func (*CreateProjectRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{26}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *CreateProjectRequest) GetOrganisationId() string {
@@ -2047,7 +2359,7 @@ type CreateProjectResponse struct {
 
 func (x *CreateProjectResponse) Reset() {
 	*x = CreateProjectResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[27]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2059,7 +2371,7 @@ func (x *CreateProjectResponse) String() string {
 func (*CreateProjectResponse) ProtoMessage() {}
 
 func (x *CreateProjectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[27]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2072,7 +2384,7 @@ func (x *CreateProjectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateProjectResponse.ProtoReflect.Descriptor instead.
 func (*CreateProjectResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CreateProjectResponse) GetProject() *Project {
@@ -2106,7 +2418,7 @@ type GetProjectRequest struct {
 
 func (x *GetProjectRequest) Reset() {
 	*x = GetProjectRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[28]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2118,7 +2430,7 @@ func (x *GetProjectRequest) String() string {
 func (*GetProjectRequest) ProtoMessage() {}
 
 func (x *GetProjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[28]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2131,7 +2443,7 @@ func (x *GetProjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetProjectRequest.ProtoReflect.Descriptor instead.
 func (*GetProjectRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *GetProjectRequest) GetOrganisationId() string {
@@ -2175,7 +2487,7 @@ type GetProjectResponse struct {
 
 func (x *GetProjectResponse) Reset() {
 	*x = GetProjectResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[29]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2187,7 +2499,7 @@ func (x *GetProjectResponse) String() string {
 func (*GetProjectResponse) ProtoMessage() {}
 
 func (x *GetProjectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[29]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2200,7 +2512,7 @@ func (x *GetProjectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetProjectResponse.ProtoReflect.Descriptor instead.
 func (*GetProjectResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GetProjectResponse) GetProject() *Project {
@@ -2237,7 +2549,7 @@ type GetProjectsForOrganisationRequest struct {
 
 func (x *GetProjectsForOrganisationRequest) Reset() {
 	*x = GetProjectsForOrganisationRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[30]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2249,7 +2561,7 @@ func (x *GetProjectsForOrganisationRequest) String() string {
 func (*GetProjectsForOrganisationRequest) ProtoMessage() {}
 
 func (x *GetProjectsForOrganisationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[30]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2262,7 +2574,7 @@ func (x *GetProjectsForOrganisationRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use GetProjectsForOrganisationRequest.ProtoReflect.Descriptor instead.
 func (*GetProjectsForOrganisationRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GetProjectsForOrganisationRequest) GetOrganisationId() string {
@@ -2315,7 +2627,7 @@ type GetProjectsForOrganisationResponse struct {
 
 func (x *GetProjectsForOrganisationResponse) Reset() {
 	*x = GetProjectsForOrganisationResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[31]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2327,7 +2639,7 @@ func (x *GetProjectsForOrganisationResponse) String() string {
 func (*GetProjectsForOrganisationResponse) ProtoMessage() {}
 
 func (x *GetProjectsForOrganisationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[31]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2340,7 +2652,7 @@ func (x *GetProjectsForOrganisationResponse) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use GetProjectsForOrganisationResponse.ProtoReflect.Descriptor instead.
 func (*GetProjectsForOrganisationResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{31}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GetProjectsForOrganisationResponse) GetProjects() []*Project {
@@ -2381,7 +2693,7 @@ type DeleteProjectRequest struct {
 
 func (x *DeleteProjectRequest) Reset() {
 	*x = DeleteProjectRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[32]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2393,7 +2705,7 @@ func (x *DeleteProjectRequest) String() string {
 func (*DeleteProjectRequest) ProtoMessage() {}
 
 func (x *DeleteProjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[32]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2406,7 +2718,7 @@ func (x *DeleteProjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteProjectRequest.ProtoReflect.Descriptor instead.
 func (*DeleteProjectRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *DeleteProjectRequest) GetOrganisationId() string {
@@ -2448,7 +2760,7 @@ type DeleteProjectResponse struct {
 
 func (x *DeleteProjectResponse) Reset() {
 	*x = DeleteProjectResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[33]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2460,7 +2772,7 @@ func (x *DeleteProjectResponse) String() string {
 func (*DeleteProjectResponse) ProtoMessage() {}
 
 func (x *DeleteProjectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[33]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2473,7 +2785,7 @@ func (x *DeleteProjectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteProjectResponse.ProtoReflect.Descriptor instead.
 func (*DeleteProjectResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{33}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *DeleteProjectResponse) GetToken() string {
@@ -2514,7 +2826,7 @@ type CreateAPIKeyRequest struct {
 
 func (x *CreateAPIKeyRequest) Reset() {
 	*x = CreateAPIKeyRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[34]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2526,7 +2838,7 @@ func (x *CreateAPIKeyRequest) String() string {
 func (*CreateAPIKeyRequest) ProtoMessage() {}
 
 func (x *CreateAPIKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[34]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2539,7 +2851,7 @@ func (x *CreateAPIKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAPIKeyRequest.ProtoReflect.Descriptor instead.
 func (*CreateAPIKeyRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{34}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CreateAPIKeyRequest) GetOrganisationId() string {
@@ -2618,7 +2930,7 @@ type CreateAPIKeyResponse struct {
 
 func (x *CreateAPIKeyResponse) Reset() {
 	*x = CreateAPIKeyResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[35]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2630,7 +2942,7 @@ func (x *CreateAPIKeyResponse) String() string {
 func (*CreateAPIKeyResponse) ProtoMessage() {}
 
 func (x *CreateAPIKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[35]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2643,7 +2955,7 @@ func (x *CreateAPIKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAPIKeyResponse.ProtoReflect.Descriptor instead.
 func (*CreateAPIKeyResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{35}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CreateAPIKeyResponse) GetApiKey() *APIKey {
@@ -2682,7 +2994,7 @@ type CreateActorKeyRequest struct {
 
 func (x *CreateActorKeyRequest) Reset() {
 	*x = CreateActorKeyRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[36]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2694,7 +3006,7 @@ func (x *CreateActorKeyRequest) String() string {
 func (*CreateActorKeyRequest) ProtoMessage() {}
 
 func (x *CreateActorKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[36]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2707,7 +3019,7 @@ func (x *CreateActorKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateActorKeyRequest.ProtoReflect.Descriptor instead.
 func (*CreateActorKeyRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{36}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CreateActorKeyRequest) GetProjectName() string {
@@ -2765,7 +3077,7 @@ type CreateActorKeyResponse struct {
 
 func (x *CreateActorKeyResponse) Reset() {
 	*x = CreateActorKeyResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[37]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2777,7 +3089,7 @@ func (x *CreateActorKeyResponse) String() string {
 func (*CreateActorKeyResponse) ProtoMessage() {}
 
 func (x *CreateActorKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[37]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2790,7 +3102,7 @@ func (x *CreateActorKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateActorKeyResponse.ProtoReflect.Descriptor instead.
 func (*CreateActorKeyResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{37}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *CreateActorKeyResponse) GetApiKey() *APIKey {
@@ -2824,7 +3136,7 @@ type CreateBackupKeyRequest struct {
 
 func (x *CreateBackupKeyRequest) Reset() {
 	*x = CreateBackupKeyRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[38]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2836,7 +3148,7 @@ func (x *CreateBackupKeyRequest) String() string {
 func (*CreateBackupKeyRequest) ProtoMessage() {}
 
 func (x *CreateBackupKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[38]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2849,7 +3161,7 @@ func (x *CreateBackupKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBackupKeyRequest.ProtoReflect.Descriptor instead.
 func (*CreateBackupKeyRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{38}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *CreateBackupKeyRequest) GetProjectName() string {
@@ -2893,7 +3205,7 @@ type CreateBackupKeyResponse struct {
 
 func (x *CreateBackupKeyResponse) Reset() {
 	*x = CreateBackupKeyResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[39]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2905,7 +3217,7 @@ func (x *CreateBackupKeyResponse) String() string {
 func (*CreateBackupKeyResponse) ProtoMessage() {}
 
 func (x *CreateBackupKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[39]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2918,7 +3230,7 @@ func (x *CreateBackupKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBackupKeyResponse.ProtoReflect.Descriptor instead.
 func (*CreateBackupKeyResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{39}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *CreateBackupKeyResponse) GetApiKey() *APIKey {
@@ -2957,7 +3269,7 @@ type ListAPIKeysRequest struct {
 
 func (x *ListAPIKeysRequest) Reset() {
 	*x = ListAPIKeysRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[40]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2969,7 +3281,7 @@ func (x *ListAPIKeysRequest) String() string {
 func (*ListAPIKeysRequest) ProtoMessage() {}
 
 func (x *ListAPIKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[40]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2982,7 +3294,7 @@ func (x *ListAPIKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAPIKeysRequest.ProtoReflect.Descriptor instead.
 func (*ListAPIKeysRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{40}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ListAPIKeysRequest) GetOrganisationId() string {
@@ -3042,7 +3354,7 @@ type ListAPIKeysResponse struct {
 
 func (x *ListAPIKeysResponse) Reset() {
 	*x = ListAPIKeysResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[41]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3054,7 +3366,7 @@ func (x *ListAPIKeysResponse) String() string {
 func (*ListAPIKeysResponse) ProtoMessage() {}
 
 func (x *ListAPIKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[41]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3067,7 +3379,7 @@ func (x *ListAPIKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAPIKeysResponse.ProtoReflect.Descriptor instead.
 func (*ListAPIKeysResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{41}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ListAPIKeysResponse) GetApiKeys() []*APIKey {
@@ -3110,7 +3422,7 @@ type InvalidateAPIKeyRequest struct {
 
 func (x *InvalidateAPIKeyRequest) Reset() {
 	*x = InvalidateAPIKeyRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[42]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3122,7 +3434,7 @@ func (x *InvalidateAPIKeyRequest) String() string {
 func (*InvalidateAPIKeyRequest) ProtoMessage() {}
 
 func (x *InvalidateAPIKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[42]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3135,7 +3447,7 @@ func (x *InvalidateAPIKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InvalidateAPIKeyRequest.ProtoReflect.Descriptor instead.
 func (*InvalidateAPIKeyRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{42}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *InvalidateAPIKeyRequest) GetOrganisationId() string {
@@ -3186,7 +3498,7 @@ type InvalidateAPIKeyResponse struct {
 
 func (x *InvalidateAPIKeyResponse) Reset() {
 	*x = InvalidateAPIKeyResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[43]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3198,7 +3510,7 @@ func (x *InvalidateAPIKeyResponse) String() string {
 func (*InvalidateAPIKeyResponse) ProtoMessage() {}
 
 func (x *InvalidateAPIKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[43]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3211,7 +3523,7 @@ func (x *InvalidateAPIKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InvalidateAPIKeyResponse.ProtoReflect.Descriptor instead.
 func (*InvalidateAPIKeyResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{43}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *InvalidateAPIKeyResponse) GetToken() string {
@@ -3243,7 +3555,7 @@ type WhoAmIRequest struct {
 
 func (x *WhoAmIRequest) Reset() {
 	*x = WhoAmIRequest{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[44]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3255,7 +3567,7 @@ func (x *WhoAmIRequest) String() string {
 func (*WhoAmIRequest) ProtoMessage() {}
 
 func (x *WhoAmIRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[44]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3268,7 +3580,7 @@ func (x *WhoAmIRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoAmIRequest.ProtoReflect.Descriptor instead.
 func (*WhoAmIRequest) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{44}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *WhoAmIRequest) GetPagination() *v1.PaginationRequest {
@@ -3328,7 +3640,7 @@ type WhoAmIResponse struct {
 
 func (x *WhoAmIResponse) Reset() {
 	*x = WhoAmIResponse{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[45]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3340,7 +3652,7 @@ func (x *WhoAmIResponse) String() string {
 func (*WhoAmIResponse) ProtoMessage() {}
 
 func (x *WhoAmIResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[45]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3353,7 +3665,7 @@ func (x *WhoAmIResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoAmIResponse.ProtoReflect.Descriptor instead.
 func (*WhoAmIResponse) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{45}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *WhoAmIResponse) GetApiKey() *APIKey {
@@ -3451,7 +3763,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[46]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3463,7 +3775,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[46]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3476,7 +3788,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{46}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Lineage) GetAncestors() []*Ancestor {
@@ -3507,7 +3819,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[47]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3519,7 +3831,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[47]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3532,7 +3844,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{47}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Ancestor) GetClusterId() string {
@@ -3589,7 +3901,7 @@ type Person struct {
 
 func (x *Person) Reset() {
 	*x = Person{}
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[48]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3601,7 +3913,7 @@ func (x *Person) String() string {
 func (*Person) ProtoMessage() {}
 
 func (x *Person) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[48]
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3614,7 +3926,7 @@ func (x *Person) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Person.ProtoReflect.Descriptor instead.
 func (*Person) Descriptor() ([]byte, []int) {
-	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{48}
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Person) GetProvider() string {
@@ -3652,6 +3964,298 @@ func (x *Person) GetUntil() *timestamppb.Timestamp {
 	return nil
 }
 
+// GetRemainingAccessRequest identifies the principal to report on.
+type GetRemainingAccessRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project to list first, and the project of resource_uri. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The principal.
+	PrincipalId string `protobuf:"bytes,2,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
+	// Report only the access on this resource and below it, such as a tenant, in this one project.
+	ResourceUri string `protobuf:"bytes,3,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// The consistency level of the read.
+	Consistency Consistency `protobuf:"varint,110,opt,name=consistency,proto3,enum=organisation.v1.Consistency" json:"consistency,omitempty"`
+	// With AT_LEAST_AS_FRESH, the revision token from an earlier response.
+	Token         string `protobuf:"bytes,111,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetRemainingAccessRequest) Reset() {
+	*x = GetRemainingAccessRequest{}
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetRemainingAccessRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetRemainingAccessRequest) ProtoMessage() {}
+
+func (x *GetRemainingAccessRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetRemainingAccessRequest.ProtoReflect.Descriptor instead.
+func (*GetRemainingAccessRequest) Descriptor() ([]byte, []int) {
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *GetRemainingAccessRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *GetRemainingAccessRequest) GetPrincipalId() string {
+	if x != nil {
+		return x.PrincipalId
+	}
+	return ""
+}
+
+func (x *GetRemainingAccessRequest) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *GetRemainingAccessRequest) GetConsistency() Consistency {
+	if x != nil {
+		return x.Consistency
+	}
+	return Consistency_CONSISTENCY_UNSPECIFIED
+}
+
+func (x *GetRemainingAccessRequest) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// GetRemainingAccessResponse contains the verdict and the findings behind it.
+type GetRemainingAccessResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether any access remains.
+	Verdict AccessVerdict `protobuf:"varint,1,opt,name=verdict,proto3,enum=organisation.v1.AccessVerdict" json:"verdict,omitempty"`
+	// The verdict as a sentence, for display.
+	Summary string `protobuf:"bytes,2,opt,name=summary,proto3" json:"summary,omitempty"`
+	// What was found, by project, and then what could not be examined.
+	Findings []*AccessFinding `protobuf:"bytes,3,rep,name=findings,proto3" json:"findings,omitempty"`
+	// The projects that were examined. The built-in project remit is last.
+	ProjectNames []string `protobuf:"bytes,4,rep,name=project_names,json=projectNames,proto3" json:"project_names,omitempty"`
+	// The identity provider that the principal belongs to, if any.
+	IdentityProvider string `protobuf:"bytes,5,opt,name=identity_provider,json=identityProvider,proto3" json:"identity_provider,omitempty"`
+	// Whether the principal is stopped or deactivated in the project of the request.
+	Stopped bool `protobuf:"varint,6,opt,name=stopped,proto3" json:"stopped,omitempty"`
+	// The revision token of the data that was read.
+	Token         string `protobuf:"bytes,110,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetRemainingAccessResponse) Reset() {
+	*x = GetRemainingAccessResponse{}
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[51]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetRemainingAccessResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetRemainingAccessResponse) ProtoMessage() {}
+
+func (x *GetRemainingAccessResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[51]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetRemainingAccessResponse.ProtoReflect.Descriptor instead.
+func (*GetRemainingAccessResponse) Descriptor() ([]byte, []int) {
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{51}
+}
+
+func (x *GetRemainingAccessResponse) GetVerdict() AccessVerdict {
+	if x != nil {
+		return x.Verdict
+	}
+	return AccessVerdict_ACCESS_VERDICT_UNSPECIFIED
+}
+
+func (x *GetRemainingAccessResponse) GetSummary() string {
+	if x != nil {
+		return x.Summary
+	}
+	return ""
+}
+
+func (x *GetRemainingAccessResponse) GetFindings() []*AccessFinding {
+	if x != nil {
+		return x.Findings
+	}
+	return nil
+}
+
+func (x *GetRemainingAccessResponse) GetProjectNames() []string {
+	if x != nil {
+		return x.ProjectNames
+	}
+	return nil
+}
+
+func (x *GetRemainingAccessResponse) GetIdentityProvider() string {
+	if x != nil {
+		return x.IdentityProvider
+	}
+	return ""
+}
+
+func (x *GetRemainingAccessResponse) GetStopped() bool {
+	if x != nil {
+		return x.Stopped
+	}
+	return false
+}
+
+func (x *GetRemainingAccessResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// AccessFinding is one thing that a principal still has, or may have.
+type AccessFinding struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What it is about.
+	Kind FindingKind `protobuf:"varint,1,opt,name=kind,proto3,enum=organisation.v1.FindingKind" json:"kind,omitempty"`
+	// What it alone means for the verdict. ACCESS_VERDICT_NONE marks a finding that is only a note.
+	Verdict AccessVerdict `protobuf:"varint,2,opt,name=verdict,proto3,enum=organisation.v1.AccessVerdict" json:"verdict,omitempty"`
+	// The project, unless the finding is about several.
+	ProjectName string `protobuf:"bytes,3,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The finding as a sentence, for display.
+	Message string `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`
+	// What to do about it, for display. May be empty.
+	Remedy string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	// Whether RemovePrincipal in that project removes it or, with resource_uri,
+	// RemovePrincipalFromResource.
+	Removable bool `protobuf:"varint,6,opt,name=removable,proto3" json:"removable,omitempty"`
+	// The resource of the grant, if the finding is about one.
+	ResourceUri string `protobuf:"bytes,7,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// The group that the principal is in, if the finding is about one.
+	Group         string `protobuf:"bytes,8,opt,name=group,proto3" json:"group,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AccessFinding) Reset() {
+	*x = AccessFinding{}
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AccessFinding) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AccessFinding) ProtoMessage() {}
+
+func (x *AccessFinding) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_organisation_v1_organisation_service_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AccessFinding.ProtoReflect.Descriptor instead.
+func (*AccessFinding) Descriptor() ([]byte, []int) {
+	return file_proto_organisation_v1_organisation_service_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *AccessFinding) GetKind() FindingKind {
+	if x != nil {
+		return x.Kind
+	}
+	return FindingKind_FINDING_KIND_UNSPECIFIED
+}
+
+func (x *AccessFinding) GetVerdict() AccessVerdict {
+	if x != nil {
+		return x.Verdict
+	}
+	return AccessVerdict_ACCESS_VERDICT_UNSPECIFIED
+}
+
+func (x *AccessFinding) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *AccessFinding) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *AccessFinding) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
+func (x *AccessFinding) GetRemovable() bool {
+	if x != nil {
+		return x.Removable
+	}
+	return false
+}
+
+func (x *AccessFinding) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *AccessFinding) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
 var File_proto_organisation_v1_organisation_service_proto protoreflect.FileDescriptor
 
 const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
@@ -3668,7 +4272,7 @@ const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
 	"\x0forganisation_id\x18\x01 \x01(\tR\x0eorganisationId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x129\n" +
 	"\n" +
-	"created_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\"\xa4\x04\n" +
+	"created_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\"\x80\x05\n" +
 	"\x06APIKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
@@ -3685,12 +4289,20 @@ const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
 	"\bconfined\x18i \x01(\bH\x03R\bconfined\x88\x01\x01\x12@\n" +
 	"\n" +
 	"unconfined\x18j \x01(\v2\x1b.organisation.v1.UnconfinedH\x04R\n" +
-	"unconfined\x88\x01\x01B\t\n" +
+	"unconfined\x88\x01\x01\x12I\n" +
+	"\fcapabilities\x18k \x01(\v2 .organisation.v1.KeyCapabilitiesH\x05R\fcapabilities\x88\x01\x01B\t\n" +
 	"\a_accessB\b\n" +
 	"\x06_untilB\t\n" +
 	"\a_backupB\v\n" +
 	"\t_confinedB\r\n" +
-	"\v_unconfined\"1\n" +
+	"\v_unconfinedB\x0f\n" +
+	"\r_capabilities\"\xde\x01\n" +
+	"\x0fKeyCapabilities\x12/\n" +
+	"\x05state\x18\x01 \x01(\x0e2\x19.organisation.v1.KeyStateR\x05state\x12\x18\n" +
+	"\asummary\x18\x02 \x01(\tR\asummary\x12=\n" +
+	"\vassignments\x18\x03 \x03(\v2\x1b.organisation.v1.AssignmentR\vassignments\x12)\n" +
+	"\x10more_assignments\x18\x04 \x01(\bR\x0fmoreAssignments\x12\x16\n" +
+	"\x06hidden\x18\x05 \x01(\bR\x06hidden\"1\n" +
 	"\n" +
 	"Unconfined\x12#\n" +
 	"\rproject_names\x18\x01 \x03(\tR\fprojectNames\"\xa8\x01\n" +
@@ -3949,7 +4561,30 @@ const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
 	"\x06groups\x18\x03 \x03(\tR\x06groups\x12%\n" +
 	"\x0egroups_unknown\x18\x04 \x01(\bR\rgroupsUnknown\x120\n" +
-	"\x05until\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05until*m\n" +
+	"\x05until\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\"\xda\x01\n" +
+	"\x19GetRemainingAccessRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
+	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12!\n" +
+	"\fresource_uri\x18\x03 \x01(\tR\vresourceUri\x12>\n" +
+	"\vconsistency\x18n \x01(\x0e2\x1c.organisation.v1.ConsistencyR\vconsistency\x12\x14\n" +
+	"\x05token\x18o \x01(\tR\x05token\"\xae\x02\n" +
+	"\x1aGetRemainingAccessResponse\x128\n" +
+	"\averdict\x18\x01 \x01(\x0e2\x1e.organisation.v1.AccessVerdictR\averdict\x12\x18\n" +
+	"\asummary\x18\x02 \x01(\tR\asummary\x12:\n" +
+	"\bfindings\x18\x03 \x03(\v2\x1e.organisation.v1.AccessFindingR\bfindings\x12#\n" +
+	"\rproject_names\x18\x04 \x03(\tR\fprojectNames\x12+\n" +
+	"\x11identity_provider\x18\x05 \x01(\tR\x10identityProvider\x12\x18\n" +
+	"\astopped\x18\x06 \x01(\bR\astopped\x12\x14\n" +
+	"\x05token\x18n \x01(\tR\x05token\"\xa7\x02\n" +
+	"\rAccessFinding\x120\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x1c.organisation.v1.FindingKindR\x04kind\x128\n" +
+	"\averdict\x18\x02 \x01(\x0e2\x1e.organisation.v1.AccessVerdictR\averdict\x12!\n" +
+	"\fproject_name\x18\x03 \x01(\tR\vprojectName\x12\x18\n" +
+	"\amessage\x18\x04 \x01(\tR\amessage\x12\x16\n" +
+	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12\x1c\n" +
+	"\tremovable\x18\x06 \x01(\bR\tremovable\x12!\n" +
+	"\fresource_uri\x18\a \x01(\tR\vresourceUri\x12\x14\n" +
+	"\x05group\x18\b \x01(\tR\x05group*m\n" +
 	"\vConsistency\x12\x1b\n" +
 	"\x17CONSISTENCY_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10MINIMIZE_LATENCY\x10\x01\x12\x15\n" +
@@ -3958,7 +4593,35 @@ const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
 	"\fAPIKeyAccess\x12\x1e\n" +
 	"\x1aAPI_KEY_ACCESS_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14API_KEY_ACCESS_CHECK\x10\x01\x12\x17\n" +
-	"\x13API_KEY_ACCESS_FULL\x10\x022\x81\x0f\n" +
+	"\x13API_KEY_ACCESS_FULL\x10\x02*\x9d\x01\n" +
+	"\bKeyState\x12\x19\n" +
+	"\x15KEY_STATE_UNSPECIFIED\x10\x00\x12\x13\n" +
+	"\x0fKEY_STATE_VALID\x10\x01\x12\x15\n" +
+	"\x11KEY_STATE_STOPPED\x10\x02\x12\x18\n" +
+	"\x14KEY_STATE_UNVERIFIED\x10\x03\x12\x15\n" +
+	"\x11KEY_STATE_EXPIRED\x10\x04\x12\x19\n" +
+	"\x15KEY_STATE_INVALIDATED\x10\x05*\x9c\x01\n" +
+	"\rAccessVerdict\x12\x1e\n" +
+	"\x1aACCESS_VERDICT_UNSPECIFIED\x10\x00\x12\x17\n" +
+	"\x13ACCESS_VERDICT_NONE\x10\x01\x12\x1a\n" +
+	"\x16ACCESS_VERDICT_REMAINS\x10\x02\x12\x1a\n" +
+	"\x16ACCESS_VERDICT_UNKNOWN\x10\x03\x12\x1a\n" +
+	"\x16ACCESS_VERDICT_BLOCKED\x10\x04*\xf3\x02\n" +
+	"\vFindingKind\x12\x1c\n" +
+	"\x18FINDING_KIND_UNSPECIFIED\x10\x00\x12\x14\n" +
+	"\x10FINDING_KIND_OWN\x10\x01\x12\x17\n" +
+	"\x13FINDING_KIND_MAPPED\x10\x02\x12\x1f\n" +
+	"\x1bFINDING_KIND_PROVIDER_GROUP\x10\x03\x12\x16\n" +
+	"\x12FINDING_KIND_ADMIN\x10\x04\x12\x1a\n" +
+	"\x16FINDING_KIND_INHERITED\x10\x05\x12\x1d\n" +
+	"\x19FINDING_KIND_TOKEN_GROUPS\x10\x06\x12\x17\n" +
+	"\x13FINDING_KIND_HIDDEN\x10\a\x12\x1f\n" +
+	"\x1bFINDING_KIND_OTHER_SPELLING\x10\b\x12\x19\n" +
+	"\x15FINDING_KIND_EVERYONE\x10\t\x12\x1d\n" +
+	"\x19FINDING_KIND_DISPLAY_NAME\x10\n" +
+	"\x12\x18\n" +
+	"\x14FINDING_KIND_API_KEY\x10\v\x12\x15\n" +
+	"\x11FINDING_KIND_MORE\x10\f2\xf0\x0f\n" +
 	"\x13OrganisationService\x12m\n" +
 	"\x12CreateOrganisation\x12*.organisation.v1.CreateOrganisationRequest\x1a+.organisation.v1.CreateOrganisationResponse\x12d\n" +
 	"\x0fGetOrganisation\x12'.organisation.v1.GetOrganisationRequest\x1a(.organisation.v1.GetOrganisationResponse\x12j\n" +
@@ -3979,7 +4642,8 @@ const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
 	"\x0fCreateBackupKey\x12'.organisation.v1.CreateBackupKeyRequest\x1a(.organisation.v1.CreateBackupKeyResponse\x12X\n" +
 	"\vListAPIKeys\x12#.organisation.v1.ListAPIKeysRequest\x1a$.organisation.v1.ListAPIKeysResponse\x12g\n" +
 	"\x10InvalidateAPIKey\x12(.organisation.v1.InvalidateAPIKeyRequest\x1a).organisation.v1.InvalidateAPIKeyResponse\x12I\n" +
-	"\x06WhoAmI\x12\x1e.organisation.v1.WhoAmIRequest\x1a\x1f.organisation.v1.WhoAmIResponseBw\n" +
+	"\x06WhoAmI\x12\x1e.organisation.v1.WhoAmIRequest\x1a\x1f.organisation.v1.WhoAmIResponse\x12m\n" +
+	"\x12GetRemainingAccess\x12*.organisation.v1.GetRemainingAccessRequest\x1a+.organisation.v1.GetRemainingAccessResponseBw\n" +
 	"\x16permio.organisation.v1B\x1dOrganisationServiceOuterClassZ>github.com/remit-io/remit/proto/organisation/v1;organisationv1b\x06proto3"
 
 var (
@@ -3994,162 +4658,179 @@ func file_proto_organisation_v1_organisation_service_proto_rawDescGZIP() []byte 
 	return file_proto_organisation_v1_organisation_service_proto_rawDescData
 }
 
-var file_proto_organisation_v1_organisation_service_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_proto_organisation_v1_organisation_service_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
+var file_proto_organisation_v1_organisation_service_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
+var file_proto_organisation_v1_organisation_service_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
 var file_proto_organisation_v1_organisation_service_proto_goTypes = []any{
 	(Consistency)(0),                           // 0: organisation.v1.Consistency
 	(APIKeyAccess)(0),                          // 1: organisation.v1.APIKeyAccess
-	(*Organisation)(nil),                       // 2: organisation.v1.Organisation
-	(*Project)(nil),                            // 3: organisation.v1.Project
-	(*APIKey)(nil),                             // 4: organisation.v1.APIKey
-	(*Unconfined)(nil),                         // 5: organisation.v1.Unconfined
-	(*Assignment)(nil),                         // 6: organisation.v1.Assignment
-	(*CreateOrganisationRequest)(nil),          // 7: organisation.v1.CreateOrganisationRequest
-	(*CreateOrganisationResponse)(nil),         // 8: organisation.v1.CreateOrganisationResponse
-	(*GetOrganisationRequest)(nil),             // 9: organisation.v1.GetOrganisationRequest
-	(*GetOrganisationResponse)(nil),            // 10: organisation.v1.GetOrganisationResponse
-	(*ListOrganisationsRequest)(nil),           // 11: organisation.v1.ListOrganisationsRequest
-	(*ListOrganisationsResponse)(nil),          // 12: organisation.v1.ListOrganisationsResponse
-	(*UpdateOrganisationRequest)(nil),          // 13: organisation.v1.UpdateOrganisationRequest
-	(*UpdateOrganisationResponse)(nil),         // 14: organisation.v1.UpdateOrganisationResponse
-	(*DeleteOrganisationRequest)(nil),          // 15: organisation.v1.DeleteOrganisationRequest
-	(*DeleteOrganisationResponse)(nil),         // 16: organisation.v1.DeleteOrganisationResponse
-	(*Quotas)(nil),                             // 17: organisation.v1.Quotas
-	(*Usage)(nil),                              // 18: organisation.v1.Usage
-	(*GetQuotasRequest)(nil),                   // 19: organisation.v1.GetQuotasRequest
-	(*GetQuotasResponse)(nil),                  // 20: organisation.v1.GetQuotasResponse
-	(*UpdateQuotasRequest)(nil),                // 21: organisation.v1.UpdateQuotasRequest
-	(*UpdateQuotasResponse)(nil),               // 22: organisation.v1.UpdateQuotasResponse
-	(*RateLimits)(nil),                         // 23: organisation.v1.RateLimits
-	(*GetRateLimitsRequest)(nil),               // 24: organisation.v1.GetRateLimitsRequest
-	(*GetRateLimitsResponse)(nil),              // 25: organisation.v1.GetRateLimitsResponse
-	(*UpdateRateLimitsRequest)(nil),            // 26: organisation.v1.UpdateRateLimitsRequest
-	(*UpdateRateLimitsResponse)(nil),           // 27: organisation.v1.UpdateRateLimitsResponse
-	(*CreateProjectRequest)(nil),               // 28: organisation.v1.CreateProjectRequest
-	(*CreateProjectResponse)(nil),              // 29: organisation.v1.CreateProjectResponse
-	(*GetProjectRequest)(nil),                  // 30: organisation.v1.GetProjectRequest
-	(*GetProjectResponse)(nil),                 // 31: organisation.v1.GetProjectResponse
-	(*GetProjectsForOrganisationRequest)(nil),  // 32: organisation.v1.GetProjectsForOrganisationRequest
-	(*GetProjectsForOrganisationResponse)(nil), // 33: organisation.v1.GetProjectsForOrganisationResponse
-	(*DeleteProjectRequest)(nil),               // 34: organisation.v1.DeleteProjectRequest
-	(*DeleteProjectResponse)(nil),              // 35: organisation.v1.DeleteProjectResponse
-	(*CreateAPIKeyRequest)(nil),                // 36: organisation.v1.CreateAPIKeyRequest
-	(*CreateAPIKeyResponse)(nil),               // 37: organisation.v1.CreateAPIKeyResponse
-	(*CreateActorKeyRequest)(nil),              // 38: organisation.v1.CreateActorKeyRequest
-	(*CreateActorKeyResponse)(nil),             // 39: organisation.v1.CreateActorKeyResponse
-	(*CreateBackupKeyRequest)(nil),             // 40: organisation.v1.CreateBackupKeyRequest
-	(*CreateBackupKeyResponse)(nil),            // 41: organisation.v1.CreateBackupKeyResponse
-	(*ListAPIKeysRequest)(nil),                 // 42: organisation.v1.ListAPIKeysRequest
-	(*ListAPIKeysResponse)(nil),                // 43: organisation.v1.ListAPIKeysResponse
-	(*InvalidateAPIKeyRequest)(nil),            // 44: organisation.v1.InvalidateAPIKeyRequest
-	(*InvalidateAPIKeyResponse)(nil),           // 45: organisation.v1.InvalidateAPIKeyResponse
-	(*WhoAmIRequest)(nil),                      // 46: organisation.v1.WhoAmIRequest
-	(*WhoAmIResponse)(nil),                     // 47: organisation.v1.WhoAmIResponse
-	(*Lineage)(nil),                            // 48: organisation.v1.Lineage
-	(*Ancestor)(nil),                           // 49: organisation.v1.Ancestor
-	(*Person)(nil),                             // 50: organisation.v1.Person
-	(*timestamppb.Timestamp)(nil),              // 51: google.protobuf.Timestamp
-	(*v1.PaginationRequest)(nil),               // 52: pagination.v1.PaginationRequest
-	(*v1.PaginationResponse)(nil),              // 53: pagination.v1.PaginationResponse
+	(KeyState)(0),                              // 2: organisation.v1.KeyState
+	(AccessVerdict)(0),                         // 3: organisation.v1.AccessVerdict
+	(FindingKind)(0),                           // 4: organisation.v1.FindingKind
+	(*Organisation)(nil),                       // 5: organisation.v1.Organisation
+	(*Project)(nil),                            // 6: organisation.v1.Project
+	(*APIKey)(nil),                             // 7: organisation.v1.APIKey
+	(*KeyCapabilities)(nil),                    // 8: organisation.v1.KeyCapabilities
+	(*Unconfined)(nil),                         // 9: organisation.v1.Unconfined
+	(*Assignment)(nil),                         // 10: organisation.v1.Assignment
+	(*CreateOrganisationRequest)(nil),          // 11: organisation.v1.CreateOrganisationRequest
+	(*CreateOrganisationResponse)(nil),         // 12: organisation.v1.CreateOrganisationResponse
+	(*GetOrganisationRequest)(nil),             // 13: organisation.v1.GetOrganisationRequest
+	(*GetOrganisationResponse)(nil),            // 14: organisation.v1.GetOrganisationResponse
+	(*ListOrganisationsRequest)(nil),           // 15: organisation.v1.ListOrganisationsRequest
+	(*ListOrganisationsResponse)(nil),          // 16: organisation.v1.ListOrganisationsResponse
+	(*UpdateOrganisationRequest)(nil),          // 17: organisation.v1.UpdateOrganisationRequest
+	(*UpdateOrganisationResponse)(nil),         // 18: organisation.v1.UpdateOrganisationResponse
+	(*DeleteOrganisationRequest)(nil),          // 19: organisation.v1.DeleteOrganisationRequest
+	(*DeleteOrganisationResponse)(nil),         // 20: organisation.v1.DeleteOrganisationResponse
+	(*Quotas)(nil),                             // 21: organisation.v1.Quotas
+	(*Usage)(nil),                              // 22: organisation.v1.Usage
+	(*GetQuotasRequest)(nil),                   // 23: organisation.v1.GetQuotasRequest
+	(*GetQuotasResponse)(nil),                  // 24: organisation.v1.GetQuotasResponse
+	(*UpdateQuotasRequest)(nil),                // 25: organisation.v1.UpdateQuotasRequest
+	(*UpdateQuotasResponse)(nil),               // 26: organisation.v1.UpdateQuotasResponse
+	(*RateLimits)(nil),                         // 27: organisation.v1.RateLimits
+	(*GetRateLimitsRequest)(nil),               // 28: organisation.v1.GetRateLimitsRequest
+	(*GetRateLimitsResponse)(nil),              // 29: organisation.v1.GetRateLimitsResponse
+	(*UpdateRateLimitsRequest)(nil),            // 30: organisation.v1.UpdateRateLimitsRequest
+	(*UpdateRateLimitsResponse)(nil),           // 31: organisation.v1.UpdateRateLimitsResponse
+	(*CreateProjectRequest)(nil),               // 32: organisation.v1.CreateProjectRequest
+	(*CreateProjectResponse)(nil),              // 33: organisation.v1.CreateProjectResponse
+	(*GetProjectRequest)(nil),                  // 34: organisation.v1.GetProjectRequest
+	(*GetProjectResponse)(nil),                 // 35: organisation.v1.GetProjectResponse
+	(*GetProjectsForOrganisationRequest)(nil),  // 36: organisation.v1.GetProjectsForOrganisationRequest
+	(*GetProjectsForOrganisationResponse)(nil), // 37: organisation.v1.GetProjectsForOrganisationResponse
+	(*DeleteProjectRequest)(nil),               // 38: organisation.v1.DeleteProjectRequest
+	(*DeleteProjectResponse)(nil),              // 39: organisation.v1.DeleteProjectResponse
+	(*CreateAPIKeyRequest)(nil),                // 40: organisation.v1.CreateAPIKeyRequest
+	(*CreateAPIKeyResponse)(nil),               // 41: organisation.v1.CreateAPIKeyResponse
+	(*CreateActorKeyRequest)(nil),              // 42: organisation.v1.CreateActorKeyRequest
+	(*CreateActorKeyResponse)(nil),             // 43: organisation.v1.CreateActorKeyResponse
+	(*CreateBackupKeyRequest)(nil),             // 44: organisation.v1.CreateBackupKeyRequest
+	(*CreateBackupKeyResponse)(nil),            // 45: organisation.v1.CreateBackupKeyResponse
+	(*ListAPIKeysRequest)(nil),                 // 46: organisation.v1.ListAPIKeysRequest
+	(*ListAPIKeysResponse)(nil),                // 47: organisation.v1.ListAPIKeysResponse
+	(*InvalidateAPIKeyRequest)(nil),            // 48: organisation.v1.InvalidateAPIKeyRequest
+	(*InvalidateAPIKeyResponse)(nil),           // 49: organisation.v1.InvalidateAPIKeyResponse
+	(*WhoAmIRequest)(nil),                      // 50: organisation.v1.WhoAmIRequest
+	(*WhoAmIResponse)(nil),                     // 51: organisation.v1.WhoAmIResponse
+	(*Lineage)(nil),                            // 52: organisation.v1.Lineage
+	(*Ancestor)(nil),                           // 53: organisation.v1.Ancestor
+	(*Person)(nil),                             // 54: organisation.v1.Person
+	(*GetRemainingAccessRequest)(nil),          // 55: organisation.v1.GetRemainingAccessRequest
+	(*GetRemainingAccessResponse)(nil),         // 56: organisation.v1.GetRemainingAccessResponse
+	(*AccessFinding)(nil),                      // 57: organisation.v1.AccessFinding
+	(*timestamppb.Timestamp)(nil),              // 58: google.protobuf.Timestamp
+	(*v1.PaginationRequest)(nil),               // 59: pagination.v1.PaginationRequest
+	(*v1.PaginationResponse)(nil),              // 60: pagination.v1.PaginationResponse
 }
 var file_proto_organisation_v1_organisation_service_proto_depIdxs = []int32{
-	51, // 0: organisation.v1.Organisation.created_at:type_name -> google.protobuf.Timestamp
-	51, // 1: organisation.v1.Organisation.updated_at:type_name -> google.protobuf.Timestamp
-	51, // 2: organisation.v1.Project.created_at:type_name -> google.protobuf.Timestamp
-	51, // 3: organisation.v1.APIKey.created_at:type_name -> google.protobuf.Timestamp
+	58, // 0: organisation.v1.Organisation.created_at:type_name -> google.protobuf.Timestamp
+	58, // 1: organisation.v1.Organisation.updated_at:type_name -> google.protobuf.Timestamp
+	58, // 2: organisation.v1.Project.created_at:type_name -> google.protobuf.Timestamp
+	58, // 3: organisation.v1.APIKey.created_at:type_name -> google.protobuf.Timestamp
 	1,  // 4: organisation.v1.APIKey.access:type_name -> organisation.v1.APIKeyAccess
-	51, // 5: organisation.v1.APIKey.until:type_name -> google.protobuf.Timestamp
-	5,  // 6: organisation.v1.APIKey.unconfined:type_name -> organisation.v1.Unconfined
-	51, // 7: organisation.v1.Assignment.until:type_name -> google.protobuf.Timestamp
-	2,  // 8: organisation.v1.CreateOrganisationResponse.organisation:type_name -> organisation.v1.Organisation
-	4,  // 9: organisation.v1.CreateOrganisationResponse.api_key:type_name -> organisation.v1.APIKey
-	0,  // 10: organisation.v1.GetOrganisationRequest.consistency:type_name -> organisation.v1.Consistency
-	2,  // 11: organisation.v1.GetOrganisationResponse.organisation:type_name -> organisation.v1.Organisation
-	52, // 12: organisation.v1.ListOrganisationsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	0,  // 13: organisation.v1.ListOrganisationsRequest.consistency:type_name -> organisation.v1.Consistency
-	2,  // 14: organisation.v1.ListOrganisationsResponse.organisations:type_name -> organisation.v1.Organisation
-	53, // 15: organisation.v1.ListOrganisationsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	2,  // 16: organisation.v1.UpdateOrganisationResponse.organisation:type_name -> organisation.v1.Organisation
-	0,  // 17: organisation.v1.GetQuotasRequest.consistency:type_name -> organisation.v1.Consistency
-	17, // 18: organisation.v1.GetQuotasResponse.quotas:type_name -> organisation.v1.Quotas
-	18, // 19: organisation.v1.GetQuotasResponse.usage:type_name -> organisation.v1.Usage
-	17, // 20: organisation.v1.GetQuotasResponse.own_quotas:type_name -> organisation.v1.Quotas
-	17, // 21: organisation.v1.UpdateQuotasResponse.quotas:type_name -> organisation.v1.Quotas
-	18, // 22: organisation.v1.UpdateQuotasResponse.usage:type_name -> organisation.v1.Usage
-	0,  // 23: organisation.v1.GetRateLimitsRequest.consistency:type_name -> organisation.v1.Consistency
-	23, // 24: organisation.v1.GetRateLimitsResponse.limits:type_name -> organisation.v1.RateLimits
-	23, // 25: organisation.v1.GetRateLimitsResponse.applied:type_name -> organisation.v1.RateLimits
-	23, // 26: organisation.v1.UpdateRateLimitsRequest.limits:type_name -> organisation.v1.RateLimits
-	3,  // 27: organisation.v1.CreateProjectResponse.project:type_name -> organisation.v1.Project
-	0,  // 28: organisation.v1.GetProjectRequest.consistency:type_name -> organisation.v1.Consistency
-	3,  // 29: organisation.v1.GetProjectResponse.project:type_name -> organisation.v1.Project
-	52, // 30: organisation.v1.GetProjectsForOrganisationRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	0,  // 31: organisation.v1.GetProjectsForOrganisationRequest.consistency:type_name -> organisation.v1.Consistency
-	3,  // 32: organisation.v1.GetProjectsForOrganisationResponse.projects:type_name -> organisation.v1.Project
-	53, // 33: organisation.v1.GetProjectsForOrganisationResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	1,  // 34: organisation.v1.CreateAPIKeyRequest.access:type_name -> organisation.v1.APIKeyAccess
-	4,  // 35: organisation.v1.CreateAPIKeyResponse.api_key:type_name -> organisation.v1.APIKey
-	4,  // 36: organisation.v1.CreateActorKeyResponse.api_key:type_name -> organisation.v1.APIKey
-	4,  // 37: organisation.v1.CreateBackupKeyResponse.api_key:type_name -> organisation.v1.APIKey
-	52, // 38: organisation.v1.ListAPIKeysRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	0,  // 39: organisation.v1.ListAPIKeysRequest.consistency:type_name -> organisation.v1.Consistency
-	4,  // 40: organisation.v1.ListAPIKeysResponse.api_keys:type_name -> organisation.v1.APIKey
-	53, // 41: organisation.v1.ListAPIKeysResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	51, // 42: organisation.v1.InvalidateAPIKeyResponse.until:type_name -> google.protobuf.Timestamp
-	52, // 43: organisation.v1.WhoAmIRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	0,  // 44: organisation.v1.WhoAmIRequest.consistency:type_name -> organisation.v1.Consistency
-	4,  // 45: organisation.v1.WhoAmIResponse.api_key:type_name -> organisation.v1.APIKey
-	2,  // 46: organisation.v1.WhoAmIResponse.organisation:type_name -> organisation.v1.Organisation
-	6,  // 47: organisation.v1.WhoAmIResponse.assignments:type_name -> organisation.v1.Assignment
-	53, // 48: organisation.v1.WhoAmIResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	50, // 49: organisation.v1.WhoAmIResponse.person:type_name -> organisation.v1.Person
-	48, // 50: organisation.v1.WhoAmIResponse.lineage:type_name -> organisation.v1.Lineage
-	49, // 51: organisation.v1.Lineage.ancestors:type_name -> organisation.v1.Ancestor
-	51, // 52: organisation.v1.Ancestor.time:type_name -> google.protobuf.Timestamp
-	51, // 53: organisation.v1.Person.until:type_name -> google.protobuf.Timestamp
-	7,  // 54: organisation.v1.OrganisationService.CreateOrganisation:input_type -> organisation.v1.CreateOrganisationRequest
-	9,  // 55: organisation.v1.OrganisationService.GetOrganisation:input_type -> organisation.v1.GetOrganisationRequest
-	11, // 56: organisation.v1.OrganisationService.ListOrganisations:input_type -> organisation.v1.ListOrganisationsRequest
-	13, // 57: organisation.v1.OrganisationService.UpdateOrganisation:input_type -> organisation.v1.UpdateOrganisationRequest
-	15, // 58: organisation.v1.OrganisationService.DeleteOrganisation:input_type -> organisation.v1.DeleteOrganisationRequest
-	19, // 59: organisation.v1.OrganisationService.GetQuotas:input_type -> organisation.v1.GetQuotasRequest
-	21, // 60: organisation.v1.OrganisationService.UpdateQuotas:input_type -> organisation.v1.UpdateQuotasRequest
-	24, // 61: organisation.v1.OrganisationService.GetRateLimits:input_type -> organisation.v1.GetRateLimitsRequest
-	26, // 62: organisation.v1.OrganisationService.UpdateRateLimits:input_type -> organisation.v1.UpdateRateLimitsRequest
-	28, // 63: organisation.v1.OrganisationService.CreateProject:input_type -> organisation.v1.CreateProjectRequest
-	30, // 64: organisation.v1.OrganisationService.GetProject:input_type -> organisation.v1.GetProjectRequest
-	32, // 65: organisation.v1.OrganisationService.GetProjectsForOrganisation:input_type -> organisation.v1.GetProjectsForOrganisationRequest
-	34, // 66: organisation.v1.OrganisationService.DeleteProject:input_type -> organisation.v1.DeleteProjectRequest
-	36, // 67: organisation.v1.OrganisationService.CreateAPIKey:input_type -> organisation.v1.CreateAPIKeyRequest
-	38, // 68: organisation.v1.OrganisationService.CreateActorKey:input_type -> organisation.v1.CreateActorKeyRequest
-	40, // 69: organisation.v1.OrganisationService.CreateBackupKey:input_type -> organisation.v1.CreateBackupKeyRequest
-	42, // 70: organisation.v1.OrganisationService.ListAPIKeys:input_type -> organisation.v1.ListAPIKeysRequest
-	44, // 71: organisation.v1.OrganisationService.InvalidateAPIKey:input_type -> organisation.v1.InvalidateAPIKeyRequest
-	46, // 72: organisation.v1.OrganisationService.WhoAmI:input_type -> organisation.v1.WhoAmIRequest
-	8,  // 73: organisation.v1.OrganisationService.CreateOrganisation:output_type -> organisation.v1.CreateOrganisationResponse
-	10, // 74: organisation.v1.OrganisationService.GetOrganisation:output_type -> organisation.v1.GetOrganisationResponse
-	12, // 75: organisation.v1.OrganisationService.ListOrganisations:output_type -> organisation.v1.ListOrganisationsResponse
-	14, // 76: organisation.v1.OrganisationService.UpdateOrganisation:output_type -> organisation.v1.UpdateOrganisationResponse
-	16, // 77: organisation.v1.OrganisationService.DeleteOrganisation:output_type -> organisation.v1.DeleteOrganisationResponse
-	20, // 78: organisation.v1.OrganisationService.GetQuotas:output_type -> organisation.v1.GetQuotasResponse
-	22, // 79: organisation.v1.OrganisationService.UpdateQuotas:output_type -> organisation.v1.UpdateQuotasResponse
-	25, // 80: organisation.v1.OrganisationService.GetRateLimits:output_type -> organisation.v1.GetRateLimitsResponse
-	27, // 81: organisation.v1.OrganisationService.UpdateRateLimits:output_type -> organisation.v1.UpdateRateLimitsResponse
-	29, // 82: organisation.v1.OrganisationService.CreateProject:output_type -> organisation.v1.CreateProjectResponse
-	31, // 83: organisation.v1.OrganisationService.GetProject:output_type -> organisation.v1.GetProjectResponse
-	33, // 84: organisation.v1.OrganisationService.GetProjectsForOrganisation:output_type -> organisation.v1.GetProjectsForOrganisationResponse
-	35, // 85: organisation.v1.OrganisationService.DeleteProject:output_type -> organisation.v1.DeleteProjectResponse
-	37, // 86: organisation.v1.OrganisationService.CreateAPIKey:output_type -> organisation.v1.CreateAPIKeyResponse
-	39, // 87: organisation.v1.OrganisationService.CreateActorKey:output_type -> organisation.v1.CreateActorKeyResponse
-	41, // 88: organisation.v1.OrganisationService.CreateBackupKey:output_type -> organisation.v1.CreateBackupKeyResponse
-	43, // 89: organisation.v1.OrganisationService.ListAPIKeys:output_type -> organisation.v1.ListAPIKeysResponse
-	45, // 90: organisation.v1.OrganisationService.InvalidateAPIKey:output_type -> organisation.v1.InvalidateAPIKeyResponse
-	47, // 91: organisation.v1.OrganisationService.WhoAmI:output_type -> organisation.v1.WhoAmIResponse
-	73, // [73:92] is the sub-list for method output_type
-	54, // [54:73] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	58, // 5: organisation.v1.APIKey.until:type_name -> google.protobuf.Timestamp
+	9,  // 6: organisation.v1.APIKey.unconfined:type_name -> organisation.v1.Unconfined
+	8,  // 7: organisation.v1.APIKey.capabilities:type_name -> organisation.v1.KeyCapabilities
+	2,  // 8: organisation.v1.KeyCapabilities.state:type_name -> organisation.v1.KeyState
+	10, // 9: organisation.v1.KeyCapabilities.assignments:type_name -> organisation.v1.Assignment
+	58, // 10: organisation.v1.Assignment.until:type_name -> google.protobuf.Timestamp
+	5,  // 11: organisation.v1.CreateOrganisationResponse.organisation:type_name -> organisation.v1.Organisation
+	7,  // 12: organisation.v1.CreateOrganisationResponse.api_key:type_name -> organisation.v1.APIKey
+	0,  // 13: organisation.v1.GetOrganisationRequest.consistency:type_name -> organisation.v1.Consistency
+	5,  // 14: organisation.v1.GetOrganisationResponse.organisation:type_name -> organisation.v1.Organisation
+	59, // 15: organisation.v1.ListOrganisationsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	0,  // 16: organisation.v1.ListOrganisationsRequest.consistency:type_name -> organisation.v1.Consistency
+	5,  // 17: organisation.v1.ListOrganisationsResponse.organisations:type_name -> organisation.v1.Organisation
+	60, // 18: organisation.v1.ListOrganisationsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	5,  // 19: organisation.v1.UpdateOrganisationResponse.organisation:type_name -> organisation.v1.Organisation
+	0,  // 20: organisation.v1.GetQuotasRequest.consistency:type_name -> organisation.v1.Consistency
+	21, // 21: organisation.v1.GetQuotasResponse.quotas:type_name -> organisation.v1.Quotas
+	22, // 22: organisation.v1.GetQuotasResponse.usage:type_name -> organisation.v1.Usage
+	21, // 23: organisation.v1.GetQuotasResponse.own_quotas:type_name -> organisation.v1.Quotas
+	21, // 24: organisation.v1.UpdateQuotasResponse.quotas:type_name -> organisation.v1.Quotas
+	22, // 25: organisation.v1.UpdateQuotasResponse.usage:type_name -> organisation.v1.Usage
+	0,  // 26: organisation.v1.GetRateLimitsRequest.consistency:type_name -> organisation.v1.Consistency
+	27, // 27: organisation.v1.GetRateLimitsResponse.limits:type_name -> organisation.v1.RateLimits
+	27, // 28: organisation.v1.GetRateLimitsResponse.applied:type_name -> organisation.v1.RateLimits
+	27, // 29: organisation.v1.UpdateRateLimitsRequest.limits:type_name -> organisation.v1.RateLimits
+	6,  // 30: organisation.v1.CreateProjectResponse.project:type_name -> organisation.v1.Project
+	0,  // 31: organisation.v1.GetProjectRequest.consistency:type_name -> organisation.v1.Consistency
+	6,  // 32: organisation.v1.GetProjectResponse.project:type_name -> organisation.v1.Project
+	59, // 33: organisation.v1.GetProjectsForOrganisationRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	0,  // 34: organisation.v1.GetProjectsForOrganisationRequest.consistency:type_name -> organisation.v1.Consistency
+	6,  // 35: organisation.v1.GetProjectsForOrganisationResponse.projects:type_name -> organisation.v1.Project
+	60, // 36: organisation.v1.GetProjectsForOrganisationResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	1,  // 37: organisation.v1.CreateAPIKeyRequest.access:type_name -> organisation.v1.APIKeyAccess
+	7,  // 38: organisation.v1.CreateAPIKeyResponse.api_key:type_name -> organisation.v1.APIKey
+	7,  // 39: organisation.v1.CreateActorKeyResponse.api_key:type_name -> organisation.v1.APIKey
+	7,  // 40: organisation.v1.CreateBackupKeyResponse.api_key:type_name -> organisation.v1.APIKey
+	59, // 41: organisation.v1.ListAPIKeysRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	0,  // 42: organisation.v1.ListAPIKeysRequest.consistency:type_name -> organisation.v1.Consistency
+	7,  // 43: organisation.v1.ListAPIKeysResponse.api_keys:type_name -> organisation.v1.APIKey
+	60, // 44: organisation.v1.ListAPIKeysResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	58, // 45: organisation.v1.InvalidateAPIKeyResponse.until:type_name -> google.protobuf.Timestamp
+	59, // 46: organisation.v1.WhoAmIRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	0,  // 47: organisation.v1.WhoAmIRequest.consistency:type_name -> organisation.v1.Consistency
+	7,  // 48: organisation.v1.WhoAmIResponse.api_key:type_name -> organisation.v1.APIKey
+	5,  // 49: organisation.v1.WhoAmIResponse.organisation:type_name -> organisation.v1.Organisation
+	10, // 50: organisation.v1.WhoAmIResponse.assignments:type_name -> organisation.v1.Assignment
+	60, // 51: organisation.v1.WhoAmIResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	54, // 52: organisation.v1.WhoAmIResponse.person:type_name -> organisation.v1.Person
+	52, // 53: organisation.v1.WhoAmIResponse.lineage:type_name -> organisation.v1.Lineage
+	53, // 54: organisation.v1.Lineage.ancestors:type_name -> organisation.v1.Ancestor
+	58, // 55: organisation.v1.Ancestor.time:type_name -> google.protobuf.Timestamp
+	58, // 56: organisation.v1.Person.until:type_name -> google.protobuf.Timestamp
+	0,  // 57: organisation.v1.GetRemainingAccessRequest.consistency:type_name -> organisation.v1.Consistency
+	3,  // 58: organisation.v1.GetRemainingAccessResponse.verdict:type_name -> organisation.v1.AccessVerdict
+	57, // 59: organisation.v1.GetRemainingAccessResponse.findings:type_name -> organisation.v1.AccessFinding
+	4,  // 60: organisation.v1.AccessFinding.kind:type_name -> organisation.v1.FindingKind
+	3,  // 61: organisation.v1.AccessFinding.verdict:type_name -> organisation.v1.AccessVerdict
+	11, // 62: organisation.v1.OrganisationService.CreateOrganisation:input_type -> organisation.v1.CreateOrganisationRequest
+	13, // 63: organisation.v1.OrganisationService.GetOrganisation:input_type -> organisation.v1.GetOrganisationRequest
+	15, // 64: organisation.v1.OrganisationService.ListOrganisations:input_type -> organisation.v1.ListOrganisationsRequest
+	17, // 65: organisation.v1.OrganisationService.UpdateOrganisation:input_type -> organisation.v1.UpdateOrganisationRequest
+	19, // 66: organisation.v1.OrganisationService.DeleteOrganisation:input_type -> organisation.v1.DeleteOrganisationRequest
+	23, // 67: organisation.v1.OrganisationService.GetQuotas:input_type -> organisation.v1.GetQuotasRequest
+	25, // 68: organisation.v1.OrganisationService.UpdateQuotas:input_type -> organisation.v1.UpdateQuotasRequest
+	28, // 69: organisation.v1.OrganisationService.GetRateLimits:input_type -> organisation.v1.GetRateLimitsRequest
+	30, // 70: organisation.v1.OrganisationService.UpdateRateLimits:input_type -> organisation.v1.UpdateRateLimitsRequest
+	32, // 71: organisation.v1.OrganisationService.CreateProject:input_type -> organisation.v1.CreateProjectRequest
+	34, // 72: organisation.v1.OrganisationService.GetProject:input_type -> organisation.v1.GetProjectRequest
+	36, // 73: organisation.v1.OrganisationService.GetProjectsForOrganisation:input_type -> organisation.v1.GetProjectsForOrganisationRequest
+	38, // 74: organisation.v1.OrganisationService.DeleteProject:input_type -> organisation.v1.DeleteProjectRequest
+	40, // 75: organisation.v1.OrganisationService.CreateAPIKey:input_type -> organisation.v1.CreateAPIKeyRequest
+	42, // 76: organisation.v1.OrganisationService.CreateActorKey:input_type -> organisation.v1.CreateActorKeyRequest
+	44, // 77: organisation.v1.OrganisationService.CreateBackupKey:input_type -> organisation.v1.CreateBackupKeyRequest
+	46, // 78: organisation.v1.OrganisationService.ListAPIKeys:input_type -> organisation.v1.ListAPIKeysRequest
+	48, // 79: organisation.v1.OrganisationService.InvalidateAPIKey:input_type -> organisation.v1.InvalidateAPIKeyRequest
+	50, // 80: organisation.v1.OrganisationService.WhoAmI:input_type -> organisation.v1.WhoAmIRequest
+	55, // 81: organisation.v1.OrganisationService.GetRemainingAccess:input_type -> organisation.v1.GetRemainingAccessRequest
+	12, // 82: organisation.v1.OrganisationService.CreateOrganisation:output_type -> organisation.v1.CreateOrganisationResponse
+	14, // 83: organisation.v1.OrganisationService.GetOrganisation:output_type -> organisation.v1.GetOrganisationResponse
+	16, // 84: organisation.v1.OrganisationService.ListOrganisations:output_type -> organisation.v1.ListOrganisationsResponse
+	18, // 85: organisation.v1.OrganisationService.UpdateOrganisation:output_type -> organisation.v1.UpdateOrganisationResponse
+	20, // 86: organisation.v1.OrganisationService.DeleteOrganisation:output_type -> organisation.v1.DeleteOrganisationResponse
+	24, // 87: organisation.v1.OrganisationService.GetQuotas:output_type -> organisation.v1.GetQuotasResponse
+	26, // 88: organisation.v1.OrganisationService.UpdateQuotas:output_type -> organisation.v1.UpdateQuotasResponse
+	29, // 89: organisation.v1.OrganisationService.GetRateLimits:output_type -> organisation.v1.GetRateLimitsResponse
+	31, // 90: organisation.v1.OrganisationService.UpdateRateLimits:output_type -> organisation.v1.UpdateRateLimitsResponse
+	33, // 91: organisation.v1.OrganisationService.CreateProject:output_type -> organisation.v1.CreateProjectResponse
+	35, // 92: organisation.v1.OrganisationService.GetProject:output_type -> organisation.v1.GetProjectResponse
+	37, // 93: organisation.v1.OrganisationService.GetProjectsForOrganisation:output_type -> organisation.v1.GetProjectsForOrganisationResponse
+	39, // 94: organisation.v1.OrganisationService.DeleteProject:output_type -> organisation.v1.DeleteProjectResponse
+	41, // 95: organisation.v1.OrganisationService.CreateAPIKey:output_type -> organisation.v1.CreateAPIKeyResponse
+	43, // 96: organisation.v1.OrganisationService.CreateActorKey:output_type -> organisation.v1.CreateActorKeyResponse
+	45, // 97: organisation.v1.OrganisationService.CreateBackupKey:output_type -> organisation.v1.CreateBackupKeyResponse
+	47, // 98: organisation.v1.OrganisationService.ListAPIKeys:output_type -> organisation.v1.ListAPIKeysResponse
+	49, // 99: organisation.v1.OrganisationService.InvalidateAPIKey:output_type -> organisation.v1.InvalidateAPIKeyResponse
+	51, // 100: organisation.v1.OrganisationService.WhoAmI:output_type -> organisation.v1.WhoAmIResponse
+	56, // 101: organisation.v1.OrganisationService.GetRemainingAccess:output_type -> organisation.v1.GetRemainingAccessResponse
+	82, // [82:102] is the sub-list for method output_type
+	62, // [62:82] is the sub-list for method input_type
+	62, // [62:62] is the sub-list for extension type_name
+	62, // [62:62] is the sub-list for extension extendee
+	0,  // [0:62] is the sub-list for field type_name
 }
 
 func init() { file_proto_organisation_v1_organisation_service_proto_init() }
@@ -4158,13 +4839,13 @@ func file_proto_organisation_v1_organisation_service_proto_init() {
 		return
 	}
 	file_proto_organisation_v1_organisation_service_proto_msgTypes[2].OneofWrappers = []any{}
-	file_proto_organisation_v1_organisation_service_proto_msgTypes[4].OneofWrappers = []any{}
-	file_proto_organisation_v1_organisation_service_proto_msgTypes[9].OneofWrappers = []any{}
-	file_proto_organisation_v1_organisation_service_proto_msgTypes[30].OneofWrappers = []any{}
-	file_proto_organisation_v1_organisation_service_proto_msgTypes[40].OneofWrappers = []any{}
-	file_proto_organisation_v1_organisation_service_proto_msgTypes[43].OneofWrappers = []any{}
+	file_proto_organisation_v1_organisation_service_proto_msgTypes[5].OneofWrappers = []any{}
+	file_proto_organisation_v1_organisation_service_proto_msgTypes[10].OneofWrappers = []any{}
+	file_proto_organisation_v1_organisation_service_proto_msgTypes[31].OneofWrappers = []any{}
+	file_proto_organisation_v1_organisation_service_proto_msgTypes[41].OneofWrappers = []any{}
 	file_proto_organisation_v1_organisation_service_proto_msgTypes[44].OneofWrappers = []any{}
 	file_proto_organisation_v1_organisation_service_proto_msgTypes[45].OneofWrappers = []any{}
+	file_proto_organisation_v1_organisation_service_proto_msgTypes[46].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		TypeRegistry: registry.Types,
@@ -4172,8 +4853,8 @@ func file_proto_organisation_v1_organisation_service_proto_init() {
 			FileRegistry:  registry.Files,
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_organisation_v1_organisation_service_proto_rawDesc), len(file_proto_organisation_v1_organisation_service_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   49,
+			NumEnums:      5,
+			NumMessages:   53,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

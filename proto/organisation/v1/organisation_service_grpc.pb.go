@@ -42,6 +42,7 @@ const (
 	OrganisationService_ListAPIKeys_FullMethodName                = "/organisation.v1.OrganisationService/ListAPIKeys"
 	OrganisationService_InvalidateAPIKey_FullMethodName           = "/organisation.v1.OrganisationService/InvalidateAPIKey"
 	OrganisationService_WhoAmI_FullMethodName                     = "/organisation.v1.OrganisationService/WhoAmI"
+	OrganisationService_GetRemainingAccess_FullMethodName         = "/organisation.v1.OrganisationService/GetRemainingAccess"
 )
 
 // OrganisationServiceClient is the client API for OrganisationService service.
@@ -101,6 +102,10 @@ type OrganisationServiceClient interface {
 	InvalidateAPIKey(ctx context.Context, in *InvalidateAPIKeyRequest, opts ...grpc.CallOption) (*InvalidateAPIKeyResponse, error)
 	// WhoAmI returns the caller's key and its admin permissions. Any key can call it.
 	WhoAmI(ctx context.Context, in *WhoAmIRequest, opts ...grpc.CallOption) (*WhoAmIResponse, error)
+	// GetRemainingAccess reports the access that a principal still has in all projects, including its
+	// admin permissions, and concludes whether any remains. Call it after an offboarding. It does not
+	// cover the groups and parents that an application sends with a check.
+	GetRemainingAccess(ctx context.Context, in *GetRemainingAccessRequest, opts ...grpc.CallOption) (*GetRemainingAccessResponse, error)
 }
 
 type organisationServiceClient struct {
@@ -301,6 +306,16 @@ func (c *organisationServiceClient) WhoAmI(ctx context.Context, in *WhoAmIReques
 	return out, nil
 }
 
+func (c *organisationServiceClient) GetRemainingAccess(ctx context.Context, in *GetRemainingAccessRequest, opts ...grpc.CallOption) (*GetRemainingAccessResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetRemainingAccessResponse)
+	err := c.cc.Invoke(ctx, OrganisationService_GetRemainingAccess_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // OrganisationServiceServer is the server API for OrganisationService service.
 // All implementations should embed UnimplementedOrganisationServiceServer
 // for forward compatibility.
@@ -358,6 +373,10 @@ type OrganisationServiceServer interface {
 	InvalidateAPIKey(context.Context, *InvalidateAPIKeyRequest) (*InvalidateAPIKeyResponse, error)
 	// WhoAmI returns the caller's key and its admin permissions. Any key can call it.
 	WhoAmI(context.Context, *WhoAmIRequest) (*WhoAmIResponse, error)
+	// GetRemainingAccess reports the access that a principal still has in all projects, including its
+	// admin permissions, and concludes whether any remains. Call it after an offboarding. It does not
+	// cover the groups and parents that an application sends with a check.
+	GetRemainingAccess(context.Context, *GetRemainingAccessRequest) (*GetRemainingAccessResponse, error)
 }
 
 // UnimplementedOrganisationServiceServer should be embedded to have
@@ -423,6 +442,9 @@ func (UnimplementedOrganisationServiceServer) InvalidateAPIKey(context.Context, 
 }
 func (UnimplementedOrganisationServiceServer) WhoAmI(context.Context, *WhoAmIRequest) (*WhoAmIResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method WhoAmI not implemented")
+}
+func (UnimplementedOrganisationServiceServer) GetRemainingAccess(context.Context, *GetRemainingAccessRequest) (*GetRemainingAccessResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetRemainingAccess not implemented")
 }
 func (UnimplementedOrganisationServiceServer) testEmbeddedByValue() {}
 
@@ -786,6 +808,24 @@ func _OrganisationService_WhoAmI_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
+func _OrganisationService_GetRemainingAccess_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetRemainingAccessRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(OrganisationServiceServer).GetRemainingAccess(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: OrganisationService_GetRemainingAccess_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(OrganisationServiceServer).GetRemainingAccess(ctx, req.(*GetRemainingAccessRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // OrganisationService_ServiceDesc is the grpc.ServiceDesc for OrganisationService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -868,6 +908,10 @@ var OrganisationService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "WhoAmI",
 			Handler:    _OrganisationService_WhoAmI_Handler,
+		},
+		{
+			MethodName: "GetRemainingAccess",
+			Handler:    _OrganisationService_GetRemainingAccess_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -151,6 +151,8 @@ var Rules = map[string]Rule{
 	"OrganisationService/InvalidateAPIKey": {Reach: InProject, Rights: []Right{{"apiKeys.invalidate", projectInPath}},
 		Note: "only a cluster key can invalidate a cluster key or a backup key, and only an owner can invalidate an owner key; the last cluster key and owner key cannot be invalidated"},
 	"OrganisationService/WhoAmI": {Provisioning: true, Backup: true},
+	"OrganisationService/GetRemainingAccess": {Reach: InProject, Rights: []Right{{"principal.assignment.list", principal.or(askedResource)}},
+		Note: "other projects and admin permissions are examined only for an organisation key or a user, and other projects also need `project.get`"},
 
 	"HistoryService/ListEvents":   {Reach: InProject, Note: seen},
 	"HistoryService/WatchEvents":  {Reach: InProject, Note: seen},

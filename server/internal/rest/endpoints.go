@@ -73,6 +73,7 @@ func organisationRoutes(conn grpc.ClientConnInterface) []route {
 	s.handle("POST /actor-key", withEnd(conn, client.CreateActorKey, "create_actor_key"))
 	s.handle("POST /backup-key", withEnd(conn, client.CreateBackupKey, "create_backup_key"))
 	s.handle("GET /whoami", unary(client.WhoAmI))
+	s.handle("GET /remaining-access", unary(client.GetRemainingAccess))
 	return s.routes
 }
 

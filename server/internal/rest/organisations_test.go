@@ -56,6 +56,8 @@ func TestOrganisationCalls(t *testing.T) {
 			&organisationv1.InvalidateAPIKeyRequest{OrganisationId: "org_1", ProjectName: "staging", Id: "key_1"}},
 		{"GET", "/whoami?limit=10&cursor=c&consistency=fully_consistent", "", "WhoAmI",
 			&organisationv1.WhoAmIRequest{Pagination: page, Consistency: organisationv1.Consistency_FULLY_CONSISTENT}},
+		{"GET", "/remaining-access?project_name=staging&principal_id=anna&resource_uri=/ws/1", "", "GetRemainingAccess",
+			&organisationv1.GetRemainingAccessRequest{ProjectName: "staging", PrincipalId: "anna", ResourceUri: "/ws/1"}},
 		// A variable is one raw segment, decoded once.
 		{"GET", "/organisation/a%2Fproject", "", "GetOrganisation", &organisationv1.GetOrganisationRequest{Id: "a/project"}},
 		{"DELETE", "/organisation/a%252Fb/api-key/..?project_name=p%2Fq", "", "InvalidateAPIKey",

@@ -525,7 +525,7 @@ const file_proto_permio_organisation_v1_organisation_service_proto_rawDesc = "" 
 	"\x04date\x18\x01 \x01(\tR\x04date\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x05R\x05count\"\x14\n" +
 	"\x12UserAccountRequest\"\x15\n" +
-	"\x13UserAccountResponse2\xdd\x15\n" +
+	"\x13UserAccountResponse2\xcc\x16\n" +
 	"\x13OrganisationService\x12m\n" +
 	"\x12CreateOrganisation\x12*.organisation.v1.CreateOrganisationRequest\x1a+.organisation.v1.CreateOrganisationResponse\x12d\n" +
 	"\x0fGetOrganisation\x12'.organisation.v1.GetOrganisationRequest\x1a(.organisation.v1.GetOrganisationResponse\x12j\n" +
@@ -546,7 +546,8 @@ const file_proto_permio_organisation_v1_organisation_service_proto_rawDesc = "" 
 	"\x0fCreateBackupKey\x12'.organisation.v1.CreateBackupKeyRequest\x1a(.organisation.v1.CreateBackupKeyResponse\x12X\n" +
 	"\vListAPIKeys\x12#.organisation.v1.ListAPIKeysRequest\x1a$.organisation.v1.ListAPIKeysResponse\x12g\n" +
 	"\x10InvalidateAPIKey\x12(.organisation.v1.InvalidateAPIKeyRequest\x1a).organisation.v1.InvalidateAPIKeyResponse\x12I\n" +
-	"\x06WhoAmI\x12\x1e.organisation.v1.WhoAmIRequest\x1a\x1f.organisation.v1.WhoAmIResponse\x12\x8d\x01\n" +
+	"\x06WhoAmI\x12\x1e.organisation.v1.WhoAmIRequest\x1a\x1f.organisation.v1.WhoAmIResponse\x12m\n" +
+	"\x12GetRemainingAccess\x12*.organisation.v1.GetRemainingAccessRequest\x1a+.organisation.v1.GetRemainingAccessResponse\x12\x8d\x01\n" +
 	"\x18GetOrganisationDashboard\x127.permio.organisation.v1.GetOrganisationDashboardRequest\x1a8.permio.organisation.v1.GetOrganisationDashboardResponse\x12\x87\x01\n" +
 	"\x16GetPrincipalUsageStats\x125.permio.organisation.v1.GetPrincipalUsageStatsRequest\x1a6.permio.organisation.v1.GetPrincipalUsageStatsResponse\x12r\n" +
 	"\x0fGetUsageHistory\x12..permio.organisation.v1.GetUsageHistoryRequest\x1a/.permio.organisation.v1.GetUsageHistoryResponse\x12o\n" +
@@ -599,25 +600,27 @@ var file_proto_permio_organisation_v1_organisation_service_proto_goTypes = []any
 	(*v1.ListAPIKeysRequest)(nil),                 // 26: organisation.v1.ListAPIKeysRequest
 	(*v1.InvalidateAPIKeyRequest)(nil),            // 27: organisation.v1.InvalidateAPIKeyRequest
 	(*v1.WhoAmIRequest)(nil),                      // 28: organisation.v1.WhoAmIRequest
-	(*v1.CreateOrganisationResponse)(nil),         // 29: organisation.v1.CreateOrganisationResponse
-	(*v1.GetOrganisationResponse)(nil),            // 30: organisation.v1.GetOrganisationResponse
-	(*v1.ListOrganisationsResponse)(nil),          // 31: organisation.v1.ListOrganisationsResponse
-	(*v1.UpdateOrganisationResponse)(nil),         // 32: organisation.v1.UpdateOrganisationResponse
-	(*v1.DeleteOrganisationResponse)(nil),         // 33: organisation.v1.DeleteOrganisationResponse
-	(*v1.GetQuotasResponse)(nil),                  // 34: organisation.v1.GetQuotasResponse
-	(*v1.UpdateQuotasResponse)(nil),               // 35: organisation.v1.UpdateQuotasResponse
-	(*v1.GetRateLimitsResponse)(nil),              // 36: organisation.v1.GetRateLimitsResponse
-	(*v1.UpdateRateLimitsResponse)(nil),           // 37: organisation.v1.UpdateRateLimitsResponse
-	(*v1.CreateProjectResponse)(nil),              // 38: organisation.v1.CreateProjectResponse
-	(*v1.GetProjectResponse)(nil),                 // 39: organisation.v1.GetProjectResponse
-	(*v1.GetProjectsForOrganisationResponse)(nil), // 40: organisation.v1.GetProjectsForOrganisationResponse
-	(*v1.DeleteProjectResponse)(nil),              // 41: organisation.v1.DeleteProjectResponse
-	(*v1.CreateAPIKeyResponse)(nil),               // 42: organisation.v1.CreateAPIKeyResponse
-	(*v1.CreateActorKeyResponse)(nil),             // 43: organisation.v1.CreateActorKeyResponse
-	(*v1.CreateBackupKeyResponse)(nil),            // 44: organisation.v1.CreateBackupKeyResponse
-	(*v1.ListAPIKeysResponse)(nil),                // 45: organisation.v1.ListAPIKeysResponse
-	(*v1.InvalidateAPIKeyResponse)(nil),           // 46: organisation.v1.InvalidateAPIKeyResponse
-	(*v1.WhoAmIResponse)(nil),                     // 47: organisation.v1.WhoAmIResponse
+	(*v1.GetRemainingAccessRequest)(nil),          // 29: organisation.v1.GetRemainingAccessRequest
+	(*v1.CreateOrganisationResponse)(nil),         // 30: organisation.v1.CreateOrganisationResponse
+	(*v1.GetOrganisationResponse)(nil),            // 31: organisation.v1.GetOrganisationResponse
+	(*v1.ListOrganisationsResponse)(nil),          // 32: organisation.v1.ListOrganisationsResponse
+	(*v1.UpdateOrganisationResponse)(nil),         // 33: organisation.v1.UpdateOrganisationResponse
+	(*v1.DeleteOrganisationResponse)(nil),         // 34: organisation.v1.DeleteOrganisationResponse
+	(*v1.GetQuotasResponse)(nil),                  // 35: organisation.v1.GetQuotasResponse
+	(*v1.UpdateQuotasResponse)(nil),               // 36: organisation.v1.UpdateQuotasResponse
+	(*v1.GetRateLimitsResponse)(nil),              // 37: organisation.v1.GetRateLimitsResponse
+	(*v1.UpdateRateLimitsResponse)(nil),           // 38: organisation.v1.UpdateRateLimitsResponse
+	(*v1.CreateProjectResponse)(nil),              // 39: organisation.v1.CreateProjectResponse
+	(*v1.GetProjectResponse)(nil),                 // 40: organisation.v1.GetProjectResponse
+	(*v1.GetProjectsForOrganisationResponse)(nil), // 41: organisation.v1.GetProjectsForOrganisationResponse
+	(*v1.DeleteProjectResponse)(nil),              // 42: organisation.v1.DeleteProjectResponse
+	(*v1.CreateAPIKeyResponse)(nil),               // 43: organisation.v1.CreateAPIKeyResponse
+	(*v1.CreateActorKeyResponse)(nil),             // 44: organisation.v1.CreateActorKeyResponse
+	(*v1.CreateBackupKeyResponse)(nil),            // 45: organisation.v1.CreateBackupKeyResponse
+	(*v1.ListAPIKeysResponse)(nil),                // 46: organisation.v1.ListAPIKeysResponse
+	(*v1.InvalidateAPIKeyResponse)(nil),           // 47: organisation.v1.InvalidateAPIKeyResponse
+	(*v1.WhoAmIResponse)(nil),                     // 48: organisation.v1.WhoAmIResponse
+	(*v1.GetRemainingAccessResponse)(nil),         // 49: organisation.v1.GetRemainingAccessResponse
 }
 var file_proto_permio_organisation_v1_organisation_service_proto_depIdxs = []int32{
 	9,  // 0: permio.organisation.v1.GetOrganisationDashboardRequest.consistency:type_name -> organisation.v1.Consistency
@@ -641,41 +644,43 @@ var file_proto_permio_organisation_v1_organisation_service_proto_depIdxs = []int
 	26, // 18: permio.organisation.v1.OrganisationService.ListAPIKeys:input_type -> organisation.v1.ListAPIKeysRequest
 	27, // 19: permio.organisation.v1.OrganisationService.InvalidateAPIKey:input_type -> organisation.v1.InvalidateAPIKeyRequest
 	28, // 20: permio.organisation.v1.OrganisationService.WhoAmI:input_type -> organisation.v1.WhoAmIRequest
-	0,  // 21: permio.organisation.v1.OrganisationService.GetOrganisationDashboard:input_type -> permio.organisation.v1.GetOrganisationDashboardRequest
-	2,  // 22: permio.organisation.v1.OrganisationService.GetPrincipalUsageStats:input_type -> permio.organisation.v1.GetPrincipalUsageStatsRequest
-	4,  // 23: permio.organisation.v1.OrganisationService.GetUsageHistory:input_type -> permio.organisation.v1.GetUsageHistoryRequest
-	7,  // 24: permio.organisation.v1.OrganisationService.SetUsersOrganisation:input_type -> permio.organisation.v1.UserAccountRequest
-	7,  // 25: permio.organisation.v1.OrganisationService.InviteUserToOrganisation:input_type -> permio.organisation.v1.UserAccountRequest
-	7,  // 26: permio.organisation.v1.OrganisationService.GetUsersOrganisation:input_type -> permio.organisation.v1.UserAccountRequest
-	7,  // 27: permio.organisation.v1.OrganisationService.RemoveUserFromOrganisation:input_type -> permio.organisation.v1.UserAccountRequest
-	29, // 28: permio.organisation.v1.OrganisationService.CreateOrganisation:output_type -> organisation.v1.CreateOrganisationResponse
-	30, // 29: permio.organisation.v1.OrganisationService.GetOrganisation:output_type -> organisation.v1.GetOrganisationResponse
-	31, // 30: permio.organisation.v1.OrganisationService.ListOrganisations:output_type -> organisation.v1.ListOrganisationsResponse
-	32, // 31: permio.organisation.v1.OrganisationService.UpdateOrganisation:output_type -> organisation.v1.UpdateOrganisationResponse
-	33, // 32: permio.organisation.v1.OrganisationService.DeleteOrganisation:output_type -> organisation.v1.DeleteOrganisationResponse
-	34, // 33: permio.organisation.v1.OrganisationService.GetQuotas:output_type -> organisation.v1.GetQuotasResponse
-	35, // 34: permio.organisation.v1.OrganisationService.UpdateQuotas:output_type -> organisation.v1.UpdateQuotasResponse
-	36, // 35: permio.organisation.v1.OrganisationService.GetRateLimits:output_type -> organisation.v1.GetRateLimitsResponse
-	37, // 36: permio.organisation.v1.OrganisationService.UpdateRateLimits:output_type -> organisation.v1.UpdateRateLimitsResponse
-	38, // 37: permio.organisation.v1.OrganisationService.CreateProject:output_type -> organisation.v1.CreateProjectResponse
-	39, // 38: permio.organisation.v1.OrganisationService.GetProject:output_type -> organisation.v1.GetProjectResponse
-	40, // 39: permio.organisation.v1.OrganisationService.GetProjectsForOrganisation:output_type -> organisation.v1.GetProjectsForOrganisationResponse
-	41, // 40: permio.organisation.v1.OrganisationService.DeleteProject:output_type -> organisation.v1.DeleteProjectResponse
-	42, // 41: permio.organisation.v1.OrganisationService.CreateAPIKey:output_type -> organisation.v1.CreateAPIKeyResponse
-	43, // 42: permio.organisation.v1.OrganisationService.CreateActorKey:output_type -> organisation.v1.CreateActorKeyResponse
-	44, // 43: permio.organisation.v1.OrganisationService.CreateBackupKey:output_type -> organisation.v1.CreateBackupKeyResponse
-	45, // 44: permio.organisation.v1.OrganisationService.ListAPIKeys:output_type -> organisation.v1.ListAPIKeysResponse
-	46, // 45: permio.organisation.v1.OrganisationService.InvalidateAPIKey:output_type -> organisation.v1.InvalidateAPIKeyResponse
-	47, // 46: permio.organisation.v1.OrganisationService.WhoAmI:output_type -> organisation.v1.WhoAmIResponse
-	1,  // 47: permio.organisation.v1.OrganisationService.GetOrganisationDashboard:output_type -> permio.organisation.v1.GetOrganisationDashboardResponse
-	3,  // 48: permio.organisation.v1.OrganisationService.GetPrincipalUsageStats:output_type -> permio.organisation.v1.GetPrincipalUsageStatsResponse
-	5,  // 49: permio.organisation.v1.OrganisationService.GetUsageHistory:output_type -> permio.organisation.v1.GetUsageHistoryResponse
-	8,  // 50: permio.organisation.v1.OrganisationService.SetUsersOrganisation:output_type -> permio.organisation.v1.UserAccountResponse
-	8,  // 51: permio.organisation.v1.OrganisationService.InviteUserToOrganisation:output_type -> permio.organisation.v1.UserAccountResponse
-	8,  // 52: permio.organisation.v1.OrganisationService.GetUsersOrganisation:output_type -> permio.organisation.v1.UserAccountResponse
-	8,  // 53: permio.organisation.v1.OrganisationService.RemoveUserFromOrganisation:output_type -> permio.organisation.v1.UserAccountResponse
-	28, // [28:54] is the sub-list for method output_type
-	2,  // [2:28] is the sub-list for method input_type
+	29, // 21: permio.organisation.v1.OrganisationService.GetRemainingAccess:input_type -> organisation.v1.GetRemainingAccessRequest
+	0,  // 22: permio.organisation.v1.OrganisationService.GetOrganisationDashboard:input_type -> permio.organisation.v1.GetOrganisationDashboardRequest
+	2,  // 23: permio.organisation.v1.OrganisationService.GetPrincipalUsageStats:input_type -> permio.organisation.v1.GetPrincipalUsageStatsRequest
+	4,  // 24: permio.organisation.v1.OrganisationService.GetUsageHistory:input_type -> permio.organisation.v1.GetUsageHistoryRequest
+	7,  // 25: permio.organisation.v1.OrganisationService.SetUsersOrganisation:input_type -> permio.organisation.v1.UserAccountRequest
+	7,  // 26: permio.organisation.v1.OrganisationService.InviteUserToOrganisation:input_type -> permio.organisation.v1.UserAccountRequest
+	7,  // 27: permio.organisation.v1.OrganisationService.GetUsersOrganisation:input_type -> permio.organisation.v1.UserAccountRequest
+	7,  // 28: permio.organisation.v1.OrganisationService.RemoveUserFromOrganisation:input_type -> permio.organisation.v1.UserAccountRequest
+	30, // 29: permio.organisation.v1.OrganisationService.CreateOrganisation:output_type -> organisation.v1.CreateOrganisationResponse
+	31, // 30: permio.organisation.v1.OrganisationService.GetOrganisation:output_type -> organisation.v1.GetOrganisationResponse
+	32, // 31: permio.organisation.v1.OrganisationService.ListOrganisations:output_type -> organisation.v1.ListOrganisationsResponse
+	33, // 32: permio.organisation.v1.OrganisationService.UpdateOrganisation:output_type -> organisation.v1.UpdateOrganisationResponse
+	34, // 33: permio.organisation.v1.OrganisationService.DeleteOrganisation:output_type -> organisation.v1.DeleteOrganisationResponse
+	35, // 34: permio.organisation.v1.OrganisationService.GetQuotas:output_type -> organisation.v1.GetQuotasResponse
+	36, // 35: permio.organisation.v1.OrganisationService.UpdateQuotas:output_type -> organisation.v1.UpdateQuotasResponse
+	37, // 36: permio.organisation.v1.OrganisationService.GetRateLimits:output_type -> organisation.v1.GetRateLimitsResponse
+	38, // 37: permio.organisation.v1.OrganisationService.UpdateRateLimits:output_type -> organisation.v1.UpdateRateLimitsResponse
+	39, // 38: permio.organisation.v1.OrganisationService.CreateProject:output_type -> organisation.v1.CreateProjectResponse
+	40, // 39: permio.organisation.v1.OrganisationService.GetProject:output_type -> organisation.v1.GetProjectResponse
+	41, // 40: permio.organisation.v1.OrganisationService.GetProjectsForOrganisation:output_type -> organisation.v1.GetProjectsForOrganisationResponse
+	42, // 41: permio.organisation.v1.OrganisationService.DeleteProject:output_type -> organisation.v1.DeleteProjectResponse
+	43, // 42: permio.organisation.v1.OrganisationService.CreateAPIKey:output_type -> organisation.v1.CreateAPIKeyResponse
+	44, // 43: permio.organisation.v1.OrganisationService.CreateActorKey:output_type -> organisation.v1.CreateActorKeyResponse
+	45, // 44: permio.organisation.v1.OrganisationService.CreateBackupKey:output_type -> organisation.v1.CreateBackupKeyResponse
+	46, // 45: permio.organisation.v1.OrganisationService.ListAPIKeys:output_type -> organisation.v1.ListAPIKeysResponse
+	47, // 46: permio.organisation.v1.OrganisationService.InvalidateAPIKey:output_type -> organisation.v1.InvalidateAPIKeyResponse
+	48, // 47: permio.organisation.v1.OrganisationService.WhoAmI:output_type -> organisation.v1.WhoAmIResponse
+	49, // 48: permio.organisation.v1.OrganisationService.GetRemainingAccess:output_type -> organisation.v1.GetRemainingAccessResponse
+	1,  // 49: permio.organisation.v1.OrganisationService.GetOrganisationDashboard:output_type -> permio.organisation.v1.GetOrganisationDashboardResponse
+	3,  // 50: permio.organisation.v1.OrganisationService.GetPrincipalUsageStats:output_type -> permio.organisation.v1.GetPrincipalUsageStatsResponse
+	5,  // 51: permio.organisation.v1.OrganisationService.GetUsageHistory:output_type -> permio.organisation.v1.GetUsageHistoryResponse
+	8,  // 52: permio.organisation.v1.OrganisationService.SetUsersOrganisation:output_type -> permio.organisation.v1.UserAccountResponse
+	8,  // 53: permio.organisation.v1.OrganisationService.InviteUserToOrganisation:output_type -> permio.organisation.v1.UserAccountResponse
+	8,  // 54: permio.organisation.v1.OrganisationService.GetUsersOrganisation:output_type -> permio.organisation.v1.UserAccountResponse
+	8,  // 55: permio.organisation.v1.OrganisationService.RemoveUserFromOrganisation:output_type -> permio.organisation.v1.UserAccountResponse
+	29, // [29:56] is the sub-list for method output_type
+	2,  // [2:29] is the sub-list for method input_type
 	2,  // [2:2] is the sub-list for extension type_name
 	2,  // [2:2] is the sub-list for extension extendee
 	0,  // [0:2] is the sub-list for field type_name

@@ -41,6 +41,7 @@ const (
 	OrganisationService_ListAPIKeys_FullMethodName                = "/permio.organisation.v1.OrganisationService/ListAPIKeys"
 	OrganisationService_InvalidateAPIKey_FullMethodName           = "/permio.organisation.v1.OrganisationService/InvalidateAPIKey"
 	OrganisationService_WhoAmI_FullMethodName                     = "/permio.organisation.v1.OrganisationService/WhoAmI"
+	OrganisationService_GetRemainingAccess_FullMethodName         = "/permio.organisation.v1.OrganisationService/GetRemainingAccess"
 	OrganisationService_GetOrganisationDashboard_FullMethodName   = "/permio.organisation.v1.OrganisationService/GetOrganisationDashboard"
 	OrganisationService_GetPrincipalUsageStats_FullMethodName     = "/permio.organisation.v1.OrganisationService/GetPrincipalUsageStats"
 	OrganisationService_GetUsageHistory_FullMethodName            = "/permio.organisation.v1.OrganisationService/GetUsageHistory"
@@ -102,6 +103,8 @@ type OrganisationServiceClient interface {
 	InvalidateAPIKey(ctx context.Context, in *v1.InvalidateAPIKeyRequest, opts ...grpc.CallOption) (*v1.InvalidateAPIKeyResponse, error)
 	// WhoAmI returns the caller's key and its admin permissions. Any key can call it.
 	WhoAmI(ctx context.Context, in *v1.WhoAmIRequest, opts ...grpc.CallOption) (*v1.WhoAmIResponse, error)
+	// GetRemainingAccess reports the access that a principal still has, and whether any remains.
+	GetRemainingAccess(ctx context.Context, in *v1.GetRemainingAccessRequest, opts ...grpc.CallOption) (*v1.GetRemainingAccessResponse, error)
 	// GetOrganisationDashboard counts the roles, permissions and principals of one project or of all.
 	GetOrganisationDashboard(ctx context.Context, in *GetOrganisationDashboardRequest, opts ...grpc.CallOption) (*GetOrganisationDashboardResponse, error)
 	// GetPrincipalUsageStats returns the current number of principals.
@@ -316,6 +319,16 @@ func (c *organisationServiceClient) WhoAmI(ctx context.Context, in *v1.WhoAmIReq
 	return out, nil
 }
 
+func (c *organisationServiceClient) GetRemainingAccess(ctx context.Context, in *v1.GetRemainingAccessRequest, opts ...grpc.CallOption) (*v1.GetRemainingAccessResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(v1.GetRemainingAccessResponse)
+	err := c.cc.Invoke(ctx, OrganisationService_GetRemainingAccess_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *organisationServiceClient) GetOrganisationDashboard(ctx context.Context, in *GetOrganisationDashboardRequest, opts ...grpc.CallOption) (*GetOrganisationDashboardResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(GetOrganisationDashboardResponse)
@@ -438,6 +451,8 @@ type OrganisationServiceServer interface {
 	InvalidateAPIKey(context.Context, *v1.InvalidateAPIKeyRequest) (*v1.InvalidateAPIKeyResponse, error)
 	// WhoAmI returns the caller's key and its admin permissions. Any key can call it.
 	WhoAmI(context.Context, *v1.WhoAmIRequest) (*v1.WhoAmIResponse, error)
+	// GetRemainingAccess reports the access that a principal still has, and whether any remains.
+	GetRemainingAccess(context.Context, *v1.GetRemainingAccessRequest) (*v1.GetRemainingAccessResponse, error)
 	// GetOrganisationDashboard counts the roles, permissions and principals of one project or of all.
 	GetOrganisationDashboard(context.Context, *GetOrganisationDashboardRequest) (*GetOrganisationDashboardResponse, error)
 	// GetPrincipalUsageStats returns the current number of principals.
@@ -517,6 +532,9 @@ func (UnimplementedOrganisationServiceServer) InvalidateAPIKey(context.Context, 
 }
 func (UnimplementedOrganisationServiceServer) WhoAmI(context.Context, *v1.WhoAmIRequest) (*v1.WhoAmIResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method WhoAmI not implemented")
+}
+func (UnimplementedOrganisationServiceServer) GetRemainingAccess(context.Context, *v1.GetRemainingAccessRequest) (*v1.GetRemainingAccessResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetRemainingAccess not implemented")
 }
 func (UnimplementedOrganisationServiceServer) GetOrganisationDashboard(context.Context, *GetOrganisationDashboardRequest) (*GetOrganisationDashboardResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetOrganisationDashboard not implemented")
@@ -901,6 +919,24 @@ func _OrganisationService_WhoAmI_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
+func _OrganisationService_GetRemainingAccess_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(v1.GetRemainingAccessRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(OrganisationServiceServer).GetRemainingAccess(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: OrganisationService_GetRemainingAccess_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(OrganisationServiceServer).GetRemainingAccess(ctx, req.(*v1.GetRemainingAccessRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _OrganisationService_GetOrganisationDashboard_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(GetOrganisationDashboardRequest)
 	if err := dec(in); err != nil {
@@ -1109,6 +1145,10 @@ var OrganisationService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "WhoAmI",
 			Handler:    _OrganisationService_WhoAmI_Handler,
+		},
+		{
+			MethodName: "GetRemainingAccess",
+			Handler:    _OrganisationService_GetRemainingAccess_Handler,
 		},
 		{
 			MethodName: "GetOrganisationDashboard",

@@ -3,15 +3,13 @@ package access
 import (
 	"context"
 	"iter"
-	"maps"
-	"slices"
 
 	"github.com/remit-io/remit/fsm"
-	"github.com/remit-io/remit/index"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/internal/storedgrants"
 )
 
 // listStored is ListResources for callers that copy or revoke: it returns a page of the stored grants that apply to a principal on a
@@ -32,15 +30,7 @@ func (s *Service) listStored(ctx context.Context, v convert.View, principal, bel
 			},
 			Place: (*row).place,
 			Keep: func(r *row) bool {
-				if r.stored == nil || !r.stored.HoldsAnything() {
-					return false
-				}
-				uri, ok := r.grantee.InheritedOn, false
-				if uri == "" {
-					uri, ok = v.Project.Narrow(r.stored.URI, below)
-				} else {
-					r.stored.Links, ok = v.Project.ChainTo(r.stored.URI, uri, nil)
-				}
+				uri, ok := storedgrants.Locate(v.Project, below, r.grantee, r.stored)
 				if !ok {
 					return false
 				}
@@ -72,26 +62,10 @@ func (s *Service) listStored(ctx context.Context, v convert.View, principal, bel
 	return resp, nil
 }
 
-// storedRows yields a principal's stored grants near a resource, and then those that reach it from outside through links.
 func storedRows(p *fsm.Project, principal, below string, after fsm.Grantee) iter.Seq[*row] {
 	return func(yield func(*row) bool) {
-		if after.InheritedOn == "" {
-			for by := range p.StoredGrantsOf(principal, below, after.Grant) {
-				if !yield(&row{grantee: fsm.Grantee{Grant: index.Grant{Principal: by.Principal, Pattern: by.URI}}, stored: &by}) {
-					return
-				}
-			}
-		}
-		if p.LinkCount() == 0 {
-			return
-		}
-		groups := p.StoredHoldersIn(principal, below)
-		for g := range p.InheritedGrantees(fsm.Inheritance{URI: below, Below: true, FromOutside: true, Holders: slices.Sorted(maps.Keys(groups))}, after) {
-			r := &row{grantee: g}
-			if g.Principal != "" {
-				r.stored = &fsm.Source{Grant: p.Grant(g.Principal, g.Grant.Pattern), Groups: groups[g.Principal]}
-			}
-			if !yield(r) {
+		for grantee, by := range storedgrants.Candidates(p, principal, below, after) {
+			if !yield(&row{grantee: grantee, stored: by}) {
 				return
 			}
 		}

@@ -127,6 +127,7 @@ func (s *Service) ListAPIKeys(ctx context.Context, req *organisationv1.ListAPIKe
 	for _, k := range taken {
 		key := keyMessage(k)
 		key.Operator = v.State.IsOperator(k.ID)
+		key.Capabilities = capabilitiesOf(w, k)
 		if names := fsm.UnconfinedIn(c.Caller.Organisation, k); len(names) > 0 {
 			key.Unconfined = &organisationv1.Unconfined{ProjectNames: names}
 		}
@@ -201,6 +202,9 @@ func (s *Service) WhoAmI(ctx context.Context, req *organisationv1.WhoAmIRequest)
 			Provider: provider, Name: person.Name, Groups: slices.Collect(c.Caller.Groups()), GroupsUnknown: person.GroupsUnknown, Until: convert.Until(person.Until),
 		}
 	}
+	if resp.Person == nil && !c.Caller.IsGuest() {
+		key.Capabilities = capabilitiesOf(w, c.Caller.Key())
+	}
 	rights := map[string]bool{}
 	for _, holder := range c.Caller.Holders() {
 		for a := range builtIn.Project.AllGrants(holder, "/", "") {
@@ -216,10 +220,7 @@ func (s *Service) WhoAmI(ctx context.Context, req *organisationv1.WhoAmIRequest)
 	}
 	resp.Rights = slices.Sorted(maps.Keys(rights))
 	for _, a := range taken {
-		resp.Assignments = append(resp.Assignments, &organisationv1.Assignment{
-			ResourceUri: a.URI, Until: convert.Until(builtIn.Project.GrantEnd(a)),
-			Permissions: convert.All(a.Permissions, convert.PermissionName), Roles: convert.All(a.Roles, convert.RoleName),
-		})
+		resp.Assignments = append(resp.Assignments, assignmentMessage(builtIn.Project, a))
 	}
 	return resp, w.Err()
 }

@@ -31,6 +31,7 @@ func (s *Service) Operations() rpc.Operations {
 		"GetProject":                 {Needs: rpc.Project},
 		"GetProjectsForOrganisation": {},
 		"ListAPIKeys":                {Needs: rpc.ProjectWork},
+		"GetRemainingAccess":         {Needs: rpc.ProjectWork},
 		"WhoAmI":                     {},
 
 		"CreateOrganisation": {Runs: rpc.AsWrite, Replay: rpc.ReplayWith(replayCreateOrganisation)},
