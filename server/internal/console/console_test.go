@@ -109,7 +109,7 @@ func TestBelowAnotherPath(t *testing.T) {
 
 // TestFiles: the files are small, are sent only when they have changed, and need nothing from elsewhere.
 func TestFiles(t *testing.T) {
-	const most = 110_000 // catches an accident, such as bundling a whole icon set; raise it when a feature needs more
+	const most = 125_000 // catches an accident, such as bundling a whole icon set; raise it when a feature needs more
 	sum := 0
 	for name, f := range load() {
 		sum += len(f.packed)

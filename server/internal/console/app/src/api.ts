@@ -34,6 +34,9 @@ export const isDeclaredRecord = (error: unknown) => error instanceof Problem && 
 /** leavesMapped says whether such a change has done all else or, in a preview, would. An offboarding does that. */
 export const leavesMapped = (error: unknown): error is Problem => isMappedRecord(error) && !!error.metadata.committed;
 
+/** isSecretLost says whether an earlier attempt created an API key, and its response did not arrive. */
+export const isSecretLost = (error: unknown) => error instanceof Problem && error.reason === 'SECRET_SHOWN_ONCE';
+
 /** unless takes an error with this reason for an answer that there is nothing. */
 export const unless = (reason: string) => (problem: unknown) => {
   if (!(problem instanceof Problem) || problem.reason !== reason) throw problem;
@@ -41,7 +44,28 @@ export const unless = (reason: string) => (problem: unknown) => {
 };
 
 /** Unreachable means that there was no answer at all. */
-export class Unreachable extends Error {}
+export class Unreachable extends Error {
+  constructor(message = 'This node is not responding.') {
+    super(message);
+  }
+}
+
+/** OutcomeUnknown means that a write was sent, and that nothing says whether it was applied. */
+export class OutcomeUnknown extends Error {
+  constructor() {
+    super(
+      'The outcome is unknown: the node did not confirm the change, but may have applied it, or may still. ' +
+        'It will not be sent again. Check History before you repeat it.',
+    );
+  }
+}
+
+/** Stopped is the reason of a signal with which the user has stopped a change. */
+export class Stopped extends Error {
+  constructor() {
+    super('Stopped. No further changes were sent.');
+  }
+}
 
 export type Values = Record<string, string | number | boolean | string[] | undefined>;
 
@@ -49,7 +73,7 @@ export type Values = Record<string, string | number | boolean | string[] | undef
 export interface Listener {
   reached(isReached: boolean): void;
   changed(): void;
-  /** warned gets the restrictions that mappings have kept, as sentences. */
+  /** warned gets sentences about writes that succeeded, such as the restrictions that mappings have kept. */
   warned(warnings: string[]): void;
   refused(problem: Problem): void;
   /** ranOut renews a session that the node did not take, and says whether to try again. */
@@ -86,13 +110,56 @@ const attempts = 4;
 /** Proxies answer with these when the node does not. */
 const fromProxies = [502, 503, 504];
 
-const pause = (milliseconds: number) => new Promise((resolve) => setTimeout(resolve, milliseconds));
+/** How long a request may take, in milliseconds. A node gives up waiting for a leader after half of that. */
+export const requestTimeout = 10_000;
+/** How long a node holds a long poll when nothing happens. */
+const pollTime = 20_000;
+
+const tooLate = 'Stop came too late for the request that was already sent: the node has applied it.';
+
+/** pause ends early if the signal is aborted. */
+function pause(milliseconds: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal?.aborted) return resolve();
+    setTimeout(resolve, milliseconds);
+    signal?.addEventListener('abort', () => resolve(), { once: true });
+  });
+}
+
+interface Call extends RequestInit {
+  timeout?: number;
+  /** stop prevents further attempts. Unlike signal, it lets the request that is under way finish. */
+  stop?: AbortSignal;
+}
+
+/** exchange sends one request and reads its response, or fails when the time is up. */
+async function exchange(path: string, { timeout = requestTimeout, signal, ...request }: Call) {
+  const deadline = new AbortController();
+  const timer = setTimeout(() => deadline.abort(), timeout);
+  try {
+    const either = signal ? AbortSignal.any([signal, deadline.signal]) : deadline.signal;
+    const answer = await fetch(root + path, { ...request, signal: either, cache: 'no-store' });
+    return { answer, text: await answer.text() };
+  } catch {
+    signal?.throwIfAborted();
+    throw new Unreachable();
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** leavesOpen says whether a write that failed with this error may have been applied. */
+const leavesOpen = (error: unknown) =>
+  error instanceof Unreachable || (error instanceof Problem && error.reason === 'OUTCOME_UNKNOWN');
+
+/** settles says whether the error of a retry also tells what became of the earlier attempts. */
+const settles = (error: unknown) => error instanceof Problem && error.status < 500 && error.status !== 401;
 
 export class Api {
   // The revision token of the newest write. Later reads see that write on every node.
   private token = '';
   private together = 0;
-  // The mapping warnings that the listener has not got yet.
+  // The warnings that the listener has not got yet.
   private warnings = new Set<string>();
 
   // The key stays here, in memory. Nothing stores it. Without one, the browser's session counts.
@@ -105,38 +172,56 @@ export class Api {
     return this.call<T>('GET', path + queryOf(asked(values)), { signal });
   }
 
+  /** poll is get for a call that waits until something happens. */
+  poll<T>(path: string, values: Values, signal: AbortSignal): Promise<T> {
+    return this.call<T>('GET', path + queryOf(asked(values)), { signal, timeout: pollTime + requestTimeout });
+  }
+
   /** ask is for questions that are too long for a query. */
   ask<T>(path: string, body: object, signal?: AbortSignal): Promise<T> {
     return this.call<T>('POST', path, { signal, body: bodyOf(body), headers: json });
   }
 
-  /** write changes something. If the answer is lost, it asks again with the same id, so that nothing happens twice. */
+  /** write changes something. It ends with the node's response, with Stopped, or with OutcomeUnknown. */
   async write<T extends Written>(method: string, path: string, values: object, motive: Motive = {}): Promise<T> {
     const headers: Record<string, string> = { 'Remit-Request-Id': hex(crypto.getRandomValues(new Uint8Array(16))) };
-    if (motive.reason) headers['Remit-Reason'] = encodeURIComponent(motive.reason);
+    if (motive.reason?.trim()) headers['Remit-Reason'] = encodeURIComponent(motive.reason);
     if (motive.onBehalfOf) headers['Remit-On-Behalf-Of'] = encodeURIComponent(motive.onBehalfOf);
-    const request: RequestInit = { headers };
+    const request: Call = { headers, stop: motive.signal };
     if (method === 'DELETE') {
       path += queryOf(values as Values);
     } else {
       Object.assign(headers, json);
       request.body = bodyOf(values);
     }
+    try {
+      const answer = await this.send<T>(method, path, request);
+      this.token = answer.token || this.token;
+      if (answer.mapping_warning) this.warnings.add(sentenceOf(answer.mapping_warning));
+      if (motive.signal?.aborted) this.warnings.add(tooLate);
+      if (!this.together) this.tellOfWrites();
+      return answer;
+    } catch (error) {
+      if (leavesMapped(error)) this.token = error.metadata.token || this.token;
+      const mayHaveChanged = leavesMapped(error) || isSecretLost(error) || error instanceof OutcomeUnknown;
+      if (mayHaveChanged && !this.together) this.tellOfWrites();
+      throw error;
+    }
+  }
+
+  /** send repeats a write whose outcome is unknown. Its idempotency key keeps it from being applied twice. */
+  private async send<T>(method: string, path: string, request: Call): Promise<T> {
+    const { stop } = request;
+    stop?.throwIfAborted();
     for (let attempt = 1; ; attempt++) {
       try {
-        const answer = await this.call<T>(method, path, request);
-        this.token = answer.token || this.token;
-        if (answer.mapping_warning) this.warnings.add(sentenceOf(answer.mapping_warning));
-        if (!this.together) this.tellOfWrites();
-        return answer;
+        return await this.call<T>(method, path, request);
       } catch (error) {
-        if (leavesMapped(error)) {
-          this.token = error.metadata.token || this.token;
-          if (!this.together) this.tellOfWrites();
-        }
-        if (!(error instanceof Unreachable) || attempt === attempts) throw error;
-        await pause(500 * attempt);
+        if (!leavesOpen(error)) throw attempt === 1 || settles(error) ? error : new OutcomeUnknown();
       }
+      if (attempt === attempts) throw new OutcomeUnknown();
+      await pause(500 * attempt, stop);
+      if (stop?.aborted) throw new OutcomeUnknown();
     }
   }
 
@@ -162,7 +247,7 @@ export class Api {
     this.warnings.clear();
   }
 
-  private async call<T>(method: string, path: string, request: RequestInit, isRenewed = false): Promise<T> {
+  private async call<T>(method: string, path: string, request: Call, isRenewed = false): Promise<T> {
     const headers = new Headers(request.headers);
     if (this.key) headers.set('Authorization', `Bearer ${this.key}`);
     // With a perms.io-style key, some endpoints would otherwise use _ as the wildcard.
@@ -171,29 +256,26 @@ export class Api {
       headers.set('Remit-Consistency', 'AT_LEAST_AS_FRESH');
       headers.set('Remit-Token', this.token);
     }
-    let answer: Response;
-    let text: string;
-    try {
-      const whole: RequestInit = { ...request, method, headers, cache: 'no-store', credentials: 'omit' };
-      answer = await fetch(root + path, this.key ? whole : inSession(whole));
-      text = await answer.text();
-    } catch (error) {
-      if (request.signal?.aborted) throw error;
-      this.listener.reached(false);
-      throw new Unreachable('This node is not responding.');
-    }
+    const whole: Call = { ...request, method, headers, credentials: 'omit' };
+    const { answer, text } = await exchange(path, this.key ? whole : inSession(whole)).catch((error) => {
+      if (error instanceof Unreachable) this.listener.reached(false);
+      throw error;
+    });
     const isReached = !fromProxies.includes(answer.status) || text.startsWith('{"error"');
     this.listener.reached(isReached);
-    if (!isReached) throw new Unreachable('This node is not responding.');
+    if (!isReached) throw new Unreachable();
     if (answer.ok) return answered<T>(text);
     const problem = problemOf(answer.status, text, path);
-    if (answer.status === 401 && !this.key && !isRenewed && (await this.listener.ranOut()))
+    if (answer.status === 401 && !this.key && !isRenewed && (await this.listener.ranOut())) {
+      request.stop?.throwIfAborted();
       return this.call(method, path, request, true);
+    }
     if (answer.status === 401 || ['API_KEY_STOPPED', 'PERSON_STOPPED'].includes(problem.reason))
       this.listener.refused(problem);
     if (problem.reason === 'RATE_LIMIT_EXCEEDED') {
-      await pause(1000 * Number(answer.headers.get('Retry-After') ?? 1));
-      request.signal?.throwIfAborted();
+      const signal = request.stop ?? request.signal ?? undefined;
+      await pause(1000 * Number(answer.headers.get('Retry-After') ?? 1), signal);
+      signal?.throwIfAborted();
       return this.call(method, path, request);
     }
     throw problem;
@@ -203,11 +285,9 @@ export class Api {
 /** findProvider says where people sign in. It needs no key. */
 export async function findProvider(name = '', organisation = ''): Promise<SignInAt> {
   const path = `/identity-service/v1/sign-in${queryOf({ name, organisation_id: organisation })}`;
-  const answer = await fetch(root + path, { cache: 'no-store', credentials: 'omit' }).catch(() => {
-    throw new Unreachable('This node is not responding.');
-  });
-  if (!answer.ok) throw problemOf(answer.status, await answer.text(), path);
-  return answer.json();
+  const { answer, text } = await exchange(path, { credentials: 'omit' });
+  if (!answer.ok) throw problemOf(answer.status, text, path);
+  return JSON.parse(text);
 }
 
 /** Motive says why a change is made, and for whom. The history keeps it. */
@@ -216,6 +296,8 @@ export interface Motive {
   onBehalfOf?: string;
   /** What the calls have in common that make one change together. Only those to the changes service take it. */
   operation?: string;
+  /** Aborted when the user stops the change. After that, no write with this motive is sent or repeated. */
+  signal?: AbortSignal;
 }
 
 /** newOperation returns a UUID. The browser's own function for that needs TLS or localhost. */

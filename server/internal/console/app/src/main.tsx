@@ -1,4 +1,5 @@
 // The console: who is signed in, where they are, and the frame around each view.
+import { QueryClientProvider } from '@tanstack/preact-query';
 import { Info, KeyRound, Menu, Search as SearchIcon, User } from 'lucide';
 import { render, type ComponentChildren, type ComponentType } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
@@ -8,10 +9,12 @@ import { menuOf } from './menu';
 import type { Member } from './messages';
 import { OutageView } from './outage';
 import { Dialog } from './parts/dialog';
+import { Freshness } from './parts/freshness';
 import { Entity, Icon } from './parts/icon';
 import { Expires, Link, Listed, Name, Until } from './parts/names';
 import { Empty } from './parts/states';
 import { inWords } from './person';
+import { following, readAgain, queries } from './queries';
 import { tenantsOf } from './scopes';
 import { SessionContext, address, base, type Session } from './session';
 import { usePlace } from './place';
@@ -84,6 +87,12 @@ function Console() {
     warned: warn,
   });
   useEffect(dismiss, [caller?.me.principal]);
+  // After the render, so that a view that a write has closed does not read what the write has deleted.
+  useEffect(() => readAgain(following), [changes]);
+  // Whatever request has found the node gone, the queries then retry until it is back.
+  useEffect(() => {
+    if (!isReached) void queries.invalidateQueries(following, { cancelRefetch: false });
+  }, [isReached]);
   if (outage) return <OutageView outage={outage} isReached={isReached} signOut={signOut} />;
   if (!caller) return isKnown ? <SignIn notice={notice} providers={standing?.providers ?? 0} enter={enter} /> : null;
   if (caller.me.person && caller.me.rights.length === 0)
@@ -272,12 +281,9 @@ function Frame({ api, me, projects, changes, isReached, problem, signOut, warn, 
         </nav>
       </div>
       <main id="main" ref={main} tabIndex={-1}>
-        {!isReached && (
-          <p class="banner bad" role="alert">
-            This node is not responding, so the data shown may be out of date. Retrying automatically.
-            <Others members={(kept.get('members') as Member[] | undefined) ?? []} />
-          </p>
-        )}
+        <Freshness>
+          <Others members={(kept.get('members') as Member[] | undefined) ?? []} />
+        </Freshness>
         {problem && (
           <p class="banner warn" role="status">
             {inWords(problem)} {problem === 'UNREACHABLE' ? 'Retrying automatically. ' : ''}
@@ -363,7 +369,9 @@ addEventListener('copy', (event) => {
 
 render(
   <LocationProvider scope={base}>
-    <Console />
+    <QueryClientProvider client={queries}>
+      <Console />
+    </QueryClientProvider>
   </LocationProvider>,
   document.getElementById('console')!,
 );

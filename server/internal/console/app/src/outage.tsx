@@ -3,6 +3,7 @@ import { useMemo } from 'preact/hooks';
 import type { Outage } from './caller';
 import type { Identity } from './messages';
 import { FormError, useSubmit } from './parts/form';
+import { Freshness } from './parts/freshness';
 import { Warning } from './parts/states';
 import { SessionContext, type Session } from './session';
 import { SignOut } from './signin';
@@ -35,6 +36,7 @@ export function OutageView({ outage, isReached, signOut }: OutageProps) {
   return (
     <SessionContext.Provider value={session}>
       <main class="sign-in wide">
+        <Freshness />
         <ClusterView />
         <Warning>{`The other pages are unavailable: ${outage.reason}`}</Warning>
         <form onSubmit={submit}>

@@ -1,5 +1,5 @@
 // The session of somebody who has signed in at a provider. The node keeps it in cookies, which this page cannot read.
-import { Unreachable, inSession, root } from './api';
+import { Unreachable, inSession, requestTimeout, root } from './api';
 
 /** What the node says about the session of this browser. */
 export interface Standing {
@@ -33,7 +33,7 @@ async function post<T>(step: string, body = {}): Promise<T> {
   // The answer may have the only refresh token that still works, also if the page has gone by then.
   const request = inSession({ method: 'POST', body: JSON.stringify(body), keepalive: true });
   const answer = await fetch(`${root}/console/session/${step}`, request).catch(() => undefined);
-  if (!answer || answer.status >= 500) throw new Unreachable('This node is not responding.');
+  if (!answer || answer.status >= 500) throw new Unreachable();
   if (!answer.ok) throw new Error(await answer.text());
   return answer.json();
 }
@@ -42,21 +42,32 @@ async function post<T>(step: string, body = {}): Promise<T> {
 const inTurn = <T>(step: string): Promise<T> =>
   navigator.locks ? navigator.locks.request('remit-session', () => post<T>(step)) : post<T>(step);
 
+/** inTime stops waiting for a request, but does not abort it: its response can still bring the cookies. */
+function inTime<T>(request: Promise<T>, timeout = requestTimeout): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => reject(new Unreachable()), timeout);
+    request.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
+}
+
+/** For a step in which the node may have to wait for the provider. */
+const providerTimeout = 2 * requestTimeout;
+
 let renewing: Promise<Standing> | undefined;
 
 /** renew asks who is signed in. The node asks the provider if that is due. */
-export const renew = () => (renewing ??= inTurn<Standing>('renew').finally(() => (renewing = undefined)));
+export function renew(): Promise<Standing> {
+  renewing ??= inTurn<Standing>('renew').finally(() => (renewing = undefined));
+  return inTime(renewing, providerTimeout);
+}
 
-export const end = () => inTurn('end');
+export const end = () => inTime(inTurn('end'));
 
 /** start leaves for the provider, which sends the browser back to this view. */
 export async function start(provider: string, organisation: string) {
   const view = location.pathname.split('/').pop() + location.search;
-  const { url, problem } = await post<{ url?: string; problem?: string }>('start', {
-    provider,
-    organisation_id: organisation,
-    view,
-  });
+  const started = post<{ url?: string; problem?: string }>('start', { provider, organisation_id: organisation, view });
+  const { url, problem } = await inTime(started, providerTimeout);
   if (!url) throw new Error(inWords(problem));
   location.assign(url);
 }

@@ -6,6 +6,8 @@ export function messageOf(error: Error): string {
   if (!(error instanceof Problem)) return error.message;
   const { resource = '', parent = '' } = error.metadata;
   switch (error.reason) {
+    case 'SECRET_SHOWN_ONCE':
+      return 'The key was created, but the response with its secret was lost. Invalidate it on API keys, and create another.';
     case 'LINK_NOT_FOUND':
       return `${inText(resource)} is no longer linked to ${inText(parent)}. Cancel, review its current parents, and try again.`;
     case 'RESOURCE_LINKED':

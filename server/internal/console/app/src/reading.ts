@@ -1,16 +1,17 @@
-// How views read from the API: once, again after each change, and page by page.
-import { useEffect, useMemo, useReducer, useRef, useState } from 'preact/hooks';
-import { Problem, Unreachable, findProvider, type Api, type Values } from './api';
+// How views read from the API: once, again after each change, and page by page. TanStack Query does the work.
+import { useInfiniteQuery, useQuery } from '@tanstack/preact-query';
+import { useEffect, useId, useMemo, useState } from 'preact/hooks';
+import { Problem, findProvider, type Api, type Values } from './api';
 import type { Group, Identity } from './messages';
+import { readAgain } from './queries';
 import { useSession } from './session';
 
 export interface Reading<T> {
+  /** With an error, this is from an earlier read, and must not be shown as current. */
   data?: T;
   error?: Error;
   reload(): void;
 }
-
-const retryPause = 2000;
 
 interface Repeat {
   /** How often to read again, in milliseconds, as long as somebody can see the page. */
@@ -19,40 +20,36 @@ interface Repeat {
   once?: boolean;
 }
 
+/** useOptions returns the options of a query. No two components share one, since a read may set its component's state. */
+function useOptions(key: string, { every, once }: Repeat = {}) {
+  const { project } = useSession();
+  const component = useId();
+  return { queryKey: [component, project, key], refetchInterval: every, meta: { once } };
+}
+
+interface Attempts {
+  error: Error | null;
+  failureReason: Error | null;
+  isFetching: boolean;
+}
+
+/** useFailure returns why a query last failed, until it succeeds. The library forgets that when it tries again. */
+function useFailure(queryKey: string[], { error, failureReason, isFetching }: Attempts): Error | undefined {
+  const last = useMemo((): { failure?: Error } => ({}), queryKey);
+  const failure = failureReason ?? error ?? undefined;
+  if (failure || !isFetching) last.failure = failure;
+  return last.failure;
+}
+
 /** useRead reads what the key stands for, and again after each change. Until then the old data stays. */
-export function useRead<T>(
-  key: string,
-  read: (signal: AbortSignal) => Promise<T>,
-  { every = 0, once }: Repeat = {},
-): Reading<T> {
-  const { changes, project } = useSession();
-  const whole = `${project}\n${key}`;
-  const [state, setState] = useState<{ key: string; data?: T; error?: Error }>({ key: whole });
-  const [round, reload] = useReducer((n: number, _: void) => n + 1, 0);
-  useEffect(() => {
-    const abort = new AbortController();
-    let timer: ReturnType<typeof setTimeout>;
-    const run = async () => {
-      let pause = every;
-      try {
-        if (!document.hidden || !every) {
-          const data = await read(abort.signal);
-          if (!abort.signal.aborted) setState({ key: whole, data });
-        }
-      } catch (error) {
-        if (abort.signal.aborted) return;
-        setState((old) => ({ key: whole, data: old.key === whole ? old.data : undefined, error: error as Error }));
-        if (error instanceof Unreachable) pause = retryPause;
-      }
-      if (pause && !abort.signal.aborted) timer = setTimeout(run, pause);
-    };
-    run();
-    return () => {
-      abort.abort();
-      clearTimeout(timer);
-    };
-  }, [whole, round, once ? 0 : changes]);
-  return state.key === whole ? { ...state, reload } : { reload };
+export function useRead<T>(key: string, read: (signal: AbortSignal) => Promise<T>, repeat?: Repeat): Reading<T> {
+  const options = useOptions(key, repeat);
+  const { queryKey } = options;
+  const query = useQuery({
+    ...options,
+    queryFn: async ({ signal }) => ({ value: await read(signal), readAt: Date.now() }),
+  });
+  return { data: query.data?.value, error: useFailure(queryKey, query), reload: () => readAgain({ queryKey }) };
 }
 
 export interface Pages<T> extends Reading<T[]> {
@@ -91,71 +88,62 @@ export const chained =
     return { items, next: '' };
   };
 
+/** A list reads on by itself until it has this many items: a rare thing comes on many short pages. */
+const enough = 30;
+
+/** Somebody who comes back to a list finds it as long as it was, unless it had more items than this. */
+const mostAgain = 1000;
+
+const isExpired = (error: unknown) => error instanceof Problem && error.reason === 'LIST_EXPIRED';
+
 /** usePages reads a list page by page. A page can be empty and not be the last one. */
 export function usePages<T>(key: string, read: ReadPage<T>, repeat?: Repeat): Pages<T> {
   const { kept, project } = useSession();
-  const whole = `shown ${project} ${key}`;
-  // How many items are shown: when the list is read again after a change, it does not become shorter. Neither does it if
-  // somebody looks at one of them and goes back, unless that takes long.
-  const shown = useRef({ whole: '', count: 1 });
-  if (shown.current.whole !== whole) {
-    const before = (kept.get(whole) as number | undefined) ?? 1;
-    shown.current = { whole, count: before > mostAgain ? 1 : before };
-  }
-  const first = useRead(key, (signal) => some(read, '', shown.current.count, signal), repeat);
-  const [later, setLater] = useState<Later<T>>({ items: [], next: '', isReading: false });
-  // What was added to a first part that is gone does not count.
-  const added = later.after === first.data ? later : { items: [], next: first.data?.next ?? '', isReading: false };
-  const abort = useRef(new AbortController());
+  const options = useOptions(key, repeat);
+  const { queryKey } = options;
+  const place = `shown ${project} ${key}`;
+  const wantedFirst = useMemo(() => {
+    const before = (kept.get(place) as number | undefined) ?? 1;
+    return before > mostAgain ? 1 : before;
+  }, [place]);
+  const query = useInfiniteQuery({
+    ...options,
+    initialPageParam: '',
+    queryFn: async ({ pageParam: cursor, signal }) => {
+      const page = await some(read, cursor, cursor ? 1 : wantedFirst, signal);
+      return { ...page, readAt: Date.now() };
+    },
+    getNextPageParam: (page) => page.next || undefined,
+  });
+  const error = useFailure(queryKey, query);
+  const data = useMemo(() => query.data?.pages.flatMap((page) => page.items), [query.data]);
+  const reload = () => readAgain({ queryKey });
+
   useEffect(() => {
-    abort.current = new AbortController();
-    return () => abort.current.abort();
-  }, [first.data]);
-  const more = async (isAsked = true) => {
-    if (added.isReading) return;
-    const after = first.data;
-    const { signal } = abort.current;
-    setLater({ ...added, after, isReading: true });
-    const { items, next, error } = await some(read, added.next, 1, signal).catch((error: Error) => ({
-      items: [],
-      next: added.next,
-      error,
-    }));
-    if (signal.aborted) return;
-    // The node does not keep the list any more. To begin again by itself could go on for ever.
-    if (isAsked && error instanceof Problem && error.reason === 'LIST_EXPIRED') return first.reload();
-    const all = [...added.items, ...items];
-    setLater({ after, items: all, next, error, isReading: false });
-    if (shown.current.whole !== whole) return;
-    shown.current.count = (after?.items.length ?? 0) + all.length;
-    kept.set(whole, shown.current.count);
+    if (!data || !query.data) return;
+    if (query.data.pages.length > 1) kept.set(place, Math.max(data.length, 1));
+    const isShort = query.hasNextPage && data.length < enough;
+    if (isShort && !query.isFetching && !error) void query.fetchNextPage({ cancelRefetch: false });
+  }, [data, query.isFetching]);
+
+  const more = async () => {
+    // A further page would make the earlier ones count as read again.
+    if (query.isRefetching || query.isRefetchError) {
+      const again = await query.refetch({ cancelRefetch: false });
+      if (again.isError) return;
+    }
+    const next = await query.fetchNextPage({ cancelRefetch: false });
+    // The node does not keep the list any more. Only a request of the user starts it again, or that could go on for ever.
+    if (isExpired(next.error)) reload();
   };
-  // A rare thing comes on many short pages. They come by themselves until there is something to read.
-  const count = (first.data?.items.length ?? 0) + added.items.length;
-  useEffect(() => {
-    if (first.data && added.next && !added.error && count < enough) void more(false);
-  }, [first.data, added.next, added.isReading]);
-  const data = useMemo(() => first.data && [...first.data.items, ...added.items], [first.data, later]);
   return {
     data,
-    error: first.error ?? added.error,
-    reload: first.reload,
-    more: added.next ? () => void more() : undefined,
-    isReading: added.isReading,
+    error: isExpired(error) && query.isFetching ? undefined : error,
+    reload,
+    more: query.hasNextPage ? () => void more() : undefined,
+    isReading: query.isFetchingNextPage,
   };
 }
-
-interface Later<T> {
-  after?: object;
-  items: T[];
-  next: string;
-  error?: Error;
-  isReading: boolean;
-}
-
-const enough = 30;
-
-const mostAgain = 1000;
 
 const emptyPages = 50;
 
@@ -167,8 +155,7 @@ export async function some<T>(read: ReadPage<T>, cursor: string, wanted: number,
     all.push(...items);
     cursor = next;
     if (items.length === 0) empty++;
-    if (all.length >= wanted || !cursor || empty === emptyPages)
-      return { items: all, next, error: undefined as Error | undefined };
+    if (all.length >= wanted || !cursor || empty === emptyPages) return { items: all, next };
   }
 }
 

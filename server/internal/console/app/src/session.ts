@@ -12,7 +12,7 @@ export interface Session {
   projects: string[];
   /** The resources of the project to which the caller is confined. Most callers have none, and are not. */
   tenants: string[];
-  /** changes counts the writes. Views read again when it grows. */
+  /** changes counts the writes and refreshes. What is read without a query is read again when it grows. */
   changes: number;
   /** Whether the key has this right of administration somewhere. Whether it may do something is for the API to say. */
   can(right: string): boolean;

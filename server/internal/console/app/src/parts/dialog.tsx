@@ -1,9 +1,10 @@
 // Dialogs: the browser's own, which keeps the focus inside and closes with Escape.
 import { X } from 'lucide';
 import { createContext, type ComponentChildren } from 'preact';
-import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { newOperation, type Motive } from '../api';
+import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { OutcomeUnknown, Stopped, newOperation, type Motive } from '../api';
 import { messageOf } from '../problems';
+import { useSession } from '../session';
 import { Button } from './buttons';
 import { TextField } from './fields';
 import { FormError, useSubmit } from './form';
@@ -12,6 +13,7 @@ import { Unlinking } from './names';
 interface DialogProps {
   title: ComponentChildren;
   children: ComponentChildren;
+  /** onClose is a request: the dialog stays open for as long as it is rendered. */
   onClose: () => void;
   class?: string;
   /** Whether it closes by its own buttons alone, since what it shows does not come again. */
@@ -31,21 +33,54 @@ export function Dialog({ title, children, onClose, class: name, isLasting }: Dia
     // As long as the dialog is there, nothing outside of it takes the focus.
     return () => queueMicrotask(() => before?.focus());
   }, []);
-  const isOutside = (event: MouseEvent) => event.target === dialog.current;
+  const hasInput = useRef(false);
+  const [isAsking, setAsking] = useState(false);
+  const noteInput = (event: Event) => {
+    if ((event.target as HTMLElement).closest('form')) hasInput.current = true;
+  };
+  const dismiss = () => {
+    if (!isLasting) onClose();
+  };
+  const onMouseDown = (event: MouseEvent) => {
+    if (event.target !== dialog.current) return;
+    if (hasInput.current) setAsking(true);
+    else dismiss();
+  };
+  const onCancel = (event: Event) => {
+    if (event.target !== dialog.current || !event.cancelable) return;
+    event.preventDefault();
+    dismiss();
+  };
+  // Browsers close a dialog on a second Escape, whatever the page says.
+  const onForcedClose = () => {
+    dialog.current?.showModal();
+    dismiss();
+  };
+  const discard = () => {
+    setAsking(false);
+    dismiss();
+  };
   return (
     <dialog
       ref={dialog}
       class={name}
       aria-labelledby={heading}
-      onClose={onClose}
-      onCancel={(event) => isLasting && event.preventDefault()}
-      onMouseDown={(event) => isOutside(event) && !isLasting && dialog.current!.close()}
+      onClose={onForcedClose}
+      onCancel={onCancel}
+      onMouseDown={onMouseDown}
+      onInput={noteInput}
+      onPaste={noteInput}
     >
       <div class="dialog">
         <header>
           <h2 id={heading}>{title}</h2>
-          {!isLasting && (
-            <Button icon={X} class="quiet" aria-label="Close dialog" onClick={() => dialog.current!.close()} />
+          {!isLasting && <Button icon={X} class="quiet" aria-label="Close dialog" onClick={dismiss} />}
+          {isAsking && (
+            <div class="discard" role="alert">
+              <span>Discard what you have entered?</span>
+              <Button label="Keep editing" onClick={() => setAsking(false)} />
+              <Button label="Discard" class="danger" onClick={discard} />
+            </div>
           )}
         </header>
         {children}
@@ -64,26 +99,55 @@ interface ChangeProps {
   isDangerous?: boolean;
   /** Whether nobody should do it without saying why. */
   needsReason?: boolean;
+  /** What else to say if it is unknown whether the change was made. */
+  ifUnknown?: string;
   children: ComponentChildren;
-  /** run makes the change. The dialog closes when it has ended, unless it failed. Closing the dialog aborts the signal. */
+  /** run makes the change. The dialog closes when it has ended, unless it failed. Stop aborts the signal, which is also the motive's. */
   run: (motive: Motive, signal: AbortSignal) => Promise<unknown>;
   onClose: () => void;
 }
 
 /** ChangeDialog asks before a change, and why and for whom it is made, since the history keeps that. */
-export function ChangeDialog({ title, action, isDangerous, needsReason, children, run, onClose }: ChangeProps) {
+export function ChangeDialog(props: ChangeProps) {
+  const { title, action, isDangerous, needsReason, ifUnknown = '', children, run, onClose } = props;
+  const { announce } = useSession();
   // Who tries again after an error goes on with the same operation.
   const [motive, setMotive] = useState<Motive>(() => ({ operation: newOperation() }));
   const [isRejected, setRejected] = useState(false);
-  const abort = useRef(new AbortController());
-  const close = () => {
-    abort.current.abort();
-    onClose();
-  };
+  const [isStopping, setStopping] = useState(false);
+  const attempt = useRef<AbortController>(undefined);
+  const hasLeft = useRef(false);
+  const explain = (problem: Error) =>
+    problem instanceof OutcomeUnknown ? `${problem.message} ${ifUnknown}` : messageOf(problem);
   const { submit, isRunning, error } = useSubmit(async () => {
-    await run(motive, abort.current.signal);
-    if (!abort.current.signal.aborted) onClose();
-  }, messageOf);
+    attempt.current = new AbortController();
+    const { signal } = attempt.current;
+    try {
+      await run({ ...motive, signal }, signal);
+      onClose();
+    } catch (problem) {
+      if (hasLeft.current) announce(explain(problem as Error));
+      throw problem;
+    } finally {
+      setStopping(false);
+    }
+  }, explain);
+  // The dialog stays until the request that is under way has ended, because it has to report the outcome.
+  const stop = () => {
+    attempt.current?.abort(new Stopped());
+    setStopping(true);
+  };
+  const close = isRunning ? stop : onClose;
+  // Back can take the dialog away with its view.
+  useEffect(() => {
+    const leave = () => {
+      hasLeft.current = true;
+      attempt.current?.abort(new Stopped());
+    };
+    addEventListener('popstate', leave);
+    return () => removeEventListener('popstate', leave);
+  }, []);
+  const isReasonBlank = needsReason && !!motive.reason && !motive.reason.trim();
   return (
     <Dialog title={title} onClose={close}>
       <form onSubmit={submit}>
@@ -93,6 +157,7 @@ export function ChangeDialog({ title, action, isDangerous, needsReason, children
             label="Reason"
             rows={1}
             required={needsReason}
+            error={isReasonBlank ? 'Enter a reason that is not only spaces.' : undefined}
             hint={`${needsReason ? 'Required' : 'Optional'}. Recorded in the history.`}
             value={motive.reason ?? ''}
             onInput={(reason) => setMotive({ ...motive, reason })}
@@ -106,7 +171,8 @@ export function ChangeDialog({ title, action, isDangerous, needsReason, children
         </div>
         <footer>
           <FormError error={error} />
-          <Button label={isRunning ? 'Stop' : 'Cancel'} onClick={close} />
+          {isStopping && <p role="status">Stopping. Waiting for the outcome of the request that was already sent…</p>}
+          <Button label={isRunning ? 'Stop' : 'Cancel'} disabled={isStopping} onClick={close} />
           <button type="submit" class={isDangerous ? 'danger' : 'primary'} disabled={isRunning || isRejected}>
             {isRunning ? 'Working…' : action}
           </button>

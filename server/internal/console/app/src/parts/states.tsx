@@ -24,14 +24,18 @@ export function Empty({ title, icon = Inbox, children }: EmptyProps) {
   );
 }
 
-export const Loading = () => (
-  <div class="loading" role="status">
-    <span class="hidden">Loading</span>
-    <i />
-    <i />
-    <i />
-  </div>
-);
+export function Loading() {
+  const { isReached } = useSession();
+  if (!isReached) return <Failure error={new Unreachable()} />;
+  return (
+    <div class="loading" role="status">
+      <span class="hidden">Loading</span>
+      <i />
+      <i />
+      <i />
+    </div>
+  );
+}
 
 /** Warning is a warning that screen readers announce when it appears. */
 export const Warning = ({ children }: { children: ComponentChildren }) => (

@@ -40,7 +40,7 @@ export function useEvents(asked: Values) {
     const abort = new AbortController();
     const follow = async (after: string): Promise<void> => {
       const { since: _, until: __, ...followed } = asked;
-      const next = await api.get<EventPage>('/history-service/v1/events/next', { ...followed, after }, abort.signal);
+      const next = await api.poll<EventPage>('/history-service/v1/events/next', { ...followed, after }, abort.signal);
       return next.events.length > 0 ? pages.reload() : follow(next.token);
     };
     const repeat = () => {

@@ -168,6 +168,7 @@ function CreateKey({ project, onClose }: { project: string; onClose: (created?: 
     <ChangeDialog
       title={`New API key for ${project === 'remit' ? 'the organisation' : `project ${project}`}`}
       action="Create"
+      ifUnknown="If the key appears in the list, invalidate it: its secret cannot be shown."
       onClose={() => onClose(created.current)}
       run={async (motive) => {
         const [first, ...more] = actor ? [] : role.split(' ');
