@@ -62,9 +62,13 @@ type ApplyRequest struct {
 	// With dry_run, preview the changes as if the relay of this mapping made them, so that they can
 	// include its records. It is the name in the mapping file, which can be empty, and has no effect if
 	// the project has no such mapping. Requires the role editor.
-	AsMapping     *string `protobuf:"bytes,10,opt,name=as_mapping,json=asMapping,proto3,oneof" json:"as_mapping,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	AsMapping *string `protobuf:"bytes,10,opt,name=as_mapping,json=asMapping,proto3,oneof" json:"as_mapping,omitempty"`
+	// With dry_run, skip each change that is invalid or conflicts with the data, and return those in
+	// rejections instead of an effect. Later changes are validated without the skipped ones. A missing
+	// admin permission, an exceeded quota or a transaction that is too large still fails the call.
+	ListRejections *bool `protobuf:"varint,11,opt,name=list_rejections,json=listRejections,proto3,oneof" json:"list_rejections,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ApplyRequest) Reset() {
@@ -165,6 +169,13 @@ func (x *ApplyRequest) GetAsMapping() string {
 		return *x.AsMapping
 	}
 	return ""
+}
+
+func (x *ApplyRequest) GetListRejections() bool {
+	if x != nil && x.ListRejections != nil {
+		return *x.ListRejections
+	}
+	return false
 }
 
 // RevokeAll selects all grants of a principal on a resource, including those of deleted roles and
@@ -1216,7 +1227,9 @@ type ApplyResponse struct {
 	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
 	// Whether revoke_all has left grants, since it takes up to 1,000 at a time. If true, repeat it.
 	// Unset if it was ignored, or the request is a retry.
-	MoreToRevoke  *bool `protobuf:"varint,9,opt,name=more_to_revoke,json=moreToRevoke,proto3,oneof" json:"more_to_revoke,omitempty"`
+	MoreToRevoke *bool `protobuf:"varint,9,opt,name=more_to_revoke,json=moreToRevoke,proto3,oneof" json:"more_to_revoke,omitempty"`
+	// With list_rejections, the changes that would be rejected, in order.
+	Rejections    []*Rejection `protobuf:"bytes,10,rep,name=rejections,proto3" json:"rejections,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1293,6 +1306,77 @@ func (x *ApplyResponse) GetMoreToRevoke() bool {
 	return false
 }
 
+func (x *ApplyResponse) GetRejections() []*Rejection {
+	if x != nil {
+		return x.Rejections
+	}
+	return nil
+}
+
+// Rejection is a change that a dry run has skipped.
+type Rejection struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of the change in the request, from 1.
+	Change int32 `protobuf:"varint,1,opt,name=change,proto3" json:"change,omitempty"`
+	// The machine-readable error reason.
+	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The human-readable message, cut to 300 bytes. It may change between releases.
+	Message       string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Rejection) Reset() {
+	*x = Rejection{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Rejection) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Rejection) ProtoMessage() {}
+
+func (x *Rejection) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
+func (*Rejection) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Rejection) GetChange() int32 {
+	if x != nil {
+		return x.Change
+	}
+	return 0
+}
+
+func (x *Rejection) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Rejection) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
 // Effect describes who would gain and who would lose access.
 type Effect struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1363,7 +1447,7 @@ type Effect struct {
 
 func (x *Effect) Reset() {
 	*x = Effect{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1375,7 +1459,7 @@ func (x *Effect) String() string {
 func (*Effect) ProtoMessage() {}
 
 func (x *Effect) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1388,7 +1472,7 @@ func (x *Effect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Effect.ProtoReflect.Descriptor instead.
 func (*Effect) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{6}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Effect) GetGaining() int64 {
@@ -1571,7 +1655,7 @@ type RoleDifference struct {
 
 func (x *RoleDifference) Reset() {
 	*x = RoleDifference{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1583,7 +1667,7 @@ func (x *RoleDifference) String() string {
 func (*RoleDifference) ProtoMessage() {}
 
 func (x *RoleDifference) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1596,7 +1680,7 @@ func (x *RoleDifference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoleDifference.ProtoReflect.Descriptor instead.
 func (*RoleDifference) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{7}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RoleDifference) GetRole() string {
@@ -1674,7 +1758,7 @@ type TooLargeToUndo struct {
 
 func (x *TooLargeToUndo) Reset() {
 	*x = TooLargeToUndo{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1686,7 +1770,7 @@ func (x *TooLargeToUndo) String() string {
 func (*TooLargeToUndo) ProtoMessage() {}
 
 func (x *TooLargeToUndo) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1699,7 +1783,7 @@ func (x *TooLargeToUndo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TooLargeToUndo.ProtoReflect.Descriptor instead.
 func (*TooLargeToUndo) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{8}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *TooLargeToUndo) GetHistoryMaxBytes() int64 {
@@ -1773,7 +1857,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1785,7 +1869,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1798,7 +1882,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{9}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Difference) GetPrincipalId() string {
@@ -1951,7 +2035,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1963,7 +2047,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1976,7 +2060,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{10}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Result) GetResult() isResult_Result {
@@ -2620,7 +2704,7 @@ type RemovePrincipalRequest struct {
 
 func (x *RemovePrincipalRequest) Reset() {
 	*x = RemovePrincipalRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2632,7 +2716,7 @@ func (x *RemovePrincipalRequest) String() string {
 func (*RemovePrincipalRequest) ProtoMessage() {}
 
 func (x *RemovePrincipalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2645,7 +2729,7 @@ func (x *RemovePrincipalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePrincipalRequest.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{11}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RemovePrincipalRequest) GetProjectName() string {
@@ -2700,7 +2784,7 @@ type RemovePrincipalResponse struct {
 
 func (x *RemovePrincipalResponse) Reset() {
 	*x = RemovePrincipalResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2712,7 +2796,7 @@ func (x *RemovePrincipalResponse) String() string {
 func (*RemovePrincipalResponse) ProtoMessage() {}
 
 func (x *RemovePrincipalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2725,7 +2809,7 @@ func (x *RemovePrincipalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePrincipalResponse.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{12}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RemovePrincipalResponse) GetRemoved() int32 {
@@ -2779,7 +2863,7 @@ type RemovePrincipalFromResourceRequest struct {
 
 func (x *RemovePrincipalFromResourceRequest) Reset() {
 	*x = RemovePrincipalFromResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2791,7 +2875,7 @@ func (x *RemovePrincipalFromResourceRequest) String() string {
 func (*RemovePrincipalFromResourceRequest) ProtoMessage() {}
 
 func (x *RemovePrincipalFromResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2804,7 +2888,7 @@ func (x *RemovePrincipalFromResourceRequest) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use RemovePrincipalFromResourceRequest.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalFromResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{13}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RemovePrincipalFromResourceRequest) GetProjectName() string {
@@ -2866,7 +2950,7 @@ type RemovePrincipalFromResourceResponse struct {
 
 func (x *RemovePrincipalFromResourceResponse) Reset() {
 	*x = RemovePrincipalFromResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2878,7 +2962,7 @@ func (x *RemovePrincipalFromResourceResponse) String() string {
 func (*RemovePrincipalFromResourceResponse) ProtoMessage() {}
 
 func (x *RemovePrincipalFromResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2891,7 +2975,7 @@ func (x *RemovePrincipalFromResourceResponse) ProtoReflect() protoreflect.Messag
 
 // Deprecated: Use RemovePrincipalFromResourceResponse.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalFromResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{14}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RemovePrincipalFromResourceResponse) GetRemoved() int32 {
@@ -2946,7 +3030,7 @@ type RemoveResourceRequest struct {
 
 func (x *RemoveResourceRequest) Reset() {
 	*x = RemoveResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2958,7 +3042,7 @@ func (x *RemoveResourceRequest) String() string {
 func (*RemoveResourceRequest) ProtoMessage() {}
 
 func (x *RemoveResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2971,7 +3055,7 @@ func (x *RemoveResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResourceRequest.ProtoReflect.Descriptor instead.
 func (*RemoveResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{15}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RemoveResourceRequest) GetProjectName() string {
@@ -3044,7 +3128,7 @@ type RemoveResourceResponse struct {
 
 func (x *RemoveResourceResponse) Reset() {
 	*x = RemoveResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3056,7 +3140,7 @@ func (x *RemoveResourceResponse) String() string {
 func (*RemoveResourceResponse) ProtoMessage() {}
 
 func (x *RemoveResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3069,7 +3153,7 @@ func (x *RemoveResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResourceResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{16}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RemoveResourceResponse) GetRemoved() int32 {
@@ -3158,7 +3242,7 @@ type MoveResourceRequest struct {
 
 func (x *MoveResourceRequest) Reset() {
 	*x = MoveResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3170,7 +3254,7 @@ func (x *MoveResourceRequest) String() string {
 func (*MoveResourceRequest) ProtoMessage() {}
 
 func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3183,7 +3267,7 @@ func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveResourceRequest.ProtoReflect.Descriptor instead.
 func (*MoveResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{17}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *MoveResourceRequest) GetProjectName() string {
@@ -3245,7 +3329,7 @@ type MoveResourceResponse struct {
 
 func (x *MoveResourceResponse) Reset() {
 	*x = MoveResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3257,7 +3341,7 @@ func (x *MoveResourceResponse) String() string {
 func (*MoveResourceResponse) ProtoMessage() {}
 
 func (x *MoveResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3270,7 +3354,7 @@ func (x *MoveResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveResourceResponse.ProtoReflect.Descriptor instead.
 func (*MoveResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{18}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *MoveResourceResponse) GetMoved() int32 {
@@ -3318,7 +3402,7 @@ type CloseResourceRequest struct {
 
 func (x *CloseResourceRequest) Reset() {
 	*x = CloseResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3330,7 +3414,7 @@ func (x *CloseResourceRequest) String() string {
 func (*CloseResourceRequest) ProtoMessage() {}
 
 func (x *CloseResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3343,7 +3427,7 @@ func (x *CloseResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseResourceRequest.ProtoReflect.Descriptor instead.
 func (*CloseResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{19}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CloseResourceRequest) GetProjectName() string {
@@ -3387,7 +3471,7 @@ type CloseResourceResponse struct {
 
 func (x *CloseResourceResponse) Reset() {
 	*x = CloseResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3399,7 +3483,7 @@ func (x *CloseResourceResponse) String() string {
 func (*CloseResourceResponse) ProtoMessage() {}
 
 func (x *CloseResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3412,7 +3496,7 @@ func (x *CloseResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseResourceResponse.ProtoReflect.Descriptor instead.
 func (*CloseResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{20}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CloseResourceResponse) GetChanged() bool {
@@ -3446,7 +3530,7 @@ type OpenResourceRequest struct {
 
 func (x *OpenResourceRequest) Reset() {
 	*x = OpenResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3458,7 +3542,7 @@ func (x *OpenResourceRequest) String() string {
 func (*OpenResourceRequest) ProtoMessage() {}
 
 func (x *OpenResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3471,7 +3555,7 @@ func (x *OpenResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResourceRequest.ProtoReflect.Descriptor instead.
 func (*OpenResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{21}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *OpenResourceRequest) GetProjectName() string {
@@ -3517,7 +3601,7 @@ type OpenResourceResponse struct {
 
 func (x *OpenResourceResponse) Reset() {
 	*x = OpenResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3529,7 +3613,7 @@ func (x *OpenResourceResponse) String() string {
 func (*OpenResourceResponse) ProtoMessage() {}
 
 func (x *OpenResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3542,7 +3626,7 @@ func (x *OpenResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResourceResponse.ProtoReflect.Descriptor instead.
 func (*OpenResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{22}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *OpenResourceResponse) GetChanged() bool {
@@ -3614,7 +3698,7 @@ type UndoRequest struct {
 
 func (x *UndoRequest) Reset() {
 	*x = UndoRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3626,7 +3710,7 @@ func (x *UndoRequest) String() string {
 func (*UndoRequest) ProtoMessage() {}
 
 func (x *UndoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3639,7 +3723,7 @@ func (x *UndoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoRequest.ProtoReflect.Descriptor instead.
 func (*UndoRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{23}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *UndoRequest) GetProjectName() string {
@@ -3768,7 +3852,7 @@ type UndoResponse struct {
 
 func (x *UndoResponse) Reset() {
 	*x = UndoResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3780,7 +3864,7 @@ func (x *UndoResponse) String() string {
 func (*UndoResponse) ProtoMessage() {}
 
 func (x *UndoResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3793,7 +3877,7 @@ func (x *UndoResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoResponse.ProtoReflect.Descriptor instead.
 func (*UndoResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{24}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *UndoResponse) GetUndone() []*v14.Event {
@@ -3889,7 +3973,7 @@ type Conflict struct {
 
 func (x *Conflict) Reset() {
 	*x = Conflict{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3901,7 +3985,7 @@ func (x *Conflict) String() string {
 func (*Conflict) ProtoMessage() {}
 
 func (x *Conflict) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3914,7 +3998,7 @@ func (x *Conflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conflict.ProtoReflect.Descriptor instead.
 func (*Conflict) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{25}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Conflict) GetRevision() uint64 {
@@ -3962,7 +4046,7 @@ type UndeleteRequest struct {
 
 func (x *UndeleteRequest) Reset() {
 	*x = UndeleteRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3974,7 +4058,7 @@ func (x *UndeleteRequest) String() string {
 func (*UndeleteRequest) ProtoMessage() {}
 
 func (x *UndeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3987,7 +4071,7 @@ func (x *UndeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndeleteRequest.ProtoReflect.Descriptor instead.
 func (*UndeleteRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{26}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *UndeleteRequest) GetProjectName() string {
@@ -4031,7 +4115,7 @@ type UndeleteResponse struct {
 
 func (x *UndeleteResponse) Reset() {
 	*x = UndeleteResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4043,7 +4127,7 @@ func (x *UndeleteResponse) String() string {
 func (*UndeleteResponse) ProtoMessage() {}
 
 func (x *UndeleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4056,7 +4140,7 @@ func (x *UndeleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndeleteResponse.ProtoReflect.Descriptor instead.
 func (*UndeleteResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *UndeleteResponse) GetToken() string {
@@ -4123,7 +4207,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4135,7 +4219,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4148,7 +4232,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ExportRequest) GetProjectName() string {
@@ -4276,7 +4360,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4288,7 +4372,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4301,7 +4385,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ExportResponse) GetRows() []*Row {
@@ -4393,7 +4477,7 @@ type Restrictions struct {
 
 func (x *Restrictions) Reset() {
 	*x = Restrictions{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4405,7 +4489,7 @@ func (x *Restrictions) String() string {
 func (*Restrictions) ProtoMessage() {}
 
 func (x *Restrictions) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4418,7 +4502,7 @@ func (x *Restrictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restrictions.ProtoReflect.Descriptor instead.
 func (*Restrictions) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Restrictions) GetClosedResources() []string {
@@ -4488,7 +4572,7 @@ type ImportRequest struct {
 
 func (x *ImportRequest) Reset() {
 	*x = ImportRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4500,7 +4584,7 @@ func (x *ImportRequest) String() string {
 func (*ImportRequest) ProtoMessage() {}
 
 func (x *ImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4513,7 +4597,7 @@ func (x *ImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRequest.ProtoReflect.Descriptor instead.
 func (*ImportRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{31}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ImportRequest) GetProjectName() string {
@@ -4578,7 +4662,7 @@ type ImportResponse struct {
 
 func (x *ImportResponse) Reset() {
 	*x = ImportResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4590,7 +4674,7 @@ func (x *ImportResponse) String() string {
 func (*ImportResponse) ProtoMessage() {}
 
 func (x *ImportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4603,7 +4687,7 @@ func (x *ImportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportResponse.ProtoReflect.Descriptor instead.
 func (*ImportResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ImportResponse) GetRows() int32 {
@@ -4673,7 +4757,7 @@ type Line struct {
 
 func (x *Line) Reset() {
 	*x = Line{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4685,7 +4769,7 @@ func (x *Line) String() string {
 func (*Line) ProtoMessage() {}
 
 func (x *Line) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4698,7 +4782,7 @@ func (x *Line) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Line.ProtoReflect.Descriptor instead.
 func (*Line) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{33}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Line) GetPrincipal() string {
@@ -4810,7 +4894,7 @@ type Definitions struct {
 
 func (x *Definitions) Reset() {
 	*x = Definitions{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4822,7 +4906,7 @@ func (x *Definitions) String() string {
 func (*Definitions) ProtoMessage() {}
 
 func (x *Definitions) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4835,7 +4919,7 @@ func (x *Definitions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definitions.ProtoReflect.Descriptor instead.
 func (*Definitions) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{34}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Definitions) GetPermissions() []*v11.CreatePermissionRequest {
@@ -4935,7 +5019,7 @@ type NamedResource struct {
 
 func (x *NamedResource) Reset() {
 	*x = NamedResource{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4947,7 +5031,7 @@ func (x *NamedResource) String() string {
 func (*NamedResource) ProtoMessage() {}
 
 func (x *NamedResource) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4960,7 +5044,7 @@ func (x *NamedResource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedResource.ProtoReflect.Descriptor instead.
 func (*NamedResource) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{35}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *NamedResource) GetResourceUri() string {
@@ -4992,7 +5076,7 @@ type ScopedRoleDefinition struct {
 
 func (x *ScopedRoleDefinition) Reset() {
 	*x = ScopedRoleDefinition{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5004,7 +5088,7 @@ func (x *ScopedRoleDefinition) String() string {
 func (*ScopedRoleDefinition) ProtoMessage() {}
 
 func (x *ScopedRoleDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5017,7 +5101,7 @@ func (x *ScopedRoleDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScopedRoleDefinition.ProtoReflect.Descriptor instead.
 func (*ScopedRoleDefinition) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{36}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ScopedRoleDefinition) GetRole() *v11.CreateRoleRequest {
@@ -5054,7 +5138,7 @@ type ScopedGroupDefinition struct {
 
 func (x *ScopedGroupDefinition) Reset() {
 	*x = ScopedGroupDefinition{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5066,7 +5150,7 @@ func (x *ScopedGroupDefinition) String() string {
 func (*ScopedGroupDefinition) ProtoMessage() {}
 
 func (x *ScopedGroupDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5079,7 +5163,7 @@ func (x *ScopedGroupDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScopedGroupDefinition.ProtoReflect.Descriptor instead.
 func (*ScopedGroupDefinition) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{37}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ScopedGroupDefinition) GetGroup() *v12.CreateGroupRequest {
@@ -5109,7 +5193,7 @@ type ConditionalRole struct {
 
 func (x *ConditionalRole) Reset() {
 	*x = ConditionalRole{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5121,7 +5205,7 @@ func (x *ConditionalRole) String() string {
 func (*ConditionalRole) ProtoMessage() {}
 
 func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5134,7 +5218,7 @@ func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConditionalRole.ProtoReflect.Descriptor instead.
 func (*ConditionalRole) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{38}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ConditionalRole) GetRole() *v11.CreateRoleRequest {
@@ -5184,7 +5268,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5196,7 +5280,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5209,7 +5293,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{39}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Row) GetPrincipalId() string {
@@ -5303,7 +5387,7 @@ type LinkResourceRequest struct {
 
 func (x *LinkResourceRequest) Reset() {
 	*x = LinkResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5315,7 +5399,7 @@ func (x *LinkResourceRequest) String() string {
 func (*LinkResourceRequest) ProtoMessage() {}
 
 func (x *LinkResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5328,7 +5412,7 @@ func (x *LinkResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkResourceRequest.ProtoReflect.Descriptor instead.
 func (*LinkResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{40}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *LinkResourceRequest) GetProjectName() string {
@@ -5390,7 +5474,7 @@ type LinkResourceResponse struct {
 
 func (x *LinkResourceResponse) Reset() {
 	*x = LinkResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5402,7 +5486,7 @@ func (x *LinkResourceResponse) String() string {
 func (*LinkResourceResponse) ProtoMessage() {}
 
 func (x *LinkResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5415,7 +5499,7 @@ func (x *LinkResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkResourceResponse.ProtoReflect.Descriptor instead.
 func (*LinkResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{41}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *LinkResourceResponse) GetChanged() bool {
@@ -5465,7 +5549,7 @@ type UnlinkResourceRequest struct {
 
 func (x *UnlinkResourceRequest) Reset() {
 	*x = UnlinkResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5477,7 +5561,7 @@ func (x *UnlinkResourceRequest) String() string {
 func (*UnlinkResourceRequest) ProtoMessage() {}
 
 func (x *UnlinkResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5490,7 +5574,7 @@ func (x *UnlinkResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlinkResourceRequest.ProtoReflect.Descriptor instead.
 func (*UnlinkResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{42}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *UnlinkResourceRequest) GetProjectName() string {
@@ -5543,7 +5627,7 @@ type UnlinkResourceResponse struct {
 
 func (x *UnlinkResourceResponse) Reset() {
 	*x = UnlinkResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5555,7 +5639,7 @@ func (x *UnlinkResourceResponse) String() string {
 func (*UnlinkResourceResponse) ProtoMessage() {}
 
 func (x *UnlinkResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5568,7 +5652,7 @@ func (x *UnlinkResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlinkResourceResponse.ProtoReflect.Descriptor instead.
 func (*UnlinkResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{43}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *UnlinkResourceResponse) GetChanged() bool {
@@ -5613,7 +5697,7 @@ type SetDisplayNameRequest struct {
 
 func (x *SetDisplayNameRequest) Reset() {
 	*x = SetDisplayNameRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5625,7 +5709,7 @@ func (x *SetDisplayNameRequest) String() string {
 func (*SetDisplayNameRequest) ProtoMessage() {}
 
 func (x *SetDisplayNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5638,7 +5722,7 @@ func (x *SetDisplayNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDisplayNameRequest.ProtoReflect.Descriptor instead.
 func (*SetDisplayNameRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{44}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SetDisplayNameRequest) GetProjectName() string {
@@ -5691,7 +5775,7 @@ type SetDisplayNameResponse struct {
 
 func (x *SetDisplayNameResponse) Reset() {
 	*x = SetDisplayNameResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5703,7 +5787,7 @@ func (x *SetDisplayNameResponse) String() string {
 func (*SetDisplayNameResponse) ProtoMessage() {}
 
 func (x *SetDisplayNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5716,7 +5800,7 @@ func (x *SetDisplayNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDisplayNameResponse.ProtoReflect.Descriptor instead.
 func (*SetDisplayNameResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{45}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SetDisplayNameResponse) GetChanged() bool {
@@ -5757,7 +5841,7 @@ type GetCursorRequest struct {
 
 func (x *GetCursorRequest) Reset() {
 	*x = GetCursorRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5769,7 +5853,7 @@ func (x *GetCursorRequest) String() string {
 func (*GetCursorRequest) ProtoMessage() {}
 
 func (x *GetCursorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5782,7 +5866,7 @@ func (x *GetCursorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCursorRequest.ProtoReflect.Descriptor instead.
 func (*GetCursorRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{46}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *GetCursorRequest) GetProjectName() string {
@@ -5826,7 +5910,7 @@ type GetCursorResponse struct {
 
 func (x *GetCursorResponse) Reset() {
 	*x = GetCursorResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5838,7 +5922,7 @@ func (x *GetCursorResponse) String() string {
 func (*GetCursorResponse) ProtoMessage() {}
 
 func (x *GetCursorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5851,7 +5935,7 @@ func (x *GetCursorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCursorResponse.ProtoReflect.Descriptor instead.
 func (*GetCursorResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{47}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *GetCursorResponse) GetValue() string {
@@ -5885,7 +5969,7 @@ type SetCursorRequest struct {
 
 func (x *SetCursorRequest) Reset() {
 	*x = SetCursorRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5897,7 +5981,7 @@ func (x *SetCursorRequest) String() string {
 func (*SetCursorRequest) ProtoMessage() {}
 
 func (x *SetCursorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5910,7 +5994,7 @@ func (x *SetCursorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetCursorRequest.ProtoReflect.Descriptor instead.
 func (*SetCursorRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{48}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SetCursorRequest) GetProjectName() string {
@@ -5952,7 +6036,7 @@ type SetCursorResponse struct {
 
 func (x *SetCursorResponse) Reset() {
 	*x = SetCursorResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5964,7 +6048,7 @@ func (x *SetCursorResponse) String() string {
 func (*SetCursorResponse) ProtoMessage() {}
 
 func (x *SetCursorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5977,7 +6061,7 @@ func (x *SetCursorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetCursorResponse.ProtoReflect.Descriptor instead.
 func (*SetCursorResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{49}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SetCursorResponse) GetToken() string {
@@ -6002,7 +6086,7 @@ type ApplySequenceRequest struct {
 
 func (x *ApplySequenceRequest) Reset() {
 	*x = ApplySequenceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6014,7 +6098,7 @@ func (x *ApplySequenceRequest) String() string {
 func (*ApplySequenceRequest) ProtoMessage() {}
 
 func (x *ApplySequenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6027,7 +6111,7 @@ func (x *ApplySequenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplySequenceRequest.ProtoReflect.Descriptor instead.
 func (*ApplySequenceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{50}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ApplySequenceRequest) GetProjectName() string {
@@ -6057,7 +6141,7 @@ type ApplySequenceResponse struct {
 
 func (x *ApplySequenceResponse) Reset() {
 	*x = ApplySequenceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6069,7 +6153,7 @@ func (x *ApplySequenceResponse) String() string {
 func (*ApplySequenceResponse) ProtoMessage() {}
 
 func (x *ApplySequenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6082,7 +6166,7 @@ func (x *ApplySequenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplySequenceResponse.ProtoReflect.Descriptor instead.
 func (*ApplySequenceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{51}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ApplySequenceResponse) GetResponses() []*ApplyResponse {
@@ -6119,7 +6203,7 @@ type SetPrincipalNameRequest struct {
 
 func (x *SetPrincipalNameRequest) Reset() {
 	*x = SetPrincipalNameRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6131,7 +6215,7 @@ func (x *SetPrincipalNameRequest) String() string {
 func (*SetPrincipalNameRequest) ProtoMessage() {}
 
 func (x *SetPrincipalNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6144,7 +6228,7 @@ func (x *SetPrincipalNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPrincipalNameRequest.ProtoReflect.Descriptor instead.
 func (*SetPrincipalNameRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{52}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SetPrincipalNameRequest) GetProjectName() string {
@@ -6197,7 +6281,7 @@ type SetPrincipalNameResponse struct {
 
 func (x *SetPrincipalNameResponse) Reset() {
 	*x = SetPrincipalNameResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[53]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6209,7 +6293,7 @@ func (x *SetPrincipalNameResponse) String() string {
 func (*SetPrincipalNameResponse) ProtoMessage() {}
 
 func (x *SetPrincipalNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[53]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6222,7 +6306,7 @@ func (x *SetPrincipalNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPrincipalNameResponse.ProtoReflect.Descriptor instead.
 func (*SetPrincipalNameResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{53}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SetPrincipalNameResponse) GetChanged() bool {
@@ -6261,7 +6345,7 @@ type ListDeploymentsRequest struct {
 
 func (x *ListDeploymentsRequest) Reset() {
 	*x = ListDeploymentsRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[54]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6273,7 +6357,7 @@ func (x *ListDeploymentsRequest) String() string {
 func (*ListDeploymentsRequest) ProtoMessage() {}
 
 func (x *ListDeploymentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[54]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6286,7 +6370,7 @@ func (x *ListDeploymentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeploymentsRequest.ProtoReflect.Descriptor instead.
 func (*ListDeploymentsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{54}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ListDeploymentsRequest) GetProjectName() string {
@@ -6323,7 +6407,7 @@ type ListDeploymentsResponse struct {
 
 func (x *ListDeploymentsResponse) Reset() {
 	*x = ListDeploymentsResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[55]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6335,7 +6419,7 @@ func (x *ListDeploymentsResponse) String() string {
 func (*ListDeploymentsResponse) ProtoMessage() {}
 
 func (x *ListDeploymentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[55]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6348,7 +6432,7 @@ func (x *ListDeploymentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeploymentsResponse.ProtoReflect.Descriptor instead.
 func (*ListDeploymentsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{55}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ListDeploymentsResponse) GetDeployments() []*Deployment {
@@ -6396,7 +6480,7 @@ type Deployment struct {
 
 func (x *Deployment) Reset() {
 	*x = Deployment{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[56]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6408,7 +6492,7 @@ func (x *Deployment) String() string {
 func (*Deployment) ProtoMessage() {}
 
 func (x *Deployment) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[56]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6421,7 +6505,7 @@ func (x *Deployment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deployment.ProtoReflect.Descriptor instead.
 func (*Deployment) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{56}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Deployment) GetName() string {
@@ -6516,7 +6600,7 @@ type DeploymentVersion struct {
 
 func (x *DeploymentVersion) Reset() {
 	*x = DeploymentVersion{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[57]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6528,7 +6612,7 @@ func (x *DeploymentVersion) String() string {
 func (*DeploymentVersion) ProtoMessage() {}
 
 func (x *DeploymentVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[57]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6541,7 +6625,7 @@ func (x *DeploymentVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeploymentVersion.ProtoReflect.Descriptor instead.
 func (*DeploymentVersion) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{57}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *DeploymentVersion) GetPolicyDigest() string {
@@ -6595,7 +6679,7 @@ type Declaration struct {
 
 func (x *Declaration) Reset() {
 	*x = Declaration{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[58]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6607,7 +6691,7 @@ func (x *Declaration) String() string {
 func (*Declaration) ProtoMessage() {}
 
 func (x *Declaration) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[58]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6620,7 +6704,7 @@ func (x *Declaration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Declaration.ProtoReflect.Descriptor instead.
 func (*Declaration) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{58}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Declaration) GetKind() string {
@@ -6691,7 +6775,7 @@ type ListDeclarationsRequest struct {
 
 func (x *ListDeclarationsRequest) Reset() {
 	*x = ListDeclarationsRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[59]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6703,7 +6787,7 @@ func (x *ListDeclarationsRequest) String() string {
 func (*ListDeclarationsRequest) ProtoMessage() {}
 
 func (x *ListDeclarationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[59]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6716,7 +6800,7 @@ func (x *ListDeclarationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeclarationsRequest.ProtoReflect.Descriptor instead.
 func (*ListDeclarationsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{59}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ListDeclarationsRequest) GetProjectName() string {
@@ -6769,7 +6853,7 @@ type ListDeclarationsResponse struct {
 
 func (x *ListDeclarationsResponse) Reset() {
 	*x = ListDeclarationsResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[60]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6781,7 +6865,7 @@ func (x *ListDeclarationsResponse) String() string {
 func (*ListDeclarationsResponse) ProtoMessage() {}
 
 func (x *ListDeclarationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[60]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6794,7 +6878,7 @@ func (x *ListDeclarationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeclarationsResponse.ProtoReflect.Descriptor instead.
 func (*ListDeclarationsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{60}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListDeclarationsResponse) GetDeclarations() []*Declaration {
@@ -6840,7 +6924,7 @@ type UpdateDeploymentRequest struct {
 
 func (x *UpdateDeploymentRequest) Reset() {
 	*x = UpdateDeploymentRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[61]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6852,7 +6936,7 @@ func (x *UpdateDeploymentRequest) String() string {
 func (*UpdateDeploymentRequest) ProtoMessage() {}
 
 func (x *UpdateDeploymentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[61]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6865,7 +6949,7 @@ func (x *UpdateDeploymentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateDeploymentRequest.ProtoReflect.Descriptor instead.
 func (*UpdateDeploymentRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{61}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *UpdateDeploymentRequest) GetProjectName() string {
@@ -6921,7 +7005,7 @@ type UpdateDeploymentResponse struct {
 
 func (x *UpdateDeploymentResponse) Reset() {
 	*x = UpdateDeploymentResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[62]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6933,7 +7017,7 @@ func (x *UpdateDeploymentResponse) String() string {
 func (*UpdateDeploymentResponse) ProtoMessage() {}
 
 func (x *UpdateDeploymentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[62]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6946,7 +7030,7 @@ func (x *UpdateDeploymentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateDeploymentResponse.ProtoReflect.Descriptor instead.
 func (*UpdateDeploymentResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{62}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *UpdateDeploymentResponse) GetToken() string {
@@ -6961,7 +7045,7 @@ var File_proto_changes_v1_changes_service_proto protoreflect.FileDescriptor
 const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\n" +
 	"&proto/changes/v1/changes_service.proto\x12\n" +
-	"changes.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a$proto/access/v1/access_service.proto\x1a&proto/history/v1/history_service.proto\x1a0proto/organisation/v1/organisation_service.proto\x1a$proto/pagination/v1/pagination.proto\x1a.proto/permissions/v1/permissions_service.proto\"\xc3\x03\n" +
+	"changes.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a$proto/access/v1/access_service.proto\x1a&proto/history/v1/history_service.proto\x1a0proto/organisation/v1/organisation_service.proto\x1a$proto/pagination/v1/pagination.proto\x1a.proto/permissions/v1/permissions_service.proto\"\x85\x04\n" +
 	"\fApplyRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12,\n" +
 	"\achanges\x18\x02 \x03(\v2\x12.changes.v1.ChangeR\achanges\x12\x16\n" +
@@ -6980,10 +7064,12 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"revoke_all\x18\t \x01(\v2\x15.changes.v1.RevokeAllH\x01R\trevokeAll\x88\x01\x01\x12\"\n" +
 	"\n" +
 	"as_mapping\x18\n" +
-	" \x01(\tH\x02R\tasMapping\x88\x01\x01B\r\n" +
+	" \x01(\tH\x02R\tasMapping\x88\x01\x01\x12,\n" +
+	"\x0flist_rejections\x18\v \x01(\bH\x03R\x0elistRejections\x88\x01\x01B\r\n" +
 	"\v_paginationB\r\n" +
 	"\v_revoke_allB\r\n" +
-	"\v_as_mapping\"\xa8\x01\n" +
+	"\v_as_mappingB\x12\n" +
+	"\x10_list_rejections\"\xa8\x01\n" +
 	"\tRevokeAll\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12\x1a\n" +
 	"\beveryone\x18\x02 \x01(\bR\beveryone\x12!\n" +
@@ -7052,17 +7138,25 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x11update_deployment\x18( \x01(\v2#.changes.v1.UpdateDeploymentRequestH\x00R\x10updateDeployment\x12\x19\n" +
 	"\x05until\x18\x14 \x01(\tH\x01R\x05until\x88\x01\x01B\b\n" +
 	"\x06changeB\b\n" +
-	"\x06_until\"\xac\x02\n" +
+	"\x06_until\"\xe3\x02\n" +
 	"\rApplyResponse\x12,\n" +
 	"\aresults\x18\x01 \x03(\v2\x12.changes.v1.ResultR\aresults\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12/\n" +
 	"\x06effect\x18\x03 \x01(\v2\x12.changes.v1.EffectH\x00R\x06effect\x88\x01\x01\x12\x1a\n" +
 	"\bwarnings\x18\x04 \x03(\tR\bwarnings\x12-\n" +
 	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01\x12)\n" +
-	"\x0emore_to_revoke\x18\t \x01(\bH\x02R\fmoreToRevoke\x88\x01\x01B\t\n" +
+	"\x0emore_to_revoke\x18\t \x01(\bH\x02R\fmoreToRevoke\x88\x01\x01\x125\n" +
+	"\n" +
+	"rejections\x18\n" +
+	" \x03(\v2\x15.changes.v1.RejectionR\n" +
+	"rejectionsB\t\n" +
 	"\a_effectB\x12\n" +
 	"\x10_mapping_warningB\x11\n" +
-	"\x0f_more_to_revoke\"\x99\t\n" +
+	"\x0f_more_to_revoke\"U\n" +
+	"\tRejection\x12\x16\n" +
+	"\x06change\x18\x01 \x01(\x05R\x06change\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
+	"\amessage\x18\x03 \x01(\tR\amessage\"\x99\t\n" +
 	"\x06Effect\x12\x18\n" +
 	"\againing\x18\x01 \x01(\x03R\againing\x12\x16\n" +
 	"\x06losing\x18\x02 \x01(\x03R\x06losing\x12\x12\n" +
@@ -7658,7 +7752,7 @@ func file_proto_changes_v1_changes_service_proto_rawDescGZIP() []byte {
 	return file_proto_changes_v1_changes_service_proto_rawDescData
 }
 
-var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
+var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
 var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*ApplyRequest)(nil),                                        // 0: changes.v1.ApplyRequest
 	(*RevokeAll)(nil),                                           // 1: changes.v1.RevokeAll
@@ -7666,308 +7760,310 @@ var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*GrantCondition)(nil),                                      // 3: changes.v1.GrantCondition
 	(*Change)(nil),                                              // 4: changes.v1.Change
 	(*ApplyResponse)(nil),                                       // 5: changes.v1.ApplyResponse
-	(*Effect)(nil),                                              // 6: changes.v1.Effect
-	(*RoleDifference)(nil),                                      // 7: changes.v1.RoleDifference
-	(*TooLargeToUndo)(nil),                                      // 8: changes.v1.TooLargeToUndo
-	(*Difference)(nil),                                          // 9: changes.v1.Difference
-	(*Result)(nil),                                              // 10: changes.v1.Result
-	(*RemovePrincipalRequest)(nil),                              // 11: changes.v1.RemovePrincipalRequest
-	(*RemovePrincipalResponse)(nil),                             // 12: changes.v1.RemovePrincipalResponse
-	(*RemovePrincipalFromResourceRequest)(nil),                  // 13: changes.v1.RemovePrincipalFromResourceRequest
-	(*RemovePrincipalFromResourceResponse)(nil),                 // 14: changes.v1.RemovePrincipalFromResourceResponse
-	(*RemoveResourceRequest)(nil),                               // 15: changes.v1.RemoveResourceRequest
-	(*RemoveResourceResponse)(nil),                              // 16: changes.v1.RemoveResourceResponse
-	(*MoveResourceRequest)(nil),                                 // 17: changes.v1.MoveResourceRequest
-	(*MoveResourceResponse)(nil),                                // 18: changes.v1.MoveResourceResponse
-	(*CloseResourceRequest)(nil),                                // 19: changes.v1.CloseResourceRequest
-	(*CloseResourceResponse)(nil),                               // 20: changes.v1.CloseResourceResponse
-	(*OpenResourceRequest)(nil),                                 // 21: changes.v1.OpenResourceRequest
-	(*OpenResourceResponse)(nil),                                // 22: changes.v1.OpenResourceResponse
-	(*UndoRequest)(nil),                                         // 23: changes.v1.UndoRequest
-	(*UndoResponse)(nil),                                        // 24: changes.v1.UndoResponse
-	(*Conflict)(nil),                                            // 25: changes.v1.Conflict
-	(*UndeleteRequest)(nil),                                     // 26: changes.v1.UndeleteRequest
-	(*UndeleteResponse)(nil),                                    // 27: changes.v1.UndeleteResponse
-	(*ExportRequest)(nil),                                       // 28: changes.v1.ExportRequest
-	(*ExportResponse)(nil),                                      // 29: changes.v1.ExportResponse
-	(*Restrictions)(nil),                                        // 30: changes.v1.Restrictions
-	(*ImportRequest)(nil),                                       // 31: changes.v1.ImportRequest
-	(*ImportResponse)(nil),                                      // 32: changes.v1.ImportResponse
-	(*Line)(nil),                                                // 33: changes.v1.Line
-	(*Definitions)(nil),                                         // 34: changes.v1.Definitions
-	(*NamedResource)(nil),                                       // 35: changes.v1.NamedResource
-	(*ScopedRoleDefinition)(nil),                                // 36: changes.v1.ScopedRoleDefinition
-	(*ScopedGroupDefinition)(nil),                               // 37: changes.v1.ScopedGroupDefinition
-	(*ConditionalRole)(nil),                                     // 38: changes.v1.ConditionalRole
-	(*Row)(nil),                                                 // 39: changes.v1.Row
-	(*LinkResourceRequest)(nil),                                 // 40: changes.v1.LinkResourceRequest
-	(*LinkResourceResponse)(nil),                                // 41: changes.v1.LinkResourceResponse
-	(*UnlinkResourceRequest)(nil),                               // 42: changes.v1.UnlinkResourceRequest
-	(*UnlinkResourceResponse)(nil),                              // 43: changes.v1.UnlinkResourceResponse
-	(*SetDisplayNameRequest)(nil),                               // 44: changes.v1.SetDisplayNameRequest
-	(*SetDisplayNameResponse)(nil),                              // 45: changes.v1.SetDisplayNameResponse
-	(*GetCursorRequest)(nil),                                    // 46: changes.v1.GetCursorRequest
-	(*GetCursorResponse)(nil),                                   // 47: changes.v1.GetCursorResponse
-	(*SetCursorRequest)(nil),                                    // 48: changes.v1.SetCursorRequest
-	(*SetCursorResponse)(nil),                                   // 49: changes.v1.SetCursorResponse
-	(*ApplySequenceRequest)(nil),                                // 50: changes.v1.ApplySequenceRequest
-	(*ApplySequenceResponse)(nil),                               // 51: changes.v1.ApplySequenceResponse
-	(*SetPrincipalNameRequest)(nil),                             // 52: changes.v1.SetPrincipalNameRequest
-	(*SetPrincipalNameResponse)(nil),                            // 53: changes.v1.SetPrincipalNameResponse
-	(*ListDeploymentsRequest)(nil),                              // 54: changes.v1.ListDeploymentsRequest
-	(*ListDeploymentsResponse)(nil),                             // 55: changes.v1.ListDeploymentsResponse
-	(*Deployment)(nil),                                          // 56: changes.v1.Deployment
-	(*DeploymentVersion)(nil),                                   // 57: changes.v1.DeploymentVersion
-	(*Declaration)(nil),                                         // 58: changes.v1.Declaration
-	(*ListDeclarationsRequest)(nil),                             // 59: changes.v1.ListDeclarationsRequest
-	(*ListDeclarationsResponse)(nil),                            // 60: changes.v1.ListDeclarationsResponse
-	(*UpdateDeploymentRequest)(nil),                             // 61: changes.v1.UpdateDeploymentRequest
-	(*UpdateDeploymentResponse)(nil),                            // 62: changes.v1.UpdateDeploymentResponse
-	(*v1.PaginationRequest)(nil),                                // 63: pagination.v1.PaginationRequest
-	(*v11.CreatePermissionRequest)(nil),                         // 64: permissions.v1.CreatePermissionRequest
-	(*v11.UpdatePermissionRequest)(nil),                         // 65: permissions.v1.UpdatePermissionRequest
-	(*v11.DeletePermissionRequest)(nil),                         // 66: permissions.v1.DeletePermissionRequest
-	(*v11.CreateRoleRequest)(nil),                               // 67: permissions.v1.CreateRoleRequest
-	(*v11.UpdateRoleRequest)(nil),                               // 68: permissions.v1.UpdateRoleRequest
-	(*v11.DeleteRoleRequest)(nil),                               // 69: permissions.v1.DeleteRoleRequest
-	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 70: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 71: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	(*v12.CreateGroupRequest)(nil),                              // 72: access.v1.CreateGroupRequest
-	(*v12.DeleteGroupRequest)(nil),                              // 73: access.v1.DeleteGroupRequest
-	(*v12.AddGroupMembersRequest)(nil),                          // 74: access.v1.AddGroupMembersRequest
-	(*v12.RemoveGroupMembersRequest)(nil),                       // 75: access.v1.RemoveGroupMembersRequest
-	(*v13.CreateAPIKeyRequest)(nil),                             // 76: organisation.v1.CreateAPIKeyRequest
-	(*v13.InvalidateAPIKeyRequest)(nil),                         // 77: organisation.v1.InvalidateAPIKeyRequest
-	(*v12.SetRoleConditionsRequest)(nil),                        // 78: access.v1.SetRoleConditionsRequest
-	(*v12.StopPrincipalRequest)(nil),                            // 79: access.v1.StopPrincipalRequest
-	(*v12.StartPrincipalRequest)(nil),                           // 80: access.v1.StartPrincipalRequest
-	(*v13.CreateActorKeyRequest)(nil),                           // 81: organisation.v1.CreateActorKeyRequest
-	(*v12.CreateScopedRoleRequest)(nil),                         // 82: access.v1.CreateScopedRoleRequest
-	(*v12.CreateScopedGroupRequest)(nil),                        // 83: access.v1.CreateScopedGroupRequest
-	(*v12.UpdatePermissionRulesRequest)(nil),                    // 84: access.v1.UpdatePermissionRulesRequest
-	(*v12.StopOnResourceRequest)(nil),                           // 85: access.v1.StopOnResourceRequest
-	(*v12.StartOnResourceRequest)(nil),                          // 86: access.v1.StartOnResourceRequest
-	(*v12.SetResourceTypesRequest)(nil),                         // 87: access.v1.SetResourceTypesRequest
-	(*v13.CreateBackupKeyRequest)(nil),                          // 88: organisation.v1.CreateBackupKeyRequest
-	(*v1.PaginationResponse)(nil),                               // 89: pagination.v1.PaginationResponse
-	(*timestamppb.Timestamp)(nil),                               // 90: google.protobuf.Timestamp
-	(*v11.CreatePermissionResponse)(nil),                        // 91: permissions.v1.CreatePermissionResponse
-	(*v11.UpdatePermissionResponse)(nil),                        // 92: permissions.v1.UpdatePermissionResponse
-	(*v11.DeletePermissionResponse)(nil),                        // 93: permissions.v1.DeletePermissionResponse
-	(*v11.CreateRoleResponse)(nil),                              // 94: permissions.v1.CreateRoleResponse
-	(*v11.UpdateRoleResponse)(nil),                              // 95: permissions.v1.UpdateRoleResponse
-	(*v11.DeleteRoleResponse)(nil),                              // 96: permissions.v1.DeleteRoleResponse
-	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 97: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 98: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	(*v12.CreateGroupResponse)(nil),                             // 99: access.v1.CreateGroupResponse
-	(*v12.DeleteGroupResponse)(nil),                             // 100: access.v1.DeleteGroupResponse
-	(*v12.AddGroupMembersResponse)(nil),                         // 101: access.v1.AddGroupMembersResponse
-	(*v12.RemoveGroupMembersResponse)(nil),                      // 102: access.v1.RemoveGroupMembersResponse
-	(*v13.CreateAPIKeyResponse)(nil),                            // 103: organisation.v1.CreateAPIKeyResponse
-	(*v13.InvalidateAPIKeyResponse)(nil),                        // 104: organisation.v1.InvalidateAPIKeyResponse
-	(*v12.SetRoleConditionsResponse)(nil),                       // 105: access.v1.SetRoleConditionsResponse
-	(*v12.StopPrincipalResponse)(nil),                           // 106: access.v1.StopPrincipalResponse
-	(*v12.StartPrincipalResponse)(nil),                          // 107: access.v1.StartPrincipalResponse
-	(*v13.CreateActorKeyResponse)(nil),                          // 108: organisation.v1.CreateActorKeyResponse
-	(*v12.CreateScopedRoleResponse)(nil),                        // 109: access.v1.CreateScopedRoleResponse
-	(*v12.CreateScopedGroupResponse)(nil),                       // 110: access.v1.CreateScopedGroupResponse
-	(*v12.UpdatePermissionRulesResponse)(nil),                   // 111: access.v1.UpdatePermissionRulesResponse
-	(*v12.StopOnResourceResponse)(nil),                          // 112: access.v1.StopOnResourceResponse
-	(*v12.StartOnResourceResponse)(nil),                         // 113: access.v1.StartOnResourceResponse
-	(*v12.SetResourceTypesResponse)(nil),                        // 114: access.v1.SetResourceTypesResponse
-	(*v13.CreateBackupKeyResponse)(nil),                         // 115: organisation.v1.CreateBackupKeyResponse
-	(*v14.Event)(nil),                                           // 116: history.v1.Event
-	(v13.Consistency)(0),                                        // 117: organisation.v1.Consistency
-	(*v12.ResourceStop)(nil),                                    // 118: access.v1.ResourceStop
-	(*v11.Link)(nil),                                            // 119: permissions.v1.Link
-	(*v12.NamedPrincipal)(nil),                                  // 120: access.v1.NamedPrincipal
+	(*Rejection)(nil),                                           // 6: changes.v1.Rejection
+	(*Effect)(nil),                                              // 7: changes.v1.Effect
+	(*RoleDifference)(nil),                                      // 8: changes.v1.RoleDifference
+	(*TooLargeToUndo)(nil),                                      // 9: changes.v1.TooLargeToUndo
+	(*Difference)(nil),                                          // 10: changes.v1.Difference
+	(*Result)(nil),                                              // 11: changes.v1.Result
+	(*RemovePrincipalRequest)(nil),                              // 12: changes.v1.RemovePrincipalRequest
+	(*RemovePrincipalResponse)(nil),                             // 13: changes.v1.RemovePrincipalResponse
+	(*RemovePrincipalFromResourceRequest)(nil),                  // 14: changes.v1.RemovePrincipalFromResourceRequest
+	(*RemovePrincipalFromResourceResponse)(nil),                 // 15: changes.v1.RemovePrincipalFromResourceResponse
+	(*RemoveResourceRequest)(nil),                               // 16: changes.v1.RemoveResourceRequest
+	(*RemoveResourceResponse)(nil),                              // 17: changes.v1.RemoveResourceResponse
+	(*MoveResourceRequest)(nil),                                 // 18: changes.v1.MoveResourceRequest
+	(*MoveResourceResponse)(nil),                                // 19: changes.v1.MoveResourceResponse
+	(*CloseResourceRequest)(nil),                                // 20: changes.v1.CloseResourceRequest
+	(*CloseResourceResponse)(nil),                               // 21: changes.v1.CloseResourceResponse
+	(*OpenResourceRequest)(nil),                                 // 22: changes.v1.OpenResourceRequest
+	(*OpenResourceResponse)(nil),                                // 23: changes.v1.OpenResourceResponse
+	(*UndoRequest)(nil),                                         // 24: changes.v1.UndoRequest
+	(*UndoResponse)(nil),                                        // 25: changes.v1.UndoResponse
+	(*Conflict)(nil),                                            // 26: changes.v1.Conflict
+	(*UndeleteRequest)(nil),                                     // 27: changes.v1.UndeleteRequest
+	(*UndeleteResponse)(nil),                                    // 28: changes.v1.UndeleteResponse
+	(*ExportRequest)(nil),                                       // 29: changes.v1.ExportRequest
+	(*ExportResponse)(nil),                                      // 30: changes.v1.ExportResponse
+	(*Restrictions)(nil),                                        // 31: changes.v1.Restrictions
+	(*ImportRequest)(nil),                                       // 32: changes.v1.ImportRequest
+	(*ImportResponse)(nil),                                      // 33: changes.v1.ImportResponse
+	(*Line)(nil),                                                // 34: changes.v1.Line
+	(*Definitions)(nil),                                         // 35: changes.v1.Definitions
+	(*NamedResource)(nil),                                       // 36: changes.v1.NamedResource
+	(*ScopedRoleDefinition)(nil),                                // 37: changes.v1.ScopedRoleDefinition
+	(*ScopedGroupDefinition)(nil),                               // 38: changes.v1.ScopedGroupDefinition
+	(*ConditionalRole)(nil),                                     // 39: changes.v1.ConditionalRole
+	(*Row)(nil),                                                 // 40: changes.v1.Row
+	(*LinkResourceRequest)(nil),                                 // 41: changes.v1.LinkResourceRequest
+	(*LinkResourceResponse)(nil),                                // 42: changes.v1.LinkResourceResponse
+	(*UnlinkResourceRequest)(nil),                               // 43: changes.v1.UnlinkResourceRequest
+	(*UnlinkResourceResponse)(nil),                              // 44: changes.v1.UnlinkResourceResponse
+	(*SetDisplayNameRequest)(nil),                               // 45: changes.v1.SetDisplayNameRequest
+	(*SetDisplayNameResponse)(nil),                              // 46: changes.v1.SetDisplayNameResponse
+	(*GetCursorRequest)(nil),                                    // 47: changes.v1.GetCursorRequest
+	(*GetCursorResponse)(nil),                                   // 48: changes.v1.GetCursorResponse
+	(*SetCursorRequest)(nil),                                    // 49: changes.v1.SetCursorRequest
+	(*SetCursorResponse)(nil),                                   // 50: changes.v1.SetCursorResponse
+	(*ApplySequenceRequest)(nil),                                // 51: changes.v1.ApplySequenceRequest
+	(*ApplySequenceResponse)(nil),                               // 52: changes.v1.ApplySequenceResponse
+	(*SetPrincipalNameRequest)(nil),                             // 53: changes.v1.SetPrincipalNameRequest
+	(*SetPrincipalNameResponse)(nil),                            // 54: changes.v1.SetPrincipalNameResponse
+	(*ListDeploymentsRequest)(nil),                              // 55: changes.v1.ListDeploymentsRequest
+	(*ListDeploymentsResponse)(nil),                             // 56: changes.v1.ListDeploymentsResponse
+	(*Deployment)(nil),                                          // 57: changes.v1.Deployment
+	(*DeploymentVersion)(nil),                                   // 58: changes.v1.DeploymentVersion
+	(*Declaration)(nil),                                         // 59: changes.v1.Declaration
+	(*ListDeclarationsRequest)(nil),                             // 60: changes.v1.ListDeclarationsRequest
+	(*ListDeclarationsResponse)(nil),                            // 61: changes.v1.ListDeclarationsResponse
+	(*UpdateDeploymentRequest)(nil),                             // 62: changes.v1.UpdateDeploymentRequest
+	(*UpdateDeploymentResponse)(nil),                            // 63: changes.v1.UpdateDeploymentResponse
+	(*v1.PaginationRequest)(nil),                                // 64: pagination.v1.PaginationRequest
+	(*v11.CreatePermissionRequest)(nil),                         // 65: permissions.v1.CreatePermissionRequest
+	(*v11.UpdatePermissionRequest)(nil),                         // 66: permissions.v1.UpdatePermissionRequest
+	(*v11.DeletePermissionRequest)(nil),                         // 67: permissions.v1.DeletePermissionRequest
+	(*v11.CreateRoleRequest)(nil),                               // 68: permissions.v1.CreateRoleRequest
+	(*v11.UpdateRoleRequest)(nil),                               // 69: permissions.v1.UpdateRoleRequest
+	(*v11.DeleteRoleRequest)(nil),                               // 70: permissions.v1.DeleteRoleRequest
+	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 71: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 72: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	(*v12.CreateGroupRequest)(nil),                              // 73: access.v1.CreateGroupRequest
+	(*v12.DeleteGroupRequest)(nil),                              // 74: access.v1.DeleteGroupRequest
+	(*v12.AddGroupMembersRequest)(nil),                          // 75: access.v1.AddGroupMembersRequest
+	(*v12.RemoveGroupMembersRequest)(nil),                       // 76: access.v1.RemoveGroupMembersRequest
+	(*v13.CreateAPIKeyRequest)(nil),                             // 77: organisation.v1.CreateAPIKeyRequest
+	(*v13.InvalidateAPIKeyRequest)(nil),                         // 78: organisation.v1.InvalidateAPIKeyRequest
+	(*v12.SetRoleConditionsRequest)(nil),                        // 79: access.v1.SetRoleConditionsRequest
+	(*v12.StopPrincipalRequest)(nil),                            // 80: access.v1.StopPrincipalRequest
+	(*v12.StartPrincipalRequest)(nil),                           // 81: access.v1.StartPrincipalRequest
+	(*v13.CreateActorKeyRequest)(nil),                           // 82: organisation.v1.CreateActorKeyRequest
+	(*v12.CreateScopedRoleRequest)(nil),                         // 83: access.v1.CreateScopedRoleRequest
+	(*v12.CreateScopedGroupRequest)(nil),                        // 84: access.v1.CreateScopedGroupRequest
+	(*v12.UpdatePermissionRulesRequest)(nil),                    // 85: access.v1.UpdatePermissionRulesRequest
+	(*v12.StopOnResourceRequest)(nil),                           // 86: access.v1.StopOnResourceRequest
+	(*v12.StartOnResourceRequest)(nil),                          // 87: access.v1.StartOnResourceRequest
+	(*v12.SetResourceTypesRequest)(nil),                         // 88: access.v1.SetResourceTypesRequest
+	(*v13.CreateBackupKeyRequest)(nil),                          // 89: organisation.v1.CreateBackupKeyRequest
+	(*v1.PaginationResponse)(nil),                               // 90: pagination.v1.PaginationResponse
+	(*timestamppb.Timestamp)(nil),                               // 91: google.protobuf.Timestamp
+	(*v11.CreatePermissionResponse)(nil),                        // 92: permissions.v1.CreatePermissionResponse
+	(*v11.UpdatePermissionResponse)(nil),                        // 93: permissions.v1.UpdatePermissionResponse
+	(*v11.DeletePermissionResponse)(nil),                        // 94: permissions.v1.DeletePermissionResponse
+	(*v11.CreateRoleResponse)(nil),                              // 95: permissions.v1.CreateRoleResponse
+	(*v11.UpdateRoleResponse)(nil),                              // 96: permissions.v1.UpdateRoleResponse
+	(*v11.DeleteRoleResponse)(nil),                              // 97: permissions.v1.DeleteRoleResponse
+	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 98: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 99: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	(*v12.CreateGroupResponse)(nil),                             // 100: access.v1.CreateGroupResponse
+	(*v12.DeleteGroupResponse)(nil),                             // 101: access.v1.DeleteGroupResponse
+	(*v12.AddGroupMembersResponse)(nil),                         // 102: access.v1.AddGroupMembersResponse
+	(*v12.RemoveGroupMembersResponse)(nil),                      // 103: access.v1.RemoveGroupMembersResponse
+	(*v13.CreateAPIKeyResponse)(nil),                            // 104: organisation.v1.CreateAPIKeyResponse
+	(*v13.InvalidateAPIKeyResponse)(nil),                        // 105: organisation.v1.InvalidateAPIKeyResponse
+	(*v12.SetRoleConditionsResponse)(nil),                       // 106: access.v1.SetRoleConditionsResponse
+	(*v12.StopPrincipalResponse)(nil),                           // 107: access.v1.StopPrincipalResponse
+	(*v12.StartPrincipalResponse)(nil),                          // 108: access.v1.StartPrincipalResponse
+	(*v13.CreateActorKeyResponse)(nil),                          // 109: organisation.v1.CreateActorKeyResponse
+	(*v12.CreateScopedRoleResponse)(nil),                        // 110: access.v1.CreateScopedRoleResponse
+	(*v12.CreateScopedGroupResponse)(nil),                       // 111: access.v1.CreateScopedGroupResponse
+	(*v12.UpdatePermissionRulesResponse)(nil),                   // 112: access.v1.UpdatePermissionRulesResponse
+	(*v12.StopOnResourceResponse)(nil),                          // 113: access.v1.StopOnResourceResponse
+	(*v12.StartOnResourceResponse)(nil),                         // 114: access.v1.StartOnResourceResponse
+	(*v12.SetResourceTypesResponse)(nil),                        // 115: access.v1.SetResourceTypesResponse
+	(*v13.CreateBackupKeyResponse)(nil),                         // 116: organisation.v1.CreateBackupKeyResponse
+	(*v14.Event)(nil),                                           // 117: history.v1.Event
+	(v13.Consistency)(0),                                        // 118: organisation.v1.Consistency
+	(*v12.ResourceStop)(nil),                                    // 119: access.v1.ResourceStop
+	(*v11.Link)(nil),                                            // 120: permissions.v1.Link
+	(*v12.NamedPrincipal)(nil),                                  // 121: access.v1.NamedPrincipal
 }
 var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	4,   // 0: changes.v1.ApplyRequest.changes:type_name -> changes.v1.Change
-	63,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	64,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	1,   // 2: changes.v1.ApplyRequest.revoke_all:type_name -> changes.v1.RevokeAll
 	3,   // 3: changes.v1.Condition.grant_exists:type_name -> changes.v1.GrantCondition
 	3,   // 4: changes.v1.Condition.grant_missing:type_name -> changes.v1.GrantCondition
-	64,  // 5: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
-	65,  // 6: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
-	66,  // 7: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
-	67,  // 8: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
-	68,  // 9: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
-	69,  // 10: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
-	70,  // 11: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	71,  // 12: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	72,  // 13: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
-	73,  // 14: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
-	74,  // 15: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
-	75,  // 16: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
-	76,  // 17: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
-	77,  // 18: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
-	11,  // 19: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
-	15,  // 20: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
-	17,  // 21: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
-	26,  // 22: changes.v1.Change.undelete:type_name -> changes.v1.UndeleteRequest
+	65,  // 5: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
+	66,  // 6: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
+	67,  // 7: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
+	68,  // 8: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
+	69,  // 9: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
+	70,  // 10: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
+	71,  // 11: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	72,  // 12: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	73,  // 13: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
+	74,  // 14: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
+	75,  // 15: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
+	76,  // 16: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
+	77,  // 17: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
+	78,  // 18: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
+	12,  // 19: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
+	16,  // 20: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
+	18,  // 21: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
+	27,  // 22: changes.v1.Change.undelete:type_name -> changes.v1.UndeleteRequest
 	2,   // 23: changes.v1.Change.require:type_name -> changes.v1.Condition
-	19,  // 24: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
-	21,  // 25: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
-	78,  // 26: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
-	79,  // 27: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
-	80,  // 28: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
-	81,  // 29: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
-	82,  // 30: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
-	83,  // 31: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
-	13,  // 32: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
-	40,  // 33: changes.v1.Change.link_resource:type_name -> changes.v1.LinkResourceRequest
-	42,  // 34: changes.v1.Change.unlink_resource:type_name -> changes.v1.UnlinkResourceRequest
-	44,  // 35: changes.v1.Change.set_display_name:type_name -> changes.v1.SetDisplayNameRequest
-	48,  // 36: changes.v1.Change.set_cursor:type_name -> changes.v1.SetCursorRequest
-	84,  // 37: changes.v1.Change.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	85,  // 38: changes.v1.Change.stop_on_resource:type_name -> access.v1.StopOnResourceRequest
-	86,  // 39: changes.v1.Change.start_on_resource:type_name -> access.v1.StartOnResourceRequest
-	87,  // 40: changes.v1.Change.set_resource_types:type_name -> access.v1.SetResourceTypesRequest
-	52,  // 41: changes.v1.Change.set_principal_name:type_name -> changes.v1.SetPrincipalNameRequest
-	88,  // 42: changes.v1.Change.create_backup_key:type_name -> organisation.v1.CreateBackupKeyRequest
-	61,  // 43: changes.v1.Change.update_deployment:type_name -> changes.v1.UpdateDeploymentRequest
-	10,  // 44: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
-	6,   // 45: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
-	9,   // 46: changes.v1.Effect.differences:type_name -> changes.v1.Difference
-	89,  // 47: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
-	9,   // 48: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
-	9,   // 49: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
-	8,   // 50: changes.v1.Effect.too_large_to_undo:type_name -> changes.v1.TooLargeToUndo
-	9,   // 51: changes.v1.Effect.unmet_differences:type_name -> changes.v1.Difference
-	7,   // 52: changes.v1.Effect.role_differences:type_name -> changes.v1.RoleDifference
-	90,  // 53: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
-	90,  // 54: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
-	90,  // 55: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
-	91,  // 56: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
-	92,  // 57: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
-	93,  // 58: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
-	94,  // 59: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
-	95,  // 60: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
-	96,  // 61: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
-	97,  // 62: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	98,  // 63: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	99,  // 64: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
-	100, // 65: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
-	101, // 66: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
-	102, // 67: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
-	103, // 68: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
-	104, // 69: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
-	12,  // 70: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
-	16,  // 71: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
-	18,  // 72: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
-	27,  // 73: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
-	20,  // 74: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
-	22,  // 75: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
-	105, // 76: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
-	106, // 77: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
-	107, // 78: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
-	108, // 79: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
-	109, // 80: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
-	110, // 81: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
-	14,  // 82: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
-	41,  // 83: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
-	43,  // 84: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
-	45,  // 85: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
-	49,  // 86: changes.v1.Result.set_cursor:type_name -> changes.v1.SetCursorResponse
-	111, // 87: changes.v1.Result.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesResponse
-	112, // 88: changes.v1.Result.stop_on_resource:type_name -> access.v1.StopOnResourceResponse
-	113, // 89: changes.v1.Result.start_on_resource:type_name -> access.v1.StartOnResourceResponse
-	114, // 90: changes.v1.Result.set_resource_types:type_name -> access.v1.SetResourceTypesResponse
-	53,  // 91: changes.v1.Result.set_principal_name:type_name -> changes.v1.SetPrincipalNameResponse
-	115, // 92: changes.v1.Result.create_backup_key:type_name -> organisation.v1.CreateBackupKeyResponse
-	62,  // 93: changes.v1.Result.update_deployment:type_name -> changes.v1.UpdateDeploymentResponse
-	90,  // 94: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
-	63,  // 95: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	116, // 96: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
-	25,  // 97: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
-	6,   // 98: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
-	116, // 99: changes.v1.UndoResponse.result:type_name -> history.v1.Event
-	63,  // 100: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	117, // 101: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
-	39,  // 102: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
-	89,  // 103: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	34,  // 104: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
-	30,  // 105: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
-	118, // 106: changes.v1.Restrictions.stops_above:type_name -> access.v1.ResourceStop
-	84,  // 107: changes.v1.Restrictions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	39,  // 108: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
-	64,  // 109: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
-	67,  // 110: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
-	72,  // 111: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
-	38,  // 112: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
-	36,  // 113: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
-	37,  // 114: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
-	119, // 115: changes.v1.Definitions.links:type_name -> permissions.v1.Link
-	35,  // 116: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
-	84,  // 117: changes.v1.Definitions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	87,  // 118: changes.v1.Definitions.resource_types:type_name -> access.v1.SetResourceTypesRequest
-	120, // 119: changes.v1.Definitions.principal_names:type_name -> access.v1.NamedPrincipal
-	67,  // 120: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
-	72,  // 121: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
-	67,  // 122: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
-	90,  // 123: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
-	117, // 124: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
-	0,   // 125: changes.v1.ApplySequenceRequest.transactions:type_name -> changes.v1.ApplyRequest
-	5,   // 126: changes.v1.ApplySequenceResponse.responses:type_name -> changes.v1.ApplyResponse
-	117, // 127: changes.v1.ListDeploymentsRequest.consistency:type_name -> organisation.v1.Consistency
-	56,  // 128: changes.v1.ListDeploymentsResponse.deployments:type_name -> changes.v1.Deployment
-	57,  // 129: changes.v1.Deployment.version:type_name -> changes.v1.DeploymentVersion
-	90,  // 130: changes.v1.Deployment.deployed_at:type_name -> google.protobuf.Timestamp
-	63,  // 131: changes.v1.ListDeclarationsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	117, // 132: changes.v1.ListDeclarationsRequest.consistency:type_name -> organisation.v1.Consistency
-	58,  // 133: changes.v1.ListDeclarationsResponse.declarations:type_name -> changes.v1.Declaration
-	89,  // 134: changes.v1.ListDeclarationsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	58,  // 135: changes.v1.UpdateDeploymentRequest.dropped:type_name -> changes.v1.Declaration
-	58,  // 136: changes.v1.UpdateDeploymentRequest.added:type_name -> changes.v1.Declaration
-	57,  // 137: changes.v1.UpdateDeploymentRequest.version:type_name -> changes.v1.DeploymentVersion
-	0,   // 138: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
-	11,  // 139: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
-	13,  // 140: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
-	15,  // 141: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
-	17,  // 142: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
-	19,  // 143: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
-	21,  // 144: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
-	23,  // 145: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
-	26,  // 146: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
-	28,  // 147: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
-	31,  // 148: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
-	40,  // 149: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
-	42,  // 150: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
-	44,  // 151: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
-	52,  // 152: changes.v1.ChangesService.SetPrincipalName:input_type -> changes.v1.SetPrincipalNameRequest
-	46,  // 153: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
-	48,  // 154: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
-	54,  // 155: changes.v1.ChangesService.ListDeployments:input_type -> changes.v1.ListDeploymentsRequest
-	59,  // 156: changes.v1.ChangesService.ListDeclarations:input_type -> changes.v1.ListDeclarationsRequest
-	61,  // 157: changes.v1.ChangesService.UpdateDeployment:input_type -> changes.v1.UpdateDeploymentRequest
-	50,  // 158: changes.v1.ChangesService.ApplySequence:input_type -> changes.v1.ApplySequenceRequest
-	5,   // 159: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
-	12,  // 160: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
-	14,  // 161: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
-	16,  // 162: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
-	18,  // 163: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
-	20,  // 164: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
-	22,  // 165: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
-	24,  // 166: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
-	27,  // 167: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
-	29,  // 168: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
-	32,  // 169: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
-	41,  // 170: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
-	43,  // 171: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
-	45,  // 172: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
-	53,  // 173: changes.v1.ChangesService.SetPrincipalName:output_type -> changes.v1.SetPrincipalNameResponse
-	47,  // 174: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
-	49,  // 175: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
-	55,  // 176: changes.v1.ChangesService.ListDeployments:output_type -> changes.v1.ListDeploymentsResponse
-	60,  // 177: changes.v1.ChangesService.ListDeclarations:output_type -> changes.v1.ListDeclarationsResponse
-	62,  // 178: changes.v1.ChangesService.UpdateDeployment:output_type -> changes.v1.UpdateDeploymentResponse
-	51,  // 179: changes.v1.ChangesService.ApplySequence:output_type -> changes.v1.ApplySequenceResponse
-	159, // [159:180] is the sub-list for method output_type
-	138, // [138:159] is the sub-list for method input_type
-	138, // [138:138] is the sub-list for extension type_name
-	138, // [138:138] is the sub-list for extension extendee
-	0,   // [0:138] is the sub-list for field type_name
+	20,  // 24: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
+	22,  // 25: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
+	79,  // 26: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
+	80,  // 27: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
+	81,  // 28: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
+	82,  // 29: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
+	83,  // 30: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
+	84,  // 31: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
+	14,  // 32: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
+	41,  // 33: changes.v1.Change.link_resource:type_name -> changes.v1.LinkResourceRequest
+	43,  // 34: changes.v1.Change.unlink_resource:type_name -> changes.v1.UnlinkResourceRequest
+	45,  // 35: changes.v1.Change.set_display_name:type_name -> changes.v1.SetDisplayNameRequest
+	49,  // 36: changes.v1.Change.set_cursor:type_name -> changes.v1.SetCursorRequest
+	85,  // 37: changes.v1.Change.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	86,  // 38: changes.v1.Change.stop_on_resource:type_name -> access.v1.StopOnResourceRequest
+	87,  // 39: changes.v1.Change.start_on_resource:type_name -> access.v1.StartOnResourceRequest
+	88,  // 40: changes.v1.Change.set_resource_types:type_name -> access.v1.SetResourceTypesRequest
+	53,  // 41: changes.v1.Change.set_principal_name:type_name -> changes.v1.SetPrincipalNameRequest
+	89,  // 42: changes.v1.Change.create_backup_key:type_name -> organisation.v1.CreateBackupKeyRequest
+	62,  // 43: changes.v1.Change.update_deployment:type_name -> changes.v1.UpdateDeploymentRequest
+	11,  // 44: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
+	7,   // 45: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
+	6,   // 46: changes.v1.ApplyResponse.rejections:type_name -> changes.v1.Rejection
+	10,  // 47: changes.v1.Effect.differences:type_name -> changes.v1.Difference
+	90,  // 48: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
+	10,  // 49: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
+	10,  // 50: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
+	9,   // 51: changes.v1.Effect.too_large_to_undo:type_name -> changes.v1.TooLargeToUndo
+	10,  // 52: changes.v1.Effect.unmet_differences:type_name -> changes.v1.Difference
+	8,   // 53: changes.v1.Effect.role_differences:type_name -> changes.v1.RoleDifference
+	91,  // 54: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
+	91,  // 55: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
+	91,  // 56: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
+	92,  // 57: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
+	93,  // 58: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
+	94,  // 59: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
+	95,  // 60: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
+	96,  // 61: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
+	97,  // 62: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
+	98,  // 63: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	99,  // 64: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	100, // 65: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
+	101, // 66: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
+	102, // 67: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
+	103, // 68: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
+	104, // 69: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
+	105, // 70: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
+	13,  // 71: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
+	17,  // 72: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
+	19,  // 73: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
+	28,  // 74: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
+	21,  // 75: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
+	23,  // 76: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
+	106, // 77: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
+	107, // 78: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
+	108, // 79: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
+	109, // 80: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
+	110, // 81: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
+	111, // 82: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
+	15,  // 83: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
+	42,  // 84: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
+	44,  // 85: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
+	46,  // 86: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
+	50,  // 87: changes.v1.Result.set_cursor:type_name -> changes.v1.SetCursorResponse
+	112, // 88: changes.v1.Result.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesResponse
+	113, // 89: changes.v1.Result.stop_on_resource:type_name -> access.v1.StopOnResourceResponse
+	114, // 90: changes.v1.Result.start_on_resource:type_name -> access.v1.StartOnResourceResponse
+	115, // 91: changes.v1.Result.set_resource_types:type_name -> access.v1.SetResourceTypesResponse
+	54,  // 92: changes.v1.Result.set_principal_name:type_name -> changes.v1.SetPrincipalNameResponse
+	116, // 93: changes.v1.Result.create_backup_key:type_name -> organisation.v1.CreateBackupKeyResponse
+	63,  // 94: changes.v1.Result.update_deployment:type_name -> changes.v1.UpdateDeploymentResponse
+	91,  // 95: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
+	64,  // 96: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	117, // 97: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
+	26,  // 98: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
+	7,   // 99: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
+	117, // 100: changes.v1.UndoResponse.result:type_name -> history.v1.Event
+	64,  // 101: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	118, // 102: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
+	40,  // 103: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
+	90,  // 104: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	35,  // 105: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
+	31,  // 106: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
+	119, // 107: changes.v1.Restrictions.stops_above:type_name -> access.v1.ResourceStop
+	85,  // 108: changes.v1.Restrictions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	40,  // 109: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
+	65,  // 110: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
+	68,  // 111: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
+	73,  // 112: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
+	39,  // 113: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
+	37,  // 114: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
+	38,  // 115: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
+	120, // 116: changes.v1.Definitions.links:type_name -> permissions.v1.Link
+	36,  // 117: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
+	85,  // 118: changes.v1.Definitions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	88,  // 119: changes.v1.Definitions.resource_types:type_name -> access.v1.SetResourceTypesRequest
+	121, // 120: changes.v1.Definitions.principal_names:type_name -> access.v1.NamedPrincipal
+	68,  // 121: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
+	73,  // 122: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
+	68,  // 123: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
+	91,  // 124: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
+	118, // 125: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
+	0,   // 126: changes.v1.ApplySequenceRequest.transactions:type_name -> changes.v1.ApplyRequest
+	5,   // 127: changes.v1.ApplySequenceResponse.responses:type_name -> changes.v1.ApplyResponse
+	118, // 128: changes.v1.ListDeploymentsRequest.consistency:type_name -> organisation.v1.Consistency
+	57,  // 129: changes.v1.ListDeploymentsResponse.deployments:type_name -> changes.v1.Deployment
+	58,  // 130: changes.v1.Deployment.version:type_name -> changes.v1.DeploymentVersion
+	91,  // 131: changes.v1.Deployment.deployed_at:type_name -> google.protobuf.Timestamp
+	64,  // 132: changes.v1.ListDeclarationsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	118, // 133: changes.v1.ListDeclarationsRequest.consistency:type_name -> organisation.v1.Consistency
+	59,  // 134: changes.v1.ListDeclarationsResponse.declarations:type_name -> changes.v1.Declaration
+	90,  // 135: changes.v1.ListDeclarationsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	59,  // 136: changes.v1.UpdateDeploymentRequest.dropped:type_name -> changes.v1.Declaration
+	59,  // 137: changes.v1.UpdateDeploymentRequest.added:type_name -> changes.v1.Declaration
+	58,  // 138: changes.v1.UpdateDeploymentRequest.version:type_name -> changes.v1.DeploymentVersion
+	0,   // 139: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
+	12,  // 140: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
+	14,  // 141: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
+	16,  // 142: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
+	18,  // 143: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
+	20,  // 144: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
+	22,  // 145: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
+	24,  // 146: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
+	27,  // 147: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
+	29,  // 148: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
+	32,  // 149: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
+	41,  // 150: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
+	43,  // 151: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
+	45,  // 152: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
+	53,  // 153: changes.v1.ChangesService.SetPrincipalName:input_type -> changes.v1.SetPrincipalNameRequest
+	47,  // 154: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
+	49,  // 155: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
+	55,  // 156: changes.v1.ChangesService.ListDeployments:input_type -> changes.v1.ListDeploymentsRequest
+	60,  // 157: changes.v1.ChangesService.ListDeclarations:input_type -> changes.v1.ListDeclarationsRequest
+	62,  // 158: changes.v1.ChangesService.UpdateDeployment:input_type -> changes.v1.UpdateDeploymentRequest
+	51,  // 159: changes.v1.ChangesService.ApplySequence:input_type -> changes.v1.ApplySequenceRequest
+	5,   // 160: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
+	13,  // 161: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
+	15,  // 162: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
+	17,  // 163: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
+	19,  // 164: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
+	21,  // 165: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
+	23,  // 166: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
+	25,  // 167: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
+	28,  // 168: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
+	30,  // 169: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
+	33,  // 170: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
+	42,  // 171: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
+	44,  // 172: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
+	46,  // 173: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
+	54,  // 174: changes.v1.ChangesService.SetPrincipalName:output_type -> changes.v1.SetPrincipalNameResponse
+	48,  // 175: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
+	50,  // 176: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
+	56,  // 177: changes.v1.ChangesService.ListDeployments:output_type -> changes.v1.ListDeploymentsResponse
+	61,  // 178: changes.v1.ChangesService.ListDeclarations:output_type -> changes.v1.ListDeclarationsResponse
+	63,  // 179: changes.v1.ChangesService.UpdateDeployment:output_type -> changes.v1.UpdateDeploymentResponse
+	52,  // 180: changes.v1.ChangesService.ApplySequence:output_type -> changes.v1.ApplySequenceResponse
+	160, // [160:181] is the sub-list for method output_type
+	139, // [139:160] is the sub-list for method input_type
+	139, // [139:139] is the sub-list for extension type_name
+	139, // [139:139] is the sub-list for extension extendee
+	0,   // [0:139] is the sub-list for field type_name
 }
 
 func init() { file_proto_changes_v1_changes_service_proto_init() }
@@ -8025,10 +8121,10 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Change_UpdateDeployment)(nil),
 	}
 	file_proto_changes_v1_changes_service_proto_msgTypes[5].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[6].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[8].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[7].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[9].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[10].OneofWrappers = []any{
+	file_proto_changes_v1_changes_service_proto_msgTypes[10].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[11].OneofWrappers = []any{
 		(*Result_CreatePermission)(nil),
 		(*Result_UpdatePermission)(nil),
 		(*Result_DeletePermission)(nil),
@@ -8068,26 +8164,26 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Result_CreateBackupKey)(nil),
 		(*Result_UpdateDeployment)(nil),
 	}
-	file_proto_changes_v1_changes_service_proto_msgTypes[12].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[14].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[16].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[18].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[20].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[22].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[13].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[15].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[17].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[19].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[21].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[23].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[24].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[27].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[25].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[28].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[29].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[32].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[30].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[33].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[34].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[39].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[35].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[40].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[41].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[43].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[45].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[53].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[42].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[44].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[46].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[54].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		TypeRegistry: registry.Types,
@@ -8096,7 +8192,7 @@ func file_proto_changes_v1_changes_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_changes_v1_changes_service_proto_rawDesc), len(file_proto_changes_v1_changes_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   63,
+			NumMessages:   64,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -53,6 +53,9 @@ func (s *Service) Apply(ctx context.Context, req *changesv1.ApplyRequest) (*chan
 	if hasExpiry(req) {
 		c.Now = s.clock.Now(ctx)
 	}
+	if req.GetListRejections() {
+		return s.listRejections(ctx, c, req)
+	}
 	t, err := s.dryRunAll(ctx, c, req)
 	if err == nil && revokesAll {
 		err = s.addRevokeAll(ctx, c, t, req)
@@ -184,17 +187,25 @@ func (s *Service) dryRunAll(ctx context.Context, c *rpc.Call, req *changesv1.App
 		first = len(t.grants.Grants)
 	}
 	for i := first; i < len(req.Changes); i++ {
-		p, err := s.part(c, t, req, i)
-		if err == nil {
-			_, err = p.run(ctx)
-		}
-		if !errors.Is(err, errDryRun) {
+		if err := s.dryRunPart(ctx, c, t, req, i); err != nil {
 			return nil, inChange(i+1, len(req.Changes), err)
 		}
-		t.parts = append(t.parts, p)
 		yieldAfter(i)
 	}
 	return t, s.requireUnchanged(ctx, c, t)
+}
+
+// dryRunPart adds one change of the call to the transaction.
+func (s *Service) dryRunPart(ctx context.Context, c *rpc.Call, t *transaction, req *changesv1.ApplyRequest, place int) error {
+	p, err := s.part(c, t, req, place)
+	if err == nil {
+		_, err = p.run(ctx)
+	}
+	if !errors.Is(err, errDryRun) {
+		return err
+	}
+	t.parts = append(t.parts, p)
+	return nil
 }
 
 // liftQuotas lifts the default quotas that the organisation has outgrown. The next attempt sees a state without them.
