@@ -20,11 +20,16 @@ type Require struct {
 	Missing bool `msgpack:"missing,omitempty"`
 	// Unchanged is about something else: nobody may have changed since then what the transaction is about.
 	Unchanged *Since `msgpack:"unchanged,omitempty"`
+	// Access narrows Unchanged to who has access from these sources, whatever the transaction changes. From level 34 on.
+	Access *AccessSources `msgpack:"access,omitempty"`
 }
 
 func (c *Require) apply(b *batch) Result {
 	if err := b.requireLevel(base.LevelOfOperations); err != nil {
 		return failed(err)
+	}
+	if c.Unchanged != nil && c.Access != nil {
+		return Result{Err: b.requireAccessUnchanged(*c.Unchanged, c.Scope, c.Access)}
 	}
 	if c.Unchanged != nil {
 		b.unchanged = append(b.unchanged, *c.Unchanged)
@@ -72,19 +77,16 @@ type Since struct {
 // Unchanged fails if something was changed since then that the changes matter to, or that matters to them. It also fails if the
 // history does not have all since then, or if the budget does not last for it.
 func (s *State) Unchanged(since Since, changes []Change, budget *Budget) error {
-	return base.OrNil(s.unchanged(since, changes, true, budget))
-}
-
-// unchanged may use the index only outside apply, where the steps that it takes are part of the result.
-func (s *State) unchanged(since Since, changes []Change, indexed bool, budget *Budget) *Error {
 	if len(changes) == 0 {
 		return nil
 	}
-	own, of := journal.FootprintOf(changes), changes[0].Organisation
-	var q *HistoryQuery
-	if indexed {
-		q = own.AddTo(NewHistoryQuery(of))
-	}
+	own, of := journal.EditFootprintOf(changes), changes[0].Organisation
+	return base.OrNil(s.unchanged(since, of, own, own.AddTo(NewHistoryQuery(of)), budget))
+}
+
+// unchanged fails if a later entry of an organisation conflicts with a footprint. Apply must pass no query, because the steps that it
+// takes are part of the result.
+func (s *State) unchanged(since Since, of ID, own journal.Footprint, q *HistoryQuery, budget *Budget) *Error {
 	return s.noConflictSince(since, of, q, budget, func(e *Entry) bool { return own.Meets(journal.FootprintOf(e.Changes)) })
 }
 
@@ -137,11 +139,37 @@ const lateSteps = 1_000_000
 // requireUnchanged fails if something that matters to the changes so far was changed since then, or if that takes too long to find out.
 // The changes were validated against that state, so this error is not remembered: they can be validated again.
 func (b *batch) requireUnchanged() *Error {
+	if len(b.changes) == 0 {
+		return nil
+	}
 	for _, since := range b.unchanged {
-		tooMuch := func() (int, error) { return 0, base.ChangesNotKnown.With(since.Revision) }
-		if err := b.state.unchanged(since, b.changes, false, NewBudget(lateSteps, tooMuch)); err != nil {
+		if err := b.state.unchanged(since, b.changes[0].Organisation, journal.FootprintOf(b.changes), nil, lateBudget(since)); err != nil {
 			return base.ChangedMeanwhile.With()
 		}
 	}
 	return nil
+}
+
+// lateBudget returns a budget of lateSteps.
+func lateBudget(since Since) *Budget {
+	tooMuch := func() (int, error) { return 0, base.ChangesNotKnown.With(since.Revision) }
+	return NewBudget(lateSteps, tooMuch)
+}
+
+// RequireConditionalWrites fails unless the cluster's level has Envelope.Unchanged, Require.Access, IncludedRoles.ListedAreDirect, and
+// reviews in transactions.
+func (s *State) RequireConditionalWrites() error {
+	return base.OrNil(base.RequireLevel(s.Level, base.LevelOfConditionalWrites))
+}
+
+// applyIfUnchanged applies a command that cannot be a part of a transaction, as if a Require came with it.
+func (b *batch) applyIfUnchanged(body Body, since Since) Result {
+	return b.atomically(base.LevelOfConditionalWrites, func(b *batch) (Result, *Error) {
+		b.unchanged = append(b.unchanged, since)
+		result := body.apply(b)
+		if result.Err != nil {
+			return result, result.Err
+		}
+		return result, b.requireUnchanged()
+	})
 }

@@ -115,6 +115,9 @@ func (b *batch) part(c *Command, isFirst bool) Result {
 	if isBatch := isFirst && kindOf(c.Body) == KindChangeGrants && b.state.CanBatchInTransaction(); !isBatch && !canBePart(c.Body) {
 		return failed(base.PartUnsupported.With(kindOf(c.Body)))
 	}
+	if kindOf(c.Body) == KindSignReview && b.state.Level < base.LevelOfConditionalWrites {
+		return failed(base.PartUnsupported.With(KindSignReview))
+	}
 	if err := b.authorizeBody(c); err != nil {
 		return failed(err)
 	}

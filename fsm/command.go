@@ -43,6 +43,8 @@ type Envelope struct {
 	Redundant bool `msgpack:"redundant,omitempty"`
 	// ActsIn is the organisation in which a cluster key acts as an owner. From level 34 on.
 	ActsIn *ID `msgpack:"acts_in,omitempty"`
+	// Unchanged is Require.Unchanged for a command that cannot be a part of a transaction. From level 34 on.
+	Unchanged *Since `msgpack:"unchanged,omitempty"`
 }
 
 // A Requirement is a management permission on several URIs: Prefix with each of Suffixes.

@@ -23,7 +23,7 @@ func grantOf(body Body) (fields *PutGrant, ok bool) {
 // appendFast appends a command to data. It returns false for other commands than the grants and revocations of keys.
 func (c *Command) appendFast(data []byte) (_ []byte, ok bool) {
 	body, ok := grantOf(c.Body)
-	if !ok || c.Envelope.Person != nil || c.Envelope.Undo != nil || c.Envelope.Redundant || c.Envelope.ActsIn != nil {
+	if !ok || c.Envelope.Person != nil || c.Envelope.Undo != nil || c.Envelope.Redundant || c.Envelope.ActsIn != nil || c.Envelope.Unchanged != nil {
 		return data, false
 	}
 	e, w := &c.Envelope, codec.Packer(data)

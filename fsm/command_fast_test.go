@@ -29,7 +29,7 @@ func TestFastCommands_Long(t *testing.T) {
 	}
 	for range basetest.Sized(30, 200) {
 		grant := PutGrant{Scope{Organisation: randomID(r), Project: randomID(r)}, text(), text(), ids(), ids()}
-		c := &Command{Envelope{randomID(r), randomID(r), text(), text(), r.Int64() - r.Int64(), nil, r.Uint64N(2) * r.Uint64(), text(), text(), r.Int64N(2) * r.Int64(), []string{"", text()}[r.IntN(2)], nil, nil, false, nil}, &grant}
+		c := &Command{Envelope{randomID(r), randomID(r), text(), text(), r.Int64() - r.Int64(), nil, r.Uint64N(2) * r.Uint64(), text(), text(), r.Int64N(2) * r.Int64(), []string{"", text()}[r.IntN(2)], nil, nil, false, nil, nil}, &grant}
 		if r.IntN(2) == 0 {
 			c.Body = (*Revoke)(&grant)
 		}
@@ -89,7 +89,7 @@ func TestFastEnvelopes(t *testing.T) {
 
 func BenchmarkCommand(b *testing.B) {
 	c := &Command{
-		Envelope{ID{1}, ID{2}, KeyPrincipal(ID{2}), "127.0.0.1:41234", 1766353200000, []Requirement{{"grant.create", ManagementURI(ID{3}), []string{"/project/production"}}}, 77, "", "", 0, "", nil, nil, false, nil},
+		Envelope{ID{1}, ID{2}, KeyPrincipal(ID{2}), "127.0.0.1:41234", 1766353200000, []Requirement{{"grant.create", ManagementURI(ID{3}), []string{"/project/production"}}}, 77, "", "", 0, "", nil, nil, false, nil, nil},
 		&PutGrant{Scope{Organisation: ID{3}, Project: ID{4}}, "usr_123", "/folder/12/document/1234567", []ID{{5}}, nil},
 	}
 	data, _ := c.Encode()

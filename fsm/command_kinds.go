@@ -126,7 +126,7 @@ var commandTypes = [...]struct {
 	KindDeleteGroup:        {new(DeleteGroup), inTransaction},
 	KindAddMembers:         {new(AddMembers), inTransaction | withExpiry},
 	KindRemoveMembers:      {new(RemoveMembers), inTransaction | withExpiry},
-	KindSignReview:         {new(SignReview), 0},
+	KindSignReview:         {new(SignReview), inTransaction},
 	KindTransaction:        {new(Transaction), 0},
 	KindEndAccess:          {new(EndAccess), 0},
 	KindRemovePrincipal:    {new(RemovePrincipal), inTransaction},

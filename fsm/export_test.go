@@ -1,10 +1,16 @@
 package fsm
 
-import "github.com/remit-io/remit/fsm/internal/base"
+import (
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/journal"
+)
 
 // UnchangedByScan is State.Unchanged without the history's index.
 func UnchangedByScan(s *State, since Since, changes []Change) error {
-	return base.OrNil(s.unchanged(since, changes, false, nil))
+	if len(changes) == 0 {
+		return nil
+	}
+	return base.OrNil(s.unchanged(since, changes[0].Organisation, journal.EditFootprintOf(changes), nil, nil))
 }
 
 // EffectUnchangedByScan is Trial.EffectUnchanged without the history's index.

@@ -99,7 +99,7 @@ var goldenCommands = map[string]Body{
 	"08_grant_with_end":          &PutGrant{goldenScope, "user:default/guest", "/project/*/documents", []ID{goldenID(1)}, []ID{goldenID(0x11)}},
 	"08_grant_with_operation":    &PutGrant{goldenScope, "user:default/guest", "/project/*/documents", []ID{goldenID(1)}, []ID{goldenID(0x11)}},
 	"28_delete_group_as_created": &DeleteGroup{goldenScope, "group:eng", true},
-	"39_require_a_grant":         &Require{goldenScope, "usr_123", "/invoices", []ID{goldenID(0x22)}, []ID{goldenID(0x24)}, false, nil},
+	"39_require_a_grant":         &Require{goldenScope, "usr_123", "/invoices", []ID{goldenID(0x22)}, []ID{goldenID(0x24)}, false, nil, nil},
 	"39_require_no_change":       &Require{Scope: goldenScope, Unchanged: &Since{goldenID(0xe2), 77}},
 
 	"39_require_that_a_grant_is_missing": &Require{Scope: goldenScope, Principal: "usr_7", URI: "/conditions", Missing: true},
@@ -167,6 +167,14 @@ var goldenCommands = map[string]Body{
 	"67_hold_cluster":               &HoldCluster{},
 	"68_release_cluster":            &ReleaseCluster{},
 	"69_revoke_all":                 &RevokeAll{goldenScope, "anna", "/docs", true},
+	"39_require_the_same_access": &Require{
+		Scope: goldenScope, Unchanged: &Since{goldenID(0xe2), 77}, Access: &AccessSources{Subtree: "/büro", Resources: []string{"/teams/1"}},
+	},
+	"24_set_quotas_with_unchanged": &SetQuotas{Organisation: goldenScope.Organisation, Quotas: Quotas{Keys: 7}},
+	"05_put_role_with_direct_permissions": &PutRole{
+		Scope: goldenScope, ID: goldenID(0x24), Name: "lead", Permissions: []ID{goldenID(3)},
+		Includes: &IncludedRoles{Roles: []ID{goldenID(0x11)}, ListedAreDirect: true},
+	},
 	"70_update_deployment": &UpdateDeployment{
 		Scope: goldenScope, Name: "billing", Dropped: []Declaration{{Kind: "role", Name: "clerk", Part: "permission pay"}},
 		Added:   []Declaration{{Kind: "grant", Name: "clerk", Principal: "anna", Resource: "/docs", IsRole: true}},
@@ -255,6 +263,9 @@ func TestGoldenCommands(t *testing.T) {
 		}
 		if strings.HasSuffix(name, "_with_idle") {
 			want.Envelope.Undo = &Undo{Revisions: []uint64{5}, Checked: 9, Project: &goldenScope.Project, Idle: []uint64{7, 1 << 63}}
+		}
+		if strings.HasSuffix(name, "_with_unchanged") {
+			want.Envelope.Unchanged = &Since{goldenID(0xe2), 77}
 		}
 		want.Envelope.Redundant = strings.HasSuffix(name, "_with_redundant")
 		got, err := DecodeCommand(goldenCommand(t, name, &want))

@@ -72,7 +72,7 @@ func (b *batch) beginHistory(after uint64) {
 }
 
 // recordedKind returns the kind that the history shows for a command.
-func recordedKind(body Body) Kind {
+func recordedKind(body Body, level uint32) Kind {
 	kind := kindOf(body)
 	if kind == KindEndAccessInProjects {
 		return KindEndAccess
@@ -80,6 +80,11 @@ func recordedKind(body Body) Kind {
 	t, isTransaction := body.(*Transaction)
 	if isTransaction && len(t.Parts) == 2 && kindOf(t.Parts[0].Body) == KindRevoke && kindOf(t.Parts[1].Body) == KindRevokeAll {
 		return KindRevoke // as for a single change without revoke_all: audit rules match on the call
+	}
+	if isTransaction && len(t.Parts) == 2 && level >= base.LevelOfConditionalWrites {
+		if first, ok := t.Parts[0].Body.(*Require); ok && first.Unchanged != nil {
+			return kindOf(t.Parts[1].Body) // as for the same change without a precondition
+		}
 	}
 	return kind
 }
@@ -97,7 +102,7 @@ func (b *batch) record(c *Command, changes []Change) {
 		return
 	}
 	e := &Entry{
-		Time: c.Envelope.Time, Call: recordedKind(c.Body), Key: c.Envelope.Key, Peer: c.Envelope.Peer,
+		Time: c.Envelope.Time, Call: recordedKind(c.Body, b.state.Level), Key: c.Envelope.Key, Peer: c.Envelope.Peer,
 		Reason: c.Envelope.Reason, OnBehalfOf: c.Envelope.OnBehalfOf, Operation: c.Envelope.Operation,
 		Mapping: b.mapping, Changes: changes, Causes: b.causes, IsExact: isExact && len(b.causes)+b.kept > 0,
 	}

@@ -95,7 +95,7 @@ func TestUnchangedSince(t *testing.T) {
 		}{
 			"the same role":                   {update("editor", "document.write"), update("editor", "document.read"), true},
 			"another role":                    {update("reader", "document.write"), update("editor", "document.read"), false},
-			"a grant of the role":             {grantOf("dora", "/d", "editor"), update("editor", "document.read"), true},
+			"a grant of the role":             {grantOf("dora", "/d", "editor"), update("editor", "document.read"), false},
 			"a grant of another role":         {grantOf("dora", "/d", "reader"), update("editor", "document.read"), false},
 			"what the principal has":          {grantOf("dora", "/d", "reader"), grantOf("dora", "/e", "editor"), true},
 			"what another has, of this role":  {grantOf("dora", "/d", "editor"), grantOf("emil", "/d", "editor"), false},

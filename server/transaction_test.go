@@ -150,6 +150,7 @@ func (w *world) eachChange() []proto.Message {
 			ResourceTypes: &accessv1.ResourceTypes{Types: []*accessv1.ResourceType{{Name: "bill", Path: "/bills/{id}"}}}, Enforced: new(false),
 		},
 		&changesv1.SetCursorRequest{Name: "outbox", Value: "1"},
+		&accessv1.SignReviewRequest{ResourceUri: "/bills", ReportSha256: strings.Repeat("ab", 32), Kept: 1},
 		&changesv1.UpdateDeploymentRequest{Name: "billing", Added: []*changesv1.Declaration{{Kind: "role", Name: "auditor"}}},
 		&changesv1.UndeleteRequest{Id: deleted},
 		&permissionsv1.DeleteRoleRequest{Id: "head"},

@@ -91,6 +91,7 @@ var changeActions = map[protoreflect.Name][]recordAction{
 	"set_resource_types":             {{fsm.TypeResourceTypes, fsm.Updated}},
 	"set_cursor":                     {},
 	"update_deployment":              {},
+	"sign_review":                    {},
 	"require":                        {},
 }
 

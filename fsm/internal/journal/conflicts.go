@@ -7,11 +7,11 @@ import (
 	"github.com/remit-io/remit/fsm/internal/project"
 )
 
-// A footprint is the write set and the read set of some changes: the records that they change, and those that they only name. A grant
+// A Footprint is the write set and the read set of some changes: the records that they change, and those that they only name. A grant
 // changes what a principal has, and names permissions and roles. So it conflicts with a change to one of these, or to what the principal
 // has. So does a stop on a resource. A change of requirements names the required permissions. A split also changes the old permission:
 // revoking or stopping that one no longer covers all that it did.
-type footprint struct{ changed, named map[any]bool }
+type Footprint struct{ changed, named map[any]bool }
 
 // A closedURI is what closing and linking change: where a resource inherits from. It is a distinct type because a principal can have the
 // same name.
@@ -23,9 +23,12 @@ type (
 	namedPrincipal string
 )
 
+// A providerName identifies an identity provider, which has no ID.
+type providerName string
+
 // FootprintOf returns the footprint of some changes.
-func FootprintOf(changes []Change) footprint {
-	f := footprint{map[any]bool{}, map[any]bool{}}
+func FootprintOf(changes []Change) Footprint {
+	f := Footprint{map[any]bool{}, map[any]bool{}}
 	for i := range changes {
 		c := &changes[i]
 		switch TypeInfo(c.Type).Identifier {
@@ -48,6 +51,9 @@ func FootprintOf(changes []Change) footprint {
 		case ByID:
 			f.changed[c.ID] = true
 		}
+		if c.Type == TypeProvider {
+			f.changed[providerName(c.Name)] = true
+		}
 		if like, _, isSplit := project.SplitFrom(&c.Content); isSplit {
 			f.changed[like] = true
 		}
@@ -68,14 +74,34 @@ func FootprintOf(changes []Change) footprint {
 	return f
 }
 
+// EditFootprintOf is FootprintOf for the changes of a conditional write, whose caller should hear only of real conflicts. An edit of a
+// role or permission conflicts with other changes of that record, but not with its grants, which an application makes all the time.
+// Apply never calls it.
+func EditFootprintOf(changes []Change) Footprint {
+	var edits, others []Change
+	for _, c := range changes {
+		isDefinition := c.Type == TypeRole || c.Type == TypePermission
+		if c.Type == TypeProvider || isDefinition && c.Action == Updated && c.Name == c.Before.Name {
+			edits = append(edits, c)
+		} else {
+			others = append(others, c)
+		}
+	}
+	f, edited := FootprintOf(others), FootprintOf(edits)
+	delete(edited.changed, ID{}) // a provider shares it with all other records that have no ID
+	maps.Copy(f.named, edited.changed)
+	maps.Copy(f.named, edited.named)
+	return f
+}
+
 // Meets reports whether two footprints conflict: one changes what the other changes or names.
-func (f footprint) Meets(other footprint) bool {
+func (f Footprint) Meets(other Footprint) bool {
 	return base.Any(maps.Keys(other.changed), func(what any) bool { return f.changed[what] || f.named[what] }) ||
 		base.Any(maps.Keys(other.named), func(what any) bool { return f.changed[what] })
 }
 
 // AddTo extends a query to all changes that can conflict with the footprint, so that a conflict check can skip the other entries.
-func (f footprint) AddTo(q *HistoryQuery) *HistoryQuery {
+func (f Footprint) AddTo(q *HistoryQuery) *HistoryQuery {
 	changes := func(what any) {
 		switch what := what.(type) {
 		case string:
@@ -88,6 +114,8 @@ func (f footprint) AddTo(q *HistoryQuery) *HistoryQuery {
 			q.On(string(what))
 		case namedPrincipal:
 			q.Principal(string(what))
+		case providerName:
+			q.Unscoped(TypeProvider)
 		case ID:
 			q.Record(what)
 		}

@@ -31,7 +31,7 @@ func TestEscalationsAgreeWithEvaluator(t *testing.T) {
 		apply(
 			&fsm.PutPermission{Scope: scope, ID: WriteID, Name: "doc.write", Sensitive: new(true)},
 			&fsm.PutPermission{Scope: scope, ID: ShareID, Name: "doc.share", Sensitive: new(true)},
-			&fsm.PutRole{Scope: scope, ID: ID{30}, Name: "outer", Includes: &project.IncludedRoles{[]ID{EditorID}}},
+			&fsm.PutRole{Scope: scope, ID: ID{30}, Name: "outer", Includes: &project.IncludedRoles{Roles: []ID{EditorID}}},
 			&fsm.PutRole{Scope: scope, ID: ID{31}, Name: "conditional", Permissions: []ID{WriteID}},
 			&fsm.SetConditions{Scope: scope, Role: ID{31}, Conditions: []string{"amount <= 5"}},
 			&fsm.PutRole{Scope: scope, ID: ID{32}, Name: "deleted", Permissions: []ID{WriteID}}, &fsm.DeleteRole{Scope: scope, ID: ID{32}},

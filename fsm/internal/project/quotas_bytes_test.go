@@ -83,7 +83,7 @@ func TestBytes_Long(t *testing.T) {
 				held = append(held, m.Must(&fsm.PutRole{Scope: m.Scope, ID: id(1e6 + i), Name: fmt.Sprint("standard", i)}).Role.ID)
 			}
 		}, func(m *Machine, i int) fsm.Body {
-			return &fsm.PutRole{Scope: m.Scope, ID: id(i), Name: fmt.Sprint("editor", i), Includes: &project.IncludedRoles{held}}
+			return &fsm.PutRole{Scope: m.Scope, ID: id(i), Name: fmt.Sprint("editor", i), Includes: &project.IncludedRoles{Roles: held}}
 		}},
 		{"scoped roles", 2.1, 5000, nil, func(m *Machine, i int) fsm.Body {
 			return &fsm.PutScopedRole{Scope: m.Scope, ID: id(i), Name: "r@/" + long(i)[:base.MaxNameBytes-3]}

@@ -133,6 +133,8 @@ func withNumber(all []number, n number, isIn bool) []number {
 // IncludedRoles are the roles that a role includes.
 type IncludedRoles struct {
 	Roles []ID `msgpack:"roles"`
+	// ListedAreDirect makes all listed permissions the role's own, even those that these roles have. From level 34 on.
+	ListedAreDirect bool `msgpack:"listed_are_direct,omitempty"`
 }
 
 // Compose validates a role, and sets its permissions and included roles. The old role may be nil. redact gets the errors that name another role.
@@ -164,7 +166,12 @@ func (d *Draft) Compose(role, old *Role, permissions []ID, includes *IncludedRol
 	}
 	inherited, _ := d.Flatten(&Role{includes: role.includes})
 	ignored := inherited
-	if includes != nil && d.HasConditions() {
+	if includes != nil && includes.ListedAreDirect {
+		if err := base.RequireLevel(level, base.LevelOfConditionalWrites); err != nil {
+			return err
+		}
+		ignored = nil
+	} else if includes != nil && d.HasConditions() {
 		ignored = d.FlattenUnconditional(&Role{includes: role.includes})
 	}
 	slices.Sort(numbers)

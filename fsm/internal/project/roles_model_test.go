@@ -117,7 +117,7 @@ func (h *roleHistory) step() {
 	default:
 		permissions, includes := h.live(h.permissions, 5), h.live(h.roles, 4)
 		expect(
-			&fsm.UpdateRole{Scope: h.Scope, ID: role, Permissions: permissions, Includes: &project.IncludedRoles{includes}},
+			&fsm.UpdateRole{Scope: h.Scope, ID: role, Permissions: permissions, Includes: &project.IncludedRoles{Roles: includes}},
 			model.update(role, permissions, includes),
 		)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/remit-io/remit/fsm/internal/project"
 )
 
-func including(roles ...ID) *project.IncludedRoles { return &project.IncludedRoles{roles} }
+func including(roles ...ID) *project.IncludedRoles { return &project.IncludedRoles{Roles: roles} }
 
 // putCustomRoles creates roles that include a standard role.
 func putCustomRoles(m *Machine, n int, standard ID) {

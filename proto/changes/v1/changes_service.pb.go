@@ -272,6 +272,7 @@ type Condition struct {
 	//	*Condition_GrantExists
 	//	*Condition_GrantMissing
 	//	*Condition_EffectUnchangedSince
+	//	*Condition_AccessUnchanged
 	Condition     isCondition_Condition `protobuf_oneof:"condition"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -350,6 +351,15 @@ func (x *Condition) GetEffectUnchangedSince() string {
 	return ""
 }
 
+func (x *Condition) GetAccessUnchanged() *AccessCondition {
+	if x != nil {
+		if x, ok := x.Condition.(*Condition_AccessUnchanged); ok {
+			return x.AccessUnchanged
+		}
+	}
+	return nil
+}
+
 type isCondition_Condition interface {
 	isCondition_Condition()
 }
@@ -360,7 +370,8 @@ type Condition_UnchangedSince struct {
 	// permission, role, group or key that it changes or grants, the access of a principal whose
 	// grants or memberships it changes, the parents or closed state of a resource that it links,
 	// unlinks, closes or opens, or a display name that it changes. A split counts as a change of
-	// the old permission too.
+	// the old permission too. A grant of a role or permission conflicts with its deletion or rename,
+	// but not with another update of it.
 	UnchangedSince string `protobuf:"bytes,1,opt,name=unchanged_since,json=unchangedSince,proto3,oneof"`
 }
 
@@ -385,6 +396,11 @@ type Condition_EffectUnchangedSince struct {
 	EffectUnchangedSince string `protobuf:"bytes,4,opt,name=effect_unchanged_since,json=effectUnchangedSince,proto3,oneof"`
 }
 
+type Condition_AccessUnchanged struct {
+	// Nothing may have changed who has access to a resource, whatever the transaction touches.
+	AccessUnchanged *AccessCondition `protobuf:"bytes,5,opt,name=access_unchanged,json=accessUnchanged,proto3,oneof"`
+}
+
 func (*Condition_UnchangedSince) isCondition_Condition() {}
 
 func (*Condition_GrantExists) isCondition_Condition() {}
@@ -392,6 +408,83 @@ func (*Condition_GrantExists) isCondition_Condition() {}
 func (*Condition_GrantMissing) isCondition_Condition() {}
 
 func (*Condition_EffectUnchangedSince) isCondition_Condition() {}
+
+func (*Condition_AccessUnchanged) isCondition_Condition() {}
+
+// AccessCondition identifies a list of holders that must still be current. It fails after a change
+// of a grant, link, stop or closed resource that applies there, or of a group, role, permission or
+// principal that these grants reach. It requires the admin permissions of ListHolders.
+type AccessCondition struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The revision token of the list.
+	Since string `protobuf:"bytes,1,opt,name=since,proto3" json:"since,omitempty"`
+	// The resource, in the project of the call.
+	ResourceUri string `protobuf:"bytes,2,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// Whether the list included the resources below it.
+	IncludeBelow bool `protobuf:"varint,3,opt,name=include_below,json=includeBelow,proto3" json:"include_below,omitempty"`
+	// The parents that were sent with the request for the list.
+	Parents       []*v11.Link `protobuf:"bytes,4,rep,name=parents,proto3" json:"parents,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AccessCondition) Reset() {
+	*x = AccessCondition{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AccessCondition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AccessCondition) ProtoMessage() {}
+
+func (x *AccessCondition) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AccessCondition.ProtoReflect.Descriptor instead.
+func (*AccessCondition) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *AccessCondition) GetSince() string {
+	if x != nil {
+		return x.Since
+	}
+	return ""
+}
+
+func (x *AccessCondition) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *AccessCondition) GetIncludeBelow() bool {
+	if x != nil {
+		return x.IncludeBelow
+	}
+	return false
+}
+
+func (x *AccessCondition) GetParents() []*v11.Link {
+	if x != nil {
+		return x.Parents
+	}
+	return nil
+}
 
 // GrantCondition identifies a direct grant to a principal on exactly one resource.
 type GrantCondition struct {
@@ -413,7 +506,7 @@ type GrantCondition struct {
 
 func (x *GrantCondition) Reset() {
 	*x = GrantCondition{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[3]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -425,7 +518,7 @@ func (x *GrantCondition) String() string {
 func (*GrantCondition) ProtoMessage() {}
 
 func (x *GrantCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[3]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -438,7 +531,7 @@ func (x *GrantCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantCondition.ProtoReflect.Descriptor instead.
 func (*GrantCondition) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{3}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *GrantCondition) GetProjectName() string {
@@ -523,6 +616,7 @@ type Change struct {
 	//	*Change_SetPrincipalName
 	//	*Change_CreateBackupKey
 	//	*Change_UpdateDeployment
+	//	*Change_SignReview
 	Change isChange_Change `protobuf_oneof:"change"`
 	// The expiry of what the change grants or creates: a time, such as 2027-01-05T17:00, or a
 	// duration (TTL), such as 8h or 14d. A date without a time includes that whole day. A time
@@ -538,7 +632,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[4]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -550,7 +644,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[4]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -563,7 +657,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{4}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Change) GetChange() isChange_Change {
@@ -924,6 +1018,15 @@ func (x *Change) GetUpdateDeployment() *UpdateDeploymentRequest {
 	return nil
 }
 
+func (x *Change) GetSignReview() *v12.SignReviewRequest {
+	if x != nil {
+		if x, ok := x.Change.(*Change_SignReview); ok {
+			return x.SignReview
+		}
+	}
+	return nil
+}
+
 func (x *Change) GetUntil() string {
 	if x != nil && x.Until != nil {
 		return *x.Until
@@ -1131,6 +1234,11 @@ type Change_UpdateDeployment struct {
 	UpdateDeployment *UpdateDeploymentRequest `protobuf:"bytes,40,opt,name=update_deployment,json=updateDeployment,proto3,oneof"`
 }
 
+type Change_SignReview struct {
+	// Record an access review, atomically with the removals that it has decided.
+	SignReview *v12.SignReviewRequest `protobuf:"bytes,41,opt,name=sign_review,json=signReview,proto3,oneof"`
+}
+
 func (*Change_CreatePermission) isChange_Change() {}
 
 func (*Change_UpdatePermission) isChange_Change() {}
@@ -1209,6 +1317,8 @@ func (*Change_CreateBackupKey) isChange_Change() {}
 
 func (*Change_UpdateDeployment) isChange_Change() {}
 
+func (*Change_SignReview) isChange_Change() {}
+
 // ApplyResponse contains the results of a transaction.
 type ApplyResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1236,7 +1346,7 @@ type ApplyResponse struct {
 
 func (x *ApplyResponse) Reset() {
 	*x = ApplyResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[5]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1248,7 +1358,7 @@ func (x *ApplyResponse) String() string {
 func (*ApplyResponse) ProtoMessage() {}
 
 func (x *ApplyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[5]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1261,7 +1371,7 @@ func (x *ApplyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyResponse.ProtoReflect.Descriptor instead.
 func (*ApplyResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{5}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ApplyResponse) GetResults() []*Result {
@@ -1328,7 +1438,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1340,7 +1450,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1353,7 +1463,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{6}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Rejection) GetChange() int32 {
@@ -1447,7 +1557,7 @@ type Effect struct {
 
 func (x *Effect) Reset() {
 	*x = Effect{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1459,7 +1569,7 @@ func (x *Effect) String() string {
 func (*Effect) ProtoMessage() {}
 
 func (x *Effect) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1472,7 +1582,7 @@ func (x *Effect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Effect.ProtoReflect.Descriptor instead.
 func (*Effect) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{7}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Effect) GetGaining() int64 {
@@ -1655,7 +1765,7 @@ type RoleDifference struct {
 
 func (x *RoleDifference) Reset() {
 	*x = RoleDifference{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1667,7 +1777,7 @@ func (x *RoleDifference) String() string {
 func (*RoleDifference) ProtoMessage() {}
 
 func (x *RoleDifference) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1680,7 +1790,7 @@ func (x *RoleDifference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoleDifference.ProtoReflect.Descriptor instead.
 func (*RoleDifference) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{8}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RoleDifference) GetRole() string {
@@ -1758,7 +1868,7 @@ type TooLargeToUndo struct {
 
 func (x *TooLargeToUndo) Reset() {
 	*x = TooLargeToUndo{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1770,7 +1880,7 @@ func (x *TooLargeToUndo) String() string {
 func (*TooLargeToUndo) ProtoMessage() {}
 
 func (x *TooLargeToUndo) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1783,7 +1893,7 @@ func (x *TooLargeToUndo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TooLargeToUndo.ProtoReflect.Descriptor instead.
 func (*TooLargeToUndo) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{9}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TooLargeToUndo) GetHistoryMaxBytes() int64 {
@@ -1857,7 +1967,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1869,7 +1979,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1882,7 +1992,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{10}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Difference) GetPrincipalId() string {
@@ -2028,6 +2138,7 @@ type Result struct {
 	//	*Result_SetPrincipalName
 	//	*Result_CreateBackupKey
 	//	*Result_UpdateDeployment
+	//	*Result_SignReview
 	Result        isResult_Result `protobuf_oneof:"result"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2035,7 +2146,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2047,7 +2158,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2060,7 +2171,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{11}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Result) GetResult() isResult_Result {
@@ -2412,6 +2523,15 @@ func (x *Result) GetUpdateDeployment() *UpdateDeploymentResponse {
 	return nil
 }
 
+func (x *Result) GetSignReview() *v12.SignReviewResponse {
+	if x != nil {
+		if x, ok := x.Result.(*Result_SignReview); ok {
+			return x.SignReview
+		}
+	}
+	return nil
+}
+
 type isResult_Result interface {
 	isResult_Result()
 }
@@ -2606,6 +2726,11 @@ type Result_UpdateDeployment struct {
 	UpdateDeployment *UpdateDeploymentResponse `protobuf:"bytes,40,opt,name=update_deployment,json=updateDeployment,proto3,oneof"`
 }
 
+type Result_SignReview struct {
+	// The review was recorded.
+	SignReview *v12.SignReviewResponse `protobuf:"bytes,41,opt,name=sign_review,json=signReview,proto3,oneof"`
+}
+
 func (*Result_CreatePermission) isResult_Result() {}
 
 func (*Result_UpdatePermission) isResult_Result() {}
@@ -2682,6 +2807,8 @@ func (*Result_CreateBackupKey) isResult_Result() {}
 
 func (*Result_UpdateDeployment) isResult_Result() {}
 
+func (*Result_SignReview) isResult_Result() {}
+
 // RemovePrincipalRequest identifies the principal to remove.
 type RemovePrincipalRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2704,7 +2831,7 @@ type RemovePrincipalRequest struct {
 
 func (x *RemovePrincipalRequest) Reset() {
 	*x = RemovePrincipalRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2716,7 +2843,7 @@ func (x *RemovePrincipalRequest) String() string {
 func (*RemovePrincipalRequest) ProtoMessage() {}
 
 func (x *RemovePrincipalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2729,7 +2856,7 @@ func (x *RemovePrincipalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePrincipalRequest.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{12}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RemovePrincipalRequest) GetProjectName() string {
@@ -2784,7 +2911,7 @@ type RemovePrincipalResponse struct {
 
 func (x *RemovePrincipalResponse) Reset() {
 	*x = RemovePrincipalResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2796,7 +2923,7 @@ func (x *RemovePrincipalResponse) String() string {
 func (*RemovePrincipalResponse) ProtoMessage() {}
 
 func (x *RemovePrincipalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2809,7 +2936,7 @@ func (x *RemovePrincipalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePrincipalResponse.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{13}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RemovePrincipalResponse) GetRemoved() int32 {
@@ -2863,7 +2990,7 @@ type RemovePrincipalFromResourceRequest struct {
 
 func (x *RemovePrincipalFromResourceRequest) Reset() {
 	*x = RemovePrincipalFromResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2875,7 +3002,7 @@ func (x *RemovePrincipalFromResourceRequest) String() string {
 func (*RemovePrincipalFromResourceRequest) ProtoMessage() {}
 
 func (x *RemovePrincipalFromResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2888,7 +3015,7 @@ func (x *RemovePrincipalFromResourceRequest) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use RemovePrincipalFromResourceRequest.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalFromResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{14}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RemovePrincipalFromResourceRequest) GetProjectName() string {
@@ -2950,7 +3077,7 @@ type RemovePrincipalFromResourceResponse struct {
 
 func (x *RemovePrincipalFromResourceResponse) Reset() {
 	*x = RemovePrincipalFromResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2962,7 +3089,7 @@ func (x *RemovePrincipalFromResourceResponse) String() string {
 func (*RemovePrincipalFromResourceResponse) ProtoMessage() {}
 
 func (x *RemovePrincipalFromResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2975,7 +3102,7 @@ func (x *RemovePrincipalFromResourceResponse) ProtoReflect() protoreflect.Messag
 
 // Deprecated: Use RemovePrincipalFromResourceResponse.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalFromResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{15}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RemovePrincipalFromResourceResponse) GetRemoved() int32 {
@@ -3030,7 +3157,7 @@ type RemoveResourceRequest struct {
 
 func (x *RemoveResourceRequest) Reset() {
 	*x = RemoveResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3042,7 +3169,7 @@ func (x *RemoveResourceRequest) String() string {
 func (*RemoveResourceRequest) ProtoMessage() {}
 
 func (x *RemoveResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3055,7 +3182,7 @@ func (x *RemoveResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResourceRequest.ProtoReflect.Descriptor instead.
 func (*RemoveResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{16}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RemoveResourceRequest) GetProjectName() string {
@@ -3128,7 +3255,7 @@ type RemoveResourceResponse struct {
 
 func (x *RemoveResourceResponse) Reset() {
 	*x = RemoveResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3140,7 +3267,7 @@ func (x *RemoveResourceResponse) String() string {
 func (*RemoveResourceResponse) ProtoMessage() {}
 
 func (x *RemoveResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3153,7 +3280,7 @@ func (x *RemoveResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResourceResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{17}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RemoveResourceResponse) GetRemoved() int32 {
@@ -3242,7 +3369,7 @@ type MoveResourceRequest struct {
 
 func (x *MoveResourceRequest) Reset() {
 	*x = MoveResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3254,7 +3381,7 @@ func (x *MoveResourceRequest) String() string {
 func (*MoveResourceRequest) ProtoMessage() {}
 
 func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3267,7 +3394,7 @@ func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveResourceRequest.ProtoReflect.Descriptor instead.
 func (*MoveResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{18}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *MoveResourceRequest) GetProjectName() string {
@@ -3329,7 +3456,7 @@ type MoveResourceResponse struct {
 
 func (x *MoveResourceResponse) Reset() {
 	*x = MoveResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3341,7 +3468,7 @@ func (x *MoveResourceResponse) String() string {
 func (*MoveResourceResponse) ProtoMessage() {}
 
 func (x *MoveResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3354,7 +3481,7 @@ func (x *MoveResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveResourceResponse.ProtoReflect.Descriptor instead.
 func (*MoveResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{19}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *MoveResourceResponse) GetMoved() int32 {
@@ -3402,7 +3529,7 @@ type CloseResourceRequest struct {
 
 func (x *CloseResourceRequest) Reset() {
 	*x = CloseResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3414,7 +3541,7 @@ func (x *CloseResourceRequest) String() string {
 func (*CloseResourceRequest) ProtoMessage() {}
 
 func (x *CloseResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3427,7 +3554,7 @@ func (x *CloseResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseResourceRequest.ProtoReflect.Descriptor instead.
 func (*CloseResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{20}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CloseResourceRequest) GetProjectName() string {
@@ -3471,7 +3598,7 @@ type CloseResourceResponse struct {
 
 func (x *CloseResourceResponse) Reset() {
 	*x = CloseResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3483,7 +3610,7 @@ func (x *CloseResourceResponse) String() string {
 func (*CloseResourceResponse) ProtoMessage() {}
 
 func (x *CloseResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3496,7 +3623,7 @@ func (x *CloseResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseResourceResponse.ProtoReflect.Descriptor instead.
 func (*CloseResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{21}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CloseResourceResponse) GetChanged() bool {
@@ -3530,7 +3657,7 @@ type OpenResourceRequest struct {
 
 func (x *OpenResourceRequest) Reset() {
 	*x = OpenResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3542,7 +3669,7 @@ func (x *OpenResourceRequest) String() string {
 func (*OpenResourceRequest) ProtoMessage() {}
 
 func (x *OpenResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3555,7 +3682,7 @@ func (x *OpenResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResourceRequest.ProtoReflect.Descriptor instead.
 func (*OpenResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{22}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *OpenResourceRequest) GetProjectName() string {
@@ -3601,7 +3728,7 @@ type OpenResourceResponse struct {
 
 func (x *OpenResourceResponse) Reset() {
 	*x = OpenResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3613,7 +3740,7 @@ func (x *OpenResourceResponse) String() string {
 func (*OpenResourceResponse) ProtoMessage() {}
 
 func (x *OpenResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3626,7 +3753,7 @@ func (x *OpenResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResourceResponse.ProtoReflect.Descriptor instead.
 func (*OpenResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{23}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *OpenResourceResponse) GetChanged() bool {
@@ -3698,7 +3825,7 @@ type UndoRequest struct {
 
 func (x *UndoRequest) Reset() {
 	*x = UndoRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3710,7 +3837,7 @@ func (x *UndoRequest) String() string {
 func (*UndoRequest) ProtoMessage() {}
 
 func (x *UndoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3723,7 +3850,7 @@ func (x *UndoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoRequest.ProtoReflect.Descriptor instead.
 func (*UndoRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{24}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *UndoRequest) GetProjectName() string {
@@ -3852,7 +3979,7 @@ type UndoResponse struct {
 
 func (x *UndoResponse) Reset() {
 	*x = UndoResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3864,7 +3991,7 @@ func (x *UndoResponse) String() string {
 func (*UndoResponse) ProtoMessage() {}
 
 func (x *UndoResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3877,7 +4004,7 @@ func (x *UndoResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoResponse.ProtoReflect.Descriptor instead.
 func (*UndoResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{25}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *UndoResponse) GetUndone() []*v14.Event {
@@ -3973,7 +4100,7 @@ type Conflict struct {
 
 func (x *Conflict) Reset() {
 	*x = Conflict{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3985,7 +4112,7 @@ func (x *Conflict) String() string {
 func (*Conflict) ProtoMessage() {}
 
 func (x *Conflict) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3998,7 +4125,7 @@ func (x *Conflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conflict.ProtoReflect.Descriptor instead.
 func (*Conflict) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{26}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Conflict) GetRevision() uint64 {
@@ -4046,7 +4173,7 @@ type UndeleteRequest struct {
 
 func (x *UndeleteRequest) Reset() {
 	*x = UndeleteRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4058,7 +4185,7 @@ func (x *UndeleteRequest) String() string {
 func (*UndeleteRequest) ProtoMessage() {}
 
 func (x *UndeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4071,7 +4198,7 @@ func (x *UndeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndeleteRequest.ProtoReflect.Descriptor instead.
 func (*UndeleteRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *UndeleteRequest) GetProjectName() string {
@@ -4115,7 +4242,7 @@ type UndeleteResponse struct {
 
 func (x *UndeleteResponse) Reset() {
 	*x = UndeleteResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4127,7 +4254,7 @@ func (x *UndeleteResponse) String() string {
 func (*UndeleteResponse) ProtoMessage() {}
 
 func (x *UndeleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4140,7 +4267,7 @@ func (x *UndeleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndeleteResponse.ProtoReflect.Descriptor instead.
 func (*UndeleteResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *UndeleteResponse) GetToken() string {
@@ -4207,7 +4334,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4219,7 +4346,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4232,7 +4359,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ExportRequest) GetProjectName() string {
@@ -4360,7 +4487,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4372,7 +4499,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4385,7 +4512,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ExportResponse) GetRows() []*Row {
@@ -4477,7 +4604,7 @@ type Restrictions struct {
 
 func (x *Restrictions) Reset() {
 	*x = Restrictions{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4489,7 +4616,7 @@ func (x *Restrictions) String() string {
 func (*Restrictions) ProtoMessage() {}
 
 func (x *Restrictions) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4502,7 +4629,7 @@ func (x *Restrictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restrictions.ProtoReflect.Descriptor instead.
 func (*Restrictions) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{31}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Restrictions) GetClosedResources() []string {
@@ -4572,7 +4699,7 @@ type ImportRequest struct {
 
 func (x *ImportRequest) Reset() {
 	*x = ImportRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4584,7 +4711,7 @@ func (x *ImportRequest) String() string {
 func (*ImportRequest) ProtoMessage() {}
 
 func (x *ImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4597,7 +4724,7 @@ func (x *ImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRequest.ProtoReflect.Descriptor instead.
 func (*ImportRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ImportRequest) GetProjectName() string {
@@ -4662,7 +4789,7 @@ type ImportResponse struct {
 
 func (x *ImportResponse) Reset() {
 	*x = ImportResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4674,7 +4801,7 @@ func (x *ImportResponse) String() string {
 func (*ImportResponse) ProtoMessage() {}
 
 func (x *ImportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4687,7 +4814,7 @@ func (x *ImportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportResponse.ProtoReflect.Descriptor instead.
 func (*ImportResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{33}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ImportResponse) GetRows() int32 {
@@ -4757,7 +4884,7 @@ type Line struct {
 
 func (x *Line) Reset() {
 	*x = Line{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4769,7 +4896,7 @@ func (x *Line) String() string {
 func (*Line) ProtoMessage() {}
 
 func (x *Line) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4782,7 +4909,7 @@ func (x *Line) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Line.ProtoReflect.Descriptor instead.
 func (*Line) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{34}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Line) GetPrincipal() string {
@@ -4894,7 +5021,7 @@ type Definitions struct {
 
 func (x *Definitions) Reset() {
 	*x = Definitions{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4906,7 +5033,7 @@ func (x *Definitions) String() string {
 func (*Definitions) ProtoMessage() {}
 
 func (x *Definitions) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4919,7 +5046,7 @@ func (x *Definitions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definitions.ProtoReflect.Descriptor instead.
 func (*Definitions) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{35}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Definitions) GetPermissions() []*v11.CreatePermissionRequest {
@@ -5019,7 +5146,7 @@ type NamedResource struct {
 
 func (x *NamedResource) Reset() {
 	*x = NamedResource{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5031,7 +5158,7 @@ func (x *NamedResource) String() string {
 func (*NamedResource) ProtoMessage() {}
 
 func (x *NamedResource) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5044,7 +5171,7 @@ func (x *NamedResource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedResource.ProtoReflect.Descriptor instead.
 func (*NamedResource) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{36}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *NamedResource) GetResourceUri() string {
@@ -5076,7 +5203,7 @@ type ScopedRoleDefinition struct {
 
 func (x *ScopedRoleDefinition) Reset() {
 	*x = ScopedRoleDefinition{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5088,7 +5215,7 @@ func (x *ScopedRoleDefinition) String() string {
 func (*ScopedRoleDefinition) ProtoMessage() {}
 
 func (x *ScopedRoleDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5101,7 +5228,7 @@ func (x *ScopedRoleDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScopedRoleDefinition.ProtoReflect.Descriptor instead.
 func (*ScopedRoleDefinition) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{37}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ScopedRoleDefinition) GetRole() *v11.CreateRoleRequest {
@@ -5138,7 +5265,7 @@ type ScopedGroupDefinition struct {
 
 func (x *ScopedGroupDefinition) Reset() {
 	*x = ScopedGroupDefinition{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5150,7 +5277,7 @@ func (x *ScopedGroupDefinition) String() string {
 func (*ScopedGroupDefinition) ProtoMessage() {}
 
 func (x *ScopedGroupDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5163,7 +5290,7 @@ func (x *ScopedGroupDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScopedGroupDefinition.ProtoReflect.Descriptor instead.
 func (*ScopedGroupDefinition) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{38}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ScopedGroupDefinition) GetGroup() *v12.CreateGroupRequest {
@@ -5193,7 +5320,7 @@ type ConditionalRole struct {
 
 func (x *ConditionalRole) Reset() {
 	*x = ConditionalRole{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5205,7 +5332,7 @@ func (x *ConditionalRole) String() string {
 func (*ConditionalRole) ProtoMessage() {}
 
 func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5218,7 +5345,7 @@ func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConditionalRole.ProtoReflect.Descriptor instead.
 func (*ConditionalRole) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{39}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ConditionalRole) GetRole() *v11.CreateRoleRequest {
@@ -5268,7 +5395,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5280,7 +5407,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5293,7 +5420,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{40}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Row) GetPrincipalId() string {
@@ -5387,7 +5514,7 @@ type LinkResourceRequest struct {
 
 func (x *LinkResourceRequest) Reset() {
 	*x = LinkResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5399,7 +5526,7 @@ func (x *LinkResourceRequest) String() string {
 func (*LinkResourceRequest) ProtoMessage() {}
 
 func (x *LinkResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5412,7 +5539,7 @@ func (x *LinkResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkResourceRequest.ProtoReflect.Descriptor instead.
 func (*LinkResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{41}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *LinkResourceRequest) GetProjectName() string {
@@ -5474,7 +5601,7 @@ type LinkResourceResponse struct {
 
 func (x *LinkResourceResponse) Reset() {
 	*x = LinkResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5486,7 +5613,7 @@ func (x *LinkResourceResponse) String() string {
 func (*LinkResourceResponse) ProtoMessage() {}
 
 func (x *LinkResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5499,7 +5626,7 @@ func (x *LinkResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkResourceResponse.ProtoReflect.Descriptor instead.
 func (*LinkResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{42}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *LinkResourceResponse) GetChanged() bool {
@@ -5549,7 +5676,7 @@ type UnlinkResourceRequest struct {
 
 func (x *UnlinkResourceRequest) Reset() {
 	*x = UnlinkResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5561,7 +5688,7 @@ func (x *UnlinkResourceRequest) String() string {
 func (*UnlinkResourceRequest) ProtoMessage() {}
 
 func (x *UnlinkResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5574,7 +5701,7 @@ func (x *UnlinkResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlinkResourceRequest.ProtoReflect.Descriptor instead.
 func (*UnlinkResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{43}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *UnlinkResourceRequest) GetProjectName() string {
@@ -5627,7 +5754,7 @@ type UnlinkResourceResponse struct {
 
 func (x *UnlinkResourceResponse) Reset() {
 	*x = UnlinkResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5639,7 +5766,7 @@ func (x *UnlinkResourceResponse) String() string {
 func (*UnlinkResourceResponse) ProtoMessage() {}
 
 func (x *UnlinkResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5652,7 +5779,7 @@ func (x *UnlinkResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlinkResourceResponse.ProtoReflect.Descriptor instead.
 func (*UnlinkResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{44}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *UnlinkResourceResponse) GetChanged() bool {
@@ -5697,7 +5824,7 @@ type SetDisplayNameRequest struct {
 
 func (x *SetDisplayNameRequest) Reset() {
 	*x = SetDisplayNameRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5709,7 +5836,7 @@ func (x *SetDisplayNameRequest) String() string {
 func (*SetDisplayNameRequest) ProtoMessage() {}
 
 func (x *SetDisplayNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5722,7 +5849,7 @@ func (x *SetDisplayNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDisplayNameRequest.ProtoReflect.Descriptor instead.
 func (*SetDisplayNameRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{45}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SetDisplayNameRequest) GetProjectName() string {
@@ -5775,7 +5902,7 @@ type SetDisplayNameResponse struct {
 
 func (x *SetDisplayNameResponse) Reset() {
 	*x = SetDisplayNameResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5787,7 +5914,7 @@ func (x *SetDisplayNameResponse) String() string {
 func (*SetDisplayNameResponse) ProtoMessage() {}
 
 func (x *SetDisplayNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5800,7 +5927,7 @@ func (x *SetDisplayNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDisplayNameResponse.ProtoReflect.Descriptor instead.
 func (*SetDisplayNameResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{46}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SetDisplayNameResponse) GetChanged() bool {
@@ -5841,7 +5968,7 @@ type GetCursorRequest struct {
 
 func (x *GetCursorRequest) Reset() {
 	*x = GetCursorRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5853,7 +5980,7 @@ func (x *GetCursorRequest) String() string {
 func (*GetCursorRequest) ProtoMessage() {}
 
 func (x *GetCursorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5866,7 +5993,7 @@ func (x *GetCursorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCursorRequest.ProtoReflect.Descriptor instead.
 func (*GetCursorRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{47}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *GetCursorRequest) GetProjectName() string {
@@ -5910,7 +6037,7 @@ type GetCursorResponse struct {
 
 func (x *GetCursorResponse) Reset() {
 	*x = GetCursorResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5922,7 +6049,7 @@ func (x *GetCursorResponse) String() string {
 func (*GetCursorResponse) ProtoMessage() {}
 
 func (x *GetCursorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5935,7 +6062,7 @@ func (x *GetCursorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCursorResponse.ProtoReflect.Descriptor instead.
 func (*GetCursorResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{48}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *GetCursorResponse) GetValue() string {
@@ -5969,7 +6096,7 @@ type SetCursorRequest struct {
 
 func (x *SetCursorRequest) Reset() {
 	*x = SetCursorRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5981,7 +6108,7 @@ func (x *SetCursorRequest) String() string {
 func (*SetCursorRequest) ProtoMessage() {}
 
 func (x *SetCursorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5994,7 +6121,7 @@ func (x *SetCursorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetCursorRequest.ProtoReflect.Descriptor instead.
 func (*SetCursorRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{49}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SetCursorRequest) GetProjectName() string {
@@ -6036,7 +6163,7 @@ type SetCursorResponse struct {
 
 func (x *SetCursorResponse) Reset() {
 	*x = SetCursorResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6048,7 +6175,7 @@ func (x *SetCursorResponse) String() string {
 func (*SetCursorResponse) ProtoMessage() {}
 
 func (x *SetCursorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6061,7 +6188,7 @@ func (x *SetCursorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetCursorResponse.ProtoReflect.Descriptor instead.
 func (*SetCursorResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{50}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SetCursorResponse) GetToken() string {
@@ -6086,7 +6213,7 @@ type ApplySequenceRequest struct {
 
 func (x *ApplySequenceRequest) Reset() {
 	*x = ApplySequenceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6098,7 +6225,7 @@ func (x *ApplySequenceRequest) String() string {
 func (*ApplySequenceRequest) ProtoMessage() {}
 
 func (x *ApplySequenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6111,7 +6238,7 @@ func (x *ApplySequenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplySequenceRequest.ProtoReflect.Descriptor instead.
 func (*ApplySequenceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{51}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ApplySequenceRequest) GetProjectName() string {
@@ -6141,7 +6268,7 @@ type ApplySequenceResponse struct {
 
 func (x *ApplySequenceResponse) Reset() {
 	*x = ApplySequenceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6153,7 +6280,7 @@ func (x *ApplySequenceResponse) String() string {
 func (*ApplySequenceResponse) ProtoMessage() {}
 
 func (x *ApplySequenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6166,7 +6293,7 @@ func (x *ApplySequenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplySequenceResponse.ProtoReflect.Descriptor instead.
 func (*ApplySequenceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{52}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ApplySequenceResponse) GetResponses() []*ApplyResponse {
@@ -6203,7 +6330,7 @@ type SetPrincipalNameRequest struct {
 
 func (x *SetPrincipalNameRequest) Reset() {
 	*x = SetPrincipalNameRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[53]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6215,7 +6342,7 @@ func (x *SetPrincipalNameRequest) String() string {
 func (*SetPrincipalNameRequest) ProtoMessage() {}
 
 func (x *SetPrincipalNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[53]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6228,7 +6355,7 @@ func (x *SetPrincipalNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPrincipalNameRequest.ProtoReflect.Descriptor instead.
 func (*SetPrincipalNameRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{53}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SetPrincipalNameRequest) GetProjectName() string {
@@ -6281,7 +6408,7 @@ type SetPrincipalNameResponse struct {
 
 func (x *SetPrincipalNameResponse) Reset() {
 	*x = SetPrincipalNameResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[54]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6293,7 +6420,7 @@ func (x *SetPrincipalNameResponse) String() string {
 func (*SetPrincipalNameResponse) ProtoMessage() {}
 
 func (x *SetPrincipalNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[54]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6306,7 +6433,7 @@ func (x *SetPrincipalNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPrincipalNameResponse.ProtoReflect.Descriptor instead.
 func (*SetPrincipalNameResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{54}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SetPrincipalNameResponse) GetChanged() bool {
@@ -6345,7 +6472,7 @@ type ListDeploymentsRequest struct {
 
 func (x *ListDeploymentsRequest) Reset() {
 	*x = ListDeploymentsRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[55]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6357,7 +6484,7 @@ func (x *ListDeploymentsRequest) String() string {
 func (*ListDeploymentsRequest) ProtoMessage() {}
 
 func (x *ListDeploymentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[55]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6370,7 +6497,7 @@ func (x *ListDeploymentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeploymentsRequest.ProtoReflect.Descriptor instead.
 func (*ListDeploymentsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{55}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ListDeploymentsRequest) GetProjectName() string {
@@ -6407,7 +6534,7 @@ type ListDeploymentsResponse struct {
 
 func (x *ListDeploymentsResponse) Reset() {
 	*x = ListDeploymentsResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[56]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6419,7 +6546,7 @@ func (x *ListDeploymentsResponse) String() string {
 func (*ListDeploymentsResponse) ProtoMessage() {}
 
 func (x *ListDeploymentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[56]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6432,7 +6559,7 @@ func (x *ListDeploymentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeploymentsResponse.ProtoReflect.Descriptor instead.
 func (*ListDeploymentsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{56}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ListDeploymentsResponse) GetDeployments() []*Deployment {
@@ -6480,7 +6607,7 @@ type Deployment struct {
 
 func (x *Deployment) Reset() {
 	*x = Deployment{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[57]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6492,7 +6619,7 @@ func (x *Deployment) String() string {
 func (*Deployment) ProtoMessage() {}
 
 func (x *Deployment) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[57]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6505,7 +6632,7 @@ func (x *Deployment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deployment.ProtoReflect.Descriptor instead.
 func (*Deployment) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{57}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Deployment) GetName() string {
@@ -6600,7 +6727,7 @@ type DeploymentVersion struct {
 
 func (x *DeploymentVersion) Reset() {
 	*x = DeploymentVersion{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[58]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6612,7 +6739,7 @@ func (x *DeploymentVersion) String() string {
 func (*DeploymentVersion) ProtoMessage() {}
 
 func (x *DeploymentVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[58]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6625,7 +6752,7 @@ func (x *DeploymentVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeploymentVersion.ProtoReflect.Descriptor instead.
 func (*DeploymentVersion) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{58}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *DeploymentVersion) GetPolicyDigest() string {
@@ -6679,7 +6806,7 @@ type Declaration struct {
 
 func (x *Declaration) Reset() {
 	*x = Declaration{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[59]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6691,7 +6818,7 @@ func (x *Declaration) String() string {
 func (*Declaration) ProtoMessage() {}
 
 func (x *Declaration) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[59]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6704,7 +6831,7 @@ func (x *Declaration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Declaration.ProtoReflect.Descriptor instead.
 func (*Declaration) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{59}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Declaration) GetKind() string {
@@ -6775,7 +6902,7 @@ type ListDeclarationsRequest struct {
 
 func (x *ListDeclarationsRequest) Reset() {
 	*x = ListDeclarationsRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[60]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6787,7 +6914,7 @@ func (x *ListDeclarationsRequest) String() string {
 func (*ListDeclarationsRequest) ProtoMessage() {}
 
 func (x *ListDeclarationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[60]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6800,7 +6927,7 @@ func (x *ListDeclarationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeclarationsRequest.ProtoReflect.Descriptor instead.
 func (*ListDeclarationsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{60}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListDeclarationsRequest) GetProjectName() string {
@@ -6853,7 +6980,7 @@ type ListDeclarationsResponse struct {
 
 func (x *ListDeclarationsResponse) Reset() {
 	*x = ListDeclarationsResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[61]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6865,7 +6992,7 @@ func (x *ListDeclarationsResponse) String() string {
 func (*ListDeclarationsResponse) ProtoMessage() {}
 
 func (x *ListDeclarationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[61]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6878,7 +7005,7 @@ func (x *ListDeclarationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeclarationsResponse.ProtoReflect.Descriptor instead.
 func (*ListDeclarationsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{61}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ListDeclarationsResponse) GetDeclarations() []*Declaration {
@@ -6924,7 +7051,7 @@ type UpdateDeploymentRequest struct {
 
 func (x *UpdateDeploymentRequest) Reset() {
 	*x = UpdateDeploymentRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[62]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6936,7 +7063,7 @@ func (x *UpdateDeploymentRequest) String() string {
 func (*UpdateDeploymentRequest) ProtoMessage() {}
 
 func (x *UpdateDeploymentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[62]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6949,7 +7076,7 @@ func (x *UpdateDeploymentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateDeploymentRequest.ProtoReflect.Descriptor instead.
 func (*UpdateDeploymentRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{62}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *UpdateDeploymentRequest) GetProjectName() string {
@@ -7005,7 +7132,7 @@ type UpdateDeploymentResponse struct {
 
 func (x *UpdateDeploymentResponse) Reset() {
 	*x = UpdateDeploymentResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[63]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7017,7 +7144,7 @@ func (x *UpdateDeploymentResponse) String() string {
 func (*UpdateDeploymentResponse) ProtoMessage() {}
 
 func (x *UpdateDeploymentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[63]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7030,7 +7157,7 @@ func (x *UpdateDeploymentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateDeploymentResponse.ProtoReflect.Descriptor instead.
 func (*UpdateDeploymentResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{63}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *UpdateDeploymentResponse) GetToken() string {
@@ -7076,19 +7203,25 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\fresource_uri\x18\x03 \x01(\tR\vresourceUri\x12\x14\n" +
 	"\x05below\x18\x04 \x01(\bR\x05below\x12\x19\n" +
 	"\x05until\x18\x05 \x01(\tH\x00R\x05until\x88\x01\x01B\b\n" +
-	"\x06_until\"\xff\x01\n" +
+	"\x06_until\"\xc9\x02\n" +
 	"\tCondition\x12)\n" +
 	"\x0funchanged_since\x18\x01 \x01(\tH\x00R\x0eunchangedSince\x12?\n" +
 	"\fgrant_exists\x18\x02 \x01(\v2\x1a.changes.v1.GrantConditionH\x00R\vgrantExists\x12A\n" +
 	"\rgrant_missing\x18\x03 \x01(\v2\x1a.changes.v1.GrantConditionH\x00R\fgrantMissing\x126\n" +
-	"\x16effect_unchanged_since\x18\x04 \x01(\tH\x00R\x14effectUnchangedSinceB\v\n" +
-	"\tcondition\"\xb1\x01\n" +
+	"\x16effect_unchanged_since\x18\x04 \x01(\tH\x00R\x14effectUnchangedSince\x12H\n" +
+	"\x10access_unchanged\x18\x05 \x01(\v2\x1b.changes.v1.AccessConditionH\x00R\x0faccessUnchangedB\v\n" +
+	"\tcondition\"\x9f\x01\n" +
+	"\x0fAccessCondition\x12\x14\n" +
+	"\x05since\x18\x01 \x01(\tR\x05since\x12!\n" +
+	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12#\n" +
+	"\rinclude_below\x18\x03 \x01(\bR\fincludeBelow\x12.\n" +
+	"\aparents\x18\x04 \x03(\v2\x14.permissions.v1.LinkR\aparents\"\xb1\x01\n" +
 	"\x0eGrantCondition\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12!\n" +
 	"\fresource_uri\x18\x03 \x01(\tR\vresourceUri\x12 \n" +
 	"\vpermissions\x18\x04 \x03(\tR\vpermissions\x12\x14\n" +
-	"\x05roles\x18\x05 \x03(\tR\x05roles\"\xbf\x18\n" +
+	"\x05roles\x18\x05 \x03(\tR\x05roles\"\x80\x19\n" +
 	"\x06Change\x12V\n" +
 	"\x11create_permission\x18\x01 \x01(\v2'.permissions.v1.CreatePermissionRequestH\x00R\x10createPermission\x12V\n" +
 	"\x11update_permission\x18\x02 \x01(\v2'.permissions.v1.UpdatePermissionRequestH\x00R\x10updatePermission\x12V\n" +
@@ -7135,7 +7268,9 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x12set_resource_types\x18% \x01(\v2\".access.v1.SetResourceTypesRequestH\x00R\x10setResourceTypes\x12S\n" +
 	"\x12set_principal_name\x18& \x01(\v2#.changes.v1.SetPrincipalNameRequestH\x00R\x10setPrincipalName\x12U\n" +
 	"\x11create_backup_key\x18' \x01(\v2'.organisation.v1.CreateBackupKeyRequestH\x00R\x0fcreateBackupKey\x12R\n" +
-	"\x11update_deployment\x18( \x01(\v2#.changes.v1.UpdateDeploymentRequestH\x00R\x10updateDeployment\x12\x19\n" +
+	"\x11update_deployment\x18( \x01(\v2#.changes.v1.UpdateDeploymentRequestH\x00R\x10updateDeployment\x12?\n" +
+	"\vsign_review\x18) \x01(\v2\x1c.access.v1.SignReviewRequestH\x00R\n" +
+	"signReview\x12\x19\n" +
 	"\x05until\x18\x14 \x01(\tH\x01R\x05until\x88\x01\x01B\b\n" +
 	"\x06changeB\b\n" +
 	"\x06_until\"\xe3\x02\n" +
@@ -7243,7 +7378,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\r_gained_untilB\x14\n" +
 	"\x12_unmet_requirementB\f\n" +
 	"\n" +
-	"_path_only\"\x8d\x18\n" +
+	"_path_only\"\xcf\x18\n" +
 	"\x06Result\x12W\n" +
 	"\x11create_permission\x18\x01 \x01(\v2(.permissions.v1.CreatePermissionResponseH\x00R\x10createPermission\x12W\n" +
 	"\x11update_permission\x18\x02 \x01(\v2(.permissions.v1.UpdatePermissionResponseH\x00R\x10updatePermission\x12W\n" +
@@ -7289,7 +7424,9 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x12set_resource_types\x18% \x01(\v2#.access.v1.SetResourceTypesResponseH\x00R\x10setResourceTypes\x12T\n" +
 	"\x12set_principal_name\x18& \x01(\v2$.changes.v1.SetPrincipalNameResponseH\x00R\x10setPrincipalName\x12V\n" +
 	"\x11create_backup_key\x18' \x01(\v2(.organisation.v1.CreateBackupKeyResponseH\x00R\x0fcreateBackupKey\x12S\n" +
-	"\x11update_deployment\x18( \x01(\v2$.changes.v1.UpdateDeploymentResponseH\x00R\x10updateDeploymentB\b\n" +
+	"\x11update_deployment\x18( \x01(\v2$.changes.v1.UpdateDeploymentResponseH\x00R\x10updateDeployment\x12@\n" +
+	"\vsign_review\x18) \x01(\v2\x1d.access.v1.SignReviewResponseH\x00R\n" +
+	"signReviewB\b\n" +
 	"\x06result\"\xb6\x01\n" +
 	"\x16RemovePrincipalRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
@@ -7752,318 +7889,325 @@ func file_proto_changes_v1_changes_service_proto_rawDescGZIP() []byte {
 	return file_proto_changes_v1_changes_service_proto_rawDescData
 }
 
-var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
+var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
 var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*ApplyRequest)(nil),                                        // 0: changes.v1.ApplyRequest
 	(*RevokeAll)(nil),                                           // 1: changes.v1.RevokeAll
 	(*Condition)(nil),                                           // 2: changes.v1.Condition
-	(*GrantCondition)(nil),                                      // 3: changes.v1.GrantCondition
-	(*Change)(nil),                                              // 4: changes.v1.Change
-	(*ApplyResponse)(nil),                                       // 5: changes.v1.ApplyResponse
-	(*Rejection)(nil),                                           // 6: changes.v1.Rejection
-	(*Effect)(nil),                                              // 7: changes.v1.Effect
-	(*RoleDifference)(nil),                                      // 8: changes.v1.RoleDifference
-	(*TooLargeToUndo)(nil),                                      // 9: changes.v1.TooLargeToUndo
-	(*Difference)(nil),                                          // 10: changes.v1.Difference
-	(*Result)(nil),                                              // 11: changes.v1.Result
-	(*RemovePrincipalRequest)(nil),                              // 12: changes.v1.RemovePrincipalRequest
-	(*RemovePrincipalResponse)(nil),                             // 13: changes.v1.RemovePrincipalResponse
-	(*RemovePrincipalFromResourceRequest)(nil),                  // 14: changes.v1.RemovePrincipalFromResourceRequest
-	(*RemovePrincipalFromResourceResponse)(nil),                 // 15: changes.v1.RemovePrincipalFromResourceResponse
-	(*RemoveResourceRequest)(nil),                               // 16: changes.v1.RemoveResourceRequest
-	(*RemoveResourceResponse)(nil),                              // 17: changes.v1.RemoveResourceResponse
-	(*MoveResourceRequest)(nil),                                 // 18: changes.v1.MoveResourceRequest
-	(*MoveResourceResponse)(nil),                                // 19: changes.v1.MoveResourceResponse
-	(*CloseResourceRequest)(nil),                                // 20: changes.v1.CloseResourceRequest
-	(*CloseResourceResponse)(nil),                               // 21: changes.v1.CloseResourceResponse
-	(*OpenResourceRequest)(nil),                                 // 22: changes.v1.OpenResourceRequest
-	(*OpenResourceResponse)(nil),                                // 23: changes.v1.OpenResourceResponse
-	(*UndoRequest)(nil),                                         // 24: changes.v1.UndoRequest
-	(*UndoResponse)(nil),                                        // 25: changes.v1.UndoResponse
-	(*Conflict)(nil),                                            // 26: changes.v1.Conflict
-	(*UndeleteRequest)(nil),                                     // 27: changes.v1.UndeleteRequest
-	(*UndeleteResponse)(nil),                                    // 28: changes.v1.UndeleteResponse
-	(*ExportRequest)(nil),                                       // 29: changes.v1.ExportRequest
-	(*ExportResponse)(nil),                                      // 30: changes.v1.ExportResponse
-	(*Restrictions)(nil),                                        // 31: changes.v1.Restrictions
-	(*ImportRequest)(nil),                                       // 32: changes.v1.ImportRequest
-	(*ImportResponse)(nil),                                      // 33: changes.v1.ImportResponse
-	(*Line)(nil),                                                // 34: changes.v1.Line
-	(*Definitions)(nil),                                         // 35: changes.v1.Definitions
-	(*NamedResource)(nil),                                       // 36: changes.v1.NamedResource
-	(*ScopedRoleDefinition)(nil),                                // 37: changes.v1.ScopedRoleDefinition
-	(*ScopedGroupDefinition)(nil),                               // 38: changes.v1.ScopedGroupDefinition
-	(*ConditionalRole)(nil),                                     // 39: changes.v1.ConditionalRole
-	(*Row)(nil),                                                 // 40: changes.v1.Row
-	(*LinkResourceRequest)(nil),                                 // 41: changes.v1.LinkResourceRequest
-	(*LinkResourceResponse)(nil),                                // 42: changes.v1.LinkResourceResponse
-	(*UnlinkResourceRequest)(nil),                               // 43: changes.v1.UnlinkResourceRequest
-	(*UnlinkResourceResponse)(nil),                              // 44: changes.v1.UnlinkResourceResponse
-	(*SetDisplayNameRequest)(nil),                               // 45: changes.v1.SetDisplayNameRequest
-	(*SetDisplayNameResponse)(nil),                              // 46: changes.v1.SetDisplayNameResponse
-	(*GetCursorRequest)(nil),                                    // 47: changes.v1.GetCursorRequest
-	(*GetCursorResponse)(nil),                                   // 48: changes.v1.GetCursorResponse
-	(*SetCursorRequest)(nil),                                    // 49: changes.v1.SetCursorRequest
-	(*SetCursorResponse)(nil),                                   // 50: changes.v1.SetCursorResponse
-	(*ApplySequenceRequest)(nil),                                // 51: changes.v1.ApplySequenceRequest
-	(*ApplySequenceResponse)(nil),                               // 52: changes.v1.ApplySequenceResponse
-	(*SetPrincipalNameRequest)(nil),                             // 53: changes.v1.SetPrincipalNameRequest
-	(*SetPrincipalNameResponse)(nil),                            // 54: changes.v1.SetPrincipalNameResponse
-	(*ListDeploymentsRequest)(nil),                              // 55: changes.v1.ListDeploymentsRequest
-	(*ListDeploymentsResponse)(nil),                             // 56: changes.v1.ListDeploymentsResponse
-	(*Deployment)(nil),                                          // 57: changes.v1.Deployment
-	(*DeploymentVersion)(nil),                                   // 58: changes.v1.DeploymentVersion
-	(*Declaration)(nil),                                         // 59: changes.v1.Declaration
-	(*ListDeclarationsRequest)(nil),                             // 60: changes.v1.ListDeclarationsRequest
-	(*ListDeclarationsResponse)(nil),                            // 61: changes.v1.ListDeclarationsResponse
-	(*UpdateDeploymentRequest)(nil),                             // 62: changes.v1.UpdateDeploymentRequest
-	(*UpdateDeploymentResponse)(nil),                            // 63: changes.v1.UpdateDeploymentResponse
-	(*v1.PaginationRequest)(nil),                                // 64: pagination.v1.PaginationRequest
-	(*v11.CreatePermissionRequest)(nil),                         // 65: permissions.v1.CreatePermissionRequest
-	(*v11.UpdatePermissionRequest)(nil),                         // 66: permissions.v1.UpdatePermissionRequest
-	(*v11.DeletePermissionRequest)(nil),                         // 67: permissions.v1.DeletePermissionRequest
-	(*v11.CreateRoleRequest)(nil),                               // 68: permissions.v1.CreateRoleRequest
-	(*v11.UpdateRoleRequest)(nil),                               // 69: permissions.v1.UpdateRoleRequest
-	(*v11.DeleteRoleRequest)(nil),                               // 70: permissions.v1.DeleteRoleRequest
-	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 71: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 72: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	(*v12.CreateGroupRequest)(nil),                              // 73: access.v1.CreateGroupRequest
-	(*v12.DeleteGroupRequest)(nil),                              // 74: access.v1.DeleteGroupRequest
-	(*v12.AddGroupMembersRequest)(nil),                          // 75: access.v1.AddGroupMembersRequest
-	(*v12.RemoveGroupMembersRequest)(nil),                       // 76: access.v1.RemoveGroupMembersRequest
-	(*v13.CreateAPIKeyRequest)(nil),                             // 77: organisation.v1.CreateAPIKeyRequest
-	(*v13.InvalidateAPIKeyRequest)(nil),                         // 78: organisation.v1.InvalidateAPIKeyRequest
-	(*v12.SetRoleConditionsRequest)(nil),                        // 79: access.v1.SetRoleConditionsRequest
-	(*v12.StopPrincipalRequest)(nil),                            // 80: access.v1.StopPrincipalRequest
-	(*v12.StartPrincipalRequest)(nil),                           // 81: access.v1.StartPrincipalRequest
-	(*v13.CreateActorKeyRequest)(nil),                           // 82: organisation.v1.CreateActorKeyRequest
-	(*v12.CreateScopedRoleRequest)(nil),                         // 83: access.v1.CreateScopedRoleRequest
-	(*v12.CreateScopedGroupRequest)(nil),                        // 84: access.v1.CreateScopedGroupRequest
-	(*v12.UpdatePermissionRulesRequest)(nil),                    // 85: access.v1.UpdatePermissionRulesRequest
-	(*v12.StopOnResourceRequest)(nil),                           // 86: access.v1.StopOnResourceRequest
-	(*v12.StartOnResourceRequest)(nil),                          // 87: access.v1.StartOnResourceRequest
-	(*v12.SetResourceTypesRequest)(nil),                         // 88: access.v1.SetResourceTypesRequest
-	(*v13.CreateBackupKeyRequest)(nil),                          // 89: organisation.v1.CreateBackupKeyRequest
-	(*v1.PaginationResponse)(nil),                               // 90: pagination.v1.PaginationResponse
-	(*timestamppb.Timestamp)(nil),                               // 91: google.protobuf.Timestamp
-	(*v11.CreatePermissionResponse)(nil),                        // 92: permissions.v1.CreatePermissionResponse
-	(*v11.UpdatePermissionResponse)(nil),                        // 93: permissions.v1.UpdatePermissionResponse
-	(*v11.DeletePermissionResponse)(nil),                        // 94: permissions.v1.DeletePermissionResponse
-	(*v11.CreateRoleResponse)(nil),                              // 95: permissions.v1.CreateRoleResponse
-	(*v11.UpdateRoleResponse)(nil),                              // 96: permissions.v1.UpdateRoleResponse
-	(*v11.DeleteRoleResponse)(nil),                              // 97: permissions.v1.DeleteRoleResponse
-	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 98: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 99: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	(*v12.CreateGroupResponse)(nil),                             // 100: access.v1.CreateGroupResponse
-	(*v12.DeleteGroupResponse)(nil),                             // 101: access.v1.DeleteGroupResponse
-	(*v12.AddGroupMembersResponse)(nil),                         // 102: access.v1.AddGroupMembersResponse
-	(*v12.RemoveGroupMembersResponse)(nil),                      // 103: access.v1.RemoveGroupMembersResponse
-	(*v13.CreateAPIKeyResponse)(nil),                            // 104: organisation.v1.CreateAPIKeyResponse
-	(*v13.InvalidateAPIKeyResponse)(nil),                        // 105: organisation.v1.InvalidateAPIKeyResponse
-	(*v12.SetRoleConditionsResponse)(nil),                       // 106: access.v1.SetRoleConditionsResponse
-	(*v12.StopPrincipalResponse)(nil),                           // 107: access.v1.StopPrincipalResponse
-	(*v12.StartPrincipalResponse)(nil),                          // 108: access.v1.StartPrincipalResponse
-	(*v13.CreateActorKeyResponse)(nil),                          // 109: organisation.v1.CreateActorKeyResponse
-	(*v12.CreateScopedRoleResponse)(nil),                        // 110: access.v1.CreateScopedRoleResponse
-	(*v12.CreateScopedGroupResponse)(nil),                       // 111: access.v1.CreateScopedGroupResponse
-	(*v12.UpdatePermissionRulesResponse)(nil),                   // 112: access.v1.UpdatePermissionRulesResponse
-	(*v12.StopOnResourceResponse)(nil),                          // 113: access.v1.StopOnResourceResponse
-	(*v12.StartOnResourceResponse)(nil),                         // 114: access.v1.StartOnResourceResponse
-	(*v12.SetResourceTypesResponse)(nil),                        // 115: access.v1.SetResourceTypesResponse
-	(*v13.CreateBackupKeyResponse)(nil),                         // 116: organisation.v1.CreateBackupKeyResponse
-	(*v14.Event)(nil),                                           // 117: history.v1.Event
-	(v13.Consistency)(0),                                        // 118: organisation.v1.Consistency
-	(*v12.ResourceStop)(nil),                                    // 119: access.v1.ResourceStop
-	(*v11.Link)(nil),                                            // 120: permissions.v1.Link
-	(*v12.NamedPrincipal)(nil),                                  // 121: access.v1.NamedPrincipal
+	(*AccessCondition)(nil),                                     // 3: changes.v1.AccessCondition
+	(*GrantCondition)(nil),                                      // 4: changes.v1.GrantCondition
+	(*Change)(nil),                                              // 5: changes.v1.Change
+	(*ApplyResponse)(nil),                                       // 6: changes.v1.ApplyResponse
+	(*Rejection)(nil),                                           // 7: changes.v1.Rejection
+	(*Effect)(nil),                                              // 8: changes.v1.Effect
+	(*RoleDifference)(nil),                                      // 9: changes.v1.RoleDifference
+	(*TooLargeToUndo)(nil),                                      // 10: changes.v1.TooLargeToUndo
+	(*Difference)(nil),                                          // 11: changes.v1.Difference
+	(*Result)(nil),                                              // 12: changes.v1.Result
+	(*RemovePrincipalRequest)(nil),                              // 13: changes.v1.RemovePrincipalRequest
+	(*RemovePrincipalResponse)(nil),                             // 14: changes.v1.RemovePrincipalResponse
+	(*RemovePrincipalFromResourceRequest)(nil),                  // 15: changes.v1.RemovePrincipalFromResourceRequest
+	(*RemovePrincipalFromResourceResponse)(nil),                 // 16: changes.v1.RemovePrincipalFromResourceResponse
+	(*RemoveResourceRequest)(nil),                               // 17: changes.v1.RemoveResourceRequest
+	(*RemoveResourceResponse)(nil),                              // 18: changes.v1.RemoveResourceResponse
+	(*MoveResourceRequest)(nil),                                 // 19: changes.v1.MoveResourceRequest
+	(*MoveResourceResponse)(nil),                                // 20: changes.v1.MoveResourceResponse
+	(*CloseResourceRequest)(nil),                                // 21: changes.v1.CloseResourceRequest
+	(*CloseResourceResponse)(nil),                               // 22: changes.v1.CloseResourceResponse
+	(*OpenResourceRequest)(nil),                                 // 23: changes.v1.OpenResourceRequest
+	(*OpenResourceResponse)(nil),                                // 24: changes.v1.OpenResourceResponse
+	(*UndoRequest)(nil),                                         // 25: changes.v1.UndoRequest
+	(*UndoResponse)(nil),                                        // 26: changes.v1.UndoResponse
+	(*Conflict)(nil),                                            // 27: changes.v1.Conflict
+	(*UndeleteRequest)(nil),                                     // 28: changes.v1.UndeleteRequest
+	(*UndeleteResponse)(nil),                                    // 29: changes.v1.UndeleteResponse
+	(*ExportRequest)(nil),                                       // 30: changes.v1.ExportRequest
+	(*ExportResponse)(nil),                                      // 31: changes.v1.ExportResponse
+	(*Restrictions)(nil),                                        // 32: changes.v1.Restrictions
+	(*ImportRequest)(nil),                                       // 33: changes.v1.ImportRequest
+	(*ImportResponse)(nil),                                      // 34: changes.v1.ImportResponse
+	(*Line)(nil),                                                // 35: changes.v1.Line
+	(*Definitions)(nil),                                         // 36: changes.v1.Definitions
+	(*NamedResource)(nil),                                       // 37: changes.v1.NamedResource
+	(*ScopedRoleDefinition)(nil),                                // 38: changes.v1.ScopedRoleDefinition
+	(*ScopedGroupDefinition)(nil),                               // 39: changes.v1.ScopedGroupDefinition
+	(*ConditionalRole)(nil),                                     // 40: changes.v1.ConditionalRole
+	(*Row)(nil),                                                 // 41: changes.v1.Row
+	(*LinkResourceRequest)(nil),                                 // 42: changes.v1.LinkResourceRequest
+	(*LinkResourceResponse)(nil),                                // 43: changes.v1.LinkResourceResponse
+	(*UnlinkResourceRequest)(nil),                               // 44: changes.v1.UnlinkResourceRequest
+	(*UnlinkResourceResponse)(nil),                              // 45: changes.v1.UnlinkResourceResponse
+	(*SetDisplayNameRequest)(nil),                               // 46: changes.v1.SetDisplayNameRequest
+	(*SetDisplayNameResponse)(nil),                              // 47: changes.v1.SetDisplayNameResponse
+	(*GetCursorRequest)(nil),                                    // 48: changes.v1.GetCursorRequest
+	(*GetCursorResponse)(nil),                                   // 49: changes.v1.GetCursorResponse
+	(*SetCursorRequest)(nil),                                    // 50: changes.v1.SetCursorRequest
+	(*SetCursorResponse)(nil),                                   // 51: changes.v1.SetCursorResponse
+	(*ApplySequenceRequest)(nil),                                // 52: changes.v1.ApplySequenceRequest
+	(*ApplySequenceResponse)(nil),                               // 53: changes.v1.ApplySequenceResponse
+	(*SetPrincipalNameRequest)(nil),                             // 54: changes.v1.SetPrincipalNameRequest
+	(*SetPrincipalNameResponse)(nil),                            // 55: changes.v1.SetPrincipalNameResponse
+	(*ListDeploymentsRequest)(nil),                              // 56: changes.v1.ListDeploymentsRequest
+	(*ListDeploymentsResponse)(nil),                             // 57: changes.v1.ListDeploymentsResponse
+	(*Deployment)(nil),                                          // 58: changes.v1.Deployment
+	(*DeploymentVersion)(nil),                                   // 59: changes.v1.DeploymentVersion
+	(*Declaration)(nil),                                         // 60: changes.v1.Declaration
+	(*ListDeclarationsRequest)(nil),                             // 61: changes.v1.ListDeclarationsRequest
+	(*ListDeclarationsResponse)(nil),                            // 62: changes.v1.ListDeclarationsResponse
+	(*UpdateDeploymentRequest)(nil),                             // 63: changes.v1.UpdateDeploymentRequest
+	(*UpdateDeploymentResponse)(nil),                            // 64: changes.v1.UpdateDeploymentResponse
+	(*v1.PaginationRequest)(nil),                                // 65: pagination.v1.PaginationRequest
+	(*v11.Link)(nil),                                            // 66: permissions.v1.Link
+	(*v11.CreatePermissionRequest)(nil),                         // 67: permissions.v1.CreatePermissionRequest
+	(*v11.UpdatePermissionRequest)(nil),                         // 68: permissions.v1.UpdatePermissionRequest
+	(*v11.DeletePermissionRequest)(nil),                         // 69: permissions.v1.DeletePermissionRequest
+	(*v11.CreateRoleRequest)(nil),                               // 70: permissions.v1.CreateRoleRequest
+	(*v11.UpdateRoleRequest)(nil),                               // 71: permissions.v1.UpdateRoleRequest
+	(*v11.DeleteRoleRequest)(nil),                               // 72: permissions.v1.DeleteRoleRequest
+	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 73: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 74: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	(*v12.CreateGroupRequest)(nil),                              // 75: access.v1.CreateGroupRequest
+	(*v12.DeleteGroupRequest)(nil),                              // 76: access.v1.DeleteGroupRequest
+	(*v12.AddGroupMembersRequest)(nil),                          // 77: access.v1.AddGroupMembersRequest
+	(*v12.RemoveGroupMembersRequest)(nil),                       // 78: access.v1.RemoveGroupMembersRequest
+	(*v13.CreateAPIKeyRequest)(nil),                             // 79: organisation.v1.CreateAPIKeyRequest
+	(*v13.InvalidateAPIKeyRequest)(nil),                         // 80: organisation.v1.InvalidateAPIKeyRequest
+	(*v12.SetRoleConditionsRequest)(nil),                        // 81: access.v1.SetRoleConditionsRequest
+	(*v12.StopPrincipalRequest)(nil),                            // 82: access.v1.StopPrincipalRequest
+	(*v12.StartPrincipalRequest)(nil),                           // 83: access.v1.StartPrincipalRequest
+	(*v13.CreateActorKeyRequest)(nil),                           // 84: organisation.v1.CreateActorKeyRequest
+	(*v12.CreateScopedRoleRequest)(nil),                         // 85: access.v1.CreateScopedRoleRequest
+	(*v12.CreateScopedGroupRequest)(nil),                        // 86: access.v1.CreateScopedGroupRequest
+	(*v12.UpdatePermissionRulesRequest)(nil),                    // 87: access.v1.UpdatePermissionRulesRequest
+	(*v12.StopOnResourceRequest)(nil),                           // 88: access.v1.StopOnResourceRequest
+	(*v12.StartOnResourceRequest)(nil),                          // 89: access.v1.StartOnResourceRequest
+	(*v12.SetResourceTypesRequest)(nil),                         // 90: access.v1.SetResourceTypesRequest
+	(*v13.CreateBackupKeyRequest)(nil),                          // 91: organisation.v1.CreateBackupKeyRequest
+	(*v12.SignReviewRequest)(nil),                               // 92: access.v1.SignReviewRequest
+	(*v1.PaginationResponse)(nil),                               // 93: pagination.v1.PaginationResponse
+	(*timestamppb.Timestamp)(nil),                               // 94: google.protobuf.Timestamp
+	(*v11.CreatePermissionResponse)(nil),                        // 95: permissions.v1.CreatePermissionResponse
+	(*v11.UpdatePermissionResponse)(nil),                        // 96: permissions.v1.UpdatePermissionResponse
+	(*v11.DeletePermissionResponse)(nil),                        // 97: permissions.v1.DeletePermissionResponse
+	(*v11.CreateRoleResponse)(nil),                              // 98: permissions.v1.CreateRoleResponse
+	(*v11.UpdateRoleResponse)(nil),                              // 99: permissions.v1.UpdateRoleResponse
+	(*v11.DeleteRoleResponse)(nil),                              // 100: permissions.v1.DeleteRoleResponse
+	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 101: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 102: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	(*v12.CreateGroupResponse)(nil),                             // 103: access.v1.CreateGroupResponse
+	(*v12.DeleteGroupResponse)(nil),                             // 104: access.v1.DeleteGroupResponse
+	(*v12.AddGroupMembersResponse)(nil),                         // 105: access.v1.AddGroupMembersResponse
+	(*v12.RemoveGroupMembersResponse)(nil),                      // 106: access.v1.RemoveGroupMembersResponse
+	(*v13.CreateAPIKeyResponse)(nil),                            // 107: organisation.v1.CreateAPIKeyResponse
+	(*v13.InvalidateAPIKeyResponse)(nil),                        // 108: organisation.v1.InvalidateAPIKeyResponse
+	(*v12.SetRoleConditionsResponse)(nil),                       // 109: access.v1.SetRoleConditionsResponse
+	(*v12.StopPrincipalResponse)(nil),                           // 110: access.v1.StopPrincipalResponse
+	(*v12.StartPrincipalResponse)(nil),                          // 111: access.v1.StartPrincipalResponse
+	(*v13.CreateActorKeyResponse)(nil),                          // 112: organisation.v1.CreateActorKeyResponse
+	(*v12.CreateScopedRoleResponse)(nil),                        // 113: access.v1.CreateScopedRoleResponse
+	(*v12.CreateScopedGroupResponse)(nil),                       // 114: access.v1.CreateScopedGroupResponse
+	(*v12.UpdatePermissionRulesResponse)(nil),                   // 115: access.v1.UpdatePermissionRulesResponse
+	(*v12.StopOnResourceResponse)(nil),                          // 116: access.v1.StopOnResourceResponse
+	(*v12.StartOnResourceResponse)(nil),                         // 117: access.v1.StartOnResourceResponse
+	(*v12.SetResourceTypesResponse)(nil),                        // 118: access.v1.SetResourceTypesResponse
+	(*v13.CreateBackupKeyResponse)(nil),                         // 119: organisation.v1.CreateBackupKeyResponse
+	(*v12.SignReviewResponse)(nil),                              // 120: access.v1.SignReviewResponse
+	(*v14.Event)(nil),                                           // 121: history.v1.Event
+	(v13.Consistency)(0),                                        // 122: organisation.v1.Consistency
+	(*v12.ResourceStop)(nil),                                    // 123: access.v1.ResourceStop
+	(*v12.NamedPrincipal)(nil),                                  // 124: access.v1.NamedPrincipal
 }
 var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
-	4,   // 0: changes.v1.ApplyRequest.changes:type_name -> changes.v1.Change
-	64,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	5,   // 0: changes.v1.ApplyRequest.changes:type_name -> changes.v1.Change
+	65,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	1,   // 2: changes.v1.ApplyRequest.revoke_all:type_name -> changes.v1.RevokeAll
-	3,   // 3: changes.v1.Condition.grant_exists:type_name -> changes.v1.GrantCondition
-	3,   // 4: changes.v1.Condition.grant_missing:type_name -> changes.v1.GrantCondition
-	65,  // 5: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
-	66,  // 6: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
-	67,  // 7: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
-	68,  // 8: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
-	69,  // 9: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
-	70,  // 10: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
-	71,  // 11: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	72,  // 12: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	73,  // 13: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
-	74,  // 14: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
-	75,  // 15: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
-	76,  // 16: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
-	77,  // 17: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
-	78,  // 18: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
-	12,  // 19: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
-	16,  // 20: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
-	18,  // 21: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
-	27,  // 22: changes.v1.Change.undelete:type_name -> changes.v1.UndeleteRequest
-	2,   // 23: changes.v1.Change.require:type_name -> changes.v1.Condition
-	20,  // 24: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
-	22,  // 25: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
-	79,  // 26: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
-	80,  // 27: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
-	81,  // 28: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
-	82,  // 29: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
-	83,  // 30: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
-	84,  // 31: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
-	14,  // 32: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
-	41,  // 33: changes.v1.Change.link_resource:type_name -> changes.v1.LinkResourceRequest
-	43,  // 34: changes.v1.Change.unlink_resource:type_name -> changes.v1.UnlinkResourceRequest
-	45,  // 35: changes.v1.Change.set_display_name:type_name -> changes.v1.SetDisplayNameRequest
-	49,  // 36: changes.v1.Change.set_cursor:type_name -> changes.v1.SetCursorRequest
-	85,  // 37: changes.v1.Change.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	86,  // 38: changes.v1.Change.stop_on_resource:type_name -> access.v1.StopOnResourceRequest
-	87,  // 39: changes.v1.Change.start_on_resource:type_name -> access.v1.StartOnResourceRequest
-	88,  // 40: changes.v1.Change.set_resource_types:type_name -> access.v1.SetResourceTypesRequest
-	53,  // 41: changes.v1.Change.set_principal_name:type_name -> changes.v1.SetPrincipalNameRequest
-	89,  // 42: changes.v1.Change.create_backup_key:type_name -> organisation.v1.CreateBackupKeyRequest
-	62,  // 43: changes.v1.Change.update_deployment:type_name -> changes.v1.UpdateDeploymentRequest
-	11,  // 44: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
-	7,   // 45: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
-	6,   // 46: changes.v1.ApplyResponse.rejections:type_name -> changes.v1.Rejection
-	10,  // 47: changes.v1.Effect.differences:type_name -> changes.v1.Difference
-	90,  // 48: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
-	10,  // 49: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
-	10,  // 50: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
-	9,   // 51: changes.v1.Effect.too_large_to_undo:type_name -> changes.v1.TooLargeToUndo
-	10,  // 52: changes.v1.Effect.unmet_differences:type_name -> changes.v1.Difference
-	8,   // 53: changes.v1.Effect.role_differences:type_name -> changes.v1.RoleDifference
-	91,  // 54: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
-	91,  // 55: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
-	91,  // 56: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
-	92,  // 57: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
-	93,  // 58: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
-	94,  // 59: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
-	95,  // 60: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
-	96,  // 61: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
-	97,  // 62: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
-	98,  // 63: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	99,  // 64: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	100, // 65: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
-	101, // 66: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
-	102, // 67: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
-	103, // 68: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
-	104, // 69: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
-	105, // 70: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
-	13,  // 71: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
-	17,  // 72: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
-	19,  // 73: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
-	28,  // 74: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
-	21,  // 75: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
-	23,  // 76: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
-	106, // 77: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
-	107, // 78: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
-	108, // 79: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
-	109, // 80: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
-	110, // 81: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
-	111, // 82: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
-	15,  // 83: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
-	42,  // 84: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
-	44,  // 85: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
-	46,  // 86: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
-	50,  // 87: changes.v1.Result.set_cursor:type_name -> changes.v1.SetCursorResponse
-	112, // 88: changes.v1.Result.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesResponse
-	113, // 89: changes.v1.Result.stop_on_resource:type_name -> access.v1.StopOnResourceResponse
-	114, // 90: changes.v1.Result.start_on_resource:type_name -> access.v1.StartOnResourceResponse
-	115, // 91: changes.v1.Result.set_resource_types:type_name -> access.v1.SetResourceTypesResponse
-	54,  // 92: changes.v1.Result.set_principal_name:type_name -> changes.v1.SetPrincipalNameResponse
-	116, // 93: changes.v1.Result.create_backup_key:type_name -> organisation.v1.CreateBackupKeyResponse
-	63,  // 94: changes.v1.Result.update_deployment:type_name -> changes.v1.UpdateDeploymentResponse
-	91,  // 95: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
-	64,  // 96: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	117, // 97: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
-	26,  // 98: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
-	7,   // 99: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
-	117, // 100: changes.v1.UndoResponse.result:type_name -> history.v1.Event
-	64,  // 101: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	118, // 102: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
-	40,  // 103: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
-	90,  // 104: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	35,  // 105: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
-	31,  // 106: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
-	119, // 107: changes.v1.Restrictions.stops_above:type_name -> access.v1.ResourceStop
-	85,  // 108: changes.v1.Restrictions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	40,  // 109: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
-	65,  // 110: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
-	68,  // 111: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
-	73,  // 112: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
-	39,  // 113: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
-	37,  // 114: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
-	38,  // 115: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
-	120, // 116: changes.v1.Definitions.links:type_name -> permissions.v1.Link
-	36,  // 117: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
-	85,  // 118: changes.v1.Definitions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	88,  // 119: changes.v1.Definitions.resource_types:type_name -> access.v1.SetResourceTypesRequest
-	121, // 120: changes.v1.Definitions.principal_names:type_name -> access.v1.NamedPrincipal
-	68,  // 121: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
-	73,  // 122: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
-	68,  // 123: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
-	91,  // 124: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
-	118, // 125: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
-	0,   // 126: changes.v1.ApplySequenceRequest.transactions:type_name -> changes.v1.ApplyRequest
-	5,   // 127: changes.v1.ApplySequenceResponse.responses:type_name -> changes.v1.ApplyResponse
-	118, // 128: changes.v1.ListDeploymentsRequest.consistency:type_name -> organisation.v1.Consistency
-	57,  // 129: changes.v1.ListDeploymentsResponse.deployments:type_name -> changes.v1.Deployment
-	58,  // 130: changes.v1.Deployment.version:type_name -> changes.v1.DeploymentVersion
-	91,  // 131: changes.v1.Deployment.deployed_at:type_name -> google.protobuf.Timestamp
-	64,  // 132: changes.v1.ListDeclarationsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	118, // 133: changes.v1.ListDeclarationsRequest.consistency:type_name -> organisation.v1.Consistency
-	59,  // 134: changes.v1.ListDeclarationsResponse.declarations:type_name -> changes.v1.Declaration
-	90,  // 135: changes.v1.ListDeclarationsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	59,  // 136: changes.v1.UpdateDeploymentRequest.dropped:type_name -> changes.v1.Declaration
-	59,  // 137: changes.v1.UpdateDeploymentRequest.added:type_name -> changes.v1.Declaration
-	58,  // 138: changes.v1.UpdateDeploymentRequest.version:type_name -> changes.v1.DeploymentVersion
-	0,   // 139: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
-	12,  // 140: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
-	14,  // 141: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
-	16,  // 142: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
-	18,  // 143: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
-	20,  // 144: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
-	22,  // 145: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
-	24,  // 146: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
-	27,  // 147: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
-	29,  // 148: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
-	32,  // 149: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
-	41,  // 150: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
-	43,  // 151: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
-	45,  // 152: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
-	53,  // 153: changes.v1.ChangesService.SetPrincipalName:input_type -> changes.v1.SetPrincipalNameRequest
-	47,  // 154: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
-	49,  // 155: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
-	55,  // 156: changes.v1.ChangesService.ListDeployments:input_type -> changes.v1.ListDeploymentsRequest
-	60,  // 157: changes.v1.ChangesService.ListDeclarations:input_type -> changes.v1.ListDeclarationsRequest
-	62,  // 158: changes.v1.ChangesService.UpdateDeployment:input_type -> changes.v1.UpdateDeploymentRequest
-	51,  // 159: changes.v1.ChangesService.ApplySequence:input_type -> changes.v1.ApplySequenceRequest
-	5,   // 160: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
-	13,  // 161: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
-	15,  // 162: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
-	17,  // 163: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
-	19,  // 164: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
-	21,  // 165: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
-	23,  // 166: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
-	25,  // 167: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
-	28,  // 168: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
-	30,  // 169: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
-	33,  // 170: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
-	42,  // 171: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
-	44,  // 172: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
-	46,  // 173: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
-	54,  // 174: changes.v1.ChangesService.SetPrincipalName:output_type -> changes.v1.SetPrincipalNameResponse
-	48,  // 175: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
-	50,  // 176: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
-	56,  // 177: changes.v1.ChangesService.ListDeployments:output_type -> changes.v1.ListDeploymentsResponse
-	61,  // 178: changes.v1.ChangesService.ListDeclarations:output_type -> changes.v1.ListDeclarationsResponse
-	63,  // 179: changes.v1.ChangesService.UpdateDeployment:output_type -> changes.v1.UpdateDeploymentResponse
-	52,  // 180: changes.v1.ChangesService.ApplySequence:output_type -> changes.v1.ApplySequenceResponse
-	160, // [160:181] is the sub-list for method output_type
-	139, // [139:160] is the sub-list for method input_type
-	139, // [139:139] is the sub-list for extension type_name
-	139, // [139:139] is the sub-list for extension extendee
-	0,   // [0:139] is the sub-list for field type_name
+	4,   // 3: changes.v1.Condition.grant_exists:type_name -> changes.v1.GrantCondition
+	4,   // 4: changes.v1.Condition.grant_missing:type_name -> changes.v1.GrantCondition
+	3,   // 5: changes.v1.Condition.access_unchanged:type_name -> changes.v1.AccessCondition
+	66,  // 6: changes.v1.AccessCondition.parents:type_name -> permissions.v1.Link
+	67,  // 7: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
+	68,  // 8: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
+	69,  // 9: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
+	70,  // 10: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
+	71,  // 11: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
+	72,  // 12: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
+	73,  // 13: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	74,  // 14: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	75,  // 15: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
+	76,  // 16: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
+	77,  // 17: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
+	78,  // 18: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
+	79,  // 19: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
+	80,  // 20: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
+	13,  // 21: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
+	17,  // 22: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
+	19,  // 23: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
+	28,  // 24: changes.v1.Change.undelete:type_name -> changes.v1.UndeleteRequest
+	2,   // 25: changes.v1.Change.require:type_name -> changes.v1.Condition
+	21,  // 26: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
+	23,  // 27: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
+	81,  // 28: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
+	82,  // 29: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
+	83,  // 30: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
+	84,  // 31: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
+	85,  // 32: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
+	86,  // 33: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
+	15,  // 34: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
+	42,  // 35: changes.v1.Change.link_resource:type_name -> changes.v1.LinkResourceRequest
+	44,  // 36: changes.v1.Change.unlink_resource:type_name -> changes.v1.UnlinkResourceRequest
+	46,  // 37: changes.v1.Change.set_display_name:type_name -> changes.v1.SetDisplayNameRequest
+	50,  // 38: changes.v1.Change.set_cursor:type_name -> changes.v1.SetCursorRequest
+	87,  // 39: changes.v1.Change.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	88,  // 40: changes.v1.Change.stop_on_resource:type_name -> access.v1.StopOnResourceRequest
+	89,  // 41: changes.v1.Change.start_on_resource:type_name -> access.v1.StartOnResourceRequest
+	90,  // 42: changes.v1.Change.set_resource_types:type_name -> access.v1.SetResourceTypesRequest
+	54,  // 43: changes.v1.Change.set_principal_name:type_name -> changes.v1.SetPrincipalNameRequest
+	91,  // 44: changes.v1.Change.create_backup_key:type_name -> organisation.v1.CreateBackupKeyRequest
+	63,  // 45: changes.v1.Change.update_deployment:type_name -> changes.v1.UpdateDeploymentRequest
+	92,  // 46: changes.v1.Change.sign_review:type_name -> access.v1.SignReviewRequest
+	12,  // 47: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
+	8,   // 48: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
+	7,   // 49: changes.v1.ApplyResponse.rejections:type_name -> changes.v1.Rejection
+	11,  // 50: changes.v1.Effect.differences:type_name -> changes.v1.Difference
+	93,  // 51: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
+	11,  // 52: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
+	11,  // 53: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
+	10,  // 54: changes.v1.Effect.too_large_to_undo:type_name -> changes.v1.TooLargeToUndo
+	11,  // 55: changes.v1.Effect.unmet_differences:type_name -> changes.v1.Difference
+	9,   // 56: changes.v1.Effect.role_differences:type_name -> changes.v1.RoleDifference
+	94,  // 57: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
+	94,  // 58: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
+	94,  // 59: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
+	95,  // 60: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
+	96,  // 61: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
+	97,  // 62: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
+	98,  // 63: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
+	99,  // 64: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
+	100, // 65: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
+	101, // 66: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	102, // 67: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	103, // 68: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
+	104, // 69: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
+	105, // 70: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
+	106, // 71: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
+	107, // 72: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
+	108, // 73: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
+	14,  // 74: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
+	18,  // 75: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
+	20,  // 76: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
+	29,  // 77: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
+	22,  // 78: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
+	24,  // 79: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
+	109, // 80: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
+	110, // 81: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
+	111, // 82: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
+	112, // 83: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
+	113, // 84: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
+	114, // 85: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
+	16,  // 86: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
+	43,  // 87: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
+	45,  // 88: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
+	47,  // 89: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
+	51,  // 90: changes.v1.Result.set_cursor:type_name -> changes.v1.SetCursorResponse
+	115, // 91: changes.v1.Result.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesResponse
+	116, // 92: changes.v1.Result.stop_on_resource:type_name -> access.v1.StopOnResourceResponse
+	117, // 93: changes.v1.Result.start_on_resource:type_name -> access.v1.StartOnResourceResponse
+	118, // 94: changes.v1.Result.set_resource_types:type_name -> access.v1.SetResourceTypesResponse
+	55,  // 95: changes.v1.Result.set_principal_name:type_name -> changes.v1.SetPrincipalNameResponse
+	119, // 96: changes.v1.Result.create_backup_key:type_name -> organisation.v1.CreateBackupKeyResponse
+	64,  // 97: changes.v1.Result.update_deployment:type_name -> changes.v1.UpdateDeploymentResponse
+	120, // 98: changes.v1.Result.sign_review:type_name -> access.v1.SignReviewResponse
+	94,  // 99: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
+	65,  // 100: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	121, // 101: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
+	27,  // 102: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
+	8,   // 103: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
+	121, // 104: changes.v1.UndoResponse.result:type_name -> history.v1.Event
+	65,  // 105: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	122, // 106: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
+	41,  // 107: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
+	93,  // 108: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	36,  // 109: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
+	32,  // 110: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
+	123, // 111: changes.v1.Restrictions.stops_above:type_name -> access.v1.ResourceStop
+	87,  // 112: changes.v1.Restrictions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	41,  // 113: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
+	67,  // 114: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
+	70,  // 115: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
+	75,  // 116: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
+	40,  // 117: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
+	38,  // 118: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
+	39,  // 119: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
+	66,  // 120: changes.v1.Definitions.links:type_name -> permissions.v1.Link
+	37,  // 121: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
+	87,  // 122: changes.v1.Definitions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	90,  // 123: changes.v1.Definitions.resource_types:type_name -> access.v1.SetResourceTypesRequest
+	124, // 124: changes.v1.Definitions.principal_names:type_name -> access.v1.NamedPrincipal
+	70,  // 125: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
+	75,  // 126: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
+	70,  // 127: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
+	94,  // 128: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
+	122, // 129: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
+	0,   // 130: changes.v1.ApplySequenceRequest.transactions:type_name -> changes.v1.ApplyRequest
+	6,   // 131: changes.v1.ApplySequenceResponse.responses:type_name -> changes.v1.ApplyResponse
+	122, // 132: changes.v1.ListDeploymentsRequest.consistency:type_name -> organisation.v1.Consistency
+	58,  // 133: changes.v1.ListDeploymentsResponse.deployments:type_name -> changes.v1.Deployment
+	59,  // 134: changes.v1.Deployment.version:type_name -> changes.v1.DeploymentVersion
+	94,  // 135: changes.v1.Deployment.deployed_at:type_name -> google.protobuf.Timestamp
+	65,  // 136: changes.v1.ListDeclarationsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	122, // 137: changes.v1.ListDeclarationsRequest.consistency:type_name -> organisation.v1.Consistency
+	60,  // 138: changes.v1.ListDeclarationsResponse.declarations:type_name -> changes.v1.Declaration
+	93,  // 139: changes.v1.ListDeclarationsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	60,  // 140: changes.v1.UpdateDeploymentRequest.dropped:type_name -> changes.v1.Declaration
+	60,  // 141: changes.v1.UpdateDeploymentRequest.added:type_name -> changes.v1.Declaration
+	59,  // 142: changes.v1.UpdateDeploymentRequest.version:type_name -> changes.v1.DeploymentVersion
+	0,   // 143: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
+	13,  // 144: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
+	15,  // 145: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
+	17,  // 146: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
+	19,  // 147: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
+	21,  // 148: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
+	23,  // 149: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
+	25,  // 150: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
+	28,  // 151: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
+	30,  // 152: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
+	33,  // 153: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
+	42,  // 154: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
+	44,  // 155: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
+	46,  // 156: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
+	54,  // 157: changes.v1.ChangesService.SetPrincipalName:input_type -> changes.v1.SetPrincipalNameRequest
+	48,  // 158: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
+	50,  // 159: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
+	56,  // 160: changes.v1.ChangesService.ListDeployments:input_type -> changes.v1.ListDeploymentsRequest
+	61,  // 161: changes.v1.ChangesService.ListDeclarations:input_type -> changes.v1.ListDeclarationsRequest
+	63,  // 162: changes.v1.ChangesService.UpdateDeployment:input_type -> changes.v1.UpdateDeploymentRequest
+	52,  // 163: changes.v1.ChangesService.ApplySequence:input_type -> changes.v1.ApplySequenceRequest
+	6,   // 164: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
+	14,  // 165: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
+	16,  // 166: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
+	18,  // 167: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
+	20,  // 168: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
+	22,  // 169: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
+	24,  // 170: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
+	26,  // 171: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
+	29,  // 172: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
+	31,  // 173: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
+	34,  // 174: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
+	43,  // 175: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
+	45,  // 176: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
+	47,  // 177: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
+	55,  // 178: changes.v1.ChangesService.SetPrincipalName:output_type -> changes.v1.SetPrincipalNameResponse
+	49,  // 179: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
+	51,  // 180: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
+	57,  // 181: changes.v1.ChangesService.ListDeployments:output_type -> changes.v1.ListDeploymentsResponse
+	62,  // 182: changes.v1.ChangesService.ListDeclarations:output_type -> changes.v1.ListDeclarationsResponse
+	64,  // 183: changes.v1.ChangesService.UpdateDeployment:output_type -> changes.v1.UpdateDeploymentResponse
+	53,  // 184: changes.v1.ChangesService.ApplySequence:output_type -> changes.v1.ApplySequenceResponse
+	164, // [164:185] is the sub-list for method output_type
+	143, // [143:164] is the sub-list for method input_type
+	143, // [143:143] is the sub-list for extension type_name
+	143, // [143:143] is the sub-list for extension extendee
+	0,   // [0:143] is the sub-list for field type_name
 }
 
 func init() { file_proto_changes_v1_changes_service_proto_init() }
@@ -8078,8 +8222,9 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Condition_GrantExists)(nil),
 		(*Condition_GrantMissing)(nil),
 		(*Condition_EffectUnchangedSince)(nil),
+		(*Condition_AccessUnchanged)(nil),
 	}
-	file_proto_changes_v1_changes_service_proto_msgTypes[4].OneofWrappers = []any{
+	file_proto_changes_v1_changes_service_proto_msgTypes[5].OneofWrappers = []any{
 		(*Change_CreatePermission)(nil),
 		(*Change_UpdatePermission)(nil),
 		(*Change_DeletePermission)(nil),
@@ -8119,12 +8264,13 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Change_SetPrincipalName)(nil),
 		(*Change_CreateBackupKey)(nil),
 		(*Change_UpdateDeployment)(nil),
+		(*Change_SignReview)(nil),
 	}
-	file_proto_changes_v1_changes_service_proto_msgTypes[5].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[7].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[9].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[6].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[8].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[10].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[11].OneofWrappers = []any{
+	file_proto_changes_v1_changes_service_proto_msgTypes[11].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[12].OneofWrappers = []any{
 		(*Result_CreatePermission)(nil),
 		(*Result_UpdatePermission)(nil),
 		(*Result_DeletePermission)(nil),
@@ -8163,27 +8309,28 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Result_SetPrincipalName)(nil),
 		(*Result_CreateBackupKey)(nil),
 		(*Result_UpdateDeployment)(nil),
+		(*Result_SignReview)(nil),
 	}
-	file_proto_changes_v1_changes_service_proto_msgTypes[13].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[15].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[17].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[19].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[21].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[23].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[14].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[16].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[18].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[20].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[22].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[24].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[25].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[28].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[26].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[29].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[30].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[33].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[31].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[34].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[35].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[40].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[36].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[41].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[42].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[44].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[46].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[54].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[43].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[45].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[47].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[55].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		TypeRegistry: registry.Types,
@@ -8192,7 +8339,7 @@ func file_proto_changes_v1_changes_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_changes_v1_changes_service_proto_rawDesc), len(file_proto_changes_v1_changes_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   64,
+			NumMessages:   65,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

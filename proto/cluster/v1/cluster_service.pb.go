@@ -2541,7 +2541,9 @@ type GetHistoryLimitsResponse struct {
 	// The time of the oldest event.
 	Oldest *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=oldest,proto3" json:"oldest,omitempty"`
 	// How long the history lasts.
-	Forecast      *HistoryForecast `protobuf:"bytes,4,opt,name=forecast,proto3,oneof" json:"forecast,omitempty"`
+	Forecast *HistoryForecast `protobuf:"bytes,4,opt,name=forecast,proto3,oneof" json:"forecast,omitempty"`
+	// The revision token of the data that was read.
+	Token         string `protobuf:"bytes,5,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2602,6 +2604,13 @@ func (x *GetHistoryLimitsResponse) GetForecast() *HistoryForecast {
 		return x.Forecast
 	}
 	return nil
+}
+
+func (x *GetHistoryLimitsResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
 }
 
 // HistoryForecast estimates for how long events are retained.
@@ -2752,9 +2761,12 @@ type UpdateHistoryLimitsRequest struct {
 	// The reason for the change, up to 256 bytes. Recorded in the history.
 	Reason string `protobuf:"bytes,112,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
-	OnBehalfOf    string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	OnBehalfOf string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	// The revision token of the read on which the request is based. If the cluster's settings have changed
+	// since, the call fails with CHANGED_SINCE. Nodes of earlier releases do not enforce it.
+	UnchangedSince string `protobuf:"bytes,114,opt,name=unchanged_since,json=unchangedSince,proto3" json:"unchanged_since,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *UpdateHistoryLimitsRequest) Reset() {
@@ -2804,6 +2816,13 @@ func (x *UpdateHistoryLimitsRequest) GetReason() string {
 func (x *UpdateHistoryLimitsRequest) GetOnBehalfOf() string {
 	if x != nil {
 		return x.OnBehalfOf
+	}
+	return ""
+}
+
+func (x *UpdateHistoryLimitsRequest) GetUnchangedSince() string {
+	if x != nil {
+		return x.UnchangedSince
 	}
 	return ""
 }
@@ -3082,12 +3101,13 @@ const file_proto_cluster_v1_cluster_service_proto_rawDesc = "" +
 	"\rHistoryLimits\x12\x1b\n" +
 	"\tmax_bytes\x18\x01 \x01(\x03R\bmaxBytes\x122\n" +
 	"\amax_age\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06maxAge\"\x19\n" +
-	"\x17GetHistoryLimitsRequest\"\xe2\x01\n" +
+	"\x17GetHistoryLimitsRequest\"\xf8\x01\n" +
 	"\x18GetHistoryLimitsResponse\x121\n" +
 	"\x06limits\x18\x01 \x01(\v2\x19.cluster.v1.HistoryLimitsR\x06limits\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x122\n" +
 	"\x06oldest\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06oldest\x12<\n" +
-	"\bforecast\x18\x04 \x01(\v2\x1b.cluster.v1.HistoryForecastH\x00R\bforecast\x88\x01\x01B\v\n" +
+	"\bforecast\x18\x04 \x01(\v2\x1b.cluster.v1.HistoryForecastH\x00R\bforecast\x88\x01\x01\x12\x14\n" +
+	"\x05token\x18\x05 \x01(\tR\x05tokenB\v\n" +
 	"\t_forecast\"f\n" +
 	"\x0fHistoryForecast\x12\x18\n" +
 	"\adropped\x18\x01 \x01(\bR\adropped\x129\n" +
@@ -3098,12 +3118,13 @@ const file_proto_cluster_v1_cluster_service_proto_rawDesc = "" +
 	"\tretention\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\tretention\x12\x1d\n" +
 	"\n" +
 	"limited_by\x18\x04 \x01(\tR\tlimitedBy\x122\n" +
-	"\afull_in\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x06fullIn\"\x89\x01\n" +
+	"\afull_in\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x06fullIn\"\xb2\x01\n" +
 	"\x1aUpdateHistoryLimitsRequest\x121\n" +
 	"\x06limits\x18\x01 \x01(\v2\x19.cluster.v1.HistoryLimitsR\x06limits\x12\x16\n" +
 	"\x06reason\x18p \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18q \x01(\tR\n" +
-	"onBehalfOf\"P\n" +
+	"onBehalfOf\x12'\n" +
+	"\x0funchanged_since\x18r \x01(\tR\x0eunchangedSince\"P\n" +
 	"\x1bUpdateHistoryLimitsResponse\x121\n" +
 	"\x06limits\x18\x01 \x01(\v2\x19.cluster.v1.HistoryLimitsR\x06limits2\x87\n" +
 	"\n" +

@@ -296,9 +296,12 @@ type ConfigureProviderRequest struct {
 	// The reason for the change, up to 256 bytes. Recorded in the history.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
-	OnBehalfOf    string `protobuf:"bytes,4,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	OnBehalfOf string `protobuf:"bytes,4,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	// The revision token of the read on which the request is based. If the provider has changed
+	// since, the call fails with CHANGED_SINCE. Nodes of earlier releases do not enforce it.
+	UnchangedSince string `protobuf:"bytes,114,opt,name=unchanged_since,json=unchangedSince,proto3" json:"unchanged_since,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ConfigureProviderRequest) Reset() {
@@ -355,6 +358,13 @@ func (x *ConfigureProviderRequest) GetReason() string {
 func (x *ConfigureProviderRequest) GetOnBehalfOf() string {
 	if x != nil {
 		return x.OnBehalfOf
+	}
+	return ""
+}
+
+func (x *ConfigureProviderRequest) GetUnchangedSince() string {
+	if x != nil {
+		return x.UnchangedSince
 	}
 	return ""
 }
@@ -1652,14 +1662,15 @@ const file_proto_identity_v1_identity_service_proto_rawDesc = "" +
 	"\x11has_client_secret\x18\x10 \x01(\bR\x0fhasClientSecret\x12\x14\n" +
 	"\x05users\x18\x11 \x01(\x05R\x05users\x12\x16\n" +
 	"\x06groups\x18\x12 \x01(\x05R\x06groupsB\x10\n" +
-	"\x0e_client_secret\"\xa8\x01\n" +
+	"\x0e_client_secret\"\xd1\x01\n" +
 	"\x18ConfigureProviderRequest\x121\n" +
 	"\bprovider\x18\x01 \x01(\v2\x15.identity.v1.ProviderR\bprovider\x12\x1f\n" +
 	"\vsame_people\x18\x02 \x01(\bR\n" +
 	"samePeople\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x04 \x01(\tR\n" +
-	"onBehalfOf\"1\n" +
+	"onBehalfOf\x12'\n" +
+	"\x0funchanged_since\x18r \x01(\tR\x0eunchangedSince\"1\n" +
 	"\x19ConfigureProviderResponse\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\"k\n" +
 	"\x14ListProvidersRequest\x12=\n" +

@@ -1792,9 +1792,12 @@ type UpdateQuotasRequest struct {
 	// The reason for the change, up to 256 bytes. Recorded in the history.
 	Reason string `protobuf:"bytes,112,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
-	OnBehalfOf    string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	OnBehalfOf string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	// The revision token of the read on which the request is based. If the organisation has changed
+	// since, the call fails with CHANGED_SINCE. Nodes of earlier releases do not enforce it.
+	UnchangedSince string `protobuf:"bytes,114,opt,name=unchanged_since,json=unchangedSince,proto3" json:"unchanged_since,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *UpdateQuotasRequest) Reset() {
@@ -1872,6 +1875,13 @@ func (x *UpdateQuotasRequest) GetReason() string {
 func (x *UpdateQuotasRequest) GetOnBehalfOf() string {
 	if x != nil {
 		return x.OnBehalfOf
+	}
+	return ""
+}
+
+func (x *UpdateQuotasRequest) GetUnchangedSince() string {
+	if x != nil {
+		return x.UnchangedSince
 	}
 	return ""
 }
@@ -2157,9 +2167,12 @@ type UpdateRateLimitsRequest struct {
 	// The reason for the change, up to 256 bytes. Recorded in the history.
 	Reason string `protobuf:"bytes,112,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
-	OnBehalfOf    string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	OnBehalfOf string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	// The revision token of the read on which the request is based. If the owner of the limits has changed
+	// since, the call fails with CHANGED_SINCE. Nodes of earlier releases do not enforce it.
+	UnchangedSince string `protobuf:"bytes,114,opt,name=unchanged_since,json=unchangedSince,proto3" json:"unchanged_since,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *UpdateRateLimitsRequest) Reset() {
@@ -2223,6 +2236,13 @@ func (x *UpdateRateLimitsRequest) GetReason() string {
 func (x *UpdateRateLimitsRequest) GetOnBehalfOf() string {
 	if x != nil {
 		return x.OnBehalfOf
+	}
+	return ""
+}
+
+func (x *UpdateRateLimitsRequest) GetUnchangedSince() string {
+	if x != nil {
+		return x.UnchangedSince
 	}
 	return ""
 }
@@ -4379,7 +4399,7 @@ const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
 	"\x05usage\x18\x02 \x01(\v2\x16.organisation.v1.UsageR\x05usage\x126\n" +
 	"\n" +
 	"own_quotas\x18\x03 \x01(\v2\x17.organisation.v1.QuotasR\townQuotas\x12\x14\n" +
-	"\x05token\x18n \x01(\tR\x05token\"\xbd\x01\n" +
+	"\x05token\x18n \x01(\tR\x05token\"\xe6\x01\n" +
 	"\x13UpdateQuotasRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06grants\x18\x02 \x01(\x03R\x06grants\x12\x14\n" +
@@ -4388,7 +4408,8 @@ const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
 	"\bprojects\x18\x05 \x01(\x03R\bprojects\x12\x16\n" +
 	"\x06reason\x18p \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18q \x01(\tR\n" +
-	"onBehalfOf\"\x8b\x01\n" +
+	"onBehalfOf\x12'\n" +
+	"\x0funchanged_since\x18r \x01(\tR\x0eunchangedSince\"\x8b\x01\n" +
 	"\x14UpdateQuotasResponse\x12/\n" +
 	"\x06quotas\x18\x01 \x01(\v2\x17.organisation.v1.QuotasR\x06quotas\x12,\n" +
 	"\x05usage\x18\x02 \x01(\v2\x16.organisation.v1.UsageR\x05usage\x12\x14\n" +
@@ -4408,14 +4429,15 @@ const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
 	"\x15GetRateLimitsResponse\x123\n" +
 	"\x06limits\x18\x01 \x01(\v2\x1b.organisation.v1.RateLimitsR\x06limits\x125\n" +
 	"\aapplied\x18\x02 \x01(\v2\x1b.organisation.v1.RateLimitsR\aapplied\x12\x14\n" +
-	"\x05token\x18n \x01(\tR\x05token\"\xc8\x01\n" +
+	"\x05token\x18n \x01(\tR\x05token\"\xf1\x01\n" +
 	"\x17UpdateRateLimitsRequest\x12'\n" +
 	"\x0forganisation_id\x18\x01 \x01(\tR\x0eorganisationId\x12\x15\n" +
 	"\x06key_id\x18\x02 \x01(\tR\x05keyId\x123\n" +
 	"\x06limits\x18\x03 \x01(\v2\x1b.organisation.v1.RateLimitsR\x06limits\x12\x16\n" +
 	"\x06reason\x18p \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18q \x01(\tR\n" +
-	"onBehalfOf\"0\n" +
+	"onBehalfOf\x12'\n" +
+	"\x0funchanged_since\x18r \x01(\tR\x0eunchangedSince\"0\n" +
 	"\x18UpdateRateLimitsResponse\x12\x14\n" +
 	"\x05token\x18n \x01(\tR\x05token\"\x8d\x01\n" +
 	"\x14CreateProjectRequest\x12'\n" +

@@ -520,8 +520,11 @@ type IncludedRoles struct {
 	// are in no other list of the role's permissions, so a client that copies one cannot drop the
 	// conditions. Ignored in requests.
 	ConditionalPermissions []string `protobuf:"bytes,100,rep,name=conditional_permissions,json=conditionalPermissions,proto3" json:"conditional_permissions,omitempty"`
-	unknownFields          protoimpl.UnknownFields
-	sizeCache              protoimpl.SizeCache
+	// In a request, makes all of the role's listed permissions direct ones, even those that an included
+	// role has too. The role then keeps them if the included role loses them.
+	ListedAreDirect *bool `protobuf:"varint,101,opt,name=listed_are_direct,json=listedAreDirect,proto3,oneof" json:"listed_are_direct,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *IncludedRoles) Reset() {
@@ -573,6 +576,13 @@ func (x *IncludedRoles) GetConditionalPermissions() []string {
 		return x.ConditionalPermissions
 	}
 	return nil
+}
+
+func (x *IncludedRoles) GetListedAreDirect() bool {
+	if x != nil && x.ListedAreDirect != nil {
+		return *x.ListedAreDirect
+	}
+	return false
 }
 
 // Assignment holds everything granted to one principal on one resource.
@@ -1844,8 +1854,8 @@ type CreateRoleRequest struct {
 	OnBehalfOf string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
 	// The roles to include, by name or ID. At most 20. If omitted, an existing role keeps its
 	// included roles. A permission that comes from an included role does not become a direct
-	// permission, even if it is listed in permissions. The exception is one that comes only on
-	// conditions: to make it unconditional, list it in permissions and set this field.
+	// permission, even if it is listed in permissions, unless you set listed_are_direct. The exception is
+	// one that comes only on conditions: to make it unconditional, list it in permissions and set this field.
 	IncludedRoles *IncludedRoles `protobuf:"bytes,120,opt,name=included_roles,json=includedRoles,proto3,oneof" json:"included_roles,omitempty"`
 	// Let tenants grant and include the role even if it has reserved permissions. Only for an
 	// unscoped role. If omitted, an existing role keeps its setting.
@@ -4280,11 +4290,13 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x06_untilB\b\n" +
 	"\x06_scopeB\r\n" +
 	"\v_deploymentB\x13\n" +
-	"\x11_tenant_grantable\"\x80\x01\n" +
+	"\x11_tenant_grantable\"\xc7\x01\n" +
 	"\rIncludedRoles\x12\x14\n" +
 	"\x05roles\x18\x01 \x03(\tR\x05roles\x12 \n" +
 	"\vpermissions\x18\x02 \x03(\tR\vpermissions\x127\n" +
-	"\x17conditional_permissions\x18d \x03(\tR\x16conditionalPermissions\"\xc2\x01\n" +
+	"\x17conditional_permissions\x18d \x03(\tR\x16conditionalPermissions\x12/\n" +
+	"\x11listed_are_direct\x18e \x01(\bH\x00R\x0flistedAreDirect\x88\x01\x01B\x14\n" +
+	"\x12_listed_are_direct\"\xc2\x01\n" +
 	"\n" +
 	"Assignment\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12<\n" +
@@ -4861,6 +4873,7 @@ func file_proto_permissions_v1_permissions_service_proto_init() {
 	}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[0].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[3].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[4].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[8].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[9].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[10].OneofWrappers = []any{}

@@ -84,7 +84,10 @@ func (v View) RoleContent(req interface {
 		return permissions, nil, err
 	}
 	roles, err := v.RoleIDs(req.GetIncludedRoles().Roles)
-	return v.withoutStale(permissions, roles, req.GetIncludedRoles().Permissions), &fsm.IncludedRoles{Roles: roles}, err
+	includes = &fsm.IncludedRoles{Roles: roles}
+	// During a rolling upgrade, the role gets what a leader of the previous release would store.
+	includes.ListedAreDirect = req.GetIncludedRoles().GetListedAreDirect() && v.State.RequireConditionalWrites() == nil
+	return v.withoutStale(permissions, roles, req.GetIncludedRoles().Permissions), includes, err
 }
 
 // withoutStale drops the permissions that a request itself calls inherited, if an included role has conditions. A client that sends back a

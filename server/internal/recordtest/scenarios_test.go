@@ -42,7 +42,7 @@ const (
 	ofProvider   = "the identity provider owns this record, and would push it again"
 	noDryRun     = "a provider's commands cannot be part of a transaction, so they have no dry run"
 	noSecrets    = "keys are secrets, which are not copied"
-	noID         = "such records have no id, so all count as one. That is harmless, since no transaction can change them"
+	noID         = "such records have no id, so all count as one. That is harmless, since nothing edits them"
 	knownGap     = "a known gap: provisioning does not conflict with changes to the same principal. Apply has this rule, so a fix needs a level"
 	revocation   = "it is a revocation, not a restriction: a restore brings back what was granted"
 	onlyHistory  = "only the history has reviews"
@@ -305,7 +305,7 @@ var recordTypes = map[fsm.RecordType]recordType{
 		readWith: []string{"organisation.get"},
 		who:      "corp/anna",
 		except: exceptions{
-			export: notInProject, undo: "only an owner changes who can sign in, and on purpose", unchangedSince: noID,
+			export: notInProject, undo: "only an owner changes who can sign in, and on purpose",
 			replicas: "they reload, because the settings decide which names are the provider's",
 		},
 		scenarios: []scenario{

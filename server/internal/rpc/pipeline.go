@@ -149,7 +149,7 @@ func New(cfg Config) *Pipeline {
 	p.Memory = &memoryWatch{states: p.States, cluster: cfg.Cluster, logger: cfg.Logger}
 	p.Memory.Least.Store(cfg.MemoryLimit)
 	p.Writer = &Writer{
-		States: p.States, Memory: p.Memory, Logger: cfg.Logger, Swept: make(chan struct{}, 1), usage: counted, typeErrors: p.Reader.TypeErrors,
+		reader: p.Reader, States: p.States, Memory: p.Memory, Logger: cfg.Logger, Swept: make(chan struct{}, 1), usage: counted, typeErrors: p.Reader.TypeErrors,
 		urgent: cfg.Urgent,
 	}
 	p.Versions = &Versions{Reader: p.Reader, memory: p.Memory, node: p.Peers.self, started: started}

@@ -34,6 +34,9 @@ func (c *Call) ReplayedRole(req RoleRequest, id fsm.ID, name string) *permission
 		Id: id.String(), OrganisationId: c.Caller.Organisation.ID.String(), Name: name, Description: req.GetDescription(),
 		ProjectName: req.GetProjectName(), IncludedRoles: req.GetIncludedRoles(),
 	}
+	if included := role.IncludedRoles; included.GetListedAreDirect() { // which only requests have
+		role.IncludedRoles = &permissionsv1.IncludedRoles{Roles: included.Roles}
+	}
 	v, visible := c.VisibleProject(req.GetProjectName())
 	for _, name := range req.GetPermissions() {
 		message := &permissionsv1.Permission{Name: name, OrganisationId: role.OrganisationId, ProjectName: role.ProjectName}

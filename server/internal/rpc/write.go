@@ -28,6 +28,7 @@ type Writer struct {
 	// LevelMu is held while the level rises. Writes wait, since they are validated at one level.
 	LevelMu    sync.RWMutex
 	Swept      chan struct{} // wakes the sweeper
+	reader     *Reader
 	usage      *usage.Recorder
 	typeErrors *typecheck.Recorder
 	urgent     chan<- struct{}
@@ -70,6 +71,9 @@ func (cs *Writer) Write(ctx context.Context, c *Call, body fsm.Body) (result *fs
 	// What the state rejects already need not go into the log.
 	trial, err := cs.dryRun(ctx, c, command)
 	if err != nil {
+		return nil, "", err
+	}
+	if err := cs.requireUnchanged(ctx, c, command, trial); err != nil {
 		return nil, "", err
 	}
 	command.Envelope.Redundant = undo.IsRedundant(trial, c.Caller.Organisation, &command.Envelope)

@@ -230,6 +230,7 @@ func (p *Plan) readSelected(e *entry, all *fsm.Entry, shows func(*fsm.Change) bo
 		case p.isOfRelay(all):
 			p.conflict(e, notUndoable, 0, "it was made by the relay of %s, and follows a database row: change the row instead, or use remit stop",
 				p.Project.Mapping(all.Mapping).Title())
+		case c.Type == fsm.TypeReview && len(all.Changes) > 1: // the signature stays, and the removals can be undone
 		case !isUndoable(c) && c.Type.IsOfProvider():
 			p.conflict(e, notUndoable, 0, "the change to %s cannot be undone here, because it belongs to an identity provider", c.Name)
 		case !isUndoable(c):

@@ -14,6 +14,11 @@ import (
 // SignReview puts a review into the history.
 func (s *Service) SignReview(ctx context.Context, req *accessv1.SignReviewRequest) (*accessv1.SignReviewResponse, error) {
 	c, v := rpc.InProject(ctx)
+	if c.Part != nil { // a dry run gets the parts one by one, so it cannot tell
+		if err := c.State.RequireConditionalWrites(); err != nil {
+			return nil, err
+		}
+	}
 	digest, err := hex.DecodeString(req.ReportSha256)
 	if err != nil || len(digest) != sha256.Size {
 		return nil, problem.ReportWrong.With(req.ReportSha256)

@@ -50,7 +50,7 @@ func (s *Service) Operations() rpc.Operations {
 		"ListStoredTypeErrors":  {Needs: rpc.Project},
 		"ListEndings":           {Needs: rpc.ProjectWork},
 
-		"SignReview":            {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken},
+		"SignReview":            {Change: rpc.AsChange("sign_review", s.SignReview), Replay: rpc.ReplayToken},
 		"SplitPermission":       {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replaySplitPermission), Share: shareOfSplit},
 		"SetRoleConditions":     {Change: rpc.AsChange("set_role_conditions", s.SetRoleConditions), Replay: rpc.ReplayToken},
 		"StopPrincipal":         {Change: rpc.AsChange("stop_principal", s.StopPrincipal), Replay: rpc.ReplayToken, Finish: s.confirmStop},

@@ -29,6 +29,8 @@ const (
 	maxChangeNames = 20_000 // permissions, roles and members in them
 	// Each change of the resource types copies them twice into the history entry, which every node encodes before it knows the size.
 	maxTypeChanges = 10
+	// Each of these reads the history, with a budget of its own.
+	maxAccessConditions = 10
 )
 
 // UseOperations lets transactions reach the handlers of all services.
@@ -151,7 +153,9 @@ func patternsOfApply(req *changesv1.ApplyRequest) (patterns []*string) {
 }
 
 func classOfApply(request any) ratelimit.Class {
-	if len(request.(*changesv1.ApplyRequest).Changes) > 1 {
+	changes := request.(*changesv1.ApplyRequest).Changes
+	isConditionalEdit := len(changes) == 2 && changes[0].GetRequire().GetUnchangedSince() != ""
+	if len(changes) > 1 && !isConditionalEdit {
 		return ratelimit.Bulk
 	}
 	return ratelimit.Management
@@ -293,14 +297,20 @@ func (s *Service) checkSize(req *changesv1.ApplyRequest) error {
 	if names := s.weighApply(req).Names; names > maxChangeNames+n {
 		return problem.TooManyNamed.With(names-n, "permissions, roles and members", maxChangeNames)
 	}
-	typeChanges := 0
+	typeChanges, accessConditions := 0, 0
 	for _, change := range req.Changes {
 		if change.GetSetResourceTypes() != nil {
 			typeChanges++
 		}
+		if change.GetRequire().GetAccessUnchanged() != nil {
+			accessConditions++
+		}
 	}
 	if typeChanges > maxTypeChanges {
 		return problem.TooManyNamed.With(typeChanges, "changes of the resource types", maxTypeChanges)
+	}
+	if accessConditions > maxAccessConditions {
+		return problem.TooManyNamed.With(accessConditions, "preconditions on access", maxAccessConditions)
 	}
 	return nil
 }
@@ -314,8 +324,8 @@ func (s *Service) part(c *rpc.Call, t *transaction, req *changesv1.ApplyRequest,
 	}
 	op := s.ByField[name]
 	if request = namedIn(req.ProjectName, request); name == "require" {
-		op = &rpc.Operation{Method: readGrant, Change: &rpc.ChangeSpec{Field: name, Run: s.require(t, change.GetRequire())}}
-		request = readOf(req.ProjectName, change.GetRequire())
+		op = &rpc.Operation{Change: &rpc.ChangeSpec{Field: name, Run: s.require(c, t, change.GetRequire())}}
+		op.Method, request = readOf(req.ProjectName, change.GetRequire())
 	}
 	if op.Change.Alone && len(req.Changes) > 1 {
 		return nil, problem.ChangeAlone.With()

@@ -23,6 +23,8 @@ type transaction struct {
 	since   []sinceCondition // when nothing may have changed that matters to the parts
 	more    bool             // one of the parts is a removal that has to be called again
 	isAlone bool             // it was written as its only command
+	// isApplied says that it stands in the log, so the handlers only respond.
+	isApplied bool
 	// implied are the moves that the parts of an undo amount to.
 	implied []*fsm.MoveResource
 	// unchanged, if there is one, is the condition that nobody changes what the parts are about until they are made.
@@ -92,7 +94,7 @@ func changesNames(body fsm.Body) bool {
 	case *fsm.Revoke:
 		return fsm.IsKeyPrincipal(b.Principal)
 	case *fsm.AddMembers, *fsm.RemoveMembers, *fsm.CloseResource, *fsm.LinkResource, *fsm.UnlinkResource, *fsm.SetDisplayName,
-		*fsm.SetPrincipalName, *fsm.Require:
+		*fsm.SetPrincipalName, *fsm.Require, *fsm.SignReview:
 		return false
 	}
 	return true
@@ -128,6 +130,7 @@ func (t *transaction) applied(result *fsm.Result, token string) {
 	if t.grants != nil {
 		t.grants.result, results = &results[0], results[1:]
 	}
+	t.isApplied = true
 	t.more = false
 	for i, p := range t.parts {
 		p.token, p.result = token, &results[i]

@@ -16,7 +16,7 @@ func (s *Service) GetHistoryLimits(ctx context.Context, _ *clusterv1.GetHistoryL
 	state := rpc.CallOf(ctx).State
 	return &clusterv1.GetHistoryLimitsResponse{
 		Limits: events.HistoryLimits(state.HistoryLimits()), Bytes: state.HistoryBytes(), Oldest: rpc.OldestEventTime(state),
-		Forecast: forecastOf(state, time.Now()),
+		Forecast: forecastOf(state, time.Now()), Token: s.TokenOf(state),
 	}, nil
 }
 
