@@ -4,7 +4,7 @@ import { Api, Problem, Unreachable, type Listener } from './api';
 import type { Identity } from './messages';
 import { end, failureOfSignIn, inWords, renew, type Standing } from './person';
 import { readProjects } from './reading';
-import { tenantsOf } from './scopes';
+import { adminGrantsOf, tenantsOf } from './scopes';
 
 export interface Caller {
   api: Api;
@@ -44,12 +44,15 @@ async function identify(api: Api): Promise<Omit<Caller, 'api'>> {
   return { me, projects };
 }
 
-/** namedProjects are for somebody who may not list them: those that their own grants name, and that of the address. */
+/** namedProjects are for somebody who may not list them: those that their admin grants name. */
 function namedProjects(me: Identity): string[] {
-  const granted = me.assignments.map(
-    ({ resource_uri: uri }) => /^\/organisation\/[^/]+\/project\/([^/*]+)/.exec(uri)?.[1],
+  const granted = adminGrantsOf(me).flatMap(
+    ({ resource_uri: uri }) => /^\/organisation\/[^/]+\/project\/([^/*]+)/.exec(uri)?.[1] ?? [],
   );
-  return [...new Set([...granted, new URLSearchParams(location.search).get('project')].flatMap((name) => name || []))];
+  const isConfined = granted.some((project) => tenantsOf(me, project).length > 0);
+  // An admin grant on the whole organisation names no project, but a link can.
+  const linked = new URLSearchParams(location.search).get('project');
+  return [...new Set(linked && !isConfined ? [...granted, linked] : granted)];
 }
 
 const retryPause = 3000;
@@ -108,19 +111,27 @@ function newDoor(views: Views, show: (shown: Shown) => void) {
     return standing;
   }
 
-  /** look also reads again what the person may do: groups and grants change. */
+  /** update reads again what the caller may do, and in which projects. */
+  async function update(api: Api, hasKey?: boolean) {
+    const began = round;
+    const found = await identify(api);
+    if (began !== round) return;
+    const isOther = now.caller && `${found.me.rights}` !== `${now.caller.me.rights}`;
+    set({ caller: { api, ...found, hasKey }, notice: '' });
+    if (isOther) views.changed();
+  }
+
+  /** look finds out who is signed in, and updates what is known of them: groups, grants and projects change. */
   async function look() {
-    if (now.caller?.hasKey || now.outage) return;
+    if (now.outage) return;
+    // If this fails, so do the reads of the view, which say why.
+    if (now.caller?.hasKey) return update(now.caller.api, true).catch(() => undefined);
     const began = round;
     try {
       const { principal } = await ask();
       if (!principal || began !== round) return;
       const api = now.caller?.me.principal === principal ? now.caller.api : new Api('', listener);
-      const found = await identify(api);
-      if (began !== round) return;
-      const isOther = now.caller && `${found.me.rights}` !== `${now.caller.me.rights}`;
-      set({ caller: { api, ...found }, notice: '' });
-      if (isOther) views.changed();
+      await update(api);
     } catch (problem) {
       if (began !== round) return;
       if (now.caller) return later(retryPause);

@@ -12,7 +12,7 @@ import { Dialog } from './parts/dialog';
 import { Freshness } from './parts/freshness';
 import { Entity, Icon } from './parts/icon';
 import { Expires, Link, Listed, Name, Until } from './parts/names';
-import { Empty } from './parts/states';
+import { Empty, Loading } from './parts/states';
 import { inWords } from './person';
 import { following, readAgain, queries } from './queries';
 import { tenantsOf } from './scopes';
@@ -104,6 +104,7 @@ function Console() {
       changes={changes}
       isReached={isReached}
       problem={caller.hasKey ? undefined : standing?.problem}
+      look={look}
       signOut={signOut}
       warn={warn}
     >
@@ -132,12 +133,14 @@ interface FrameProps extends Caller {
   isReached: boolean;
   /** Why the session may end soon. */
   problem?: string;
+  /** look reads again who the caller is, and which projects there are. */
+  look: () => Promise<void>;
   signOut: () => Promise<void>;
   warn: Session['warn'];
   children: ComponentChildren;
 }
 
-function Frame({ api, me, projects, changes, isReached, problem, signOut, warn, children }: FrameProps) {
+function Frame({ api, me, projects, changes, isReached, problem, look, signOut, warn, children }: FrameProps) {
   const { path, query, url, route } = useLocation();
   const [said, announce] = useState<ComponentChildren>('');
   const [isSearching, setSearching] = useState(false);
@@ -150,6 +153,19 @@ function Frame({ api, me, projects, changes, isReached, problem, signOut, warn, 
   if (isKnown) lastProject.current = project;
   useEffect(() => {
     if (isKnown) remembered('project', project);
+  }, [project, isKnown]);
+  // Otherwise Back would show this page in whichever project was used after it.
+  useEffect(() => {
+    const here = new URL(location.href);
+    if (!isKnown || here.searchParams.get('project')) return;
+    here.searchParams.set('project', project);
+    history.replaceState(null, '', here);
+  }, [url, isKnown]);
+  // A project that is not known may have been created after the sign-in.
+  const [lookedFor, setLookedFor] = useState('');
+  useEffect(() => {
+    if (isKnown) setLookedFor('');
+    else void look().then(() => setLookedFor(project));
   }, [project, isKnown]);
   const view = path.startsWith(base) ? path.slice(base.length) : '';
   const [title, Known, about = ''] = views.get(view) ?? ['Not found', NotFound];
@@ -191,8 +207,13 @@ function Frame({ api, me, projects, changes, isReached, problem, signOut, warn, 
         setSearching(true);
       }
     };
+    const closeSearch = () => setSearching(false);
     addEventListener('keydown', search);
-    return () => removeEventListener('keydown', search);
+    addEventListener('popstate', closeSearch);
+    return () => {
+      removeEventListener('keydown', search);
+      removeEventListener('popstate', closeSearch);
+    };
   }, []);
   useEffect(() => {
     document.title = `${subject ?? title} · remit`;
@@ -281,7 +302,7 @@ function Frame({ api, me, projects, changes, isReached, problem, signOut, warn, 
         </nav>
       </div>
       <main id="main" ref={main} tabIndex={-1}>
-        <Freshness>
+        <Freshness onRefresh={look}>
           <Others members={(kept.get('members') as Member[] | undefined) ?? []} />
         </Freshness>
         {problem && (
@@ -292,6 +313,8 @@ function Frame({ api, me, projects, changes, isReached, problem, signOut, warn, 
         )}
         {isKnown || view === 'cluster' ? (
           <View key={`${view} ${project} ${subject}`} />
+        ) : lookedFor !== project || !isReached ? (
+          <Loading />
         ) : me.person && projects.length === 0 ? (
           <Empty title="No projects available">
             <p>

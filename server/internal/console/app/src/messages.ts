@@ -489,12 +489,28 @@ export interface Identity {
   organisation: { id: string; name: string };
   project_name: string;
   operator: boolean;
-  assignments: { resource_uri: string; permissions: string[]; roles: string[] }[];
+  assignments: AdminGrant[];
   /** Of the assignments. */
   pagination?: { next_cursor: string } | null;
   rights: string[];
   /** Who has signed in, if it is no key. Then api_key has only a name. */
-  person?: { provider: string; name: string; groups: string[]; groups_unknown: boolean; until: string } | null;
+  person?: Person | null;
+}
+
+export interface AdminGrant {
+  resource_uri: string;
+  permissions: string[];
+  roles: string[];
+}
+
+export interface Person {
+  provider: string;
+  name: string;
+  groups: string[];
+  groups_unknown: boolean;
+  until: string;
+  group_assignments?: AdminGrant[];
+  more_group_assignments?: boolean;
 }
 
 export interface Provider {

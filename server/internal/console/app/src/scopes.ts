@@ -18,20 +18,23 @@ export const fullName = (name: string, scope: string) => (scope ? `${name}@${sco
 
 export const localName = ({ name, scope }: Scoped) => (scope ? name.slice(0, -scope.length - 1) : name);
 
+/** adminGrantsOf returns a caller's own admin grants, and those of its groups. */
+export const adminGrantsOf = (me: Identity) => [...me.assignments, ...(me.person?.group_assignments ?? [])];
+
 /**
  * tenantsOf returns the resources of a project to which a caller is confined: its admin permissions are only on them, and on
  * the permissions and roles that it may hand out. It returns none for all other callers.
  */
 export function tenantsOf(me: Identity, project: string): string[] {
   // Then there can be admin grants that the list lacks.
-  if (me.person?.groups.length || me.pagination?.next_cursor) return [];
+  if (me.person?.more_group_assignments || me.pagination?.next_cursor) return [];
   const tenants: string[] = [];
-  for (const { resource_uri: uri } of me.assignments) {
+  for (const { resource_uri: uri } of adminGrantsOf(me)) {
     const [, name, resource] = /^\/organisation\/[^/]+\/project\/([^/*]+)\/resource(\/[^*]+)$/.exec(uri) ?? [];
     if (name === project) tenants.push(resource!);
     else if (!resource && !/^\/organisation\/[^/]+\/(permission|role)(\/|$)/.test(uri)) return [];
   }
-  return tenants.filter((uri) => !tenants.some((other) => other !== uri && isWithin(uri, other)));
+  return [...new Set(tenants)].filter((uri) => !tenants.some((other) => other !== uri && isWithin(uri, other)));
 }
 
 /** isInReach says whether a resource or scope is within the tenants of a caller, if it has any. */

@@ -15,14 +15,14 @@ export interface Tenant {
   display_name: string;
 }
 
-/** findTenants returns the tenant with a path, or those with a display name. isUnique says that there can be no other. */
+/** findTenants returns the tenant with a path, or those whose display name is the text, or else contains it. isUnique says that there can be no other. */
 export async function findTenants(api: Api, project: string, text: string, signal: AbortSignal) {
   const search = canonical(text);
   if (!search || search.startsWith('/')) {
     const all: Tenant[] = isLinkable(search) ? [{ resource_uri: search, display_name: '' }] : [];
     return { all, isUnique: all.length === 1 };
   }
-  const asked = { project_name: project, search, tenants_only: true };
+  const asked = { project_name: project, search, tenants_only: true, partial_names: true };
   const { named_resources: all = [], more } = await api.get<Found>('/access-service/v1/search', asked, signal);
   return { all, isUnique: all.length === 1 && !more };
 }

@@ -22,7 +22,7 @@ test('several names can be pasted at once', async ({ signedIn: page }) => {
   // A column of a spreadsheet, and a row.
   await paste(page, 'Members', 'anna\r\nMüller, Jörg\r\n');
   await paste(page, 'Members', '00123\tanna\tben ');
-  await expect(chosen('Members')).toHaveText(['anna', 'Müller, Jörg', '00123', 'ben '], { useInnerText: true });
+  await expect(chosen('Members')).toHaveText(['anna', 'Müller, Jörg', '00123', 'ben'], { useInnerText: true });
   await page.keyboard.press('Escape');
   // What the console itself shows with commas.
   await open(page, 'roles');

@@ -138,7 +138,7 @@ test('who is in Acme, what can Dana do there, and what changed there yesterday',
 test('the check form takes names within an unambiguous tenant', async ({ page }) => {
   await signIn(page, node, `/console/check?project=${project}`);
   await page.getByLabel('Tenant').fill('Globex');
-  await expect(page.getByText('Several tenants have this name. Enter a path: /ws/7, /ws/8')).toBeVisible();
+  await expect(page.getByText('Several tenants match this name. Enter a path: /ws/7, /ws/8')).toBeVisible();
   await page.getByLabel('Tenant').fill('acme');
   await expect(page).toHaveURL(/4711/);
   await page.getByLabel('Principal').fill('Dana');

@@ -11,6 +11,7 @@ import { KeyName } from './keys';
 import {
   BoldName,
   If,
+  InProject,
   Listed,
   Moment,
   Name,
@@ -145,7 +146,7 @@ export function What({ change, hasEnded }: { change: Change; hasEnded: boolean }
     change.project_name && ![project, 'remit'].includes(change.project_name) && change.type !== 'PROJECT';
   return (
     <>
-      {deed(change, hasEnded)}
+      <InProject name={change.project_name}>{deed(change, hasEnded)}</InProject>
       {isElsewhere && (
         <>
           {' '}
@@ -532,7 +533,9 @@ type Note = (change: Change) => ComponentChildren;
 const shownChanges = 5;
 
 const Caused = ({ cause, changes }: { cause: Cause; changes: Change[] }) => (
-  <div class="cause">{caused(cause, changes)}:</div>
+  <div class="cause">
+    <InProject name={changes[0]?.project_name}>{caused(cause, changes)}</InProject>:
+  </div>
 );
 
 /** caused words a request that changed many records. */

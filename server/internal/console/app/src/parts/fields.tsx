@@ -8,7 +8,7 @@ import type { Found } from '../messages';
 import { useDebounced, useRead } from '../reading';
 import { scopeIn } from '../scopes';
 import { useAddress, useSession } from '../session';
-import { inText } from '../words';
+import { count, inText } from '../words';
 import { RemoveButton } from './buttons';
 import { Icon } from './icon';
 import { Name, Names, PrincipalName } from './names';
@@ -209,7 +209,11 @@ export function PermissionFilter() {
 }
 
 /** What somebody copied from a column, a row or a list. No name has a line break or a tab. */
-const cellsOf = (text: string) => text.split(/[\t\r\n]+/).filter((cell) => cell.trim());
+const cellsOf = (text: string) =>
+  text
+    .split(/[\t\r\n]+/)
+    .map((cell) => cell.trim())
+    .filter(Boolean);
 
 /** NamesField takes several names: Enter adds one. */
 export function NamesField({
@@ -265,7 +269,7 @@ export function NamesField({
           const cells = cellsOf(event.clipboardData!.getData('text/plain'));
           if (cells.length < 2) return;
           event.preventDefault();
-          add(...(kinds.includes('principals') ? cells : cells.map((cell) => cell.trim())));
+          add(...cells);
         }}
       />
       <Suggestions
@@ -273,6 +277,7 @@ export function NamesField({
         names={names.filter((name) => !values.includes(name) && !without.includes(name))}
         labels={labels}
       />
+      {kinds.includes('principals') && <Resemblances kinds={kinds} all={values} />}
       {values.length > 0 && (
         <ul class="chips" aria-label={`${label}: chosen`}>
           {values.map((name) => (
@@ -283,8 +288,29 @@ export function NamesField({
           ))}
         </ul>
       )}
-      {kinds.includes('principals') && values.map((name) => <Resembles key={name} kinds={kinds} name={name} />)}
     </div>
+  );
+}
+
+/** Each comparison is a search, of which a key may make 100 a minute by default. */
+const mostCompared = 20;
+
+const isOrdinary = (name: string) => /^[a-z0-9@._:/+-]+$/.test(name);
+
+/** Resemblances warns of look-alikes in a list of names. Of a long one, it compares the unusual names first. */
+function Resemblances({ kinds, all }: { kinds: Kind[]; all: string[] }) {
+  const compared = [...all.filter((name) => !isOrdinary(name)), ...all.filter(isOrdinary)].slice(0, mostCompared);
+  return (
+    <>
+      {compared.map((name) => (
+        <Resembles key={name} kinds={kinds} name={name} />
+      ))}
+      {all.length > compared.length && (
+        <small>
+          {count(all.length, 'name')}. Only {compared.length} were checked for look-alikes.
+        </small>
+      )}
+    </>
   );
 }
 

@@ -7,14 +7,21 @@ import { Button } from './buttons';
 
 const clockTime = (at: number) => `${new Date(at).toISOString().slice(11, 19)} UTC`;
 
-/** Freshness stands above every view. Its children are advice for when the node does not respond. */
-export function Freshness({ children }: { children?: ComponentChildren }) {
+interface FreshnessProps {
+  onRefresh?: () => void;
+  /** Advice for when the node does not respond. */
+  children?: ComponentChildren;
+}
+
+/** Freshness stands above every view. */
+export function Freshness({ onRefresh, children }: FreshnessProps) {
   const { api, isReached } = useSession();
   const { state, readAt } = useFreshness();
   const isOld = !isReached || state === 'failed';
   const refresh = () => {
     readAgain({ predicate: (query) => !!query.meta?.once });
     api.renew();
+    onRefresh?.();
   };
   let words = readAt ? `Updated ${clockTime(readAt)}` : '';
   if (state === 'reading') words = 'Updating…';

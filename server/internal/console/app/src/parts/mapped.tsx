@@ -49,15 +49,20 @@ export function Mapped({ principal }: { principal: string }) {
   );
 }
 
+const grantsPerRequest = 500;
+
 /** useIsMapped says whether a mapping owns one of some grants or memberships, as far as that is known. */
 export function useIsMapped(grants: GrantName[]) {
   const { api, project, can } = useSession();
   const text = useDebounced(JSON.stringify(grants));
   const { data } = useRead(`mapped ${text}`, async (signal) => {
-    const asked = { project_name: project, grants: JSON.parse(text) as GrantName[] };
-    return asked.grants.length > 0 && can('principal.list')
-      ? api.ask<GrantDescriptions>('/access-service/v1/grant-descriptions', asked, signal)
-      : undefined;
+    const all = can('principal.list') ? (JSON.parse(text) as GrantName[]) : [];
+    for (let first = 0; first < all.length; first += grantsPerRequest) {
+      const asked = { project_name: project, grants: all.slice(first, first + grantsPerRequest) };
+      const described = await api.ask<GrantDescriptions>('/access-service/v1/grant-descriptions', asked, signal);
+      if (described.grants.some((one) => one.mapped)) return true;
+    }
+    return false;
   });
-  return !!data?.grants.some((one) => one.mapped);
+  return !!data;
 }

@@ -2,7 +2,7 @@
 import { ChevronRight, Clock, Folder, Globe, User, Users } from 'lucide';
 import { createContext, type ComponentChildren } from 'preact';
 import { useContext, useMemo } from 'preact/hooks';
-import { address, useSession } from '../session';
+import { SessionContext, address, useSession } from '../session';
 import type { Values } from '../api';
 import { useDisplayName, type NameKind } from '../display';
 import { everyone } from '../everyone';
@@ -18,6 +18,14 @@ const Unlinked = createContext(false);
 export const Unlinking = ({ children }: { children: ComponentChildren }) => (
   <Unlinked.Provider value={true}>{children}</Unlinked.Provider>
 );
+
+/** InProject is around the names of a project that need not be the current one. Their links and display names are its own. */
+export function InProject({ name, children }: { name?: string; children: ComponentChildren }) {
+  const session = useSession();
+  const project = name && name !== 'remit' ? name : session.project;
+  const there = useMemo(() => ({ ...session, project }), [session, project]);
+  return <SessionContext.Provider value={there}>{children}</SessionContext.Provider>;
+}
 
 export function Link({
   to,

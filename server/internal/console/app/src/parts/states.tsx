@@ -75,6 +75,16 @@ export function Failure({ error, reload }: { error: Error; reload?: () => void }
   );
 }
 
+/** Unread stands in for a section that would otherwise vanish. One that the caller may not see does vanish. */
+export function Unread({ what, error }: { what: string; error?: Error }) {
+  if (!error || (error instanceof Problem && error.status === 403)) return null;
+  return (
+    <Warning>
+      Could not read {what}: {error.message}
+    </Warning>
+  );
+}
+
 /** Shown shows data as soon as it is there. */
 export function Shown<T>({ reading, children }: { reading: Reading<T>; children: (data: T) => ComponentChildren }) {
   if (reading.data !== undefined) {
@@ -110,7 +120,9 @@ export function Paged<T>({
       {(items) => (
         <>
           {items.length === 0 && !pages.more ? empty : <Among list={items}>{children(items)}</Among>}
-          {pages.error && <Failure error={pages.error} reload={pages.reload} />}
+          {pages.error && !(pages.error instanceof Unreachable) && (
+            <Failure error={pages.error} reload={pages.reload} />
+          )}
           <ShowMore pages={pages} class="more" />
         </>
       )}

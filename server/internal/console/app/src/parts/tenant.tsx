@@ -23,7 +23,7 @@ export function TenantField() {
   useEffect(() => void (found && set({ tenant: chosen })), [found]);
   useEffect(() => void (tenant !== chosen && setTyped(undefined)), [tenant]); // as after a search
   const paths = found?.all.map((one) => one.resource_uri).join(', ');
-  const problem = paths ? `Several tenants have this name. Enter a path: ${paths}` : 'Found no tenant with this name.';
+  const problem = paths ? `Several tenants match this name. Enter a path: ${paths}` : 'Found no tenant with this name.';
   const value = typed ?? (name || tenant || '');
   return (
     <TextField

@@ -64,13 +64,20 @@ const place = (member: Member) =>
         : 'replica';
 
 export function ClusterView() {
+  const { isReached } = useSession();
   const members = useMembers();
   return (
     <>
-      <Head title="Cluster" hint="Live status of every node." />
+      <Head title="Cluster" hint="The status of every node, read every two seconds." />
       <Hold since={members.data?.held_since} needsRepair={members.data?.needsRepair} />
       <Shown reading={members}>
-        {(all) => (all ? <Nodes members={all.members} /> : <Empty title="Cluster status requires a cluster key" />)}
+        {(all) =>
+          all ? (
+            <Nodes members={all.members} isCurrent={isReached && !members.error} />
+          ) : (
+            <Empty title="Cluster status requires a cluster key" />
+          )
+        }
       </Shown>
     </>
   );
@@ -114,17 +121,16 @@ function stateOf(members: Member[]): [level: 'good' | 'warn' | 'bad', words: str
   return [away + troubled > 0 ? 'warn' : 'good', [...state, future].join(' ')];
 }
 
-function Nodes({ members }: { members: Member[] }) {
-  const { isReached } = useSession();
+function Nodes({ members, isCurrent }: { members: Member[]; isCurrent: boolean }) {
   const [level, words] = stateOf(members);
   return (
     <>
-      {isReached && (
+      {isCurrent && (
         <p class={`banner ${level}`} role="status">
           {words}
         </p>
       )}
-      <ul class={isReached ? 'nodes' : 'nodes old'}>
+      <ul class={isCurrent ? 'nodes' : 'nodes old'}>
         {members.map((member) => (
           <Node key={member.id} member={member} isLinked={hasDirectLinks(members)} />
         ))}

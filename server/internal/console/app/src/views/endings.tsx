@@ -20,8 +20,10 @@ import {
   RoleName,
   Until,
 } from '../parts/names';
+import { ShowMore, Unread } from '../parts/states';
 import { UntilField, aWeekAfter } from '../parts/until';
-import { listOf, some, useRead } from '../reading';
+import { listOf, readAll, usePages, useRead, type Pages, type ReadPage } from '../reading';
+import { unlessDenied } from '../scopes';
 import { useSession } from '../session';
 import { number } from '../words';
 import { RemoveMember } from './groups';
@@ -30,27 +32,32 @@ import { InvalidateKey } from './keys';
 type Found = Ending & { project: string };
 
 const shownFirst = 5;
-const mostShown = 100;
+const pageSize = 100;
 const readPause = 60_000;
 
 /** useEndings returns what ends within a week in the project, and the keys of the organisation that do, the next first. */
-function useEndings() {
+function useEndings(): Pages<Found> {
   const { api, me, project } = useSession();
-  return useRead(
-    'endings',
+  const endingsIn =
+    (name: string): ReadPage<Found> =>
+    async (cursor, signal) => {
+      const asked = { project_name: name, within: '7d', limit: pageSize };
+      const list = unlessDenied(listOf<Ending>(api, '/access-service/v1/endings', 'endings', asked));
+      const { items, next } = await list(cursor, signal);
+      return { items: items.map((one) => ({ ...one, project: name })), next };
+    };
+  const pages = usePages('endings', endingsIn(project), { every: readPause });
+  const keys = useRead(
+    'endings of keys',
     async (signal) => {
-      const read = async (name: string): Promise<Found[]> => {
-        const asked = { project_name: name, within: '7d', limit: mostShown };
-        const list = listOf<Ending>(api, '/access-service/v1/endings', 'endings', asked);
-        return (await some(list, '', mostShown, signal)).items.map((one) => ({ ...one, project: name }));
-      };
-      const keys = me.project_name === 'remit' ? (await read('remit')).filter((one) => one.key_name) : [];
-      return [...(await read(project)), ...keys]
-        .sort((a, b) => Date.parse(a.until) - Date.parse(b.until))
-        .slice(0, mostShown);
+      if (me.project_name !== 'remit') return [];
+      const { all } = await readAll((cursor) => endingsIn('remit')(cursor, signal));
+      return all.filter((one) => one.key_name);
     },
     { every: readPause },
   );
+  const data = [...(pages.data ?? []), ...(keys.data ?? [])].sort((a, b) => Date.parse(a.until) - Date.parse(b.until));
+  return { ...pages, data, error: pages.error ?? keys.error };
 }
 
 const keyOf = (one: Found) =>
@@ -63,17 +70,19 @@ export function Endings() {
   const [dialog, setDialog] = useState<{ extend: Found } | { end: Found }>();
   const close = () => setDialog(undefined);
   const all = endings.data ?? [];
+  const failure = <Unread what="what expires in the next 7 days" error={endings.error} />;
   // The dialog stays until it is closed, also if what it is about ends meanwhile.
-  if (all.length === 0 && !dialog) return null;
+  if (all.length === 0 && !dialog) return failure;
   const mayExtend = (one: Found) => !one.key_name && can(one.group ? 'group.update' : 'principal.assignment.create');
   const mayEnd = (one: Found) =>
     can(one.key_name ? 'apiKeys.invalidate' : one.group ? 'group.update' : 'principal.assignment.delete');
   return (
     <section aria-labelledby="endings">
       <h2 id="endings">Expiring in the next 7 days</h2>
+      {failure}
       <Table
         caption="Expiring in the next 7 days"
-        rows={all.slice(0, isLong ? mostShown : shownFirst)}
+        rows={isLong ? all : all.slice(0, shownFirst)}
         keyOf={keyOf}
         columns={{
           Principal: (one) =>
@@ -99,6 +108,8 @@ export function Endings() {
       {!isLong && all.length > shownFirst && (
         <Button label={`Show ${number(all.length - shownFirst)} more`} class="more" onClick={() => setLong(true)} />
       )}
+      {endings.more && <p class="muted">These are the first. More expire in the next 7 days.</p>}
+      {(isLong || all.length <= shownFirst) && <ShowMore pages={endings} class="more" />}
       {dialog && 'extend' in dialog && <Extend one={dialog.extend} onClose={close} />}
       {dialog && 'end' in dialog && <EndNow one={dialog.end} onClose={close} />}
     </section>

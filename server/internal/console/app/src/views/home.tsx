@@ -1,5 +1,6 @@
 // The first page: the questions that people come with, and how things stand.
 import { useState } from 'preact/hooks';
+import { Problem } from '../api';
 import type { Event as Happened } from '../messages';
 import { Button } from '../parts/buttons';
 import { Events } from '../parts/events';
@@ -7,7 +8,7 @@ import { NameField, ResourceField } from '../parts/fields';
 import { GrantDialog } from '../parts/grant';
 import { Head } from '../parts/layout';
 import { Link, Names, withNames } from '../parts/names';
-import { Loading } from '../parts/states';
+import { Shown, Unread } from '../parts/states';
 import { chained, listOf, some, useRead, type ReadPage } from '../reading';
 import { scopedList } from '../scopes';
 import { useAddress, useSession } from '../session';
@@ -27,29 +28,56 @@ export function HomeView() {
     if (tenants.length > 0) return [];
     const one = { project_name: project, limit: 1 };
     const list = (field: string, path = field) => listOf(api, `/permissions-service/v1/${path}`, field, one);
-    const has = (read: ReadPage<unknown>) =>
-      some(read, '', 1, signal).then(
-        ({ items }) => items.length > 0,
-        () => true, // the key may not see them
-      );
+    const has = async (read: ReadPage<unknown>) => {
+      try {
+        return (await some(read, '', 1, signal)).items.length > 0;
+      } catch (problem) {
+        if (problem instanceof Problem && problem.status === 403) return true; // the key may not see them
+        throw problem;
+      }
+    };
     const roles = chained([list('roles'), scopedList(api, 'roles', { ...one, scope: '/' })]);
     return Promise.all([list('permissions'), roles, list('principals', 'permissions/principals')].map(has));
   });
-  if (!steps.data) return <Loading />;
+  // Grants need no role, so the last step alone decides.
+  const isNew = steps.data?.at(-1) === false && can('permission.create');
   return (
     <>
       <Head title="Overview" hint={withNames`Project ${project}`} />
-      {steps.data.every(Boolean) || !can('permission.create') ? (
-        <>
-          <Questions />
-          <State />
-        </>
-      ) : (
-        <>
-          <Mappings />
-          <Deployments />
-          <FirstSteps done={steps.data} />
-        </>
+      <Troubles />
+      <Shown reading={steps}>
+        {(done) =>
+          isNew ? (
+            <>
+              <Mappings />
+              <Deployments />
+              <FirstSteps done={done} />
+            </>
+          ) : (
+            <>
+              <Questions />
+              <State />
+            </>
+          )
+        }
+      </Shown>
+    </>
+  );
+}
+
+/** Troubles shows what is wrong with the cluster, whatever the project has. */
+function Troubles() {
+  const members = useMembers();
+  const troubled = members.data?.members.filter((member) => !member.healthy) ?? [];
+  return (
+    <>
+      <Unread what="the cluster’s status" error={members.error} />
+      <Hold since={members.data?.held_since} needsRepair={members.data?.needsRepair} />
+      {troubled.length > 0 && (
+        <p class="banner warn">
+          <Names all={troubled.map((member) => member.name || member.id)} /> {troubled.length === 1 ? 'is' : 'are'}{' '}
+          unhealthy. <Link to="cluster">View cluster status</Link>
+        </p>
       )}
     </>
   );
@@ -96,7 +124,6 @@ const latest = 8;
 function State() {
   const { api, project, tenants } = useSession();
   const usage = useUsage();
-  const members = useMembers();
   const asked = { project_name: project, limit: latest };
   const events = useRead('latest', async (signal) =>
     (await some(listOf<Happened>(api, '/history-service/v1/events', 'events', asked), '', latest, signal)).items.slice(
@@ -104,20 +131,14 @@ function State() {
       latest,
     ),
   );
-  const troubled = members.data?.members.filter((member) => !member.healthy) ?? [];
   return (
     <>
-      <Hold since={members.data?.held_since} needsRepair={members.data?.needsRepair} />
-      {troubled.length > 0 && (
-        <p class="banner warn">
-          <Names all={troubled.map((member) => member.name || member.id)} /> {troubled.length === 1 ? 'is' : 'are'}{' '}
-          unhealthy. <Link to="cluster">View cluster status</Link>
-        </p>
-      )}
       <Mappings />
       <Deployments />
       {tenants.length > 0 ? <Tenants /> : <Endings />}
+      <Unread what="the usage" error={usage.error} />
       {usage.data && <Checks usage={usage.data} title="Checks in all projects" />}
+      <Unread what="the recent changes" error={events.error} />
       {events.data && events.data.length > 0 && (
         <section aria-labelledby="latest">
           <div class="head">

@@ -40,12 +40,15 @@ interface Hit {
 interface Answer extends Found {
   /** The questions that the text can be. */
   questions: Question[];
-  target?: Target;
+  targets: Target[];
 }
 
-/** A Target is a resource that a text names by its type and ID. Its path may need more columns, which the view asks for. */
+/**
+ * A Target is a resource that a text names by its display name, or by its type and ID. Then its path may need more columns,
+ * which the view asks for.
+ */
 interface Target {
-  label: string;
+  label: ComponentChildren;
   /** The text before it. */
   start: string;
   values: Values;
@@ -64,6 +67,38 @@ function targetIn({ types }: Schema, text: string, tenant?: string): Target | un
   const uri = fill(type.resource, row);
   const values = uri ? { uri } : { type: type.name, row: formatRow(row) };
   return { label: `${type.name} ${typed.id}`, start: typed.start, values, permissions: type.permissions };
+}
+
+/** How many names of one kind the node returns. */
+const mostFound = 10;
+
+/** How many ways to split a question into its start and a display name are tried. Each takes a search. */
+const mostSplits = 3;
+
+/** namedTargetsIn finds the resources whose display name ends a question: who can read Specs? */
+async function namedTargetsIn(text: string, find: (text: string) => Promise<Found>): Promise<Target[]> {
+  const words = text.replace(/\s*\?$/, '').split(' ');
+  if (!/^(?:who|why|can|may|does|is)$/i.test(words[0]!)) return [];
+  // The shortest start is like "who can read". The longest name is tried first.
+  for (let at = 3; at < Math.min(words.length, 3 + mostSplits); at++) {
+    const start = words.slice(0, at).join(' ');
+    const name = unquoted(
+      words
+        .slice(at)
+        .join(' ')
+        .replace(/^(?:(?:to|on|the) +)+/i, ''),
+    );
+    const { named_resources: all = [] } = await find(name);
+    const exact = all.filter((one) => one.display_name.toLowerCase() === name.toLowerCase());
+    const targets = (exact.length > 0 ? exact : all).map((one) => ({
+      label: [withNames`${one.display_name} `, <PathName uri={one.resource_uri} />],
+      start,
+      values: { uri: one.resource_uri },
+      permissions: [],
+    }));
+    if (targets.length > 0) return targets;
+  }
+  return [];
 }
 
 /** People say "see" for the permissions that applications call read or view. */
@@ -100,8 +135,13 @@ async function search(
     const called = of.includes('principals') && !/^who$/i.test(name) ? calledIn(known, name) : [];
     return [...new Set([...names.filter((other) => known.look_alikes?.includes(other)), ...called])];
   };
+  let targets: Target[] = [];
+  if (readingsOf(text).length === 0 && !subjectIn(text)) {
+    const typed = targetIn(schema, text, tenant);
+    targets = typed ? [typed] : await namedTargetsIn(text, find);
+  }
+  const [target] = targets;
   // Where a text can be several questions, names that exist decide, and then those that look like what was typed.
-  const target = readingsOf(text).length === 0 ? targetIn(schema, text, tenant) : undefined;
   const readings = readingsOf(target ? `${target.start} /` : text);
   const known = await Promise.all(
     readings.map(async (reading) => {
@@ -138,7 +178,7 @@ async function search(
       }));
     }),
   );
-  return { ...found, questions: questions.flat(), target };
+  return { ...found, more: found.more || targets.length === mostFound, questions: questions.flat(), targets };
 }
 
 function hitOf({ principal, permission, uri }: Question, target?: Target): Hit {
@@ -193,11 +233,12 @@ function hitsOf(text: string, found: Answer, pages: Page[]): Hit[] {
   const isPath = text.startsWith('/') && found.questions.length === 0 && !found.resource_uris.includes(text);
   const named = found.named_resources ?? [];
   const paths = found.resource_uris.filter((uri) => !named.some((one) => one.resource_uri === uri));
-  const { target, named_principals: people = [] } = found;
-  const principals = [...new Set([...found.principals.slice(0, 6), ...people.map((one) => one.principal_id)])];
-  const names = { ...found, resource_uris: [...paths.slice(0, 5), ...(isPath ? [text] : [])] };
+  const { targets, named_principals: people = [] } = found;
+  const [target] = targets;
+  const principals = [...new Set([...found.principals, ...people.map((one) => one.principal_id)])];
+  const names = { ...found, resource_uris: [...paths, ...(isPath ? [text] : [])] };
   return [
-    ...found.questions.map((question) => hitOf(question, target)),
+    ...found.questions.flatMap((question) => (target ? targets.map((one) => hitOf(question, one)) : hitOf(question))),
     ...(target && !target.start
       ? [{ kind: 'resource', icon: Folder, label: target.label, view: 'resource', values: target.values }]
       : []),
@@ -207,9 +248,13 @@ function hitsOf(text: string, found: Answer, pages: Page[]): Hit[] {
       return { kind: 'principal', icon: User, label, view: 'principal', values: { id } };
     }),
     ...kinds.flatMap(([field, kind, icon, view, value]) =>
-      (names[field] as string[])
-        .slice(0, 6)
-        .map((name) => ({ kind, icon, label: <Name>{name}</Name>, view, values: { [value]: name } })),
+      (names[field] as string[]).map((name) => ({
+        kind,
+        icon,
+        label: <Name>{name}</Name>,
+        view,
+        values: { [value]: name },
+      })),
     ),
     ...named.map(({ resource_uri: uri, display_name: name }) => ({
       kind: 'resource',
@@ -297,6 +342,9 @@ export function Search({ onClose }: { onClose: () => void }) {
   useEffect(() => {
     if (isEntered && isFresh && hits[0]) open(hits[0]);
   }, [isEntered, isFresh]);
+  useEffect(() => {
+    document.getElementById(`hit-${chosen}`)?.scrollIntoView({ block: 'nearest' });
+  }, [chosen]);
   const open = (hit: Hit) => {
     onClose();
     go(hit.view, hit.values);
@@ -357,9 +405,9 @@ export function Search({ onClose }: { onClose: () => void }) {
         ))}
       </ul>
       <p class="muted" role="status">
-        {found.error?.message}
+        {found.error && `The search failed: ${found.error.message}`}
         {found.data && hits.length === 0 && withNames`No results for ${wanted}.`}
-        {found.data?.more && 'Keep typing to narrow the results.'}
+        {found.data?.more && 'There may be more results. Keep typing to narrow them.'}
       </p>
       {hits.length === 0 && (!wanted || found.data) && (
         <div class="examples muted">

@@ -2,7 +2,7 @@
 import type { Counted, Day, Usage } from '../messages';
 import { Bars, Lines } from '../parts/chart';
 import { Fact, Head, type Render } from '../parts/layout';
-import { Link, NamedResource, PermissionName, Principal } from '../parts/names';
+import { Link, Name, NamedResource, PermissionName, Principal } from '../parts/names';
 import { Empty, Shown } from '../parts/states';
 import { useRead } from '../reading';
 import { useSession } from '../session';
@@ -52,7 +52,7 @@ export function UsageView() {
     <>
       <Head
         title="Usage"
-        hint={`The last ${shownDays} days, across all projects and nodes. Today’s numbers update live.`}
+        hint={`The last ${shownDays} days, across all projects and nodes. Today’s numbers are read every few seconds.`}
       />
       <Shown reading={usage}>
         {(all) => (all ? <Figures usage={all} /> : <Empty title="Usage requires an organisation key" />)}
@@ -64,6 +64,11 @@ export function UsageView() {
 function Figures({ usage }: { usage: Usage }) {
   const { dates, values } = byDay(usage);
   const today = usage.days.at(-1);
+  const { projects, can } = useSession();
+  // The node counts a name across projects, so with several it has no one page or display name.
+  const hasOneProject = projects.length === 1 && can('project.get');
+  const named = (inProject: Render<string>): Render<string> =>
+    hasOneProject ? inProject : (name) => <Name>{name}</Name>;
   return (
     <>
       <dl class="figures thirds">
@@ -97,11 +102,33 @@ function Figures({ usage }: { usage: Usage }) {
           { name: 'revocations', class: 'two', values: values('revokes') },
         ]}
       />
-      {usage.ranked_since && <h2>Most checked since {day(usage.ranked_since)} UTC</h2>}
+      {usage.ranked_since && (
+        <h2>
+          Most checked {!hasOneProject && 'in all projects '}since {day(usage.ranked_since)} UTC
+        </h2>
+      )}
       <div class="thirds">
-        <Ranked title="Principals" all={usage.principals} as={(name) => <Principal id={name} isBare />} />
-        <Ranked title="Permissions" all={usage.permissions} as={(name) => <PermissionName name={name} />} />
-        <Ranked title="Resources" all={usage.resources} as={(name) => <NamedResource uri={name} />} />
+        <Ranked
+          title="Principals"
+          all={usage.principals}
+          as={named((name) => (
+            <Principal id={name} isBare />
+          ))}
+        />
+        <Ranked
+          title="Permissions"
+          all={usage.permissions}
+          as={named((name) => (
+            <PermissionName name={name} />
+          ))}
+        />
+        <Ranked
+          title="Resources"
+          all={usage.resources}
+          as={named((name) => (
+            <NamedResource uri={name} />
+          ))}
+        />
       </div>
       {usage.missing_nodes.length > 0 && (
         <p class="warning">
