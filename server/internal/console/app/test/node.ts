@@ -51,6 +51,15 @@ export class Node {
     }
   }
 
+  /** freeze stops the process. Its sockets stay open, so requests hang instead of failing. */
+  freeze() {
+    this.process!.kill('SIGSTOP');
+  }
+
+  thaw() {
+    this.process!.kill('SIGCONT');
+  }
+
   async kill() {
     const child = this.process;
     if (!child || child.exitCode !== null || child.signalCode !== null) return;
