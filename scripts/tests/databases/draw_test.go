@@ -10,6 +10,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // layouts have the template of the resource, and then those of the parents, as [CHILD=]PARENT.
@@ -167,9 +168,9 @@ func (p *project) condition() string {
 		"author user:7 user:07 7 user:65543", "uid x "+uuids[0]+" "+uuids[2]+" "+strings.ToUpper(uuids[1]),
 	))
 	if i := 1 + p.IntN(len(words)-2); p.oneIn(2) {
-		return words[0] + p.pick(" in ", " not in ") + words[i] + ", " + words[i+1]
+		return conditions.Format(words[0] + p.pick(" in ", " not in ") + words[i] + ", " + words[i+1])
 	}
-	return words[0] + p.pick(" = ", " != ") + p.pick(words[1:]...)
+	return conditions.Format(words[0] + p.pick(" = ", " != ") + p.pick(words[1:]...))
 }
 
 // resource returns that of some row.

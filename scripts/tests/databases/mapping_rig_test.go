@@ -20,6 +20,7 @@ import (
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/scripts/framework/harness"
+	"github.com/remit-io/remit/server/conditions"
 )
 
 // A mappingRig is a database of its own, and nodes with the roles viewer and editor.
@@ -178,7 +179,7 @@ func (s *mappingRig) stoppedPrincipals(token string) (all []string) {
 
 func (f facts) addDefinitions(d *changesv1.Definitions) {
 	for _, r := range d.GetScopedRoles() {
-		f.addRole(r.Role, r.Conditions)
+		f.addRole(r.Role, conditions.Unformat(r.Conditions))
 	}
 	for _, r := range d.GetRoles() {
 		if strings.Contains(r.Name, ":") { // only those can be a mapping's
@@ -205,8 +206,8 @@ func (f facts) addDefinitions(d *changesv1.Definitions) {
 	}
 }
 
-func (f facts) addRole(role *permissionsv1.CreateRoleRequest, conditions []string) {
-	for _, part := range slices.Concat(role.Permissions, role.GetIncludedRoles().GetRoles(), conditions) {
+func (f facts) addRole(role *permissionsv1.CreateRoleRequest, stored []string) {
+	for _, part := range slices.Concat(role.Permissions, role.GetIncludedRoles().GetRoles(), stored) {
 		f[fact{"role", part, "", role.Name}] = 0
 	}
 }
