@@ -75,7 +75,7 @@ func setField(m proto.Message, name protoreflect.Name, value protoreflect.Value)
 // appendPage returns how many rows it has added.
 func appendPage(all, page protoreflect.Message) int {
 	page.Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {
-		if field.Name() == "token" || field.Name() == "omitted" || field.Name() == "type_error" ||
+		if slices.Contains([]protoreflect.Name{"token", "omitted", "type_error", "principal_prefix"}, field.Name()) ||
 			slices.Contains([]protoreflect.Name{"redacted", "incomplete", "names_hidden", "depends_on_parents"}, field.Name()) && value.Interface() == true {
 			all.Set(field, value)
 		}

@@ -3,6 +3,7 @@ package access
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -22,6 +23,7 @@ func NewCheckCommand(c *api.Connection) *cobra.Command {
 		fresh   api.Freshness
 		on      []string
 		explain bool
+		details bool
 		// expected is what another system answered; empty if the caller does not say.
 		expected expectation
 	)
@@ -42,9 +44,9 @@ everyone.
 --group adds group memberships that remit does not store, such as groups from your identity
 provider.` + checkflags.Text + checkflags.ParentText + checkflags.RowText + `
 
---explain shows which grants allow the check. If it is denied, it shows the stop or unmet requirement
-that denies it, or the closest matching grants. It takes one permission and one resource, and
-requires permission to read grants, which the viewer admin role has.
+--explain shows which grants allow the check or, if it is denied, the one cause of that. --details
+adds every requirement and the closest matching grants. Both take one permission and one resource,
+and require permission to read grants, which the viewer admin role has.
 
 --expected reports the decision of another system, for comparison during a migration. It does not
 affect the result. Use remit mismatches to list the disagreements.
@@ -84,7 +86,7 @@ The exit code is 0 if the check is allowed, 1 if it is denied, and 2 on error.`,
 			if err := asked.Row.Bind(c, cmd, fresh, resources[0], &asked.Parents, &asked.Values); err != nil {
 				return err
 			}
-			if explain {
+			if explain || details {
 				if len(permissions) > 1 || len(on) > 1 {
 					return cli.Usagef("--explain takes exactly one permission and one resource")
 				}
@@ -94,7 +96,7 @@ The exit code is 0 if the check is allowed, 1 if it is denied, and 2 on error.`,
 				return explainCheck(c, cmd, &asked, &accessv1.ExplainRequest{
 					PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.Groups, Values: asked.Values, Parents: asked.Parents,
 					Permission: permissions[0], ResourceUri: resources[0], Consistency: fresh.Consistency, Token: fresh.Token,
-				})
+				}, details)
 			}
 			request := &permissionsv1.CheckPermissionRequest{
 				ProjectName:  c.Project,
@@ -137,7 +139,8 @@ The exit code is 0 if the check is allowed, 1 if it is denied, and 2 on error.`,
 	asked.addFlags(c, cmd, "check an anonymous user instead of PRINCIPAL")
 	asked.Row.AddFlag(c, cmd)
 	cmd.Flags().StringArrayVar(&on, "on", nil, "`resource` to check, such as /project/456/documents/789; can be repeated")
-	cmd.Flags().BoolVar(&explain, "explain", false, "show the grants that allow the check, or the closest matches if it is denied")
+	cmd.Flags().BoolVar(&explain, "explain", false, "show the grants that allow the check, or the cause of its denial")
+	cmd.Flags().BoolVar(&details, "details", false, "like --explain, with the full explanation of a denial")
 	cmd.Flags().Var(&expected, "expected", "`decision` of another system to compare with: allowed or denied")
 	fresh.AddFlags(cmd)
 	c.AddAllowStaleFlag(cmd)
@@ -190,6 +193,20 @@ func hintAtTypes(c *api.Connection, cmd *cobra.Command, asked *question, decisio
 // maxHintedNames is how many permissions a denied check looks up.
 const maxHintedNames = 10
 
+// mayBeMistyped is false if the node knows a principal, such as one whose last grant has expired.
+func mayBeMistyped(c *api.Connection, cmd *cobra.Command, principal string, decision *permissionsv1.CheckPermissionResponse) bool {
+	denied := decision.GetMissingPermissions()
+	if len(denied) == 0 || len(denied[0].GetMissingPermissions()) == 0 {
+		return true
+	}
+	ctx, cancel := api.Aside(cmd.Context())
+	defer cancel()
+	explained, _ := c.Access().Explain(ctx, &accessv1.ExplainRequest{
+		ProjectName: c.Project, PrincipalId: principal, Permission: denied[0].GetMissingPermissions()[0], ResourceUri: denied[0].GetResourceUri(),
+	})
+	return slices.Contains([]string{"", "UNKNOWN_PRINCIPAL", "NO_SUCH_PERMISSION"}, explained.GetCause().GetCode())
+}
+
 // hintAtNames says on stderr if the names in a denied check are unknown: they may be
 // mistyped. It says nothing about what the key may not see.
 func hintAtNames(c *api.Connection, cmd *cobra.Command, asked *question, decision *permissionsv1.CheckPermissionResponse) {
@@ -197,7 +214,7 @@ func hintAtNames(c *api.Connection, cmd *cobra.Command, asked *question, decisio
 		fmt.Fprintf(cmd.ErrOrStderr(), "hint: "+format+"\n", args...)
 	}
 	for _, principal := range []string{asked.principal, string(asked.Actor)} {
-		if principal != "" && namecheck.HintIfUnknown(c, cmd, principal) {
+		if principal != "" && mayBeMistyped(c, cmd, principal, decision) && namecheck.HintIfUnknown(c, cmd, principal) {
 			if text := mistakenForID(c, cmd, principal); text != "" {
 				hint("%s", text)
 			}

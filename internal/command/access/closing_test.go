@@ -21,9 +21,9 @@ func TestEveryone(t *testing.T) {
 	clitest.Prints(t, "allowed\n", strings.Fields("check everyone document.read --on /own")...)
 	clitest.Expect(t, clitest.Outcome{Code: 1, Stdout: clitest.Trim(`
 denied
-  everyone has document.read on /public
-  roles with this permission: editor, viewer
-  to allow it: remit grant --everyone --permission document.read --on /own
+  An anonymous user does not have document.read on /own.
+  to grant it: remit grant --everyone --permission document.read --on /own
+  for the full explanation, add --details
 `)}, strings.Fields("check --everyone document.read --on /own --explain")...)
 	clitest.Prints(t, clitest.Trim(`
 PRINCIPAL   RESOURCE  THROUGH
@@ -90,7 +90,7 @@ anna          /w/pay/1  role viewer on /w/pay
 dora          /w/pay/1  role viewer on /w/pay through group:engineering
 `), "who", "document.read", "--on", "/w/pay/1")
 	got := clitest.Remit(t, "check", "carl", "document.read", "--on", "/w/pay/1", "--explain")
-	if want := "\n  /w/pay is closed: role viewer on /*/pay does not apply there\n  closed 20"; got.Code != 1 || !strings.Contains(got.Stdout, want) {
+	if want := "\n  /w/pay is closed, which blocks the grant of role viewer on /*/pay to carl.\n  changed 20"; got.Code != 1 || !strings.Contains(got.Stdout, want) {
 		t.Errorf("explained with %+v, want %s", got, want)
 	}
 	clitest.Prints(t, "opened /w/pay: it inherits grants again\n", "resource", "open", "/w/pay", "--yes")

@@ -13,11 +13,11 @@ import (
 // chainLines say where the chains of links from a resource end. A project without resource types has no words for that.
 func (e *explainer) chainLines(who *subject, uri, permission string, d *accessv1.Denial) (lines []string) {
 	ends := d.GetChainEnds()
-	if len(ends) == 0 || e.row.Peek(e.c, e.cmd).Schema == nil && ends[0].GetType() == "" {
+	if len(ends) == 0 || e.asked.Row.Peek(e.c, e.cmd).Schema == nil && ends[0].GetType() == "" {
 		return nil
 	}
 	child := "resource"
-	if t := e.row.TypeOf(uri); t != nil {
+	if t := e.asked.Row.TypeOf(uri); t != nil {
 		child = t.Name
 	}
 	names := e.resourceNames(cli.Map(ends, (*accessv1.ChainEnd).GetResourceUri))

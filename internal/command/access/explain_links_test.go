@@ -14,7 +14,7 @@ func TestExplainNamesClosedParent(t *testing.T) {
 	clitest.StartNode(t)
 	clitest.Stage(t, "grant anna --role viewer --on /f")
 	clitest.Says(t, 0, strings.Fields("resource close /f/1 --yes"), "closed /f/1")
-	clitest.Says(t, 1, strings.Fields("check anna document.read --on /d/7 --parent /f/1/a --explain"),
+	clitest.Says(t, 1, strings.Fields("check anna document.read --on /d/7 --parent /f/1/a --details"),
 		"/f/1 is closed, which blocks role viewer on /f via /d/7 -> /f/1/a")
 }
 
@@ -31,5 +31,5 @@ func TestExplainSaysWhereItHasSearched(t *testing.T) {
 		n.Apply(changes...)
 	}
 	clitest.Stage(t, "grant group:team@/ws/1 --role viewer --on /ws/1")
-	clitest.Says(t, 1, strings.Fields("check anna document.read --on /ws/2/doc --explain"), "anna does not have document.read on or below /ws/2")
+	clitest.Says(t, 1, strings.Fields("check anna document.read --on /ws/2/doc --details"), "only the grants on and below /ws/2 were searched")
 }

@@ -27,7 +27,7 @@ The list shows what is stored, so it includes suspended members, and grants whos
 requirements are not met. It omits access through links and through grants above the tenant, which
 remit who lists. A tenant's key sees neither display names nor the members of shared groups.`,
 		Example: `  remit people /ws/1
-  remit people Acme --search dana`,
+  remit people Acme --search dana --prefix user:`,
 		Args: cli.ExactArgs("TENANT"),
 		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) (err error) {
 			if request.ResourceUri, err = findTenant(c, cmd, args[0]); err != nil {
@@ -38,6 +38,9 @@ remit who lists. A tenant's key sees neither display names nor the members of sh
 			if err != nil {
 				return err
 			}
+			if all.GetPrincipalPrefix() != request.PrincipalPrefix {
+				return api.ErrOlderNode
+			}
 			if all.NamesHidden {
 				cmd.PrintErrln("note: you are not allowed to see or search display names.")
 			}
@@ -47,7 +50,7 @@ remit who lists. A tenant's key sees neither display names nor the members of sh
 			all.UnresolvedGroups = cli.Distinct(all.UnresolvedGroups)
 			noteUnresolved(c, cmd, all.UnresolvedGroups)
 			nothing := "Found no people in "
-			if request.Search != "" {
+			if request.Search != "" || request.PrincipalPrefix != "" {
 				nothing = "Found no match among the people in "
 			}
 			return api.Table[*accessv1.TenantPerson]{
@@ -58,6 +61,7 @@ remit who lists. A tenant's key sees neither display names nor the members of sh
 	}
 	c.AddFlags(cmd)
 	cmd.Flags().StringVar(&request.Search, "search", "", "list only the people whose ID or display name contains this `text`")
+	cmd.Flags().StringVar(&request.PrincipalPrefix, "prefix", "", prefixUsage)
 	list.AddFlags(cmd)
 	return cmd
 }

@@ -33,3 +33,15 @@ func TestPeople(t *testing.T) {
 		t.Errorf("without types: %+v", got)
 	}
 }
+
+func TestPrefix(t *testing.T) {
+	t.Parallel()
+	clitest.StartEmptyNode(t)
+	clitest.Stage(t, "permission create read", "grant user:1 --permission read --on /ws/1", "grant agent:1 --permission read --on /ws/1")
+	for _, command := range []string{"who read --on /ws/1", "people /ws/1"} {
+		if got := clitest.Says(t, cli.ExitOK, strings.Fields(command+" --prefix user:"), "user:1"); strings.Contains(got, "agent:1") {
+			t.Errorf("%s: %s", command, got)
+		}
+	}
+	clitest.Mentions(t, cli.ExitOK, "Nobody with the prefix bot: has read", "who read --on /ws/1 --prefix bot:")
+}

@@ -59,16 +59,17 @@ func TestExplainWithActor(t *testing.T) {
 		"grant anna --role editor --on /a", "grant agent:1 --role editor --on /a",
 		"grant ben --permission other --on /a", "grant agent:2 --permission other --on /a", "stop agent:3 --yes --reason refunds")
 	const by = "  by role editor on /a, granted YYYY-MM-DDThh:mm:ssZ with key root\n"
-	nowhere := func(who string) string {
-		return "  " + who + " has other permissions, but does not have pay on any resource\n  roles with this permission: editor\n  to allow it: remit grant " + who + " --permission pay --on /a\n"
+	lacks := func(prefix, who string) string {
+		return "denied\n  " + prefix + who + " does not have pay on /a.\n  to grant it: remit grant " + who + " --permission pay --on /a\n"
 	}
+	const roles = "    roles with this permission: editor\n"
 	for command, want := range map[string]string{
-		"anna pay --as agent:1": "allowed\n  anna is allowed:\n" + by + "  agent:1 is allowed:\n" + by,
-		"anna pay --as agent:2": "denied\n  anna is allowed, but agent:2 is denied:\n" + nowhere("agent:2"),
-		"ben pay --as agent:1":  "denied\n  agent:1 is allowed, but ben is denied:\n" + nowhere("ben"),
-		"ben pay --as agent:3": "denied\n  ben is denied:\n" + nowhere("ben") + "  agent:3 is denied:\n  agent:3 is stopped, so none of its grants apply\n" +
-			"  stopped YYYY-MM-DDThh:mm:ssZ with key root: refunds\n  to resume it: remit start agent:3\n",
-		"anna unknown --as agent:2": "denied\n  project production has no permission unknown\n",
+		"anna pay --as agent:1":           "allowed\n  anna is allowed:\n" + by + "  agent:1 is allowed:\n" + by,
+		"anna pay --as agent:2 --details": lacks("The actor ", "agent:2") + "  anna is allowed:\n" + by + "  agent:2 is denied:\n" + roles,
+		"ben pay --as agent:1":            lacks("", "ben") + addDetails,
+		"ben pay --as agent:3 --details": lacks("", "ben") + "  ben is denied:\n" + roles + "  agent:3 is denied:\n" +
+			"    The actor agent:3 is stopped in the whole project.\n    changed YYYY-MM-DDThh:mm:ssZ with key root: refunds\n",
+		"anna unknown --as agent:2": "denied\n  Project production has no permission unknown.\n" + addDetails,
 	} {
 		if got := clitest.Remit(t, strings.Fields("check --on /a --explain "+command)...); !clitest.Matches(got.Stdout, want) {
 			t.Errorf("%s printed %s%s, want %s", command, got.Stdout, got.Stderr, want)
@@ -76,7 +77,7 @@ func TestExplainWithActor(t *testing.T) {
 	}
 	id, bound := clitest.CreateKey(t, "key create agent --actor agent:2")
 	clitest.Stage(t, "admin grant key:"+id+" --role viewer --on /")
-	if got := clitest.Remit(t, "check", "anna", "pay", "--on", "/a", "--explain", "--key", bound); !strings.HasPrefix(got.Stdout, "denied\n  anna is allowed, but the key's actor is denied:\n  ACTOR has other") {
+	if got := clitest.Remit(t, "check", "anna", "pay", "--on", "/a", "--explain", "--key", bound); !strings.HasPrefix(got.Stdout, lacks("The actor ", "agent:2")) {
 		t.Errorf("with a key that is bound to an actor: %+v", got)
 	}
 	var explained struct {
@@ -112,14 +113,13 @@ anna       /refunds  role refunder if 'amount >= 0 and amount <= 500' on /refund
 		}
 	}
 	needs := func(condition, why string) string {
-		return "  role refunder on /refunds requires " + condition + ", but " + why + "\n"
+		return "  Role refunder on /refunds applies only if " + condition + ", and " + why + ".\n"
 	}
-	const none, text = "amount is missing: add --value amount=...", "amount is 1,000, which is not a number (such as 300 or 12.50)"
 	for flag, want := range map[string]string{
-		"":                     needs("amount >= 0", none) + needs("amount <= 500", none),
+		"":                     needs("amount >= 0", "the request has no value for amount") + "  to send it: add --value amount=...\n",
 		"--value amount=700":   needs("amount <= 500", "amount is 700"),
-		"--value amount=1,000": needs("amount >= 0", text) + needs("amount <= 500", text),
+		"--value amount=1,000": needs("amount >= 0", "amount is 1,000, which is not a number such as 300 or 12.50"),
 	} {
-		clitest.Expect(t, clitest.Outcome{Code: cli.ExitDenied, Stdout: "denied\n" + want}, strings.Fields("check anna refund --on /refunds/1 --explain "+flag)...)
+		clitest.Expect(t, clitest.Outcome{Code: cli.ExitDenied, Stdout: "denied\n" + want + addDetails}, strings.Fields("check anna refund --on /refunds/1 --explain "+flag)...)
 	}
 }

@@ -52,23 +52,25 @@ func TestOmittedParentsAreNoProof(t *testing.T) {
 	clitest.Stage(t, "grant nina --permission team.read --on /ws/1/team/1", "group create eng", "group add eng ben",
 		"grant group:eng --role member --on /ws/1/team/2", "grant ben --role member --on /ws/1/team/2",
 		"resource link /ws/1/board --to /ws/1/team/2", "resource link /ws/1/board --to /ws/1/team/1")
-	const inOtherTeam = " --on /ws/1/issue/8 --parent /ws/1/team/3 --parent /ws/1/gate/0 --explain"
+	const withoutGate = " --on /ws/1/issue/8 --parent /ws/1/team/3 --details"
+	const inOtherTeam = withoutGate + " --parent /ws/1/gate/0"
 	for _, test := range []struct {
 		name, command string
 		exit          int
 		want          string
 	}{
 		{
-			"held behind a gate", "check dana issue.read" + inOtherTeam, cli.ExitDenied,
+			"held behind a gate", "check dana issue.read" + withoutGate, cli.ExitDenied,
 			"dana has issue.read on /ws/1/team/1, but only in requests that meet the requirement project.enter\n",
 		},
 		{
-			"held behind a gate and a condition", "check dana issue.share" + inOtherTeam, cli.ExitDenied,
+			"held behind a gate and a condition", "check dana issue.share" + withoutGate, cli.ExitDenied,
 			"but only through a role with conditions, and in requests that meet the requirement project.enter\n",
 		},
-		{"the reason", "check dana issue.read -o json" + inOtherTeam, cli.ExitDenied, `"unmet_requirement": "project.enter"`},
-		{"not granted", "check nina issue.read" + inOtherTeam, cli.ExitDenied, "does not have issue.read on any resource"},
-		{"no parent has the requirement", "check dana issue.audit" + inOtherTeam, cli.ExitDenied, "does not have issue.audit on any resource"},
+		{"the reason", "check dana issue.read -o json" + withoutGate, cli.ExitDenied, `"unmet_requirement": "project.enter"`},
+		{"held behind a gate that is open", "check dana issue.read" + inOtherTeam, cli.ExitDenied, "dana has issue.read on /ws/1/team/1\n"},
+		{"not granted", "check nina issue.read" + inOtherTeam, cli.ExitDenied, "nina is denied:\n    roles with"},
+		{"no parent has the requirement", "check dana issue.audit" + inOtherTeam, cli.ExitDenied, "dana is denied:\n    roles with"},
 		{"a list", "where dana issue.read", cli.ExitOK, "or below it, unless a request's parents meet a requirement."},
 		{"a list of all permissions", "where dana", cli.ExitOK, "note: the list omits grants whose requirements only the parents of a request can meet"},
 		{"a list through a link", "where dana issue.read --below /ws/1/board -o json", cli.ExitOK, `"depends_on_parents": true`},

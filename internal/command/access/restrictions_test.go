@@ -27,29 +27,37 @@ allowed
   by role viewer on /ws/1 through group:eng@/ws/1, granted <any>
   read requires visible: met by role open if 'secret = no' on /ws for everyone
 `},
-		{"check anna read --on /ws/1/doc --value secret=yes --explain", 1, `
+		{"check anna read --on /ws/1/doc --value secret=yes --details", 1, `
 denied
-  role viewer on /ws/1 through group:eng@/ws/1 would allow it
-  read requires visible: not met
-    role open on /ws requires secret = no, but secret is yes
+  read requires visible, but role open on /ws applies only if secret = no, and secret is yes.
+  anna is denied:
+    role viewer on /ws/1 through group:eng@/ws/1 would allow it
+    read requires visible: not met
+      role open on /ws applies only if secret = no, and secret is yes.
+      role open on /ws requires secret = no: secret is yes
+      roles with this permission: open
 `},
 		{"check anna read --on /ws/2/new --explain", 1, `
 denied
-  anna is stopped on /ws/2, which blocks role viewer on /ws/2 through group:eng@/ws/2
-  stopped <any>: unpaid
+  anna is stopped on /ws/2.
+  changed <any>: unpaid
   to lift the stop: remit start anna --on /ws/2
+  for the full explanation, add --details
 `},
 		{"check ben read --on /ws/2/doc --value secret=no --explain", 1, `
 denied
-  everyone is stopped on /ws/2/doc for read, write, which blocks role reviewer@/ws/2 (includes viewer) on /ws/2/doc
-  stopped <any>
+  Everyone is stopped on /ws/2/doc for read.
+  changed <any>
   to lift the stop: remit start --everyone --on /ws/2/doc --permission read
+  for the full explanation, add --details
 `},
 	}...)
+	clitest.Says(t, cli.ExitDenied, strings.Fields("check ben read --on /ws/2/doc --value secret=no --details"),
+		"\n    everyone is stopped on /ws/2/doc for read, write\n", "role reviewer@/ws/2 (includes viewer) on /ws/2/doc would allow it\n")
 	clitest.Says(t, cli.ExitDenied, strings.Fields("check ben write --on /ws/1/doc --explain"),
-		"\n  write requires plan on /ws/1: not met\n", "\n    plan is reserved: a direct grant could bypass its rule\n")
-	clitest.Mentions(t, cli.ExitDenied, "it is checked on /ws/*, which matches no path", "check ben write --on /x --explain")
-	clitest.Says(t, cli.ExitDenied, strings.Fields("check anna write --on /ws/1 --explain"), "to grant it: remit grant anna --permission write", "write requires plan on /ws/1: not met")
+		"\n  write requires plan, but ben does not have plan on /ws/1.\n", "\n  plan is reserved: a direct grant could bypass its rule.\n")
+	clitest.Mentions(t, cli.ExitDenied, "but no path on or above /x matches /ws/*.", "check ben write --on /x --explain")
+	clitest.Says(t, cli.ExitDenied, strings.Fields("check anna write --on /ws/1 --details"), "to grant it: remit grant anna --permission write", "write requires plan on /ws/1: not met")
 	clitest.Succeeds(t, "role", "create", "office", "--permission", "plan", "--if", "ip within 10.0.0.0/8")
 	clitest.Stage(t, "grant ben --role office --on /ws/1")
 	clitest.Mentions(t, cli.ExitDenied, "ip is 10.1.2.3:80, which is not an IP address", "check ben write --on /ws/1/doc --value ip=10.1.2.3:80 --explain")
@@ -147,11 +155,11 @@ func TestExplainSuggestsNoBypass(t *testing.T) {
 	clitest.StartTenants(t)
 	clitest.Stage(t, "permission create enter", "permission update read --add-requirement enter")
 	explain := strings.Fields("check anna read --on /ws/1/doc --explain")
-	clitest.Says(t, cli.ExitDenied, explain, "to meet it: remit grant anna --permission enter --on /ws/1/doc")
+	clitest.Says(t, cli.ExitDenied, explain, "to grant it: remit grant anna --permission enter --on /ws/1/doc")
 	for _, step := range [][]string{
-		{"enter is reserved: check for a missing --parent or --value", "permission update enter --reserved"},
-		{"add --parent PARENT", "grant --everyone --permission enter --on /ws/*/gate"},
-		{"add --parent PARENT", "permission update enter --reserved=false"},
+		{"enter is reserved: a direct grant could bypass its rule", "permission update enter --reserved"},
+		{"send that parent with the check", "grant --everyone --permission enter --on /ws/*/gate"},
+		{"send that parent with the check", "permission update enter --reserved=false"},
 	} {
 		clitest.Stage(t, step[1])
 		if got := clitest.Remit(t, explain...).Stdout; !strings.Contains(got, step[0]) || strings.Contains(got, "remit grant") {

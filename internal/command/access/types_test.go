@@ -30,30 +30,33 @@ denied
 missing on /ws/1/issue/123: issue.read
 hint: this depends on the issue's reporter: add --row reporter_id=...
 `},
-		{check + " --explain", 1, `
+		{check + " --details", 1, `
 denied
-  user:7 (Dana) is denied:
-  user:7 has issue.read on /ws/1/team/3, /ws/2, but only through a role with conditions
+  Dana does not have issue.read on /ws/1/issue/123.
   this depends on the issue's team, confidential and reporter: add --row team_id=... --row confidential=... --row reporter_id=...
+  user:7 (Dana) is denied:
+    user:7 has issue.read on /ws/1/team/3, /ws/2, but only through a role with conditions
+    roles with this permission: member, reporter
 `},
 		{check + " --explain --row team_id=3 --row reporter_id=", 1, `
 denied
-  user:7 (Dana) is denied:
-  role member on /ws/1/team/3 requires confidential = false, but confidential is missing
+  Role member on /ws/1/team/3 applies only if confidential = false, and the request has no value for confidential.
   this depends on the issue's confidential: add --row confidential=...
+  for the full explanation, add --details
 `},
 		{check + " --explain --row team_id=3 --row reporter_id= --row confidential=", 1, `
 denied
-  user:7 (Dana) is denied:
-  role member on /ws/1/team/3 requires confidential = false, but confidential is NULL
+  Role member on /ws/1/team/3 applies only if confidential = false, and the request has no value for confidential.
+  for the full explanation, add --details
 `},
-		{check + " --explain --row team_id=4 --row reporter_id=1 --row confidential=false", 1, `
+		{check + " --details --row team_id=4 --row reporter_id=1 --row confidential=false", 1, `
 denied
+  Dana does not have issue.read on /ws/1/issue/123 or its team "Platform".
+  to grant it: remit grant user:7 --permission issue.read --on /ws/1/issue/123
   user:7 (Dana) is denied:
-  user:7 has issue.read on /ws/1/team/3
-  the issue's team /ws/1/team/4 (Platform) is not linked to anything on which user:7 (Dana) has issue.read
-  roles with this permission: member, reporter
-  to allow it: remit grant user:7 --permission issue.read --on /ws/1/issue/123
+    user:7 has issue.read on /ws/1/team/3
+    the issue's team /ws/1/team/4 (Platform) is not linked to anything on which user:7 (Dana) has issue.read
+    roles with this permission: member, reporter
 `},
 		{check + " --row team_id=3 --row confidential=false", 0, "allowed\n"},
 		{"check user:7 issue.read --on /ws/2/issue/1 --row reporter_id=7 --explain", 0, `
@@ -91,7 +94,7 @@ Children:  /ws/1/team/5
 `},
 	}...)
 	clitest.Mentions(t, cli.ExitDenied, "/ws/1/team/4 (Platform) is not linked to anything on which user:7 (Dana) has issue.read; it is reached via "+
-		"/ws/1/issue/123 -> /ws/1/team/5 -> /ws/1/team/4\n", check+" --explain --row team_id=5")
+		"/ws/1/issue/123 -> /ws/1/team/5 -> /ws/1/team/4\n", check+" --details --row team_id=5")
 	clitest.Mentions(t, cli.ExitOK, "--type issue prints a filter", "where user:7 issue.read")
 	if got := clitest.Field(t, who+" --exceptions", "omitted.type"); got != "issue" {
 		t.Errorf("omitted.type is %s", got)
@@ -118,8 +121,8 @@ func TestChainEndOfRequirement(t *testing.T) {
 	t.Parallel()
 	clitest.StartTracker(t)
 	clitest.Stage(t, "permission create issue.edit", "permission update issue.edit --add-requirement issue.read", "grant user:7 --permission issue.edit --on /ws/1")
-	const check = "check user:7 issue.edit --on /ws/1/issue/1 --explain --row team_id=4"
-	clitest.Mentions(t, cli.ExitDenied, "\n    the issue's team /ws/1/team/4 is not linked to anything on which user:7 has issue.read\n  this depends on", check)
+	const check = "check user:7 issue.edit --on /ws/1/issue/1 --details --row team_id=4"
+	clitest.Mentions(t, cli.ExitDenied, "\n      the issue's team /ws/1/team/4 is not linked to anything on which user:7 has issue.read\n", check)
 	clitest.Stage(t, "resource close /ws/1/team/4 --yes")
 	clitest.Mentions(t, cli.ExitDenied, "the issue's team /ws/1/team/4 is closed", check)
 }

@@ -15,6 +15,8 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 )
 
+const prefixUsage = "list only the principals whose ID starts with this `text`, such as user:"
+
 // NewWhoCommand returns the command that lists who has a permission.
 func NewWhoCommand(c *api.Connection) *cobra.Command {
 	var (
@@ -43,13 +45,14 @@ to everyone that requires "is not principal" excludes anonymous users, so only a
 has a row for it.
 
 --below includes principals that have access only below the resource. --groups lists groups instead
-of expanding them to their members.
+of expanding them to their members. --prefix limits the list to one kind of principal, and keeps the
+row for everyone.
 
 Requires permission to read grants, which the viewer admin role has.` + checkflags.ParentText + checkflags.RowText,
 		Example: `  remit who document.read --on /project/456
   remit who document.write --on /project/456 --value author=anna
   remit who issue.read --on /ws/1/issue/123 --row team_id=4 --row confidential=false
-  remit who --on /payroll --below`,
+  remit who --on /payroll --below --prefix user:`,
 		Args: cli.AtMostOneArg,
 		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
 			if on == "" {
@@ -68,6 +71,9 @@ Requires permission to read grants, which the viewer admin role has.` + checkfla
 			all, err := api.Collect(cmd.Context(), &list, client.ListHolders, &request)
 			if err != nil {
 				return err
+			}
+			if all.GetPrincipalPrefix() != request.PrincipalPrefix {
+				return api.ErrOlderNode
 			}
 			all.UnresolvedGroups, all.ClosedResources = cli.Distinct(all.UnresolvedGroups), cli.Distinct(all.ClosedResources)
 			nobody := "Nobody"
@@ -100,6 +106,9 @@ Requires permission to read grants, which the viewer admin role has.` + checkfla
 			}
 			return c.Print(cmd, all, func() error {
 				names := c.PeekAtPrincipalNames(cmd.Context(), cli.Map(all.GetHolders(), (*accessv1.Holder).GetPrincipalId)...)
+				if request.PrincipalPrefix != "" {
+					nobody += " with the prefix " + cli.Name(request.PrincipalPrefix)
+				}
 				nothing := fmt.Sprintf("%s has %s on %s.", nobody, anyIfNone(request.Permission), cli.Name(string(on)))
 				if !request.IncludeBelow {
 					nothing += " Use --below to include the resources below it."
@@ -120,6 +129,7 @@ Requires permission to read grants, which the viewer admin role has.` + checkfla
 	c.AddFlags(cmd)
 	cmd.Flags().Var(&on, "on", "resource path, such as /project/456")
 	cmd.Flags().BoolVar(&request.IncludeBelow, "below", false, "include principals that have access only below the resource")
+	cmd.Flags().StringVar(&request.PrincipalPrefix, "prefix", "", prefixUsage)
 	cmd.Flags().BoolVar(&asIs, "groups", false, "list groups instead of their members")
 	cmd.Flags().Var((*checkflags.Values)(&request.Values), "value", "context `value` for role conditions, such as author=anna; can be repeated")
 	(*checkflags.Parents)(&request.Parents).AddFlag(c, cmd)

@@ -91,30 +91,37 @@ RESOURCE           THROUGH
 	}
 }
 
+const addDetails = "  for the full explanation, add --details\n"
+
 func TestExplain(t *testing.T) {
 	t.Parallel()
 	clitest.StartEmptyNode(t)
 	stageEditor(t)
-	const when, roles = " YYYY-MM-DDThh:mm:ssZ with key root for boss: new\n", "  roles with this permission: editor\n"
+	const when = " YYYY-MM-DDThh:mm:ssZ with key root for boss: new\n"
 	clitest.Stage(t, "permission create other", "grant anna --role editor --permission read --on /project --for boss --reason new",
 		"grant ben --permission read --on /a", "grant ben --permission read --on /b",
 		"grant carl --permission read --permission other --on /project", "revoke carl --permission read --on /project --for boss --reason new")
 	allow := func(who string) string {
-		return roles + "  to allow it: remit grant " + who + " --permission read --on /project/1\n"
+		return "  to grant it: remit grant " + who + " --permission read --on /project/1\n" + addDetails
 	}
 	for _, c := range []struct{ who, permission, want string }{
 		{"anna", "read", "allowed\n  by role editor, read on /project, granted" + when},
-		{"anna", "reads", "denied\n  project production has no permission reads\n  similar permissions: read\n"},
-		{"usr 1", "read", "denied\n  'usr 1' has no grants in project production: check the name\n" + allow("'usr 1'")},
-		{"Anna", "read", "denied\n  Anna has no grants in project production: check the name\n  similar principals with grants: anna\n"},
-		{"ben", "read", "denied\n  ben has read on /a, /b\n" + allow("ben")},
-		{"carl", "read", "denied\n  carl has other permissions, but does not have read on any resource\n  revoked" + when + allow("carl")},
+		{"anna", "reads", "denied\n  Project production has no permission reads.\n  Did you mean read?\n" + addDetails},
+		{"usr 1", "read", "denied\n  Project production has no record of \"usr 1\".\n" + allow("'usr 1'")},
+		{"Anna", "read", "denied\n  Project production has no record of Anna.\n  Did you mean anna?\n" + addDetails},
+		{"ben", "read", "denied\n  ben does not have read on /project/1.\n" + allow("ben")},
+		{"carl", "read", "denied\n  The grant of read on /project to carl was revoked.\n  changed" + when + allow("carl")},
 	} {
 		want := clitest.Outcome{Code: cli.ExitDenied, Stdout: c.want}
 		if strings.HasPrefix(c.want, "allowed") {
 			want.Code = cli.ExitOK
 		}
 		clitest.Expect(t, want, "check", c.who, c.permission, "--on", "/project/1", "--explain")
+	}
+	clitest.Mentions(t, cli.ExitDenied, "\n  ben is denied:\n    ben has read on /a, /b\n    roles with this permission: editor\n", "check ben read --on /project/1 --details")
+	clitest.Stage(t, "revoke carl --permission other --on /project")
+	if got := clitest.Remit(t, "check", "carl", "read", "--on", "/project/1"); got.Stderr != "" {
+		t.Errorf("a check doubts the name of somebody who had grants: %s", got.Stderr)
 	}
 	clitest.Fails(t, "remit: --explain takes exactly one permission and one resource\nhint: run remit check --help for usage\n", "check", "anna", "read", "write", "--on", "/", "--explain")
 }
@@ -135,26 +142,26 @@ func TestExplainLostAccess_Long(t *testing.T) {
 	}
 	const toGroup = "grant group:eng --role old --on /a"
 	for i, c := range []struct{ who, grant, change, want string }{
-		{"anna", "grant anna --role reader --on /a", "role create reader --replace --yes", "role reader lost role old"},
-		{"anna", "grant anna --role direct --on /a", "role update direct --remove-permission read --yes", "role direct lost read"},
-		{"anna", "grant anna --role reader --on /a", "role delete reader --yes", "had role reader, deleted"},
-		{"anna", toGroup, "group delete eng --yes", "was in group:eng, deleted"},
-		{"anna", toGroup, "group remove eng anna --yes", "removed from group:eng"},
-		{"ben", toGroup, "group remove eng group:a --yes", "group:a removed from group:eng"},
-		{"anna", toGroup, "revoke group:eng --role old --on /a", "revoked from group:eng"},
+		{"anna", "grant anna --role reader --on /a", "role create reader --replace --yes", "anna had read through role reader, which no longer gives it"},
+		{"anna", "grant anna --role direct --on /a", "role update direct --remove-permission read --yes", "anna had read through role direct, which no longer gives it"},
+		{"anna", "grant anna --role reader --on /a", "role delete reader --yes", "anna had read through role reader, which was deleted"},
+		{"anna", toGroup, "group delete eng --yes", "anna had read through group:eng, which was deleted"},
+		{"anna", toGroup, "group remove eng anna --yes", "anna is no longer in group:eng, which gives read"},
+		{"ben", toGroup, "group remove eng group:a --yes", "ben's group group:a is no longer in group:eng, which gives read"},
+		{"anna", toGroup, "revoke group:eng --role old --on /a", "The grant of role old on /a to group:eng was revoked"},
 	} {
 		project := fmt.Sprint("changed", i)
 		setUp(project, "role create reader --role old", "role create direct --permission read", c.grant, c.change+" --reason tidy")
-		if got := clitest.Remit(t, explain(project, c.who)...).Stdout; !regexp.MustCompile("\n  " + c.want + " \\S+Z with key root: tidy\n").MatchString(got) {
+		if got := clitest.Remit(t, explain(project, c.who)...).Stdout; !regexp.MustCompile("\n  " + c.want + "\\.\n  changed \\S+Z with key root: tidy\n").MatchString(got) {
 			t.Errorf("printed %s, want %s", got, c.want)
 		}
 	}
 
 	expiries := []struct{ who, grant, change, want string }{
-		{"anna", "grant anna --role old --on /a", "revoke anna --role old --on /a", "the grant expired"},
-		{"anna", toGroup, "revoke group:eng --role old --on /a", "the grant of group:eng expired"},
-		{"anna", toGroup, "group remove eng anna --yes", "the membership in group:eng expired"},
-		{"ben", toGroup, "group remove eng group:a --yes", "the membership of group:a in group:eng expired"},
+		{"anna", "grant anna --role old --on /a", "revoke anna --role old --on /a", "The grant of role old on /a to anna expired at"},
+		{"anna", toGroup, "revoke group:eng --role old --on /a", "The grant of role old on /a to group:eng expired at"},
+		{"anna", toGroup, "group remove eng anna --yes", "The membership of anna in group:eng expired at"},
+		{"ben", toGroup, "group remove eng group:a --yes", "The membership of ben's group group:a in group:eng expired at"},
 	}
 	for i, c := range expiries {
 		project := fmt.Sprint("expired", i)

@@ -15,17 +15,16 @@ import (
 
 // An Example is the event of a scenario, with one change.
 type Example struct {
-	Name   string
-	Denies string // the principal whose denial the event explains, if any
-	Event  *historyv1.Event
+	Name  string
+	Event *historyv1.Event
 }
 
 // Examples returns all of them. The test has to be two directories below internal.
 func Examples(t *testing.T) (all []Example) {
 	t.Helper()
 	var stored []struct {
-		Name, Denies string
-		Event        json.RawMessage
+		Name  string
+		Event json.RawMessage
 	}
 	data, err := os.ReadFile("../../../server/internal/recordtest/testdata/events.json")
 	if err == nil {
@@ -35,7 +34,7 @@ func Examples(t *testing.T) (all []Example) {
 		t.Fatal(err)
 	}
 	for _, s := range stored {
-		e := Example{s.Name, s.Denies, &historyv1.Event{}}
+		e := Example{s.Name, &historyv1.Event{}}
 		if err := protojson.Unmarshal(s.Event, e.Event); err != nil {
 			t.Fatal(err)
 		}

@@ -19,9 +19,7 @@ var update = flag.Bool("update", false, "rewrite testdata/events.json")
 
 // An example is the event of a scenario as REST sends it, with only the change that the scenario is about.
 type example struct {
-	Name string `json:"name"`
-	// Denies is the principal whose denial Explain attributes to the change, if there is one and it was not stopped.
-	Denies   string          `json:"denies"`
+	Name     string          `json:"name"`
 	Undoable bool            `json:"undoable"`
 	Event    json.RawMessage `json:"event"`
 }
@@ -51,9 +49,6 @@ func TestExamplesForClients(t *testing.T) {
 			event.Revision = 0 // it would change with the fixture
 
 			e := example{Name: s.name}
-			if s.access == loses && s.action != fsm.Stopped && r.explain() == nil {
-				e.Denies = r.who
-			}
 			e.Undoable = r.tryUndo() == nil
 			var err error
 			e.Event, err = protojson.MarshalOptions{UseProtoNames: true, EmitUnpopulated: true}.Marshal(event)

@@ -402,6 +402,9 @@ func (r *run) explain() error {
 	if r.check(err); resp.Denial.GetRevoked().GetRevision() != r.after.Revision {
 		return fmt.Errorf("the denial does not name the change: %v", resp.Denial)
 	}
+	if resp.Cause.GetFacts().GetEvent().GetRevision() != r.after.Revision {
+		return fmt.Errorf("the change is not the denial's cause: %v", resp.Cause)
+	}
 	return nil
 }
 

@@ -73,36 +73,51 @@ func (s *Service) Explain(ctx context.Context, req *accessv1.ExplainRequest) (*a
 		}
 		addRequirementEvent(search, v, e)
 	}
-	for _, e := range all {
+	for i, e := range all {
 		e.response.HasMapping = hasMapping(v.Project)
+		addCauses(c, v, e, i > 0)
 	}
 	resp := all[0].response
 	if resp.Token = s.TokenOf(v.State); who.Actor != "" {
 		resp.Actor = all[1].response
 		resp.Allowed = resp.Allowed && resp.Actor.Allowed
 	}
+	resp.Cause = cmp.Or(resp.Denial.GetCause(), resp.Actor.GetDenial().GetCause())
 	resp.Omitted, resp.TypeError = omittedIn(resp, v.Project.Schema(), uri, &who), convert.TypeErrorMessage(v.Project.Schema(), typeError)
 	return resp, nil
 }
 
 // An explanation says why one subject has a permission on a resource, or has not.
 type explanation struct {
-	who      fsm.Subject
-	uri      string
-	response *accessv1.ExplainResponse
-	unmet    []*explanation           // of its requirements
-	giving   []*historyv1.NamedRecord // the permission and roles that have it, if the subject has not
+	who        fsm.Subject
+	uri        string
+	permission string
+	wanted     *fsm.Permission // nil if there is none of that name
+	response   *accessv1.ExplainResponse
+	unmet      []*explanation           // of its requirements
+	giving     []*historyv1.NamedRecord // the permission and roles that have it, if the subject has not
+
+	isRequired       bool // the permission is a requirement of the requested one
+	isRequiredOnPath bool // and is checked on a path above the resource
+
+	// The evidence from which a diagnosis picks the cause of a denial.
+	ownUnmet          *accessv1.UnmetCondition // of a grant that is not everyone's
+	grantedToOthersOn string                   // a linked ancestor
+	isUnknown         bool                     // the project has no record of the principal
+	isLossDecisive    bool                     // the subject would have the permission without the event in Denial.Revoked
 }
 
 // explain answers for one subject, whoever acts for it.
 func explain(c *rpc.Call, w *rpc.Work, v convert.View, who fsm.Subject, uri, permission string) (*explanation, error) {
 	response := &accessv1.ExplainResponse{ClosedResource: v.Project.ClosedAbove(uri)}
-	e := &explanation{who: who, uri: uri, response: response}
+	e := &explanation{who: who, uri: uri, permission: permission, response: response}
 	wanted, known := v.Project.Permission(permission)
 	if !known {
 		response.Denial = &accessv1.Denial{Reason: accessv1.DenialReason_NO_SUCH_PERMISSION, SimilarPermissions: similar(w, permission, permissionNames(c, v))}
 		return e, nil
 	}
+	e.wanted = wanted
+	e.permission = wanted.Name // the request can have its ID
 	whole, redaction := v.Project, c.Redaction(v.Project)
 	v.Project = whole.WithRedaction(redaction)
 	v.Project.Ancestors(uri, who.Parents) // so that the flag does not depend on what is granted there
@@ -238,7 +253,8 @@ func (e *explanation) denial(c *rpc.Call, w *rpc.Work, v convert.View, uri strin
 	if closed := why.ClosedParent; closed != nil {
 		d.ClosedParent = &accessv1.ClosedParent{ResourceUri: closed.URI, Source: v.SourceMessage(who.Principal, closed.Source, wanted)}
 	}
-	if why.HoldsNothing && who.Principal != fsm.Everyone && c.MaySee("principal.list") {
+	e.addEvidence(c, v, why)
+	if e.isUnknown {
 		d.SimilarPrincipals = similar(w, who.Principal, principalsLike(v, who.Principal, uri))
 	}
 	e.giving = giving(v, uri, wanted)
@@ -269,7 +285,11 @@ func addHistory(w *rpc.Work, v convert.View, e *explanation) {
 			ancestry := findPastAncestry(w, v, who, uri)
 			history.filter.Ancestors = map[fsm.ID][]string{v.Project.ID: ancestry[1:]}
 			history.query = lostAccessQuery(w, v, who, ancestry)
-			d.Revoked = findLostAccess(v, w, who, ancestry, e.giving, history)
+			d.Revoked, e.isLossDecisive = findLostAccess(v, w, who, ancestry, e.giving, history)
+			if e.isUnknown && !isAbsentFromHistory(w, v, who.Principal) {
+				e.isUnknown = false
+				d.SimilarPrincipals = nil
+			}
 		}
 		return
 	}

@@ -1,6 +1,8 @@
 package access
 
 import (
+	"slices"
+
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
@@ -35,8 +37,16 @@ func (e *explanation) addRequirements(c *rpc.Call, w *rpc.Work, v convert.View, 
 			}
 		}
 		e.response.Requirements = append(e.response.Requirements, result)
+		if own := e.response.Denial; result.Met && hasAlternative(result, own.GetUnmetRequirement()) {
+			own.UnmetRequirement = nil
+		}
 	}
 	return nil
+}
+
+// hasAlternative reports whether a permission is among the alternatives of a requirement.
+func hasAlternative(required *accessv1.RequirementResult, permission string) bool {
+	return permission != "" && slices.ContainsFunc(alternativesOf(required), func(r *accessv1.RequirementResult) bool { return r.Permission == permission })
 }
 
 // explainTerm says whether the subject meets a term. It explains a permission if the caller could ask about that itself.
@@ -67,6 +77,8 @@ func (e *explanation) explainTerm(c *rpc.Call, w *rpc.Work, v convert.View, t fs
 	if err != nil {
 		return nil, err
 	}
+	term.isRequired = true
+	term.isRequiredOnPath = m.On != ""
 	const maxSources = 10 // of up to 32 terms
 	if result.Met, result.Denial = term.response.Allowed, term.response.Denial; !result.Met && !e.response.Allowed {
 		e.unmet = append(e.unmet, term)
@@ -76,7 +88,7 @@ func (e *explanation) explainTerm(c *rpc.Call, w *rpc.Work, v convert.View, t fs
 }
 
 func unmetMessage(who fsm.Subject, c fsm.Condition, role *historyv1.NamedRecord, uri string) *accessv1.UnmetCondition {
-	m := &accessv1.UnmetCondition{Role: role, ResourceUri: uri, Condition: c.String(), Name: c.Name}
+	m := &accessv1.UnmetCondition{Role: role, ResourceUri: uri, Condition: c.String(), Name: c.Name, Failure: new(failureOf(c, who))}
 	if value, ok := who.Values[c.Name]; ok {
 		m.Value = &value
 	}

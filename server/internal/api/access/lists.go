@@ -97,6 +97,9 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 		}
 		about += "\nstored"
 	}
+	if req.PrincipalPrefix != "" {
+		about += "\nprefix " + req.PrincipalPrefix
+	}
 	list := rpc.ListingOf(v, "holders", about+rpc.ActorAndValues(of)).WithStopsNear(uri, req.IncludeBelow, fsm.Subject{Parents: of.Parents})
 	var closed string
 	redaction := c.Redaction(v.Project)
@@ -115,7 +118,7 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 		}
 		if req.Stored {
 			stored := storedHolders{View: v, uri: uri, below: req.IncludeBelow, expand: req.ExpandGroups, permission: wanted, role: role, parents: of.Parents}
-			return withClosed(v.Project, stored.source(), req), err
+			return withClosed(v.Project, withPrefix(stored.source(), req), req), err
 		}
 		if role != nil && wanted == nil && v.Project.RoleHas(role, nil) {
 			wanted = role.AsPermission() // which takes less work than to look at all grants
@@ -128,7 +131,7 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 			if role != nil {
 				from.Keep = grantedRole(role, uri, from.Keep)
 			}
-			return withClosed(v.Project, from, req), nil
+			return withClosed(v.Project, withPrefix(from, req), req), nil
 		}
 		named := &namedHolders{View: v, call: c, whole: whole, req: req, of: of, uri: uri, wanted: wanted, users: whole.NamedUsers(of.Values)}
 		of, actorMay := of, func(string) bool { return true }
@@ -150,12 +153,13 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 		if len(named.users) == 0 && !actorMay(fsm.Everyone) {
 			from.After = func(string) iter.Seq[*row] { return slices.Values([]*row{}) }
 		}
-		return withClosed(v.Project, from, req), err
+		return withClosed(v.Project, withPrefix(from, req), req), err
 	})
 	if err != nil {
 		return nil, err
 	}
 	resp := &accessv1.ListHoldersResponse{Pagination: next, Token: token, ClosedResource: closed, ActorId: of.Actor, Stored: convert.OnlyTrue(req.Stored)}
+	resp.PrincipalPrefix = echoed(req.PrincipalPrefix)
 	resp.MoreClosedResources, resp.Redacted = moreClosed(holders), convert.OnlyTrue(redaction.Applied)
 	if resp.TypeError = convert.TypeErrorMessage(v.Project.Schema(), v.Project.CheckTypes(&of, uri)); !req.Stored && v.Project.Schema() != nil {
 		resp.Omitted = convert.Omitted(v.Project.Schema(), uri, &of, v.Project.TestedValues())
@@ -173,7 +177,9 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 		if req.ExpandGroups && fsm.IsGroup(h.message.PrincipalId) {
 			resp.UnresolvedGroups = append(resp.UnresolvedGroups, h.message.PrincipalId)
 		}
-		resp.Holders = append(resp.Holders, h.message)
+		if hasPrefix(h.message, req.PrincipalPrefix) {
+			resp.Holders = append(resp.Holders, h.message)
+		}
 	}
 	resp.UnresolvedGroups = convert.SortedOnce(resp.UnresolvedGroups)
 	return resp, nil

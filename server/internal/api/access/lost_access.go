@@ -33,6 +33,8 @@ type lostAccess struct {
 	current   *fsm.Permission // the one that exists now
 	links     map[string]map[link]bool
 	unplaced  map[link]bool // the stops whose events the search has not met yet
+	// severed has the links to each record that a replay has deleted, by where they lead from. Undeleting the record brings them back.
+	severed map[string]map[string][]link
 }
 
 // open is what links to the resources lead from that are not closed. Nobody has this name.
@@ -68,6 +70,7 @@ type linkChange struct {
 	from           string
 	added, removed []link
 	deletedRecord  string // to which no link leads any more
+	createdRecord  string // a role or permission, which may have been deleted before
 }
 
 // newLostAccess returns the links of today.
@@ -126,10 +129,11 @@ func (l *lostAccess) placedStops(change *historyv1.Change) (placed []link) {
 	return placed
 }
 
-// findLostAccess returns the event, if the history has it. The first of giving is the permission.
+// findLostAccess returns the event, if the history has it, and whether the subject would have the permission today without that event. The
+// first of giving is the permission.
 func findLostAccess(v convert.View,
 	w *rpc.Work, who fsm.Subject, ancestry pastAncestry, giving []*historyv1.NamedRecord, history *historySearch,
-) *historyv1.Event {
+) (_ *historyv1.Event, isDecisive bool) {
 	l := newLostAccess(v, w, who, ancestry, giving[0].Id)
 	var changes []linkChange // the latest first
 	next := 1                // how many there are when it is worth to look at them
@@ -147,14 +151,39 @@ func findLostAccess(v convert.View,
 			continue
 		}
 		if lost, isLatest := l.replay(changes); isLatest {
-			return lost
+			return lost, l.isAllowedWithout(lost, changes)
 		}
 		if next *= 2; len(changes) >= maxLinkChanges {
 			break
 		}
 	}
 	lost, _ := l.replay(changes)
-	return lost
+	return lost, l.isAllowedWithout(lost, changes)
+}
+
+// isAllowedWithout replays all changes but those of one event. A later change, such as closing the resource, can have made it irrelevant.
+func (l *lostAccess) isAllowedWithout(lost *historyv1.Event, changes []linkChange) bool {
+	if lost == nil {
+		return false
+	}
+	l.severed = map[string]map[string][]link{}
+	for _, c := range slices.Backward(changes) {
+		if c.event.Revision != lost.Revision {
+			l.play(c)
+		}
+	}
+	return l.isAllowed()
+}
+
+// play applies a change forwards.
+func (l *lostAccess) play(c linkChange) {
+	l.apply(c.from, c.added, c.removed)
+	if c.deletedRecord != "" {
+		l.delete(c.deletedRecord)
+	}
+	for from, links := range l.severed[c.createdRecord] {
+		l.apply(from, links, nil)
+	}
 }
 
 // replay applies changes again, and returns the event that cut the last path. It is the latest for sure if nothing was
@@ -166,15 +195,15 @@ func (l *lostAccess) replay(changes []linkChange) (lost *historyv1.Event, isLate
 	for from, links := range before {
 		l.links[from] = maps.Clone(links)
 	}
+	l.severed = map[string]map[string][]link{}
 	had := l.isAllowed()
 	for _, c := range slices.Backward(changes) {
-		l.apply(c.from, c.added, c.removed)
+		l.play(c)
 		if c.deletedRecord != "" {
-			l.delete(c.deletedRecord)
 			isLatest = false
 		}
 		canLose := len(c.removed) > 0 || c.deletedRecord != "" || slices.Contains(c.added, unmetConditions) || c.from == stopped
-		canGain := len(c.added) > 0 || slices.Contains(c.removed, unmetConditions)
+		canGain := len(c.added) > 0 || c.createdRecord != "" || slices.Contains(c.removed, unmetConditions)
 		if had && !canLose || !had && !canGain {
 			continue
 		}
@@ -231,9 +260,16 @@ func (l *lostAccess) linkChangeOf(change *historyv1.Change, permission string) (
 		} else if isMet && !wasMet {
 			c.removed = append(c.removed, unmetConditions)
 		}
+		if change.Action == historyv1.Action_CREATED {
+			c.createdRecord = change.Id
+			return c, true
+		}
 	case historyv1.RecordType_GROUP, historyv1.RecordType_PROVIDER_GROUP:
 		return linkChange{deletedRecord: change.GetRecord().GetName()}, deleted
 	case historyv1.RecordType_PERMISSION:
+		if change.Action == historyv1.Action_CREATED {
+			return linkChange{createdRecord: change.Id}, l.wanted[change.Id]
+		}
 		if deleted && change.GetRecord().GetName() == permission {
 			l.wanted[change.Id] = true
 		}
@@ -262,10 +298,12 @@ func (l *lostAccess) apply(from string, added, removed []link) {
 // delete removes all links from and to something.
 func (l *lostAccess) delete(record string) {
 	l.links[record] = map[link]bool{}
-	for _, links := range l.links {
+	l.severed[record] = map[string][]link{}
+	for from, links := range l.links {
 		for to := range links {
 			if to.to == record && to.on != asserted {
 				delete(links, to)
+				l.severed[record][from] = append(l.severed[record][from], to)
 			}
 		}
 	}

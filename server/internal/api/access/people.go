@@ -7,6 +7,7 @@ import (
 	"math"
 	"path"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -31,6 +32,7 @@ type roster struct {
 	work    *rpc.Work
 	project *fsm.Project
 	tenant  string
+	prefix  string // of the IDs to find
 	// groups are those that are scoped or have a grant in the tenant, and the groups in them. A scan fills them in.
 	groups     map[string]bool
 	showsNames bool
@@ -56,13 +58,15 @@ func (s *Service) ListPeople(ctx context.Context, req *accessv1.ListPeopleReques
 	if err != nil {
 		return nil, err
 	}
-	list := rpc.ListingOf(v, "people", tenant+"\n"+req.Search)
+	list := rpc.ListingOf(v, "people", tenant+"\n"+req.Search+"\n"+req.PrincipalPrefix)
 	limit, after, err := list.Page(c.State, req.Pagination, rpc.MaxPage)
 	if err != nil {
 		return nil, err
 	}
 	r := newRoster(w, v.Project, tenant)
 	resp := &accessv1.ListPeopleResponse{Pagination: &paginationv1.PaginationResponse{}, Token: s.TokenOf(c.State), NamesHidden: !r.showsNames}
+	resp.PrincipalPrefix = echoed(req.PrincipalPrefix)
+	r.prefix = req.PrincipalPrefix
 	found := r.find(req.Search, after)
 	bytes, scanned := 0, w.Used() // a large tenant's scan must not end the page, since the next one repeats it
 	for i, principal := range found {
@@ -99,6 +103,8 @@ func (r *roster) find(text, after string) []string {
 		switch {
 		case fsm.IsGroup(principal):
 			return principal != fsm.Everyone && !r.groups[principal]
+		case !strings.HasPrefix(principal, r.prefix):
+			return false
 		case principal <= after || w.endsBefore(principal) || isDecided[principal]:
 			return false
 		}

@@ -1,0 +1,63 @@
+package access
+
+import (
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+)
+
+// The remedies of a cause. They are part of the API.
+const (
+	remedyGrant     = "GRANT"
+	remedyStart     = "START"
+	remedyChangeRow = "CHANGE_ROW"
+)
+
+// suggestGrant proposes a grant, unless it would be rejected or would defeat a rule.
+func (d diagnosis) suggestGrant(f *finding) {
+	scope := d.project.ScopeOfPrincipal(d.who.Principal)
+	switch {
+	case scope != "" && !index.Covers(scope, d.uri):
+		f.advice = d.subject() + " can be granted access only on " + d.names.resource(scope) + " and below it."
+	case d.mayLackParent():
+		f.advice = "If the resource inherits " + d.permission + " from a parent, send that parent with the check."
+	case d.project.HasMappings(): // a grant would be rejected, or outlive the principal's rows
+		f.remedy = remedyChangeRow
+	case d.wanted.Reserved && (d.isRequired || d.call.IsConfined()):
+		f.advice = d.permission + " is reserved: a direct grant could bypass its rule."
+	default:
+		f.remedy = remedyGrant
+	}
+}
+
+// mayLackParent reports whether a requirement looks like a gate whose parent was left out: the principal meets it elsewhere, and nobody
+// does through the parents that were sent. For a resource with a type, the response lists what the request has omitted.
+func (d diagnosis) mayLackParent() bool {
+	denial := d.response.Denial
+	if d.project.Schema().TypeOf(d.uri) != nil {
+		return false
+	}
+	takesParents := d.isRequired && !d.isRequiredOnPath && denial.ClosedOff == nil && d.response.ClosedResource != d.uri
+	return takesParents && denial.Reason == accessv1.DenialReason_HELD_ELSEWHERE && d.grantedToOthersOn == "" && !d.isLossDecisive
+}
+
+// suggestStart proposes to lift a stop, unless a mapping would keep it.
+func (d diagnosis) suggestStart(f *finding, claim string) {
+	mapping := d.claimant(claim)
+	if mapping == nil {
+		f.remedy = remedyStart
+		return
+	}
+	f.remedy = remedyChangeRow
+	f.facts.Mapping = d.names.mapping(mapping)
+	if f.facts.Mapping == "" {
+		f.clause += ", by a row of the project's mapping"
+	} else {
+		f.clause += ", by a row of the mapping " + quoted(f.facts.Mapping)
+	}
+}
+
+// claimant returns the mapping that has placed a restriction, or nil.
+func (d diagnosis) claimant(claim string) *fsm.Mapping {
+	return d.project.Mapping(d.project.Cursor(claim))
+}
