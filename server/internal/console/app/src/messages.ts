@@ -276,6 +276,8 @@ export interface Explanation {
   /** Whether a mapping feeds the project. */
   has_mapping?: boolean | null;
   denial: Denial | null;
+  /** The principal's if it is denied, and otherwise the actor's. */
+  cause?: DenialCause | null;
   /** Direct and indirect ones. */
   requirements?: RequirementResult[];
   /** Set only for a denial that could depend on it. */
@@ -298,19 +300,36 @@ export interface Denial {
   held_on: string[];
   held_conditionally?: boolean | null;
   unmet_requirement?: string | null;
-  searched_below?: string | null;
   roles: Named[];
   revoked: Event | null;
   /** What would give it, if the closed resource was open. */
   closed_off?: Source | null;
   /** The same for a closed resource on or above a linked parent. */
   closed_parent?: { resource_uri: string; source: Source } | null;
-  unmet_conditions?: { role: Named; resource_uri: string; condition: string; name: string; value?: string | null }[];
+  unmet_conditions?: { role: Named; resource_uri: string; condition: string; failure?: string | null }[];
   /** Missing if it is on a linked resource that the caller cannot read. */
   stop?: ResourceStop | null;
   /** A grant that would give it, but for a stop or a requirement. */
   blocked?: Source | null;
   chain_ends?: ChainEnd[];
+  cause?: DenialCause | null;
+}
+
+export interface DenialCause {
+  code: string;
+  message: string;
+  remedy: 'GRANT' | 'START' | 'CHANGE_ROW' | '';
+  advice: string;
+  facts: {
+    principal_id: string;
+    everyone: boolean;
+    actor: boolean;
+    permission: string;
+    resource_uri: string;
+    required_by: string;
+    stop?: ResourceStop | null;
+    event?: Event | null;
+  };
 }
 
 /** A RoleDifference is a permission that one role gains or loses, or a number of roles without names. */

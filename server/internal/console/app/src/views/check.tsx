@@ -1,6 +1,7 @@
 // May somebody do something: the form of a check, and its decision.
 import { CircleCheck, CircleHelp, CircleX } from 'lucide';
 import { useEffect, useState } from 'preact/hooks';
+import { queryOf } from '../api';
 import { calledIn, isNameable } from '../display';
 import { everyone } from '../everyone';
 import type { Explanation } from '../messages';
@@ -15,12 +16,14 @@ import { useFound } from '../parts/suggestions';
 import { useRead } from '../reading';
 import { useAddress, useSession } from '../session';
 import { bind, missingIn, type Schema } from '../types';
-import { Again, Reasons, askedAs, type Asked } from './explanation';
+import { Again, Cause, CauseText, askedAs, type Asked } from './cause';
+import { Reasons } from './explanation';
 import { TenantField } from '../parts/tenant';
 
 export function CheckView() {
-  const { query, set } = useAddress();
-
+  const { query, set, go } = useAddress();
+  // Each submission starts with an empty answer, also for the same check.
+  const [round, setRound] = useState(0);
   const schema = useSchema();
   const { principal, permission, uri, actor, values, parents, type, row, request } = query;
   const inAddress = { principal, permission, uri, actor, values, parents, type, row, request };
@@ -54,7 +57,9 @@ export function CheckView() {
         onSubmit={(event) => {
           event.preventDefault();
           const { principal = '', ...rest } = draft;
-          set({ ...askedAs(isVisitor ? everyone : principal), ...rest, type: undefined });
+          const next = { ...query, ...askedAs(isVisitor ? everyone : principal), ...rest, type: undefined };
+          setRound(round + 1);
+          if (queryOf(next) !== queryOf(query)) go('check', next);
         }}
       >
         <NameField
@@ -123,7 +128,7 @@ export function CheckView() {
       </form>
       {who && permission && uri ? (
         schema.isRead ? (
-          <Answer {...inAddress} schema={schema} principal={who} permission={permission} uri={uri} />
+          <Answer key={round} {...inAddress} schema={schema} principal={who} permission={permission} uri={uri} />
         ) : (
           <Loading />
         )
@@ -192,7 +197,8 @@ function Answer({ schema, principal, permission, uri, actor, values, parents = '
   return (
     <Shown reading={answer}>
       {(explained) => {
-        const { allowed, omitted, type_error: mismatch } = explained;
+        const { allowed, cause, omitted, type_error: mismatch } = explained;
+        const denial = explained.denial ?? explained.actor?.denial;
         const dependsOn = missingText(omitted?.type, missingIn(bound, omitted));
         const isOpen = !allowed && (!!dependsOn || namesakes.length > 0);
         const reasons = [explained, explained.actor].map((one, i) => {
@@ -205,13 +211,8 @@ function Answer({ schema, principal, permission, uri, actor, values, parents = '
                   <PrincipalName id={who} /> {one.denial ? 'is denied' : 'is allowed'}
                 </h3>
               )}
-              <Reasons
-                {...asked}
-                principal={who}
-                explained={one}
-                isInDoubt={isOpen || !!mismatch}
-                isTyped={!!bound.type}
-              />
+              {i > 0 && explained.denial && one.denial?.cause && <CauseText cause={one.denial.cause} />}
+              <Reasons {...asked} principal={who} explained={one} />
             </>
           );
         });
@@ -223,11 +224,7 @@ function Answer({ schema, principal, permission, uri, actor, values, parents = '
             </h2>
             <Mismatch error={mismatch} />
             {!allowed && (
-              <Namesakes
-                all={namesakes}
-                name={principal}
-                link={(id) => <Again {...asked} principal={id} changed="principal" />}
-              />
+              <Namesakes all={namesakes} name={principal} link={(id) => <Again field="principal" name={id} />} />
             )}
             {(explained.redacted || explained.actor?.redacted) && (
               <Redacted>The decision takes them into account.</Redacted>
@@ -240,9 +237,10 @@ function Answer({ schema, principal, permission, uri, actor, values, parents = '
                   : 'Enter the parents and values under More options.'}
               </p>
             )}
-            {isOpen ? (
+            {denial && cause && <Cause denial={denial} cause={cause} uri={uri} isInDoubt={isOpen || !!mismatch} />}
+            {cause ? (
               <details>
-                <summary>Explain the check as it is</summary>
+                <summary>Full explanation</summary>
                 <div class="answer">{reasons}</div>
               </details>
             ) : (
