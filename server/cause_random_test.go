@@ -27,6 +27,7 @@ func newCauseWorld(t *testing.T, seed uint64) *causeWorld {
 		{"create_role": {"name": "viewer", "permissions": ["read", "pass"]}}, {"create_role": {"name": "small", "permissions": ["read", "pass"]}},
 		{"set_role_conditions": {"role": "small", "conditions": ["amount <= 5"]}},
 		{"create_group": {"name": "group:inner"}}, {"create_group": {"name": "group:outer"}},
+		{"link_resource": {"resource_uri": "/a/b", "parent_uri": "/f/g"}}, {"grant": {"user_id": "anna", "roles": ["viewer"], "resource_uri": "/f"}},
 		{"set_principal_name": {"principal_id": "anna", "display_name": "Anna"}}`)
 	w.request = &accessv1.ExplainRequest{ProjectName: project, PrincipalId: "anna", Permission: "read", ResourceUri: "/a/b/c"}
 	return w
@@ -42,12 +43,6 @@ func (w *causeWorld) change() {
 	if w.random.IntN(3) == 0 {
 		grant.Roles, grant.Permissions = nil, []string{permission}
 	}
-	var revocations []*changesv1.Change // of every grant, so that one of them often is the last
-	for _, uri := range []string{"/a", "/a/b", "/a/b/c", "/f", "/f/g"} {
-		revocations = append(revocations, changeWith(&permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest{
-			UserId: holder, Everyone: holder == "", ResourceUri: uri, Permissions: []string{"read", "pass"}, Roles: []string{role},
-		}))
-	}
 	members, child := []string{w.pick("anna", "anna", "group:inner")}, w.pick("/a/b", "/a/b/c")
 	stopped, limitedTo := w.pick("anna", ""), []string{permission}[:w.random.IntN(2)]
 	requirement := []*permissionsv1.Requirement{{Permission: "pass"}}
@@ -55,7 +50,7 @@ func (w *causeWorld) change() {
 		requirement = []*permissionsv1.Requirement{{Any: []*permissionsv1.Alternative{{Permission: "pass"}, {Conditions: []string{"amount <= 5"}}}}}
 	}
 	choices := []proto.Message{
-		grant, grant, grant, nil, nil, nil, nil, nil, nil,
+		grant, grant, grant, grant, nil, nil, nil,
 		&accessv1.AddGroupMembersRequest{Name: group, Members: members}, &accessv1.AddGroupMembersRequest{Name: group, Members: members},
 		&accessv1.RemoveGroupMembersRequest{Name: group, Members: members}, &accessv1.RemoveGroupMembersRequest{Name: group, Members: members},
 		&accessv1.DeleteGroupRequest{Name: group}, &accessv1.CreateGroupRequest{Name: group}, &accessv1.CreateGroupRequest{Name: group},
@@ -71,8 +66,24 @@ func (w *causeWorld) change() {
 	if chosen := choices[w.random.IntN(len(choices))]; chosen != nil {
 		_, _ = w.tryToApply(changeWith(chosen))
 	} else {
-		_, _ = w.tryToApply(revocations...)
+		_, _ = w.tryToApply(w.revocations()...)
 	}
+}
+
+// revocations take most grants away at once, so that anna often has no access left.
+func (w *causeWorld) revocations() (all []*changesv1.Change) {
+	roles := []string{w.pick("viewer", "viewer", "small")}
+	for _, holder := range []string{"anna", "anna", "group:inner", "group:outer", ""} {
+		if w.random.IntN(3) == 0 {
+			continue
+		}
+		for _, uri := range []string{"/a", "/a/b", "/a/b/c", "/f", "/f/g"} {
+			all = append(all, changeWith(&permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest{
+				UserId: holder, Everyone: holder == "", ResourceUri: uri, Permissions: []string{"read", "pass"}, Roles: roles,
+			}))
+		}
+	}
+	return all
 }
 
 // remove takes away the obstacle that the facts of a cause describe, and nothing else.
@@ -121,9 +132,9 @@ func obstacleOf(cause *accessv1.DenialCause) string {
 func TestRemovingACauseChangesTheExplanation(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
-	for seed := range testsize.Of[uint64](8, 80) {
+	for seed := range testsize.Of[uint64](60, 600) {
 		w := newCauseWorld(t, seed)
-		for step := range 150 {
+		for step := range 80 {
 			w.request.Values = map[string]string{"amount": "9"}
 			wasAllowed := w.explainInTime(w.request).Allowed
 			w.change()
@@ -132,7 +143,7 @@ func TestRemovingACauseChangesTheExplanation(t *testing.T) {
 				t.Fatalf("seed %d, step %d: the cause does not name the change that denied: %v", seed, step, resp)
 			}
 			// Some obstacles stay, so that later changes meet them.
-			for resp.Cause != nil && w.random.IntN(4) > 0 {
+			for resp.Cause != nil && w.random.IntN(2) > 0 {
 				cause := resp.Cause
 				seen[cause.Code]++
 				isBlamed := func(r *accessv1.RequirementResult) bool { return !r.Met && r.RequiredBy == cause.Facts.RequiredBy }

@@ -241,8 +241,8 @@ func TestCauseForATenant(t *testing.T) {
 	t.Parallel()
 	api := newNode(t).run().localClient()
 	api.applyJSON(wikiOfCauses)
-	key := api.keyHolding(project, api.uri("/project/"+project+"/ws/1"), "principal.assignment.get", "principal.assignment.list")
-	api.give(key, api.uri("/permission"), "permission.get")
+	api.applyJSON(`{"create_scoped_group": {"name": "group:team", "scope": "/ws/1"}}`)
+	key := (&scopedTenants{apiClient: api}).keyOf(1)
 	for _, principal := range []string{"user:7", "user:9", "user:10"} {
 		resp := api.as(key).explainJSON(`"principal_id": "` + principal + `", "permission": "read", "resource_uri": "/ws/1/hr"`)
 		if got := resp.GetCause(); got.GetCode() != "NOT_GRANTED" || got.GetMessage() != principal+` does not have read on "HR only".` {

@@ -32,8 +32,8 @@ denied
   read requires visible, but role open on /ws applies only if secret = no, and secret is yes.
   anna is denied:
     role viewer on /ws/1 through group:eng@/ws/1 would allow it
+    access was lost <any>
     read requires visible: not met
-      role open on /ws applies only if secret = no, and secret is yes.
       role open on /ws requires secret = no: secret is yes
       roles with this permission: open
 `},

@@ -49,6 +49,8 @@ type diagnosis struct {
 	project *fsm.Project
 	names   namer
 	isActor bool
+	// continues says that its clauses follow the words about a requirement.
+	continues bool
 }
 
 // addCauses sets the cause of a denial, and of the denial of each unmet requirement.
@@ -139,6 +141,7 @@ func (d diagnosis) stopped() finding {
 	principal := d.who.Principal
 	if !d.project.HasStop(principal) {
 		f := d.newFinding(causeDeactivated)
+		f.facts.Event = d.response.Denial.Revoked
 		f.clause = d.subject() + " is deactivated by the identity provider"
 		f.advice = "Reactivate the user there."
 		return f
@@ -252,6 +255,7 @@ func (d diagnosis) requirementNotMet() finding {
 		return f
 	}
 	unmet := d.response.Requirements[i]
+	d.continues = true
 	f := d.nearestAlternative(unmet)
 	if f.code == causeNotGranted {
 		f.code = causeRequirementNotMet
@@ -290,7 +294,7 @@ func (d diagnosis) nearestAlternative(unmet *accessv1.RequirementResult) finding
 	case first.ResourceUri == "":
 		f.clause = "no path on or above " + d.names.resource(d.uri) + " matches " + quoted(first.On)
 	default: // the caller may not see why
-		f.clause = d.about(&explanation{who: d.who, isRequired: true}).subject() + " does not meet that"
+		f.clause = d.subject() + " does not meet that"
 	}
 	return f
 }

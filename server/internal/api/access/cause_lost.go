@@ -44,7 +44,7 @@ func (d diagnosis) lost() (f finding, found bool) {
 		return f, false
 	}
 	f.facts.Event = event
-	if f.code != causeConditionNotMet {
+	if f.code != causeConditionNotMet && d.ownUnmet == nil { // a grant would go around the condition
 		d.suggestGrant(&f)
 	}
 	return f, true
@@ -67,13 +67,13 @@ func (d diagnosis) lostGrant(event *historyv1.Event, change *historyv1.Change) f
 // revokedRole returns the role of a revocation that gave the permission, or nothing if it was granted directly.
 func (d diagnosis) revokedRole(change *historyv1.Change) string {
 	gives := func(record *historyv1.NamedRecord) bool {
-		return slices.ContainsFunc(d.giving, func(giving *historyv1.NamedRecord) bool { return giving.Id == record.Id })
-	}
-	if i := slices.IndexFunc(change.Roles, gives); i >= 0 {
-		return change.Roles[i].Name
+		return slices.ContainsFunc(d.giving, func(giving *historyv1.NamedRecord) bool { return giving.Id == record.Id && d.who.Meets(giving.Conditions) })
 	}
 	if len(change.Roles) == 0 || slices.ContainsFunc(change.Permissions, gives) {
 		return ""
+	}
+	if i := slices.IndexFunc(change.Roles, gives); i >= 0 {
+		return change.Roles[i].Name
 	}
 	return change.Roles[0].Name // the same event has changed or deleted it
 }

@@ -73,7 +73,7 @@ func (d diagnosis) subject() string {
 
 // opening capitalizes the first word of a clause, unless the clause continues the sentence about a requirement.
 func (d diagnosis) opening(words string) string {
-	if d.isRequired {
+	if d.continues {
 		return words
 	}
 	return strings.ToUpper(words[:1]) + words[1:]

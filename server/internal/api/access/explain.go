@@ -104,7 +104,7 @@ type explanation struct {
 	ownUnmet          *accessv1.UnmetCondition // of a grant that is not everyone's
 	grantedToOthersOn string                   // a linked ancestor
 	isUnknown         bool                     // the project has no record of the principal
-	isLossDecisive    bool                     // the subject would have the permission without the event in Denial.Revoked
+	isLossDecisive    bool                     // the subject would have the permission without the change in Denial.Revoked
 }
 
 // explain answers for one subject, whoever acts for it.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
@@ -15,6 +17,9 @@ import (
 
 // maxLinkChanges bounds what a search for lost access remembers.
 const maxLinkChanges = 5000
+
+// maxCandidates bounds how many changes of one event are tested, besides the one that cut the last path.
+const maxCandidates = 16
 
 // lostAccess finds the event that took a permission on a resource from a principal. Access is a path of links: from a
 // principal to its groups, from these to what they were granted here, and from roles to what is in them. The search
@@ -129,7 +134,7 @@ func (l *lostAccess) placedStops(change *historyv1.Change) (placed []link) {
 	return placed
 }
 
-// findLostAccess returns the event, if the history has it, and whether the subject would have the permission today without that event. The
+// findLostAccess returns the event, if the history has it, and whether the subject would have the permission today without its change. The
 // first of giving is the permission.
 func findLostAccess(v convert.View,
 	w *rpc.Work, who fsm.Subject, ancestry pastAncestry, giving []*historyv1.NamedRecord, history *historySearch,
@@ -151,28 +156,55 @@ func findLostAccess(v convert.View,
 			continue
 		}
 		if lost, isLatest := l.replay(changes); isLatest {
-			return lost, l.isAllowedWithout(lost, changes)
+			return l.decisiveChange(lost, changes)
 		}
 		if next *= 2; len(changes) >= maxLinkChanges {
 			break
 		}
 	}
 	lost, _ := l.replay(changes)
-	return lost, l.isAllowedWithout(lost, changes)
+	return l.decisiveChange(lost, changes)
 }
 
-// isAllowedWithout replays all changes but those of one event. A later change, such as closing the resource, can have made it irrelevant.
-func (l *lostAccess) isAllowedWithout(lost *historyv1.Event, changes []linkChange) bool {
-	if lost == nil {
-		return false
+// decisiveChange looks for a change of an event without which the subject would have the permission today. Later changes, such as closing
+// the resource, can have made all of them irrelevant. It returns the event as it is if it finds none.
+func (l *lostAccess) decisiveChange(lost *historyv1.Event, changes []linkChange) (_ *historyv1.Event, isDecisive bool) {
+	tried := 0
+	for i, c := range changes {
+		if lost == nil || c.event.Revision != lost.Revision {
+			continue
+		}
+		tried++
+		if tried > maxCandidates && !proto.Equal(c.change, onlyChange(lost)) {
+			continue
+		}
+		if l.isAllowedWithout(i, changes) {
+			return withOnly(c.event, c.change), true
+		}
 	}
-	l.severed = map[string]map[string][]link{}
-	for _, c := range slices.Backward(changes) {
-		if c.event.Revision != lost.Revision {
+	return lost, false
+}
+
+// isAllowedWithout replays all changes but one.
+func (l *lostAccess) isAllowedWithout(skipped int, changes []linkChange) bool {
+	defer l.beginReplay()()
+	for i, c := range slices.Backward(changes) {
+		if i != skipped {
 			l.play(c)
 		}
 	}
 	return l.isAllowed()
+}
+
+// beginReplay makes the search work on a copy of its links, until the function that it returns is called.
+func (l *lostAccess) beginReplay() (end func()) {
+	before := l.links
+	l.links = make(map[string]map[link]bool, len(before))
+	for from, links := range before {
+		l.links[from] = maps.Clone(links)
+	}
+	l.severed = map[string]map[string][]link{}
+	return func() { l.links = before }
 }
 
 // play applies a change forwards.
@@ -189,13 +221,7 @@ func (l *lostAccess) play(c linkChange) {
 // replay applies changes again, and returns the event that cut the last path. It is the latest for sure if nothing was
 // deleted after it: only older changes tell what was in that.
 func (l *lostAccess) replay(changes []linkChange) (lost *historyv1.Event, isLatest bool) {
-	before := l.links
-	defer func() { l.links = before }()
-	l.links = make(map[string]map[link]bool, len(before))
-	for from, links := range before {
-		l.links[from] = maps.Clone(links)
-	}
-	l.severed = map[string]map[string][]link{}
+	defer l.beginReplay()()
 	had := l.isAllowed()
 	for _, c := range slices.Backward(changes) {
 		l.play(c)
