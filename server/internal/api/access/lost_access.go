@@ -324,6 +324,9 @@ func (l *lostAccess) apply(from string, added, removed []link) {
 // delete removes all links from and to something.
 func (l *lostAccess) delete(record string) {
 	l.links[record] = map[link]bool{}
+	for _, severed := range l.severed { // a deleted group does not get a role back
+		delete(severed, record)
+	}
 	l.severed[record] = map[string][]link{}
 	for from, links := range l.links {
 		for to := range links {
