@@ -26,10 +26,11 @@ func TestRemovePrincipalFromResource(t *testing.T) {
 	)
 	before := clitest.Remit(t, "export").Stdout
 	clitest.Replay(t,
-		clitest.Transcript{"principal remove anna --on /ws/1 --dry-run", 0, "1 principal loses access\n  anna loses write on /ws/1/doc\n"},
+		clitest.Transcript{"principal remove anna --on /ws/1 --dry-run", 0, "1 principal loses access\n  anna loses write on /ws/1/doc\n" + remaining},
 		clitest.Transcript{"principal remove anna --on /ws/1", 2, "  anna loses write on /ws/1/doc\nremit: not confirmed, <any>\nhint: --yes removes without asking\n"},
 		clitest.Transcript{"principal remove anna --on= --yes", 2, "remit: --on \"\": must not be empty: specify a resource\nhint: <any>\n"},
-		clitest.Transcript{"principal remove anna --on /ws/1 --yes", 0, "removed 2 grants and memberships of anna on /ws/1 and below it\n" + remaining},
+		clitest.Transcript{"principal remove anna --on /ws/1 --yes", 0, "removed 2 grants and memberships of anna on /ws/1 and below it\n" + remaining +
+			"some access remains for anna on /ws/1\n"},
 		clitest.Transcript{"group list --member anna", 0, "GROUP            DESCRIPTION\ngroup:eng@/ws/2  -\ngroup:support    -\n"},
 	)
 	clitest.Lists(t, 3, "grants anna")
@@ -41,11 +42,11 @@ func TestRemovePrincipalFromResource(t *testing.T) {
 		clitest.Transcript{"principal remove anna --on /ws/1 --yes -o json", 0, "{\n  \"removed\": 2,\n  \"more\": false,\n  \"token\": \"<token>\"\n}\n" + warnings},
 		clitest.Transcript{"principal remove Ben --on /ws/2 --yes", 0,
 			"there are no grants or memberships of Ben on /ws/2 and below it: nothing changed. Check the name and the path.\n" +
-				"hint: Ben looks like ben: did you mean that?\n"})
+				"hint: Ben looks like ben: did you mean that?\nno access remains for Ben on /ws/2\n"})
 	for i := range shownKept {
 		p.Apply(clitest.GrantRole("group:support", "viewer", fmt.Sprint("/ws/1/", i)))
 	}
-	clitest.Says(t, cli.ExitOK, strings.Fields("principal remove anna --on /ws/1 --yes"), "anna has more access there: remit where anna --below /ws/1 lists it\n")
+	clitest.Says(t, cli.ExitOK, strings.Fields("principal remove anna --on /ws/1 --yes"), "anna has more access than is listed\n")
 }
 
 func TestRemoveTenant(t *testing.T) {
@@ -148,7 +149,7 @@ func TestRemovalSays_Long(t *testing.T) {
 		{1, "resource move /a /b", "moved 1 grant on /a and below it\n"},
 	} {
 		n.GrantMany("anna", "b", "/a/%d", c.grants)
-		clitest.Prints(t, c.says, strings.Fields(c.command+" --yes")...)
+		clitest.Mentions(t, cli.ExitOK, c.says, c.command+" --yes")
 	}
 	clitest.Fails(t, "  anna loses b on /b/0\nremit: not confirmed, so nothing changed: this takes effect immediately: 1 principal loses access\n"+
 		"hint: --yes removes without asking\n", "principal", "remove", "anna")
@@ -164,14 +165,15 @@ func TestRemovalNamesOtherProjects(t *testing.T) {
 	clitest.Stage(t, "project create staging", "permission create a --project staging", "grant anna --permission a --on /x --project staging",
 		"group create team ben --project staging", "principal name dora Dora --project staging", "group add engineering anna ben carl dora")
 	for principal, says := range map[string]string{
-		"anna": "anna is also in project staging: remit principal remove anna --project staging\n",
-		"ben":  "ben is also in project staging: remit principal remove ben --project staging\n",
-		"carl": "",
-		"dora": "dora is also in project staging: remit principal remove dora --project staging\n",
+		"anna": "warning: anna has 1 grant in project staging\nhint: remit principal remove anna --project staging\nsome access remains for anna\n",
+		"ben":  "warning: ben has 1 membership in project staging\nhint: remit principal remove ben --project staging\nsome access remains for ben\n",
+		"carl": "no access remains for carl\n",
+		"dora": "note: dora has a display name in project staging\nhint: remit principal remove dora --project staging\nno access remains for dora\n",
 	} {
 		clitest.Expect(t, clitest.Outcome{cli.ExitOK, "removed 1 grant or membership of " + principal + "\n", says}, "principal", "remove", principal, "--yes")
 	}
-	if got := clitest.Remit(t, "principal", "remove", "anna", "--yes", "-o", "json"); got.Stderr != "" {
+	clitest.Mentions(t, cli.ExitOK, "warning: anna has 1 grant in project staging\n", "principal remove anna --yes -o json")
+	if got := clitest.Remit(t, "principal", "remove", "dora", "--yes", "-o", "json"); got.Stderr != "" {
 		t.Errorf("a script reads %+v", got)
 	}
 }
@@ -184,10 +186,10 @@ func TestRemovalSaysWhatRemains(t *testing.T) {
 	clitest.Stage(t, "grant group:corp/finance --role small --on /a", "grant group:corp/finance --role editor --on /b", "group add engineering corp/dora",
 		"admin grant corp/dora --permission role.list --on /", "grant --everyone --role viewer --on /public")
 	const stays = "warning: corp/dora stays in group:corp/finance, which is managed by the identity provider corp, " +
-		"and keeps role small if 'amount <= 500' on /a and 1 more grant\n"
+		"and keeps role small if \"amount <= 500\" on /a and 1 more grant in project production\n"
 	for _, flag := range []string{"--dry-run", "--output=table", "--output=json"} {
 		got := clitest.Remit(t, "principal", "remove", "corp/dora", "--yes", flag)
-		for _, want := range []string{stays, "remove or deactivate corp/dora in corp", "corp/dora also has admin permissions"} {
+		for _, want := range []string{stays, "remove or deactivate corp/dora in the identity provider", "corp/dora has the admin permission role.list"} {
 			if got.Code != cli.ExitOK || !strings.Contains(got.Stderr, want) || strings.Contains(got.Stderr, "engineering") {
 				t.Errorf("%s: %+v, want %s", flag, got, want)
 			}
@@ -196,5 +198,5 @@ func TestRemovalSaysWhatRemains(t *testing.T) {
 	if out := clitest.Says(t, cli.ExitOK, strings.Fields("principal remove corp/dora --yes"), stays); strings.Contains(out, "Check the name") {
 		t.Errorf("it says %s", out)
 	}
-	clitest.Says(t, cli.ExitOK, strings.Fields("principal remove anna --yes"), "note: anna keeps what is granted to everyone, such as role viewer on /public\n")
+	clitest.Says(t, cli.ExitOK, strings.Fields("principal remove anna --yes"), "note: anna keeps what is granted to everyone in project production, such as role viewer on /public\n")
 }

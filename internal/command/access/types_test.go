@@ -206,7 +206,8 @@ user:7     Dana (admin)
 		{"principal remove user:8 --yes", 0, `
 user:8 has no grants or memberships
 removed the display name Danny
-note: user:8 keeps what is granted to everyone, such as role reporter if 'reporter is principal' on /ws/2
+note: user:8 keeps what is granted to everyone in project production, such as role reporter if "reporter is principal" on /ws/2
+no access remains for user:8, except what is granted to everyone
 `},
 	}...)
 	for _, command := range []string{"check dana issue.read --on /ws/1", "check dana issue.read --on /ws/1 --explain"} {

@@ -3,6 +3,7 @@ package organisation
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -250,15 +251,17 @@ func newKeyListCommand(c *api.Connection) *cobra.Command {
 		Use:        "list",
 		SuggestFor: []string{"get", "show"},
 		Short:      "List a project's API keys",
-		Long: `Lists a project's API keys, without their secrets. To list organisation keys and cluster keys, use
-remit admin key list.`,
+		Long: `Lists a project's API keys, without their secrets, and shows what each can do. A key's state is valid,
+stopped, unverified (after a restore), expired or invalidated.
+
+To list organisation keys and cluster keys, use remit admin key list.`,
 		Example: `  remit key list
   remit key list --search ci --project staging
   remit key list --limit 1000 -o json`,
 		Args: cli.ExactArgs(),
 		RunE: c.RunOrganisation(api.OfProject(c, func(cmd *cobra.Command, client organisationv1.OrganisationServiceClient, _ []string) error {
 			return api.List(c, cmd, &list, client.ListAPIKeys, &organisationv1.ListAPIKeysRequest{ProjectName: c.Project}, api.Table[*organisationv1.APIKey]{
-				Header:  []string{"NAME", "KIND", "STATE", "CREATED", "ID", "[UNTIL]"},
+				Header:  []string{"NAME", "KIND", "STATE", "CREATED", "ID", "[UNTIL]", "[CAN DO]"},
 				Nothing: "No keys yet. Create one: " + c.Command("key create", []string{"my-app"}),
 				Row:     keyRow,
 			})
@@ -269,14 +272,25 @@ remit admin key list.`,
 }
 
 func keyRow(key *organisationv1.APIKey) []string {
-	kind, state := kindOf(key), "valid"
+	kind := kindOf(key)
 	if key.GetActorId() != "" {
 		kind += " of " + cli.Name(key.GetActorId())
 	}
-	if key.GetInvalidated() {
-		state = "invalidated"
+	return []string{
+		cli.Cell(key.GetName()), kind, stateOf(key), cli.Instant(key.GetCreatedAt()), key.GetId(), cli.Until(key.GetUntil()),
+		cli.Printable(key.GetCapabilities().GetSummary()),
 	}
-	return []string{cli.Cell(key.GetName()), kind, state, cli.Instant(key.GetCreatedAt()), key.GetId(), cli.Until(key.GetUntil())}
+}
+
+// stateOf returns the node's word for whether a key works.
+func stateOf(key *organisationv1.APIKey) string {
+	switch {
+	case key.GetCapabilities() != nil:
+		return strings.ToLower(strings.TrimPrefix(key.GetCapabilities().GetState().String(), "KEY_STATE_"))
+	case key.GetInvalidated():
+		return "invalidated"
+	}
+	return "valid" // which is all that a node of the previous release says
 }
 
 func newKeyInvalidateCommand(c *api.Connection) *cobra.Command {

@@ -71,10 +71,10 @@ func TestAdminKeys(t *testing.T) {
 	clitest.Expect(t, clitest.Outcome{cli.ExitOK, "<secret>\n", "created cluster key backup (<id>)\nIts secret is shown only once:\n"},
 		"admin", "key", "create", "backup", "--cluster")
 	clitest.Prints(t, `
-NAME    KIND          STATE  CREATED               ID
-backup  cluster       valid  YYYY-MM-DDThh:mm:ssZ  <id>
-ops     organisation  valid  YYYY-MM-DDThh:mm:ssZ  <id>
-root    cluster       valid  YYYY-MM-DDThh:mm:ssZ  <id>
+NAME    KIND          STATE  CREATED               ID                                    CAN DO
+backup  cluster       valid  YYYY-MM-DDThh:mm:ssZ  <id>  cluster operations
+ops     organisation  valid  YYYY-MM-DDThh:mm:ssZ  <id>  owner
+root    cluster       valid  YYYY-MM-DDThh:mm:ssZ  <id>  cluster operations; owner
 `, "admin", "key", "list")
 	id := clitest.Last[*organisationv1.CreateAPIKeyResponse](t, f).GetApiKey().GetId()
 	clitest.Prints(t, "invalidated key "+id+"\n", "admin", "key", "invalidate", id)

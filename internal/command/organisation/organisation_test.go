@@ -254,8 +254,8 @@ Its secret is shown only once:
 		t.Errorf("sent %v", got)
 	}
 	clitest.Prints(t, `
-NAME      KIND                STATE  CREATED               ID
-invoices  project of agent:1  valid  YYYY-MM-DDThh:mm:ssZ  <id>
+NAME      KIND                STATE  CREATED               ID                                    CAN DO
+invoices  project of agent:1  valid  YYYY-MM-DDThh:mm:ssZ  <id>  checks only
 `, "key", "list")
 	_, secret := clitest.CreateKey(t, "key create other --actor agent:1")
 	if got := clitest.Remit(t, "whoami", "--key", secret); !strings.Contains(got.Stdout, "\nActor:         agent:1\n") {
@@ -317,13 +317,13 @@ remit: remit key has no command "show": did you mean "list"?
 hint: run remit key --help for usage
 `, "key", "show")
 	clitest.Prints(t, `
-NAME  KIND     STATE        CREATED               ID
-ci    project  valid        YYYY-MM-DDThh:mm:ssZ  <id>
-web   project  invalidated  YYYY-MM-DDThh:mm:ssZ  <id>
+NAME  KIND     STATE        CREATED               ID                                    CAN DO
+ci    project  valid        YYYY-MM-DDThh:mm:ssZ  <id>  checks only
+web   project  invalidated  YYYY-MM-DDThh:mm:ssZ  <id>  nothing
 `, "key", "list")
 	clitest.Prints(t, `
-NAME  KIND     STATE  CREATED               ID
-ops   cluster  valid  YYYY-MM-DDThh:mm:ssZ  <id>
+NAME  KIND     STATE  CREATED               ID                                    CAN DO
+ops   cluster  valid  YYYY-MM-DDThh:mm:ssZ  <id>  cluster operations
 `, "key", "list", "--project", "remit", "--search", "op")
 	clitest.Prints(t, `
 {
@@ -340,11 +340,13 @@ func TestWhoAmI(t *testing.T) {
 	about := clitest.Trim(`
 Key:           ci
 Kind:          project key, for project production only
+State:         valid
+Can do:        checks only
 Principal:     key:` + id + `
 Organisation:  default (` + organisation + ")\n")
 	clitest.Expect(t, clitest.Outcome{cli.ExitOK, about, "This key has no admin permissions. Use remit admin grant to add some.\n"}, "whoami", "--key", ci)
 	clitest.Stage(t, "admin grant key:"+id+" --role owner --role viewer --on /", "admin grant key:"+id+" --permission role.get --on /project/production")
-	clitest.Prints(t, about+`
+	clitest.Prints(t, strings.Replace(about, "checks only", "owner, viewer; role.get on /project/production", 1)+`
 Admin permissions:
 RESOURCE                                                               ROLES          PERMISSIONS
 /organisation/`+organisation+`                     owner, viewer  -
@@ -361,9 +363,10 @@ RESOURCE                                                               ROLES    
 	clitest.Stage(t, "import --project remit "+clitest.Saved(t, "admin.csv", rows))
 	f.Requests = nil
 	got := clitest.Remit(t, "whoami", "-o", "json", "--limit", "1000", "--key", ci)
-	if got.Code != cli.ExitOK || strings.Count(got.Stdout, "resource_uri") != 150 || len(f.Requests) != 2 ||
+	const inCapabilities = 20
+	if got.Code != cli.ExitOK || strings.Count(got.Stdout, "resource_uri") != 150+inCapabilities || len(f.Requests) != 2 ||
 		!strings.Contains(got.Stdout, `"next_cursor": ""`) || strings.Contains(got.Stdout, `"token": ""`) ||
-		strings.Index(got.Stdout, "/role/000") > strings.Index(got.Stdout, "/role/147") {
+		strings.LastIndex(got.Stdout, "/role/000") > strings.Index(got.Stdout, "/role/147") {
 		t.Errorf("%d calls: %+v", len(f.Requests), got)
 	}
 	clitest.Fails(t, "remit: <any>\nhint: check that REMIT_KEY (or --key) is a valid API key for this cluster\n", "whoami", "--key", "wrong")

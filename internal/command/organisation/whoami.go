@@ -77,6 +77,8 @@ func printCaller(cmd *cobra.Command, me *organisationv1.WhoAmIResponse) error {
 	fields := []cli.Field{
 		cli.Named("Key", me.GetApiKey().GetName()),
 		cli.Line("Kind", reach),
+		cli.Line("State", stateOf(me.GetApiKey())),
+		cli.Optional("Can do", cli.Printable(me.GetApiKey().GetCapabilities().GetSummary())),
 		cli.Line("Principal", me.GetPrincipal()),
 		organisation,
 		cli.OptionalNamed("Actor", me.GetApiKey().GetActorId()),

@@ -47,10 +47,11 @@ func (r *report) examine(p *fsm.Project) {
 	s.noteOwn()
 	r.findings = append(r.findings, s.listed...)
 	if s.hasMore {
-		s.note(organisationv1.FindingKind_FINDING_KIND_MORE, s.verdict, "%s has more access%s than is listed", name(r.Principal), s.where())
+		more := s.note(organisationv1.FindingKind_FINDING_KIND_MORE, s.verdict, "%s has more access%s than is listed", name(r.Principal), s.where())
+		more.Remedy = "remit where lists all of a principal's access"
 	}
 	s.noteTokenGroups()
-	if ofEveryone != nil {
+	if ofEveryone != nil && !r.notesEveryone() { // one example is enough
 		s.note(organisationv1.FindingKind_FINDING_KIND_EVERYONE, none, "%s keeps what is granted to everyone%s, such as %s",
 			name(r.Principal), s.where(), s.describe(*ofEveryone))
 	}
@@ -110,7 +111,7 @@ func (s *survey) addAdminGrant(g fsm.Grant) {
 	}
 	s.list(&finding{
 		Kind: organisationv1.FindingKind_FINDING_KIND_ADMIN, Removable: s.URI == "", ResourceUri: g.URI,
-		Message: fmt.Sprintf("%s still has %s", name(s.Principal), s.describe(fsm.Source{Grant: g})),
+		Message: fmt.Sprintf("%s has %s", name(s.Principal), s.describe(fsm.Source{Grant: g})),
 	})
 }
 

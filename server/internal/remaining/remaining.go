@@ -146,8 +146,12 @@ func (r *report) summary(verdict organisationv1.AccessVerdict) string {
 	case blocked:
 		return "some access is still stored for " + subject + ", but a stop or a deactivation blocks it"
 	}
-	if slices.ContainsFunc(r.findings, func(f *finding) bool { return f.Kind == organisationv1.FindingKind_FINDING_KIND_EVERYONE }) {
+	if r.notesEveryone() {
 		subject += ", except what is granted to everyone"
 	}
 	return "no access remains for " + subject
+}
+
+func (r *report) notesEveryone() bool {
+	return slices.ContainsFunc(r.findings, func(f *finding) bool { return f.Kind == organisationv1.FindingKind_FINDING_KIND_EVERYONE })
 }
