@@ -1,6 +1,6 @@
 // The display names of resources and principals, which are looked up in batches.
 import { useEffect, useState } from 'preact/hooks';
-import { Problem, type Api } from './api';
+import type { Api } from './api';
 import { everyone } from './everyone';
 import type { Found, NamedPrincipal } from './messages';
 import { describe, isLinkable } from './resources';
@@ -11,17 +11,6 @@ type Names = Map<string, string>;
 type Lookup = (api: Api, project: string, keys: string[]) => Promise<Names>;
 
 const principalsPath = '/access-service/v1/principal-descriptions';
-
-/** hasDisplayName reads with every acknowledged change. It is false if the caller may not read such names. */
-export async function hasDisplayName(api: Api, project: string, id: string): Promise<boolean> {
-  const asked = { project_name: project, principal_ids: [id], consistency: 'FULLY_CONSISTENT' };
-  try {
-    return (await api.ask<{ principals: NamedPrincipal[] }>(principalsPath, asked)).principals.length > 0;
-  } catch (problem) {
-    if (problem instanceof Problem && problem.status === 403) return false;
-    throw problem;
-  }
-}
 
 const lookups = {
   resource: async (api, project, uris) =>

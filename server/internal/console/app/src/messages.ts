@@ -489,7 +489,10 @@ export interface ApiKey extends End {
   operator: boolean;
   backup?: boolean | null;
   actor_id?: string;
+  capabilities?: { state: KeyState; summary: string } | null;
 }
+
+export type KeyState = `KEY_STATE_${'VALID' | 'STOPPED' | 'UNVERIFIED' | 'EXPIRED' | 'INVALIDATED'}`;
 
 /** An Ending is a part of a grant, a membership or a key that ends by itself. */
 export interface Ending {

@@ -175,7 +175,7 @@ test('the removal of somebody goes on where it was stopped', async ({ node, sign
   });
   await open(page, 'principal?id=leaves');
   await page.getByRole('button', { name: 'Remove all access' }).click();
-  await expect(dialog(page)).toContainText('1,100 grants and 1 membership');
+  await expect(dialog(page)).toContainText('1100 grants and 1 membership');
   await expect(effect(page)).toContainText('At least 1 principal loses access');
   await button(page, 'Remove all access').click();
   await isHeld;

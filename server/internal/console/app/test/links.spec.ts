@@ -128,7 +128,9 @@ test('a tenant is told what is redacted, and signs its review as incomplete', as
   await open(page, at('principal?id=otto'));
   await expect(page.getByRole('row', { name: 'Finance' })).toContainText('The grant is redacted');
   await press(page, 'Remove from a resource');
-  await expect(region(page, 'Access that remains')).toContainText('A redacted grant that /ws/1/f/2');
+  await expect(region(page, 'What remains')).toContainText(
+    '/ws/1/f/2 through a linked resource whose grants you cannot',
+  );
   await submit(page);
   await expect(page.locator('.toast')).toContainText('Some access remains');
 

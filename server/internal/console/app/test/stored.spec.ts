@@ -138,7 +138,7 @@ test('a stopped key still shows its admin role', async ({ node, signedIn: page }
   });
   await stop(node, `key:${key.id}`, 'remit');
   await open(page, 'keys');
-  await expect(page.getByRole('row', { name: /resting/ })).toContainText('editor (stopped)');
+  await expect(page.getByRole('row', { name: /resting/ })).toContainText(/editor.*stopped/);
   await open(page, 'escalations');
   await expect(page.getByRole('complementary').getByRole('listitem').filter({ hasText: 'resting' })).toContainText(
     'stopped',
@@ -174,12 +174,12 @@ test('a removal says that provisioned groups are left', async ({ page }) => {
     await signIn(page, node);
     await open(page, 'principal?id=corp/ben');
     await page.getByRole('button', { name: 'Remove all access' }).click();
-    await expect(dialog(page)).toContainText('Still a member of group:corp/staff');
+    await expect(dialog(page)).toContainText('corp/ben stays in group:corp/staff');
     await button(page, 'Remove all access').click();
     const proof = page.getByRole('region', { name: 'Some access remains' });
-    await expect(proof).toContainText('Still a member of group:corp/staff');
+    await expect(proof).toContainText('corp/ben stays in group:corp/staff');
     const { rows } = await saved(page, 'Download report');
-    expect(rows).toContainEqual(['Still a member of', 'group:corp/staff', null, null]);
+    expect(rows).toContainEqual(['Finding', expect.stringContaining('stays in group:corp/staff'), null, null]);
     expect(rows).toContainEqual([project, '/own', expect.stringMatching(/^accountant until .*2100/), null]);
     await page.goto('about:blank');
   } finally {

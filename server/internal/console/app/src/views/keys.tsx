@@ -2,19 +2,18 @@
 import { KeyRound, Plus } from 'lucide';
 import type { ComponentChildren } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import type { Api } from '../api';
-import type { ApiKey, Identity } from '../messages';
+import type { ApiKey, KeyState } from '../messages';
 import { assign } from '../parts/access';
 import { Button, CopyButton, RowButton } from '../parts/buttons';
 import { ChangeDialog, Dialog } from '../parts/dialog';
 import { Choice, NameField, TextField } from '../parts/fields';
 import { Entity } from '../parts/icon';
-import { keysPath, readAdmins } from '../parts/keys';
+import { keysPath } from '../parts/keys';
 import { Head, Table } from '../parts/layout';
 import { BoldName, Expires, Name, Principal, Time, withNames } from '../parts/names';
 import { Empty, Paged } from '../parts/states';
 import { UntilField } from '../parts/until';
-import { listOf, usePages, useRead } from '../reading';
+import { listOf, usePages } from '../reading';
 import { useSession } from '../session';
 
 /** Reviewers have to see who gave an access, and take it away. */
@@ -48,7 +47,6 @@ function Keys({ project, title }: { project: string; title: string }) {
   const [dialog, setDialog] = useState<'create' | { invalidate: ApiKey } | { created: ApiKey }>();
   const path = keysPath(me.organisation.id);
   const keys = usePages(`keys ${project}`, listOf<ApiKey>(api, path, 'api_keys', { project_name: project }));
-  const roles = useRead('roles of keys', () => readRoles(api, me));
   const create = can('apiKeys.create') && (
     <Button label="New API key" icon={Plus} onClick={() => setDialog('create')} />
   );
@@ -82,21 +80,9 @@ function Keys({ project, title }: { project: string; title: string }) {
                   </span>
                 </Entity>
               ),
-              'Admin role':
-                me.project_name === 'remit' &&
-                ((key) => {
-                  if (key.backup) return 'None (snapshots only)';
-                  return roles.data ? (roles.data.get(key.id)?.join(', ') ?? 'None (checks only)') : '…';
-                }),
+              'Can do': (key) => <bdi>{key.capabilities?.summary}</bdi>,
               Created: (key) => <Time at={key.created_at} />,
-              Status: (key) =>
-                key.invalidated ? (
-                  <span class="tag">invalidated</span>
-                ) : (
-                  <>
-                    <span class="tag good">active</span> <Expires at={key.until} />
-                  </>
-                ),
+              Status: (key) => <Status of={key} />,
             }}
             actions={(key) =>
               can('apiKeys.invalidate') &&
@@ -113,6 +99,24 @@ function Keys({ project, title }: { project: string; title: string }) {
         <InvalidateKey project={project} {...dialog.invalidate} onClose={close} />
       )}
     </section>
+  );
+}
+
+const states: Record<KeyState, string> = {
+  KEY_STATE_VALID: 'active',
+  KEY_STATE_STOPPED: 'stopped',
+  KEY_STATE_UNVERIFIED: 'unverified',
+  KEY_STATE_EXPIRED: 'expired',
+  KEY_STATE_INVALIDATED: 'invalidated',
+};
+
+function Status({ of: { capabilities, invalidated, until } }: { of: ApiKey }) {
+  const state = capabilities?.state;
+  return (
+    <>
+      <span class={state === 'KEY_STATE_VALID' ? 'tag good' : 'tag'}>{state ? states[state] : 'unknown'}</span>{' '}
+      {!invalidated && <Expires at={until} />}
+    </>
   );
 }
 
@@ -141,20 +145,6 @@ export function InvalidateKey({ project, id, name, onClose }: InvalidateProps) {
       </p>
     </ChangeDialog>
   );
-}
-
-/** readRoles returns the admin roles of keys by id. */
-async function readRoles(api: Api, me: Identity): Promise<Map<string, string[]>> {
-  const roles = new Map<string, string[]>();
-  if (me.project_name !== 'remit') return roles;
-  for (const role of ['owner', 'editor', 'auditor', 'viewer']) {
-    for (const holder of await readAdmins(api, me, { role })) {
-      const id = holder.principal_id.replace(/^key:/, '');
-      const text = holder.stopped ? `${role} (stopped)` : role;
-      if (!roles.get(id)?.includes(text)) roles.set(id, [...(roles.get(id) ?? []), text]);
-    }
-  }
-  return roles;
 }
 
 function CreateKey({ project, onClose }: { project: string; onClose: (created?: ApiKey) => void }) {

@@ -3,16 +3,17 @@ import { History, Pencil, Plus } from 'lucide';
 import { useState } from 'preact/hooks';
 import { isNameable, useDisplayName } from '../display';
 import { Button } from '../parts/buttons';
-import { storedGrants, useHolders } from '../parts/closed';
+import { useHolders } from '../parts/closed';
 import { Checkbox, Choice, Resembles } from '../parts/fields';
 import { GrantDialog } from '../parts/grant';
 import { Holders } from '../parts/holders';
 import { Icon } from '../parts/icon';
 import { Expires, Link, Listed, Name, NamedResource, Names, Principal, withNames } from '../parts/names';
+import { Findings, readRemaining, type RemainingAccess } from '../parts/remaining';
 import { useSchema } from '../parts/row';
-import { Empty } from '../parts/states';
+import { Empty, Loading, Warning } from '../parts/states';
 import { StopDialog, Stops } from '../parts/stops';
-import { providerOf, readGroups, some, useRead } from '../reading';
+import { providerOf, readGroups, useRead } from '../reading';
 import { stopsOf } from '../rules';
 import { isWithin, scopeIn } from '../scopes';
 import { useAddress, useKept, useSession } from '../session';
@@ -20,7 +21,8 @@ import { inText } from '../words';
 import { GroupParts } from './groups';
 import { RemoveFromResource } from './leaving';
 import { SetDisplayName } from './naming';
-import { ProofOf, RemoveAll, type Proof } from './removal';
+import { Proof, type Offboarding } from './proof';
+import { RemoveAll } from './removal';
 import { Freeze } from './tenant';
 
 const isGroup = (name: string) => name.startsWith('group:');
@@ -35,7 +37,7 @@ export function PrincipalView() {
   const rowTypes = useSchema().types.filter((type) => type.columns.some((one) => !one.isInPath));
   const [dialog, setDialog] = useState<'grant' | 'remove' | 'leave' | 'stop' | 'name'>();
   const close = () => setDialog(undefined);
-  const [proof, setProof] = useKept<Proof | undefined>(`proof ${id}`, undefined);
+  const [offboarding, setOffboarding] = useKept<Offboarding | undefined>(`offboarding ${id}`, undefined);
   // Stored grants are listed where they are stored. Effective access also has each resource that inherits them through links.
   const stored = !query.effective;
   const isOpen = !stored && rowTypes.length > 0;
@@ -46,9 +48,30 @@ export function PrincipalView() {
     readGroups(api, project, id, { scope: tenant }, shownGroups + 1),
   );
   const provider = useRead(`provider of ${id}`, () => providerOf(me, id), { once: true }).data;
+  const remaining = useRead(`remaining ${id}\n${tenant}`, (signal) =>
+    readRemaining(api, project, id, { resource_uri: tenant }, signal),
+  );
+  const isStopped = remaining.data?.stopped;
   const isPerson = isNameable(id);
   const name = useDisplayName('principal', id);
   const mayRemove = !tenant && (can('principal.assignment.delete') || can('group.update'));
+  const noAccess = (
+    <Empty
+      title={
+        isOpen || access.depends_on_parents
+          ? withNames`${id} has no known access`
+          : tenant
+            ? withNames`${id} has no access here`
+            : withNames`${id} has no access in this project`
+      }
+    >
+      {can('principal.assignment.create') && <Button label="Grant access" onClick={() => setDialog('grant')} />}
+    </Empty>
+  );
+  // A stop empties the list, and a grant would not help.
+  let noEffectiveAccess = noAccess;
+  if (isStopped) noEffectiveAccess = <Empty title={withNames`No access applies while ${id} is stopped`} />;
+  else if (!remaining.data && !remaining.error) noEffectiveAccess = <Loading />;
   return (
     <>
       <header class="head">
@@ -120,14 +143,14 @@ export function PrincipalView() {
           that access, remove them from those groups or deactivate them in the identity provider.
         </p>
       )}
-      {access.pages.data?.some((holder) => holder.stopped) && (
+      {isStopped && (
         <p class="banner">
-          <Name>{id}</Name> is stopped or deactivated, so every check is denied. The grants below are still stored, and
-          apply again when it is started or reactivated.
+          <Name>{id}</Name> is stopped or deactivated, so every check is denied. Its grants are still stored, and apply
+          again when it is started or reactivated.
         </p>
       )}
       {query.tenant && <Freeze tenant={tenant!} />}
-      {proof && <ProofOf proof={proof} />}
+      {offboarding && <Proof offboarding={offboarding} />}
       {isGroup(id) && <GroupParts name={id} />}
       {isPerson && (
         <Stops about={`of ${id}\n${tenant}`} read={stopsOf(api, project, tenant ?? '/', { principal_id: id })} />
@@ -168,63 +191,54 @@ export function PrincipalView() {
           list={access}
           of="resources"
           caption={`Access of ${inText(id)}`}
-          empty={
-            <Empty
-              title={
-                isOpen || access.depends_on_parents
-                  ? withNames`${id} has no known access`
-                  : tenant
-                    ? withNames`${id} has no access here`
-                    : withNames`${id} has no access in this project`
-              }
-            >
-              {can('principal.assignment.create') && <Button label="Grant access" onClick={() => setDialog('grant')} />}
-            </Empty>
-          }
+          empty={stored ? noAccess : noEffectiveAccess}
         />
       </section>
-      {!tenant && <Elsewhere id={id} />}
+      {remaining.error && !access.pages.error && (
+        <Warning>Could not read stops and access in other projects: {remaining.error.message}</Warning>
+      )}
+      {!tenant && remaining.data && !remaining.error && <Elsewhere id={id} access={remaining.data} />}
       {dialog === 'grant' && <GrantDialog principal={id} resource={scope ?? tenant} onClose={close} />}
       {dialog === 'name' && <SetDisplayName kind="principal" of={id} current={name} onClose={close} />}
       {dialog === 'stop' && <StopDialog principal={id} resource={tenant} onClose={close} />}
       {dialog === 'leave' && <RemoveFromResource principal={id} resource={tenant} onClose={close} />}
-      {dialog === 'remove' && <RemoveAll id={id} onClose={close} onProof={setProof} />}
+      {dialog === 'remove' && <RemoveAll id={id} onClose={close} onDone={setOffboarding} />}
     </>
   );
 }
 
-/** Elsewhere says in which other projects a principal has something. */
-function Elsewhere({ id }: { id: string }) {
-  const { api, project, projects } = useSession();
-  const [found, setFound] = useState<string[]>([]);
-  const search = useRead(
-    `elsewhere ${id}`,
-    async (signal) => {
-      const all: string[] = [];
-      for (const other of projects.filter((other) => other !== project)) {
-        const list = storedGrants(api, 'resources', { project_name: other, principal_id: id, limit: 1 });
-        const { items } = await some(list, '', 1, signal);
-        if (items.length > 0) all.push(other);
-        setFound([...all]);
-      }
-      return all;
-    },
-    { once: true },
+/** Elsewhere says in which other projects a principal has access, and which admin permissions. */
+function Elsewhere({ id, access }: { id: string; access: RemainingAccess }) {
+  const { project } = useSession();
+  const stored = access.findings.filter(
+    ({ verdict }) => verdict === 'ACCESS_VERDICT_REMAINS' || verdict === 'ACCESS_VERDICT_BLOCKED',
   );
-  if (found.length === 0) return null;
+  const admin = stored.filter((finding) => finding.project_name === 'remit');
+  const others = [...new Set(stored.map((finding) => finding.project_name))].filter(
+    (name) => name !== project && name !== 'remit',
+  );
   return (
-    <section aria-labelledby="elsewhere">
-      <h2 id="elsewhere">Access in other projects</h2>
-      <ul class="plain grid">
-        {found.map((other) => (
-          <li key={other}>
-            <Link to="principal" with={{ id, project: other }}>
-              <Name>{other}</Name>
-            </Link>
-          </li>
-        ))}
-      </ul>
-      {!search.data && <p class="muted">Searching…</p>}
-    </section>
+    <>
+      {others.length > 0 && (
+        <section aria-labelledby="elsewhere">
+          <h2 id="elsewhere">Access in other projects</h2>
+          <ul class="plain grid">
+            {others.map((other) => (
+              <li key={other}>
+                <Link to="principal" with={{ id, project: other }}>
+                  <Name>{other}</Name>
+                </Link>
+              </li>
+            ))}
+          </ul>
+        </section>
+      )}
+      {admin.length > 0 && (
+        <section aria-labelledby="admin">
+          <h2 id="admin">Admin permissions</h2>
+          <Findings all={admin} />
+        </section>
+      )}
+    </>
   );
 }
