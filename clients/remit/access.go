@@ -26,6 +26,12 @@ func SharedWithActor(actor string) QuestionOption {
 	return func(o *questionOptions) { o.actor = actor }
 }
 
+// PrincipalPrefix limits [Client.Who] and [Client.People] to principals whose ID starts with a prefix, such as "user:".
+// Who still lists grants to everyone.
+func PrincipalPrefix(prefix string) QuestionOption {
+	return func(o *questionOptions) { o.prefix = prefix }
+}
+
 // AcceptStops lets [Client.Who] list a group, or everyone, although some members are stopped. You must then apply
 // [Holder.Exceptions]. Without it, such a list fails with [StoppedResources].
 func AcceptStops() QuestionOption { return func(o *questionOptions) { o.acceptStops = true } }
@@ -118,6 +124,7 @@ func (c *Client) Who(ctx context.Context, resource, permission string, options .
 	request := &accessv1.ListHoldersRequest{
 		ProjectName: c.project, ResourceUri: resource, Permission: permission, Values: o.values, Parents: linkMessages(o.parents),
 		ExpandGroups: o.expandGroups, IncludeConditional: o.conditional, ActorId: o.actor, AcceptStops: true, OmitStopsBelow: true,
+		PrincipalPrefix: o.prefix,
 	}
 	pages, err := c.holderPages(ctx, request, o)
 	if err != nil {
@@ -128,6 +135,9 @@ func (c *Client) Who(ctx context.Context, resource, permission string, options .
 	var unresolved, partial []string
 	for _, p := range pages {
 		if o.actor != "" && p.ActorId == "" { // the list is not limited to the actor's access
+			return Holders{}, olderNode()
+		}
+		if p.GetPrincipalPrefix() != o.prefix {
 			return Holders{}, olderNode()
 		}
 		unresolved, partial = append(unresolved, p.UnresolvedGroups...), append(partial, p.PartialGroups...)

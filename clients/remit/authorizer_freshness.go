@@ -170,7 +170,15 @@ func (a *Authorizer) cover(ctx context.Context, paths []string, needed coverage)
 // rejection returns the error of a call that would fail at once, so that the authorizer takes no connection for it.
 func (a *Authorizer) rejection(ctx context.Context) *Error {
 	mayDecideLocally := a.client.cache != nil || a.client.replica != nil
-	if !a.failsFast || mayDecideLocally {
+	if mayDecideLocally {
+		return nil
+	}
+	return a.outageError(ctx)
+}
+
+// outageError returns the latest error of a confirmed outage, if the authorizer fails fast.
+func (a *Authorizer) outageError(ctx context.Context) *Error {
+	if !a.failsFast {
 		return nil
 	}
 	latest := a.client.outage.rejection(time.Now())

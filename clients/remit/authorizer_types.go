@@ -24,6 +24,11 @@ func (b TypedAuthorizer[R, P]) Require(ctx context.Context, permission P, row R,
 	return b.a.denial(permission.String(), allowed, err)
 }
 
+// Explain is like Check, but also returns why. The API key needs the admin role viewer.
+func (b TypedAuthorizer[R, P]) Explain(ctx context.Context, permission P, row R, options ...QuestionOption) (ExplainedDecision, error) {
+	return b.a.explain(ctx, options, b.questions([]P{permission}, []R{row}, options))
+}
+
 // Prefetch checks all permissions of the type on the rows of a page in one call, so that those checks need none.
 func (b TypedAuthorizer[R, P]) Prefetch(ctx context.Context, rows []R, options ...QuestionOption) error {
 	return b.a.prefetch(ctx, b.questions(b.t.declared.Permissions, rows, options))

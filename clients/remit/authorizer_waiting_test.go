@@ -60,6 +60,9 @@ func readWaitingVectors(t *testing.T) (v waitingVectors) {
 
 // allowByName answers like a node that has only the revision of the request's token.
 func allowByName(s seen) (proto.Message, error) {
+	if request, isExplain := s.request.(*accessv1.ExplainRequest); isExplain {
+		return explainByName(request), nil
+	}
 	request, isCheck := s.request.(*accessv1.BatchCheckRequest)
 	if !isCheck {
 		return allowEverything(s)
@@ -71,6 +74,16 @@ func allowByName(s seen) (proto.Message, error) {
 		response.Results = append(response.Results, &accessv1.Answer{Allowed: allowed})
 	}
 	return response, nil
+}
+
+func explainByName(request *accessv1.ExplainRequest) *accessv1.ExplainResponse {
+	name := path.Base(request.ResourceUri)
+	allowed := name == "old" || name == "changed" || name == "new" && request.Token == withTokens("NEW")
+	response := &accessv1.ExplainResponse{Allowed: allowed, Token: request.Token}
+	if !allowed && name != "uncaused" {
+		response.Cause = &accessv1.DenialCause{Code: "NOT_GRANTED", PublicMessage: "Ask for access."}
+	}
+	return response
 }
 
 func TestAuthorizerWaiting(t *testing.T) {
@@ -130,6 +143,9 @@ func (s waitingStep) call(ctx context.Context, a *Authorizer) (any, error) {
 	switch s.Call {
 	case "prefetch":
 		return "ok", a.Prefetch(ctx, []string{"read"}, s.On)
+	case "explain":
+		why, err := a.Explain(ctx, "read", s.On[0])
+		return fmt.Sprintf("%t|%s|%s", why.Allowed, why.StaffOnly().Code, why.PublicMessage), err
 	case "list":
 		_, err := a.ListFilter(ctx, "read", Table{Resource: "/ws/{ws}/doc/{id}"})
 		return "ok", err

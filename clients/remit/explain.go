@@ -6,12 +6,14 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 )
 
-// An Explanation says why a check is allowed or denied.
+// An Explanation says why a check is allowed or denied. Only the PublicMessage of its Cause is safe to show to the denied user.
 type Explanation struct {
 	Allowed     bool
 	Sources     []Source
 	MoreSources bool    // Sources is truncated
 	Denial      *Denial // nil if the principal has the permission
+	// Cause is nil if the check is allowed, or the node runs an older release.
+	Cause *DenialCause
 	// Actor explains the actor's access, if the subject has one. Allowed then requires both.
 	Actor          *Explanation
 	ClosedResource string // the nearest closed resource at or above this one, if any
@@ -23,6 +25,33 @@ type Explanation struct {
 	Omitted *Omitted
 	// TypeError is set if the request does not fit the project's resource types, while they are not enforced.
 	TypeError *TypeError
+}
+
+// A DenialCause is the one obstacle that best explains a denial, of the principal or else of its actor.
+type DenialCause struct {
+	Code    string // stable, such as GRANT_EXPIRED; later releases may add others
+	Message string // one sentence with display names, for support staff and logs
+	// PublicMessage is the only part that is safe to show to the denied user.
+	PublicMessage string
+	Facts         CauseFacts
+	Remedy        string // GRANT, START, CHANGE_ROW or empty
+	Advice        string // what to do, if there is more to say than the remedy
+}
+
+// CauseFacts identify what a cause is about. Fields that do not apply, or that the API key cannot read, are empty.
+type CauseFacts struct {
+	Principal string // that lacks the permission; empty for an anonymous user
+	IsActor   bool   // it is the actor that lacks it
+	// Permission is lacking on Resource. It is the requested one, or one that RequiredBy requires.
+	Permission, Resource, RequiredBy string
+	On                               string // the resource of the stop or grant, or the one that is closed or was unlinked
+	Holder                           string // of the grant or membership: the principal, or one of its groups
+	Group, Role                      string
+	Parent                           string // the former one, with UNLINKED
+	Condition                        *UnmetCondition
+	Stop                             *ResourceStop
+	Mapping                          string // that has placed the stop, or closed the resource
+	Event                            *Event // that created the obstacle
 }
 
 // A Denial has the reason for a denied check, and up to 10 near matches of each kind.
@@ -83,16 +112,49 @@ func explanationOf(m *accessv1.ExplainResponse) Explanation {
 	if m.Actor != nil {
 		e.Actor = new(explanationOf(m.Actor))
 	}
+	if m.Cause != nil {
+		e.Cause = causeOf(m.Cause)
+	}
 	if m.Denial != nil {
 		e.Denial = denialOf(m.Denial, m.ClosedResource)
 	}
 	return e
 }
 
+func causeOf(m *accessv1.DenialCause) *DenialCause {
+	return &DenialCause{
+		Code: m.Code, Message: m.Message, PublicMessage: m.PublicMessage, Facts: causeFactsOf(m.Facts), Remedy: m.Remedy, Advice: m.Advice,
+	}
+}
+
+func causeFactsOf(m *accessv1.CauseFacts) CauseFacts {
+	if m == nil {
+		return CauseFacts{}
+	}
+	facts := CauseFacts{
+		Principal: m.PrincipalId, IsActor: m.Actor, Permission: m.Permission, Resource: m.ResourceUri, RequiredBy: m.RequiredBy,
+		On: m.On, Holder: m.Holder, Group: m.Group, Role: m.Role, Parent: m.ParentUri, Mapping: m.Mapping,
+	}
+	if m.Condition != nil {
+		facts.Condition = new(unmetConditionOf(m.Condition))
+	}
+	if m.Stop != nil {
+		facts.Stop = new(resourceStopOf(m.Stop))
+	}
+	if m.Event != nil {
+		facts.Event = new(eventOf(m.Event))
+	}
+	return facts
+}
+
+func unmetConditionOf(m *accessv1.UnmetCondition) UnmetCondition {
+	return UnmetCondition{m.Role.GetName(), m.ResourceUri, m.Condition, m.Name, m.Value}
+}
+
 func denialOf(m *accessv1.Denial, closed string) *Denial {
 	d := &Denial{Reason: m.Reason, HeldOn: m.HeldOn, Roles: namesOf(m.Roles), SimilarPermissions: m.SimilarPermissions, SimilarPrincipals: m.SimilarPrincipals}
 	for _, u := range m.UnmetConditions {
-		d.UnmetConditions = append(d.UnmetConditions, UnmetCondition{u.Role.GetName(), u.ResourceUri, u.Condition, u.Name, u.Value})
+		d.UnmetConditions = append(d.UnmetConditions, unmetConditionOf(u))
 	}
 	for _, end := range m.ChainEnds {
 		d.ChainEnds = append(d.ChainEnds, ChainEnd{end.ResourceUri, end.Type, mapSlice(end.Links, linkOf), end.Closed})

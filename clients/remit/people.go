@@ -55,13 +55,17 @@ type PeoplePage struct {
 // People returns a page of the principals that have a stored grant in a tenant, such as /ws/1, or are in a group that is scoped or has a grant
 // there. It includes suspended members, so it is for display, not for decisions.
 func (c *Client) People(ctx context.Context, tenant string, query PeopleQuery, options ...QuestionOption) (PeoplePage, error) {
+	o := questionOptionsOf(options)
 	request := &accessv1.ListPeopleRequest{
-		ProjectName: c.project, ResourceUri: tenant, Search: query.Search,
+		ProjectName: c.project, ResourceUri: tenant, Search: query.Search, PrincipalPrefix: o.prefix,
 		Pagination: &paginationv1.PaginationRequest{Limit: new(int32(min(max(cmp.Or(query.Limit, pageSize), -1), math.MaxInt32))), Cursor: &query.Cursor},
 	}
-	r, page := c.reading(questionOptionsOf(options)), &accessv1.ListPeopleResponse{}
+	r, page := c.reading(o), &accessv1.ListPeopleResponse{}
 	if err := r.read(ctx, accessv1.AccessService_ListPeople_FullMethodName, request, page); err != nil {
 		return PeoplePage{}, err
+	}
+	if page.GetPrincipalPrefix() != o.prefix {
+		return PeoplePage{}, olderNode()
 	}
 	return PeoplePage{
 		People: mapSlice(page.People, personOf), NextCursor: page.Pagination.GetNextCursor(), NamesHidden: page.NamesHidden,

@@ -30,3 +30,20 @@ func TestPeople(t *testing.T) {
 		}
 	})
 }
+
+func TestAnIgnoredPrefixFails(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.answers(func(s seen) (proto.Message, error) {
+			if _, isPeople := s.request.(*accessv1.ListPeopleRequest); isPeople {
+				return &accessv1.ListPeopleResponse{Token: tokenAt(0, 5)}, nil
+			}
+			return &accessv1.ListHoldersResponse{Token: tokenAt(0, 5)}, nil
+		})
+		c := w.client(Config{})
+		_, ofPeople := c.People(t.Context(), "/ws/1", PeopleQuery{}, PrincipalPrefix("user:"))
+		_, ofWho := c.Who(t.Context(), "/ws/1", "read", PrincipalPrefix("user:"))
+		if Reason(ofPeople) != "UNIMPLEMENTED" || Reason(ofWho) != "UNIMPLEMENTED" {
+			t.Errorf("got %v and %v", ofPeople, ofWho)
+		}
+	})
+}

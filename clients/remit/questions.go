@@ -65,6 +65,7 @@ type questionOptions struct {
 	parents      []Link
 	below        string
 	actor        string
+	prefix       string
 	fixed        map[string]any
 	maxValues    int
 	expected     []bool

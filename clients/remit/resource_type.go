@@ -117,6 +117,27 @@ func denial(permission string, allowed bool, err error) error {
 	return fmt.Errorf("%w: %s is required", ErrAccessDenied, permission)
 }
 
+// Explain is like Check, but also returns why. The API key needs the admin role viewer.
+func (t *ResourceType[R, P]) Explain(ctx context.Context, c *Client, who Subject, permission P, row R, options ...QuestionOption) (ExplainedDecision, error) {
+	if c.isShadow(questionOptionsOf(options)) {
+		allowed, err := t.Check(ctx, c, who, permission, row, options...)
+		return shadowDecision(allowed), err
+	}
+	resource, options, bindErr := t.about(permission, row, options)
+	if bindErr != nil {
+		return ExplainedDecision{}, bindErr
+	}
+	allowed, err := c.Check(ctx, who, permission.String(), resource, options...)
+	if err != nil {
+		return ExplainedDecision{}, err
+	}
+	explanation, err := c.Explain(ctx, who, permission.String(), resource, options...)
+	if err != nil {
+		return ExplainedDecision{}, err
+	}
+	return explainedDecision(allowed, explanation), nil
+}
+
 // CheckMany checks a permission on any number of rows, and returns the results in their order.
 func (t *ResourceType[R, P]) CheckMany(ctx context.Context, c *Client, who Subject, permission P, rows []R, options ...QuestionOption) ([]bool, error) {
 	return t.checkAll(ctx, c, who, []P{permission}, rows, options)

@@ -137,6 +137,8 @@ class Puppet:
         try:
             if settings["call"] == "check":
                 return self.wait(authz.check_path(asked.permission, asked.resource))
+            if settings["call"] == "explain":
+                return self.wait(authz.explain_path(asked.permission, asked.resource)).allowed
             if settings["call"] == "list_page":
                 table = rc.TableDescription(asked.resource + "/{id}")
                 return bool(self.wait(authz.list_page(table, asked.permission, query, size=1)))

@@ -113,6 +113,7 @@ export interface TypeMismatch {
   value: string;
 }
 
+/** Only `cause.publicMessage` is safe to show to the denied user. */
 export interface Explanation {
   /** With an actor, whether both have the permission. The other fields describe only the principal. */
   allowed: boolean;
@@ -120,6 +121,8 @@ export interface Explanation {
   /** Whether `sources` is truncated. */
   moreSources: boolean;
   denial: Denial | undefined;
+  /** Undefined if the check is allowed, or the node runs an older release. */
+  cause: DenialCause | undefined;
   /** The nearest closed resource at or above this one. */
   closedResource: string | undefined;
   /** Whether grants on linked resources are omitted because the API key cannot read them. */
@@ -132,6 +135,46 @@ export interface Explanation {
   /** Set if the request does not fit the project's resource types, while they are not enforced. */
   typeError: TypeMismatch | undefined;
   token: string;
+}
+
+/** The one obstacle that best explains a denial, of the principal or else of its actor. */
+export interface DenialCause {
+  /** A stable code, such as `GRANT_EXPIRED`. Later releases may add others. */
+  code: string;
+  /** One sentence with display names, for support staff and logs. */
+  message: string;
+  /** The only part that is safe to show to the denied user. */
+  publicMessage: string;
+  facts: CauseFacts;
+  /** `GRANT`, `START` or `CHANGE_ROW`. */
+  remedy: string | undefined;
+  /** What to do, if there is more to say than the remedy. */
+  advice: string | undefined;
+}
+
+/** What a cause is about. Fields that do not apply, or that the API key cannot read, are undefined. */
+export interface CauseFacts {
+  /** The principal or actor that lacks the permission. */
+  principal: Principal | undefined;
+  isActor: boolean;
+  /** What is lacking on `resource`: the requested permission, or one that `requiredBy` requires. */
+  permission: string | undefined;
+  resource: string | undefined;
+  requiredBy: string | undefined;
+  /** The resource of the stop or grant, or the one that is closed or was unlinked. */
+  on: string | undefined;
+  /** Whose grant or membership it is: the principal, or one of its groups. */
+  holder: string | undefined;
+  group: string | undefined;
+  role: string | undefined;
+  /** With `UNLINKED`, the former parent. */
+  parent: string | undefined;
+  condition: UnmetCondition | undefined;
+  stop: ResourceStop | undefined;
+  /** The mapping that has placed the stop, or closed the resource. */
+  mapping: string | undefined;
+  /** The event that created the obstacle. */
+  event: HistoryEvent | undefined;
 }
 
 /** Whether one requirement of an explained permission is met. Its own requirements are listed separately. */
@@ -276,6 +319,7 @@ export function parseExplanation(answer: Answer, principal: Principal, actor = '
     allowed: field(answer, 'allowed', isBoolean),
     ...parseSources(answer, principal),
     denial: nested(answer, 'denial', (denial) => parseDenial(denial, principal)),
+    cause: nested(answer, 'cause', parseCause),
     closedResource: optional(answer, 'closed_resource', isString) || undefined,
     redacted: answer.redacted === true,
     actor: nested(answer, 'actor', (ofActor) => parseExplanation({ ...ofActor, token }, actor)),
@@ -284,6 +328,48 @@ export function parseExplanation(answer: Answer, principal: Principal, actor = '
     ),
     ...parseTypeFindings(answer),
     token,
+  };
+}
+
+function parseCause(cause: Answer): DenialCause {
+  return {
+    code: field(cause, 'code', isString),
+    message: field(cause, 'message', isString),
+    publicMessage: field(cause, 'public_message', isString),
+    facts: parseCauseFacts(field(cause, 'facts', isObject)),
+    remedy: optional(cause, 'remedy', isString) || undefined,
+    advice: optional(cause, 'advice', isString) || undefined,
+  };
+}
+
+function parseCauseFacts(facts: Answer): CauseFacts {
+  const text = (name: string) => optional(facts, name, isString) || undefined;
+  return {
+    principal: facts.everyone === true ? everyone : text('principal_id'),
+    isActor: facts.actor === true,
+    permission: text('permission'),
+    resource: text('resource_uri'),
+    requiredBy: text('required_by'),
+    on: text('on'),
+    holder: text('holder'),
+    group: text('group'),
+    role: text('role'),
+    parent: text('parent_uri'),
+    condition: nested(facts, 'condition', parseUnmetCondition),
+    stop: nested(facts, 'stop', parseStop),
+    mapping: text('mapping'),
+    event: nested(facts, 'event', parseEvent),
+  };
+}
+
+function parseUnmetCondition(unmet: Answer): UnmetCondition {
+  return {
+    // The condition of a requirement has no role.
+    role: nested(unmet, 'role', (role) => field(role, 'name', isString)) ?? '',
+    resource: field(unmet, 'resource_uri', isString),
+    condition: field(unmet, 'condition', isString),
+    name: field(unmet, 'name', isString),
+    value: optional(unmet, 'value', isString),
   };
 }
 
@@ -309,13 +395,7 @@ function parseDenial(denial: Answer, principal: Principal): Denial {
     similarPrincipals: field(denial, 'similar_principals', isStrings),
     heldOn: field(denial, 'held_on', isStrings),
     roles: namesOf(denial, 'roles'),
-    unmetConditions: (optional(denial, 'unmet_conditions', isObjects) ?? []).map((unmet) => ({
-      role: field(field(unmet, 'role', isObject), 'name', isString),
-      resource: field(unmet, 'resource_uri', isString),
-      condition: field(unmet, 'condition', isString),
-      name: field(unmet, 'name', isString),
-      value: optional(unmet, 'value', isString),
-    })),
+    unmetConditions: (optional(denial, 'unmet_conditions', isObjects) ?? []).map(parseUnmetCondition),
     closedOff: nested(denial, 'closed_off', (source) => parseSource(source, principal)),
     closedParent: nested(denial, 'closed_parent', (closed) => ({
       resource: field(closed, 'resource_uri', isString),

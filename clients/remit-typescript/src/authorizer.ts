@@ -1,13 +1,15 @@
+import type { Explanation } from './access.js';
 import type { Question, Remit } from './client.js';
 import { type Database, type Driver, driverOf, type NoMapping, noMapping } from './database.js';
 import { invalid } from './errors.js';
+import { type ExplainedDecision, explainedDecision, shadowDecision } from './explained-decision.js';
 import { parentsField } from './links.js';
 import type { ListFilter, TableDescription } from './list-filter.js';
 import type { ListPageOptions } from './list-page.js';
 import type { ExpectedOption, ListFilterOptions, ReadOptions } from './options.js';
 import { Coverage, type ReadPoint, type RelaySettings, RelayState, scopeOf } from './relay-state.js';
 import { AccessDeniedError, type Binder, byPermission, type RowCheckOptions } from './resource-type.js';
-import { callerKey, type CallerOptions, compare, sessionOf } from './session.js';
+import { callerKey, type CallerOptions, compare, isInShadow, sessionOf } from './session.js';
 import { atLeast, isSet } from './settings.js';
 import { decisionOf, shadowTimeoutMs } from './shadow.js';
 import { type Subject, subjectFields, uri, type Values } from './subject.js';
@@ -157,6 +159,16 @@ export class Authorizer {
     if (!isAllowed) this.#fail(type.binder.denial(permission, row));
   }
 
+  /** Like `check`, but also returns why. The API key must be allowed to read grants. */
+  explain<Row, P extends string>(
+    type: Type<Row, P>,
+    permission: Given<P>,
+    row: Given<Row>,
+    options: RowCheckOptions = {},
+  ): Promise<ExplainedDecision> {
+    return this.#explain(options, () => this.#bind(type, [permission], [row], options));
+  }
+
   /** Checks all permissions of the type on the rows of a page in one call, so that those checks need none. */
   prefetch<Row, P extends string>(type: Type<Row, P>, rows: readonly Given<Row>[]): Promise<void> {
     return this.#prefetch(() => this.#bind(type, type.binder.permissions, rows));
@@ -174,16 +186,18 @@ export class Authorizer {
 
   /** Like `check`, without a generated type. */
   checkPath(permission: string, resource: string, options: PathCheckOptions = {}): Promise<boolean> {
-    const { parents, values } = options;
-    return this.#check(options, () => [
-      { permission, resource, parents, values: this.#valuesFor(untypedKinds, values) },
-    ]);
+    return this.#check(options, () => this.#bindPath(permission, resource, options));
   }
 
   /** Like `require`, without a generated type. */
   async requirePath(permission: string, resource: string, options?: PathCheckOptions): Promise<void> {
     const isAllowed = await this.checkPath(permission, resource, options);
     if (!isAllowed) this.#fail(new AccessDeniedError(permission, resource));
+  }
+
+  /** Like `explain`, without a generated type. */
+  explainPath(permission: string, resource: string, options: PathCheckOptions = {}): Promise<ExplainedDecision> {
+    return this.#explain(options, () => this.#bindPath(permission, resource, options));
   }
 
   /** Like `prefetch`, for `checkPath`. */
@@ -277,6 +291,10 @@ export class Authorizer {
     return bound.flatMap((about) => asked.map((permission) => ({ permission: binder.declared(permission), ...about })));
   }
 
+  #bindPath(permission: string, resource: string, { parents, values }: PathCheckOptions): Check[] {
+    return [{ permission, resource, parents, values: this.#valuesFor(untypedKinds, values) }];
+  }
+
   #list<Row, P extends string, T>(
     type: Type<Row, P> | TableDescription,
     permission: P,
@@ -307,6 +325,36 @@ export class Authorizer {
       const decide = async (isShadow: boolean) => (await this.#decide(bind(), isShadow, expected))[0] === true;
       return compare(this.#remit, expected, decide);
     });
+  }
+
+  /** Makes the check first, so that it waits, fails and remembers exactly as a check does. */
+  async #explain(options: ExpectedOption, bind: () => Check[]): Promise<ExplainedDecision> {
+    let checks: Check[] = []; // bound once, because an unsaved row gets another ID each time
+    const allowed = await this.#check(options, () => {
+      checks = bind();
+      return checks;
+    });
+    const [check] = checks;
+    // Only shadow mode gets past a row that cannot be bound.
+    if (!check || isInShadow(this.#remit, decisionOf(options))) return shadowDecision(allowed);
+    const explanation = await this.#translating(() => this.#explanation(check, allowed));
+    return explainedDecision(allowed, explanation);
+  }
+
+  /** Reads a state that is as fresh as the one that has decided the check. */
+  async #explanation(check: Check, allowed: boolean): Promise<Explanation> {
+    const { subject, session } = this.#settings;
+    const { relay } = this.#memory;
+    session.requireAvailable(this.#options[ownerKey]?.failsFast); // a remembered check has not noticed an outage
+    const point = await relay.cover(
+      this.#db,
+      pathsOf([check]),
+      allowed ? Coverage.ownRevocations : Coverage.ownChanges,
+    );
+    const { permission, resource, parents, values } = check;
+    return this.#readAt(relay, point.token, () =>
+      this.#remit.explain(subject, permission, resource, { parents, values, ...point, ...this.#callOptions }),
+    );
   }
 
   async #prefetch(bind: () => Check[]): Promise<void> {

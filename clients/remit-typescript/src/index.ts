@@ -1,6 +1,8 @@
 export type {
+  CauseFacts,
   ChainEnd,
   Denial,
+  DenialCause,
   Explanation,
   Granted,
   Holder,
@@ -23,6 +25,7 @@ export type { Group, Member, Permission, Role } from './definitions.js';
 export type { Difference, DryRunOptions, Effect, RoleDifference } from './effect.js';
 export { type Code, RemitError } from './errors.js';
 export type { EventChange, EventRecord, HistoryEvent } from './events.js';
+export type { ExplainedDecision, StaffDetails } from './explained-decision.js';
 export type { Fetch } from './fetch-transport.js';
 export type { Link, NewLink, Parents, ResourceDescription } from './links.js';
 export type { ColumnType, Comparison, Expression, FilterColumn, ListFilter, TableDescription } from './list-filter.js';

@@ -85,6 +85,8 @@ export interface WhoOptions extends QuestionOptions {
   includeConditional?: boolean | undefined;
   /** Lists only access that this actor also has. */
   actor?: string | undefined;
+  /** Lists only principals whose ID starts with this, such as `user:`, and grants to everyone. */
+  principalPrefix?: string | undefined;
   /** Accepts holders with `exceptions`, which you must apply. Otherwise they fail with `STOPPED_RESOURCES`. */
   acceptStops?: boolean | undefined;
   /** Accepts a list with `partialGroups`. Otherwise it fails with `LIST_INCOMPLETE`. */

@@ -4,6 +4,7 @@ import type { ReadOptions } from './options.js';
 import { cursorOf } from './pages.js';
 import type { Session } from './session.js';
 import { parseStop, type ResourceStop } from './stops.js';
+import { filterText } from './url.js';
 
 /** A summary of the grants of one role or permission. */
 export interface PersonAccess {
@@ -36,6 +37,8 @@ export interface Person {
 export interface PeopleOptions extends ReadOptions {
   /** A part of an ID or a display name. */
   search?: string | undefined;
+  /** Lists only those whose ID starts with this, such as `user:`. */
+  principalPrefix?: string | undefined;
   /** Up to 100, which is the default. */
   limit?: number | undefined;
   /** The `nextCursor` of the previous page. */
@@ -57,8 +60,10 @@ export interface PeoplePage {
 }
 
 export async function people(session: Session, tenant: string, options: PeopleOptions): Promise<PeoplePage> {
-  const { search = '', limit = 100, cursor = '' } = options;
-  const query = { resource_uri: tenant, search, limit: String(limit), cursor };
+  const { search = '', principalPrefix, limit = 100, cursor = '' } = options;
+  // An older node rejects even an empty prefix.
+  const prefix = principalPrefix ? { principal_prefix: filterText(principalPrefix, 'principalPrefix') } : undefined;
+  const query = { resource_uri: tenant, search, limit: String(limit), cursor, ...prefix };
   const page = await session.get('access-service/v1/people', query, options, session.begin(options));
   return {
     people: field(page, 'people', isObjects).map(parsePerson),

@@ -60,6 +60,7 @@ export abstract class Queries {
       expand_groups: options.expandGroups,
       include_conditional: options.includeConditional,
       actor_id: filterText(options.actor, 'actor'),
+      principal_prefix: options.principalPrefix || undefined, // an older node rejects even an empty one
       values: subjectFields(everyone, options.values).values,
       accept_stops: true,
       omit_stops_below: true,

@@ -2,13 +2,14 @@
 import type { Holders } from './access.js';
 import type { Question, Remit } from './client.js';
 import { invalid, shareAcrossCopies } from './errors.js';
+import { type ExplainedDecision, explainedDecision, shadowDecision } from './explained-decision.js';
 import type { Link, Parents } from './links.js';
 import type { ListFilter, TableDescription } from './list-filter.js';
 import type { ListPageOptions } from './list-page.js';
 import type { ExpectedOption, ListFilterOptions, ReadOptions, WhoOptions } from './options.js';
 import { valid } from './resource.js';
 import { type Kind, parsePart, parsePath, randomId, RowReader, textOf } from './row.js';
-import { compare } from './session.js';
+import { compare, isInShadow } from './session.js';
 import { decisionOf } from './shadow.js';
 import type { Subject } from './subject.js';
 import { quote } from './text.js';
@@ -27,6 +28,8 @@ export interface ResourceType<Row, Permission extends string, Values> {
   check: Ask<Permission, Row, Values, boolean, CheckOptions>;
   /** Like `check`, but throws an `AccessDeniedError` instead of returning false. */
   require: Ask<Permission, Row, Values, void, CheckOptions>;
+  /** Like `check`, but also returns why. The API key must be allowed to read grants. */
+  explain: Ask<Permission, Row, Values, ExplainedDecision, CheckOptions>;
   /** Checks a permission on any number of rows, and returns the results in their order. */
   checkMany: Ask<Permission, readonly Row[], Values, boolean[]>;
   /** Checks all permissions of the type on a row, as for the buttons of a page. */
@@ -216,6 +219,15 @@ export function resourceType<Row, Permission extends string, Values extends obje
     async require(remit, subject, permission, row, options) {
       if (await type.check(remit, subject, permission, row, options)) return;
       throw denial(permission, row);
+    },
+
+    async explain(remit, subject, permission, row, options = {}) {
+      if (isInShadow(remit, decisionOf(options)))
+        return shadowDecision(await type.check(remit, subject, permission, row, options));
+      const { resource: uri, ...about } = bind(row, requestValues(options), options.extraParents);
+      const allowed = await remit.check(subject, declared(permission), uri, { ...options, ...about });
+      const explanation = await remit.explain(subject, permission, uri, { ...options, ...about });
+      return explainedDecision(allowed, explanation);
     },
 
     checkMany: async (remit, subject, permission, rows, options = {}) =>

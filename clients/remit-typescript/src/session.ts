@@ -54,6 +54,11 @@ export function sessionOf(client: object): Session {
   return session;
 }
 
+/** Reports whether the previous system decides a check. */
+export function isInShadow(client: object, expected: boolean | undefined): boolean {
+  return expected !== undefined && sessionOf(client).shadow !== undefined;
+}
+
 /** Returns the decision of a call or, in shadow mode, the expected one. */
 export async function compare(
   client: object,

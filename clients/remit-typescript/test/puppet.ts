@@ -91,7 +91,7 @@ interface Settings {
 }
 
 interface AuthorizerSettings {
-  call: 'check' | 'list_page' | 'who';
+  call: 'check' | 'explain' | 'list_page' | 'who';
   database?: string;
   schema?: string;
   allow_stale?: boolean;
@@ -193,6 +193,7 @@ async function authorize({ call, database, schema, allow_stale }: AuthorizerSett
   const authz = new Authorizer(remit, pool ?? noMapping, subject, { waitMs: 0, schema, allowStale: allow_stale });
   try {
     if (call === 'check') return await authz.checkPath(permission, uri);
+    if (call === 'explain') return (await authz.explainPath(permission, uri)).allowed;
     if (call === 'list_page') {
       const rows = await authz.listPage({ resource: `${uri}/{id}` }, permission, {
         size: 1,

@@ -101,6 +101,7 @@ type authorizer struct {
 	// Call is one of these.
 	//
 	//	check      whether the question is allowed
+	//	explain    the same, from its explanation
 	//	list_page  whether a page has the row 1, below the question's resource
 	//	who        whether the client's list has a holder, with the authorizer's token and fresh mapping
 	Call       string `json:"call"`

@@ -164,7 +164,7 @@ func (m *mappedProject) authorize(call, user string, of *mapping) command {
 	return c
 }
 
-var authorizerCalls = []string{"check", "list_page", "who"}
+var authorizerCalls = []string{"check", "explain", "list_page", "who"}
 
 // awaitStale repeats a command, which also keeps a cache's poller running.
 func (p *puppet) awaitStale(c command) {

@@ -78,7 +78,9 @@ def test_a_custom_role_can_lose_its_last_permission(anna, visit, workspace):
     anna.do(f"{folder}/shares", to="gus@example.com", role=role, seconds=3600)
     document = gus.do(f"{folder}/documents", title="a")
     anna.do(f"{settings}/roles", name="R", id=role)
-    assert gus.submit(document, title="b").status_code == 403
+    denied = gus.submit(document, title="b")
+    assert denied.status_code == 403
+    assert ">You do not have permission to do this.<" in denied.text  # and not which role has changed
     assert gus.submit(f"{document}/assistant/summarize").status_code == 403
 
 

@@ -25,7 +25,6 @@ HEADERS = {
 }
 # For errors that have only the phrase of their status, such as those of an authorizer.
 MESSAGES = {
-    "Forbidden": "You are not allowed to do this.",
     "Not Found": "This page does not exist, or you do not have access to it.",
     "Service Unavailable": "The workspace is temporarily unavailable. Try again in a moment.",
 }

@@ -83,7 +83,10 @@ class Tenant:
         self.access.prefetch(kind, [row])  # one call for both checks, and for the page's buttons
         if not self.access.check(kind, "doc.read", row):  # a row that they cannot read looks like a missing one
             raise HTTPException(404)
-        self.access.require(kind, permission, row)
+        if not self.access.check(kind, permission, row):
+            why = self.access.explain(kind, permission, row)
+            logger.warning("access denied: %s", why.staff_only.message)
+            raise HTTPException(403, why.public_message)
 
     # With these signatures, mypy rejects a permission that the model's type does not have.
     @overload

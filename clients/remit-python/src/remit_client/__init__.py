@@ -61,14 +61,17 @@ from ._errors import (
     UnavailableError,
     UnimplementedError,
 )
+from ._explained_decision import ExplainedDecision, StaffDetails
 from ._links import Link, ResourceDescription
 from ._list_filter import FilterColumn, FilterNode, ListFilter, TableDescription
 from ._mapping_source import NO_MAPPING, NoMapping
 from ._people import PeoplePage, Person, PersonAccess
 from ._questions import EVERYONE, Everyone, Question, Subject
 from ._records import (
+    CauseFacts,
     ChainEnd,
     Denial,
+    DenialCause,
     Difference,
     Effect,
     Explanation,
@@ -105,6 +108,7 @@ __all__ = [
     "AsyncWatch",
     "Authorizer",
     "Cache",
+    "CauseFacts",
     "ChainEnd",
     "Change",
     "CloseResource",
@@ -119,11 +123,13 @@ __all__ = [
     "DeletePermission",
     "DeleteRole",
     "Denial",
+    "DenialCause",
     "Difference",
     "Effect",
     "Event",
     "EventChange",
     "Everyone",
+    "ExplainedDecision",
     "Explanation",
     "FailedPreconditionError",
     "FilterColumn",
@@ -179,6 +185,7 @@ __all__ = [
     "SetPrincipalName",
     "SetRoleConditions",
     "Source",
+    "StaffDetails",
     "StartOnResource",
     "StartPrincipal",
     "StopOnResource",

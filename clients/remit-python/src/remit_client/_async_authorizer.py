@@ -7,6 +7,7 @@ import asyncio
 import time
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
+from functools import cache
 from typing import Any, TypeVar
 
 from ._async_client import AsyncRemit
@@ -15,6 +16,7 @@ from ._caller import Caller
 from ._connections import async_read_committed, async_read_own_rows
 from ._core import batch_fields
 from ._errors import UnavailableError
+from ._explained_decision import ExplainedDecision, explained_decision, shadow_decision
 from ._freshness import Coverage, ReadPoint, RelayState, freshness_unknown, paths_of, scope_of, with_plain_addresses
 from ._links import Parents
 from ._list_filter import Fixed, ListFilter, TableDescription
@@ -31,6 +33,7 @@ from ._mapping_source import (
 )
 from ._orm import model_table
 from ._questions import NOT_GIVEN, Question, Values, Who, as_names, decision_of
+from ._records import Explanation
 from ._shadow import SHADOW_TIMEOUT
 from .typed import AccessDeniedError, Permissions, ResourceType
 
@@ -100,6 +103,21 @@ class AsyncAuthorizer:
         if not await self.check(kind, permission, row, extra_parents=extra_parents, expected=expected):
             raise self._caller.denial(kind._denial(permission, row))
 
+    async def explain(
+        self,
+        kind: ResourceType[R, P, Any],
+        permission: P,
+        row: R,
+        *,
+        extra_parents: Parents = (),
+        expected: object = NOT_GIVEN,
+    ) -> ExplainedDecision:
+        """Like `check`, but also return why. The API key must be allowed to read grants."""
+        return await self._explain(
+            lambda: [kind._question(self._subject, permission, row, self._values_for(kind), extra_parents, None)],
+            expected,
+        )
+
     async def prefetch(self, kind: ResourceType[R, P, Any], rows: Iterable[R]) -> None:
         """Check all permissions of the type on the rows of a page in one call, so that those checks need none."""
         page = list(rows)  # shadow mode must not hide an error of the application's query
@@ -136,6 +154,18 @@ class AsyncAuthorizer:
         """Like `require`, without a generated type."""
         if not await self.check_path(permission, resource, parents=parents, values=values, expected=expected):
             raise self._caller.denial(AccessDeniedError(permission, resource))
+
+    async def explain_path(
+        self,
+        permission: str,
+        resource: str,
+        *,
+        parents: Parents = (),
+        values: Values | None = None,
+        expected: object = NOT_GIVEN,
+    ) -> ExplainedDecision:
+        """Like `explain`, without a generated type."""
+        return await self._explain(lambda: [self._question(permission, resource, parents, values)], expected)
 
     async def prefetch_paths(self, permissions: Iterable[str], resources: Iterable[str]) -> None:
         """Like `prefetch`, for `check_path`."""
@@ -232,6 +262,27 @@ class AsyncAuthorizer:
         with self._caller.calling():
             [allowed] = await self._decide(bind(), expected)
         return allowed
+
+    async def _explain(self, bind: Callable[[], list[Question]], expected: object) -> ExplainedDecision:
+        """Make the check first, so that this waits, fails and remembers exactly as a check does."""
+        bind_once = cache(bind)  # an unsaved row gets another ID each time
+        allowed = await self._check(bind_once, expected)
+        if expected is not NOT_GIVEN and self._client._shadow:
+            return shadow_decision(allowed)
+        [question] = bind_once()
+        with self._caller.calling():
+            explanation = await self._explanation(question, allowed)
+        return explained_decision(allowed, explanation)
+
+    async def _explanation(self, q: Question, allowed: bool) -> Explanation:
+        """Read a state that is as fresh as the one that has decided the check."""
+        self._client._core.reject_in_outage()  # which a remembered check has not noticed
+        point = await self._cover(paths_of([q]), Coverage.OWN_REVOCATIONS if allowed else Coverage.OWN_CHANGES)
+        explanation = await self._client.explain(
+            q.subject, q.permission, q.resource, **q._inputs(), token=point.token, fresh_mapping=point.mapping
+        )
+        self._review_response(point.token)
+        return explanation
 
     async def _send(self, bind: Callable[[], list[Question]], expected: bool | None = None) -> None:
         """Make checks whose results are not needed now, so that shadow mode can ignore their errors."""

@@ -6,6 +6,7 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
+from functools import cache
 from typing import Any, TypeVar
 
 from ._attempts import encode
@@ -14,6 +15,7 @@ from ._client import Remit
 from ._connections import read_committed, read_own_rows
 from ._core import batch_fields
 from ._errors import UnavailableError
+from ._explained_decision import ExplainedDecision, explained_decision, shadow_decision
 from ._freshness import Coverage, ReadPoint, RelayState, freshness_unknown, paths_of, scope_of, with_plain_addresses
 from ._links import Parents
 from ._list_filter import Fixed, ListFilter, TableDescription
@@ -30,6 +32,7 @@ from ._mapping_source import (
 )
 from ._orm import model_table
 from ._questions import NOT_GIVEN, Question, Values, Who, as_names, decision_of
+from ._records import Explanation
 from ._shadow import SHADOW_TIMEOUT
 from .typed import AccessDeniedError, Permissions, ResourceType
 
@@ -116,6 +119,21 @@ class Authorizer:
         if not self.check(kind, permission, row, extra_parents=extra_parents, expected=expected):
             raise self._caller.denial(kind._denial(permission, row))
 
+    def explain(
+        self,
+        kind: ResourceType[R, P, Any],
+        permission: P,
+        row: R,
+        *,
+        extra_parents: Parents = (),
+        expected: object = NOT_GIVEN,
+    ) -> ExplainedDecision:
+        """Like `check`, but also return why. The API key must be allowed to read grants."""
+        return self._explain(
+            lambda: [kind._question(self._subject, permission, row, self._values_for(kind), extra_parents, None)],
+            expected,
+        )
+
     def prefetch(self, kind: ResourceType[R, P, Any], rows: Iterable[R]) -> None:
         """Check all permissions of the type on the rows of a page in one call, so that those checks need none."""
         page = list(rows)  # shadow mode must not hide an error of the application's query
@@ -152,6 +170,18 @@ class Authorizer:
         """Like `require`, without a generated type."""
         if not self.check_path(permission, resource, parents=parents, values=values, expected=expected):
             raise self._caller.denial(AccessDeniedError(permission, resource))
+
+    def explain_path(
+        self,
+        permission: str,
+        resource: str,
+        *,
+        parents: Parents = (),
+        values: Values | None = None,
+        expected: object = NOT_GIVEN,
+    ) -> ExplainedDecision:
+        """Like `explain`, without a generated type."""
+        return self._explain(lambda: [self._question(permission, resource, parents, values)], expected)
 
     def prefetch_paths(self, permissions: Iterable[str], resources: Iterable[str]) -> None:
         """Like `prefetch`, for `check_path`."""
@@ -246,6 +276,27 @@ class Authorizer:
         with self._caller.calling():
             [allowed] = self._decide(bind(), expected)
         return allowed
+
+    def _explain(self, bind: Callable[[], list[Question]], expected: object) -> ExplainedDecision:
+        """Make the check first, so that this waits, fails and remembers exactly as a check does."""
+        bind_once = cache(bind)  # an unsaved row gets another ID each time
+        allowed = self._check(bind_once, expected)
+        if expected is not NOT_GIVEN and self._client._shadow:
+            return shadow_decision(allowed)
+        [question] = bind_once()
+        with self._caller.calling():
+            explanation = self._explanation(question, allowed)
+        return explained_decision(allowed, explanation)
+
+    def _explanation(self, q: Question, allowed: bool) -> Explanation:
+        """Read a state that is as fresh as the one that has decided the check."""
+        self._client._core.reject_in_outage()  # which a remembered check has not noticed
+        point = self._cover(paths_of([q]), Coverage.OWN_REVOCATIONS if allowed else Coverage.OWN_CHANGES)
+        explanation = self._client.explain(
+            q.subject, q.permission, q.resource, **q._inputs(), token=point.token, fresh_mapping=point.mapping
+        )
+        self._review_response(point.token)
+        return explanation
 
     def _send(self, bind: Callable[[], list[Question]], expected: bool | None = None) -> None:
         """Make checks whose results are not needed now, so that shadow mode can ignore their errors."""

@@ -68,7 +68,14 @@ class PeoplePage:
 
 
 def people(
-    core: Core, tenant: str, *, search: str = "", limit: int = 100, cursor: str = "", **options: Unpack[ReadOptions]
+    core: Core,
+    tenant: str,
+    *,
+    search: str = "",
+    principal_prefix: str | None = None,
+    limit: int = 100,
+    cursor: str = "",
+    **options: Unpack[ReadOptions],
 ) -> Steps[PeoplePage]:
     """Return a page of the principals with a stored grant in a tenant, or in a group that is scoped or granted there.
 
@@ -76,10 +83,12 @@ def people(
 
     Args:
         search: A part of an ID or a display name.
+        principal_prefix: List only those whose ID starts with this, such as `user:`.
         limit: How many people, up to 100.
         cursor: The `next_cursor` of the previous page.
     """
-    fields = filters(search=search or None, cursor=cursor or None) | {"resource_uri": tenant, "limit": limit}
+    fields = filters(search=search or None, principal_prefix=principal_prefix or None, cursor=cursor or None)
+    fields |= {"resource_uri": tenant, "limit": limit}
     page = yield from core.read("GET", "/access-service/v1/people", fields, options)
     return PeoplePage(
         tuple(map(_person_in, objects_in(page, "people"))),

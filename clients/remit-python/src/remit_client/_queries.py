@@ -54,6 +54,7 @@ def who(
     accept_stops: bool = False,
     accept_incomplete: bool = False,
     actor: str | None = None,
+    principal_prefix: str | None = None,
     values: Values | None = None,
     parents: Parents = (),
     **options: Unpack[ReadOptions],
@@ -66,9 +67,11 @@ def who(
         accept_stops: Accept holders with `exceptions`, which you must apply. Otherwise they raise `STOPPED_RESOURCES`.
         accept_incomplete: Accept a list with `partial_groups`. Otherwise it raises `LIST_INCOMPLETE`.
         actor: List only the access that this actor also has.
+        principal_prefix: List only principals whose ID starts with this, such as `user:`, and grants to everyone.
     """
     fields = {"resource_uri": resource, "expand_groups": expand_groups, "include_conditional": include_conditional}
     fields |= filters(permission=permission, actor_id=actor) | values_field(values) | parents_field(parents)
+    fields |= filters(principal_prefix=principal_prefix or None)
     fields |= {"accept_stops": True, "omit_stops_below": True, **_IGNORE_CLOSED}
     pages = yield from core.read_pages("POST", HOLDERS, fields, options)
     found = _listing(pages, "holders", records.holder_in)

@@ -66,6 +66,10 @@ class Question:
         if self.expected is not None:
             object.__setattr__(self, "expected", decision_of(self.expected))
 
+    def _inputs(self) -> Json:
+        """Return its values and parents as the keyword arguments of a read."""
+        return {"values": self.values, "parents": self.parents}
+
 
 NOT_GIVEN: Final = object()
 

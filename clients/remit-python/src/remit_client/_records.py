@@ -147,8 +147,53 @@ class RequirementResult:
 
 
 @dataclass(frozen=True)
+class CauseFacts:
+    """What a cause is about. Fields that do not apply, or that the API key cannot read, are None."""
+
+    principal: str | Everyone | None
+    """The principal or actor that lacks the permission."""
+    is_actor: bool
+    permission: str | None
+    """What is lacking on `resource`: the requested permission, or one that `required_by` requires."""
+    resource: str | None
+    required_by: str | None
+    on: str | None
+    """The resource of the stop or grant, or the one that is closed or was unlinked."""
+    holder: str | None
+    """Whose grant or membership it is: the principal, or one of its groups."""
+    group: str | None
+    role: str | None
+    parent: str | None
+    """With `UNLINKED`, the former parent."""
+    condition: str | None
+    stop: ResourceStop | None
+    mapping: str | None
+    """The mapping that has placed the stop, or closed the resource."""
+
+
+@dataclass(frozen=True)
+class DenialCause:
+    """The one obstacle that best explains a denial, of the principal or else of its actor."""
+
+    code: str
+    """A stable code, such as `GRANT_EXPIRED`. Later releases may add others."""
+    message: str
+    """One sentence with display names, for support staff and logs."""
+    public_message: str
+    """The only part that is safe to show to the denied user."""
+    facts: CauseFacts
+    remedy: str | None
+    """`GRANT`, `START` or `CHANGE_ROW`."""
+    advice: str | None
+    """What to do, if there is more to say than the remedy."""
+
+
+@dataclass(frozen=True)
 class Explanation:
-    """The result of `explain`. It is truthy if the check is allowed."""
+    """The result of the client's `explain`. It is truthy if the check is allowed.
+
+    Only `cause.public_message` is safe to show to the denied user.
+    """
 
     allowed: bool
     sources: tuple[Source, ...]
@@ -164,6 +209,8 @@ class Explanation:
     """Set for a denial that could depend on parents or values that the request did not send."""
     type_error: TypeMismatch | None = None
     """Set if the request does not fit the project's resource types, while they are not enforced."""
+    cause: DenialCause | None = None
+    """None if the check is allowed, or the node runs an older release."""
 
     def __bool__(self) -> bool:
         return self.allowed
@@ -404,6 +451,36 @@ def explanation_in(message: Json, token: str) -> Explanation:
         requirements=tuple(map(_requirement_result_in, objects_in(message, "requirements"))),
         omitted=omitted_in(message),
         type_error=type_error_in(message),
+        cause=_cause_in(field(message, "cause", dict)) if message.get("cause") else None,
+    )
+
+
+def _cause_in(message: Json) -> DenialCause:
+    return DenialCause(
+        code=field(message, "code", str),
+        message=field(message, "message", str),
+        public_message=field(message, "public_message", str),
+        facts=_cause_facts_in(field(message, "facts", dict)),
+        remedy=message.get("remedy") or None,
+        advice=message.get("advice") or None,
+    )
+
+
+def _cause_facts_in(message: Json) -> CauseFacts:
+    return CauseFacts(
+        principal=EVERYONE if message.get("everyone") else message.get("principal_id") or None,
+        is_actor=bool(message.get("actor")),
+        permission=message.get("permission") or None,
+        resource=message.get("resource_uri") or None,
+        required_by=message.get("required_by") or None,
+        on=message.get("on") or None,
+        holder=message.get("holder") or None,
+        group=message.get("group") or None,
+        role=message.get("role") or None,
+        parent=message.get("parent_uri") or None,
+        condition=field(message["condition"], "condition", str) if message.get("condition") else None,
+        stop=stop_in(field(message, "stop", dict)) if message.get("stop") else None,
+        mapping=message.get("mapping") or None,
     )
 
 

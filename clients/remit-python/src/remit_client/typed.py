@@ -16,6 +16,7 @@ from uuid import UUID
 from ._async_client import AsyncRemit
 from ._client import Remit
 from ._errors import InvalidArgumentError
+from ._explained_decision import ExplainedDecision, explained_decision, shadow_decision
 from ._links import Link, Parents, as_parents
 from ._list_filter import Fixed, ListFilter, TableDescription
 from ._list_page import AsyncPageQuery, PageQuery
@@ -62,6 +63,7 @@ class WhoOptions(ReadOptions, total=False):
     accept_stops: bool
     accept_incomplete: bool
     actor: str | None
+    principal_prefix: str | None
 
 
 class ListOptions(ReadOptions, total=False):
@@ -176,6 +178,28 @@ class ResourceType(Generic[R, P, V]):
         ):
             raise self._denial(permission, row)
 
+    def explain(
+        self,
+        client: Remit,
+        subject: Who,
+        permission: P,
+        row: R,
+        *,
+        values: V | None = None,
+        extra_parents: Parents = (),
+        expected: object = NOT_GIVEN,
+        **options: Unpack[ReadOptions],
+    ) -> ExplainedDecision:
+        """Like `check`, but also return why. The API key must be allowed to read grants."""
+        client, old = _only(Remit, client), decision_of(expected)
+        bind = partial(self._question, subject, permission, row, values, extra_parents, old)
+        if old is not None and client._shadow:
+            return shadow_decision(client._compare(old, bind, **options))
+        q = bind()
+        allowed = client.check(subject, permission, q.resource, **q._inputs(), expected=expected, **options)
+        explanation = client.explain(subject, permission, q.resource, **q._inputs(), **options)
+        return explained_decision(allowed, explanation)
+
     def check_many(
         self,
         client: Remit,
@@ -275,6 +299,27 @@ class ResourceType(Generic[R, P, V]):
             client, subject, permission, row, values=values, extra_parents=extra_parents, expected=expected, **options
         ):
             raise self._denial(permission, row)
+
+    async def aexplain(
+        self,
+        client: AsyncRemit,
+        subject: Who,
+        permission: P,
+        row: R,
+        *,
+        values: V | None = None,
+        extra_parents: Parents = (),
+        expected: object = NOT_GIVEN,
+        **options: Unpack[ReadOptions],
+    ) -> ExplainedDecision:
+        client, old = _only(AsyncRemit, client), decision_of(expected)
+        bind = partial(self._question, subject, permission, row, values, extra_parents, old)
+        if old is not None and client._shadow:
+            return shadow_decision(await client._compare(old, bind, **options))
+        q = bind()
+        allowed = await client.check(subject, permission, q.resource, **q._inputs(), expected=expected, **options)
+        explanation = await client.explain(subject, permission, q.resource, **q._inputs(), **options)
+        return explained_decision(allowed, explanation)
 
     async def acheck_many(
         self,

@@ -136,6 +136,13 @@ def test_only_a_revocation_that_applies_fails(s):
     assert reads(s.remit, s.db, user="user:2") is True
 
 
+def test_an_explanation_is_as_fresh_as_a_check(s):
+    with undelivered(s, "DELETE FROM members WHERE ws = 1"), pytest.raises(RemitError, match="RELAY_BEHIND"):
+        Authorizer(s.remit, s.db, "user:1", wait=0).explain(ISSUE, "issue.read", issue())
+    why = Authorizer(s.remit, s.db, "user:1", wait=60).explain(ISSUE, "issue.read", issue())
+    assert (why.allowed, why.staff_only.code) == (False, "GRANT_REVOKED")
+
+
 def test_a_bystander_is_served_and_staleness_is_bounded(s):
     with undelivered(s, "DELETE FROM members WHERE ws = 1"):
         assert reads(s.remit, s.db, user="user:2", wait=0) is False

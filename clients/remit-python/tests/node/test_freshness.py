@@ -6,6 +6,7 @@ import json
 import math
 from collections.abc import Callable
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 from unittest.mock import patch
 
@@ -81,6 +82,8 @@ def call_step(authz: Any, step: dict[str, Any]) -> object:
         return authz.check_path("read", step["on"][0], **options)
     if step["call"] == "prefetch":
         return authz.prefetch_paths(["read"], step["on"])
+    if step["call"] == "explain":
+        return authz.explain_path("read", step["on"][0])
     if step["call"] == "list":
         return authz.list_filter(DOCS, "read")
     return getattr(authz, step["call"])()
@@ -103,14 +106,23 @@ async def assert_step(authz: Any, scenario: dict[str, Any], step: dict[str, Any]
         allowed = ("/old", "/new") if token == tokens["NEW"] else ("/old",)
         return [q.resource.endswith(allowed) for q in questions]
 
+    def explain(_subject: object, _permission: str, resource: str, token: str, **_: object) -> SimpleNamespace:
+        allowed = ("/old", "/changed", "/new") if token == tokens["NEW"] else ("/old", "/changed")
+        cause = SimpleNamespace(code="NOT_GRANTED", message="", public_message="Ask for access.")
+        return SimpleNamespace(allowed=resource.endswith(allowed), cause=None if "uncaused" in resource else cause)
+
     with (
         patch("remit_client._authorizer.read_committed", side_effect=read),
         patch("remit_client._async_authorizer.async_read_committed", side_effect=read),
         patch.object(authz._client, "check_many", side_effect=check_many),
+        patch.object(authz._client, "explain", side_effect=explain),
     ):
         if step["want"] in ("RELAY_BEHIND", "FRESHNESS_UNKNOWN"):
             with pytest.raises(RemitError, match=step.get("message", "") + ".*" + step["want"]):
                 await result_of(lambda: call_step(authz, step))
+        elif step["call"] == "explain":
+            why: Any = await result_of(lambda: call_step(authz, step))
+            assert f"{json.dumps(why.allowed)}|{why.staff_only.code}|{why.public_message}" == step["want"]
         else:
             got = await result_of(lambda: call_step(authz, step))
             assert got == {"true": True, "false": False, "ok": got, **tokens}[step["want"]]

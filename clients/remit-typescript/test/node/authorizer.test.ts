@@ -193,7 +193,7 @@ test('only an explicit answer is fresh', async (t) => {
 });
 
 interface WaitingStep {
-  call: 'check' | 'prefetch' | 'list' | 'token' | 'refresh';
+  call: 'check' | 'explain' | 'prefetch' | 'list' | 'token' | 'refresh';
   on: string[];
   expected?: boolean;
   results: string[];
@@ -215,6 +215,10 @@ interface WaitingScenario {
 
 function callStep(authz: Authorizer, { call, on, expected }: WaitingStep): Promise<unknown> {
   if (call === 'check') return authz.checkPath('issue.read', on[0] ?? '', expected === undefined ? {} : { expected });
+  if (call === 'explain') {
+    const explained = authz.explainPath('issue.read', on[0] ?? '');
+    return explained.then((why) => `${why.allowed}|${why.staffOnly.code}|${why.publicMessage}`);
+  }
   if (call === 'prefetch') return authz.prefetchPaths(['issue.read'], on).then(() => 'ok');
   if (call === 'list') return authz.listFilter(issueType, 'issue.read').then(() => 'ok');
   return authz[call]();
@@ -233,6 +237,11 @@ async function assertScenario(
     sent.push(questions.length);
     const allowed = token === newToken ? /(old|new)$/ : /old$/;
     return Promise.resolve(questions.map(({ resource }) => allowed.test(resource)));
+  });
+  t.mock.method(remit, 'explain', (_: unknown, __: string, resource: string, { token }: { token: string }) => {
+    const allowed = (token === newToken ? /(old|changed|new)$/ : /(old|changed)$/).test(resource);
+    const cause = { code: 'NOT_GRANTED', message: '', publicMessage: 'Ask for access.' };
+    return Promise.resolve({ allowed, cause: allowed || resource.endsWith('uncaused') ? undefined : cause });
   });
   let names: string[] = [];
   let queries: unknown[] = [];
@@ -357,6 +366,7 @@ test('the fixture follows uncommitted rows', async (t) => {
   const [authz, { id: _, ...unsaved }] = [new Authorizer(remit, tx, 'user:1'), issue()];
   await authz.require(issueType.unsaved(), 'issue.read', unsaved);
   await authz.require(issueType, 'issue.read', issue(2, 0));
+  assert.equal((await authz.explain(issueType, 'issue.read', issue(2, 0))).staffOnly.explanation?.sources.length, 1);
   assert.equal(await authz.check(issueType.unsaved(), 'issue.read', issue(2, 0)), false);
   await authz.require(issueType, 'issue.read', issue(1, 1, 'b'), { extraParents: ['/ws/1/team/a'] });
   await issueType.require(remit, 'user:1', 'issue.read', issue(1, 1, 'b'), { extraParents: ['/ws/1/team/a'] });

@@ -120,6 +120,7 @@ func (s scenario) generatedCode() {
 			s.equal(remit.Reason(err), c.reason)
 		}
 	}
+	s.explainRows()
 }
 
 func queryIssues(_ context.Context, filter remit.ListFilter, after *issue, limit int) ([]issue, error) {

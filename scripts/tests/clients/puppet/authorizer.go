@@ -30,6 +30,9 @@ func (c *fields) authorize(ctx context.Context, client *remit.Client) (bool, err
 	switch c.Authorizer.Call {
 	case "check":
 		return a.Check(ctx, c.Permission, c.Resource)
+	case "explain":
+		why, err := a.Explain(ctx, c.Permission, c.Resource)
+		return why.Allowed, err
 	case "list_page":
 		return c.hasRow(ctx, a)
 	}

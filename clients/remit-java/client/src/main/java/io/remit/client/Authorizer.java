@@ -23,6 +23,11 @@ public interface Authorizer {
   /** Throws {@link DeniedException} unless the user passes a check. In Spring, that is an {@code AccessDeniedException}. */
   void require(Check check);
 
+  /** Is like {@link #check}, but also returns why. The API key needs the admin role {@code viewer}. */
+  default ExplainedDecision explain(Check check) {
+    return ExplainedDecision.unexplained(check(check));
+  }
+
   /** Returns the user's permissions on each row, as for the buttons of a page. They are remit's, also in shadow mode. */
   <R> List<Set<Permission<R>>> permissions(ResourceType<R> type, List<? extends R> rows);
 

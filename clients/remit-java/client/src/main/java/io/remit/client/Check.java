@@ -103,6 +103,18 @@ public final class Check {
     return Optional.ofNullable(expected);
   }
 
+  /**
+   * Is like {@link Remit#check}, but also returns why. The API key needs the admin role {@code viewer}. It does not wait for a relay, so
+   * in a request, use {@link Authorizer#explain}.
+   */
+  public ExplainedDecision explain(Remit remit, Subject subject) {
+    boolean allowed = remit.check(subject, this);
+    if (remit.isInShadow(this)) {
+      return ExplainedDecision.inShadowMode(allowed);
+    }
+    return ExplainedDecision.of(allowed, new RowChecks().statesOf(this), state -> remit.explain(subject, state));
+  }
+
   Resource resource() {
     return resource.get();
   }

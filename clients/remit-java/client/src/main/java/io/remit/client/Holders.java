@@ -14,17 +14,22 @@ final class Holders {
 
   private Holders() {}
 
-  static ListHoldersResponse read(Remit remit, Check check, List<WhoOption> options) {
+  static ListHoldersResponse read(Remit remit, Check check, String principalPrefix, List<WhoOption> options) {
     Resource resource = check.resource();
     var request = resource.addTo(ListHoldersRequest.newBuilder())
         .setProjectName(remit.project())
         .setPermission(check.permission)
+        .setPrincipalPrefix(principalPrefix)
         .putAllValues(resource.values())
         .setExpandGroups(options.contains(WhoOption.EXPAND_GROUPS))
         .setIncludeConditional(options.contains(WhoOption.INCLUDE_CONDITIONAL));
     // The list is about one resource, so what is stopped or closed below it does not matter.
     request.setAcceptStops(true).setOmitStopsBelow(true).setAcceptClosedResources(true).setMaxClosedResources(1);
-    ListHoldersResponse all = merge(remit.read().pages(AccessServiceGrpc.getListHoldersMethod(), request.build(), PAGE_SIZE));
+    List<ListHoldersResponse> pages = remit.read().pages(AccessServiceGrpc.getListHoldersMethod(), request.build(), PAGE_SIZE);
+    if (pages.stream().anyMatch(page -> !page.getPrincipalPrefix().equals(principalPrefix))) {
+      throw RemitException.olderNode();
+    }
+    ListHoldersResponse all = merge(pages);
     boolean hasStops = all.getHoldersList().stream().anyMatch(holder -> holder.getExceptionsCount() > 0 || holder.getMoreExceptions());
     if (hasStops && !options.contains(WhoOption.ACCEPT_STOPS)) {
       throw new RemitException(Code.FAILED_PRECONDITION, "STOPPED_RESOURCES",

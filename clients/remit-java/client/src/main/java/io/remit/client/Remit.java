@@ -130,7 +130,10 @@ public final class Remit implements AutoCloseable {
     return pages.stream().flatMap(page -> page.getPermissionsList().stream()).toList();
   }
 
-  /** Returns a decision with the grants that allow it, or the reason for its denial. */
+  /**
+   * Returns a decision with the grants that allow it, or the cause of its denial. Only the public message of that cause is safe to show to
+   * the denied user. For a binding's row, it explains the stored state, unlike {@link Check#explain}.
+   */
   public ExplainResponse explain(Subject subject, Check check) {
     Resource resource = check.resource();
     var request = resource.addTo(subject.addTo(ExplainRequest.newBuilder()));
@@ -144,7 +147,12 @@ public final class Remit implements AutoCloseable {
    * @throws RemitException with {@code STOPPED_RESOURCES} or {@code LIST_INCOMPLETE} if the list is not exact, unless an option accepts it
    */
   public ListHoldersResponse who(Check check, WhoOption... options) {
-    return Holders.read(this, check, List.of(options));
+    return who(check, "", options);
+  }
+
+  /** Returns only the holders whose ID starts with a prefix, such as "user:", and grants to everyone. */
+  public ListHoldersResponse who(Check check, String principalPrefix, WhoOption... options) {
+    return Holders.read(this, check, principalPrefix, List.of(options));
   }
 
   /** Returns a filter for exactly the rows that checks allow. It grows with the subject's access: see {@link #listPage}. */
@@ -227,6 +235,11 @@ public final class Remit implements AutoCloseable {
   /** Returns the view for the calls after a response, which is already as fresh as this view. */
   Remit following(String token) {
     return view(timeout, token, false);
+  }
+
+  /** Reports whether the previous system decides a check. */
+  boolean isInShadow(Check check) {
+    return isShadow() && check.expected != null;
   }
 
   /** Returns null if remit decides. */

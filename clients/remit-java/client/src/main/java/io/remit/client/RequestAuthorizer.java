@@ -1,5 +1,6 @@
 package io.remit.client;
 
+import access.v1.AccessServiceOuterClass.ExplainResponse;
 import io.remit.client.Freshness.Coverage;
 import io.remit.client.internal.EntityDetector;
 import java.time.Duration;
@@ -69,6 +70,29 @@ final class RequestAuthorizer implements Authorizer {
     if (!check(check)) {
       throw denial.apply("access denied: " + check.permission + " is required");
     }
+  }
+
+  /** Makes the check first, so that it waits, fails and remembers exactly as a check does. */
+  @Override
+  public ExplainedDecision explain(Check check) {
+    boolean allowed = check(check);
+    if (remit.isInShadow(check)) {
+      return ExplainedDecision.inShadowMode(allowed);
+    }
+    State current = state;
+    return ExplainedDecision.of(allowed, current.rows.statesOf(check), each -> explanation(current.freshness, each, allowed));
+  }
+
+  /** Reads a state that is as fresh as the one that has decided the check. */
+  private ExplainResponse explanation(Freshness freshness, Check check, boolean allowed) {
+    remit.transport.outage.throwIfRejecting(); // a remembered check has not noticed an outage
+    Resource resource = resourceOf(check, 0);
+    List<String> paths = pathsOf(resource.path(), resource.parents());
+    Function<Remit, ExplainResponse> call = fresh -> fresh.explain(options.subject(), Check.of(check.permission, resource));
+    if (allowed && freshness.hasRelay()) {
+      return freshness.readAt(freshness.cover(paths, Coverage.OWN_REVOCATIONS), call);
+    }
+    return freshness.read(paths, false, call);
   }
 
   @Override
@@ -173,11 +197,13 @@ final class RequestAuthorizer implements Authorizer {
   }
 
   private static List<String> pathsOf(List<OpenCheck> open) {
+    return open.stream().flatMap(each -> pathsOf(each.key.path, each.key.parents).stream()).toList();
+  }
+
+  private static List<String> pathsOf(String path, List<Link> parents) {
     var paths = new ArrayList<String>();
-    for (OpenCheck each : open) {
-      paths.add(each.key.path);
-      each.key.parents.forEach(link -> paths.add(link.getParentUri()));
-    }
+    paths.add(path);
+    parents.forEach(link -> paths.add(link.getParentUri()));
     return paths;
   }
 

@@ -46,6 +46,17 @@ final class RowChecks {
     return combine(questions, parts, send);
   }
 
+  /** Returns a check for each state of its row, the stored one first. A row that does not exist has none. */
+  List<Check> statesOf(Check check) {
+    RowReference reference = check.reference();
+    if (reference == null) {
+      return List.of(check);
+    }
+    var references = new ArrayList<@Nullable RowReference>();
+    references.add(reference);
+    return check.inEach(requireNonNull(load(references).get(reference)));
+  }
+
   private Map<RowReference, States> load(List<@Nullable RowReference> references) {
     if (remembered.size() > MAX_ROWS) {
       remembered.clear();

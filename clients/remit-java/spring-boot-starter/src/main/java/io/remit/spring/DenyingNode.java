@@ -2,6 +2,9 @@ package io.remit.spring;
 
 import access.v1.AccessServiceOuterClass.BatchCheckRequest;
 import access.v1.AccessServiceOuterClass.BatchCheckResponse;
+import access.v1.AccessServiceOuterClass.DenialCause;
+import access.v1.AccessServiceOuterClass.ExplainRequest;
+import access.v1.AccessServiceOuterClass.ExplainResponse;
 import access.v1.AccessServiceOuterClass.Expression;
 import access.v1.AccessServiceOuterClass.GetListFilterRequest;
 import access.v1.AccessServiceOuterClass.GetListFilterResponse;
@@ -73,6 +76,9 @@ record DenyingNode(String explanation) implements ClientInterceptor {
       var response = BatchCheckResponse.newBuilder();
       batch.getChecksList().forEach(check -> response.addResultsBuilder().setAllowed(false));
       return response.build();
+    }
+    if (request instanceof ExplainRequest) {
+      return ExplainResponse.newBuilder().setCause(DenialCause.newBuilder().setCode(REASON).setMessage(explanation)).build();
     }
     if (request instanceof GetListFilterRequest) {
       var never = Expression.newBuilder().setOperator(Operator.NEVER);

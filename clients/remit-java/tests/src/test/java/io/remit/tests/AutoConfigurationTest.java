@@ -99,6 +99,7 @@ class AutoConfigurationTest {
       assertThat(Logs.of("io.remit.spring.DenyingNode", () -> assertThat(authorizer.check(check)).isFalse())).contains("set REMIT_KEY");
       assertThat(authorizer.listFilter(ISSUE_READ.below("/ws/23").withFixed("id", 1)).tree().getOperator()).isEqualTo(Operator.NEVER);
       assertThat(remit.check(Subject.EVERYONE, check)).isFalse();
+      assertThat(authorizer.explain(check).staffOnly().message()).contains("set REMIT_KEY");
       assertThat(reasonOf(() -> remit.transaction().add(Changes.link("/a", "/b")).commit())).isEqualTo("NO_API_KEY");
     });
   }

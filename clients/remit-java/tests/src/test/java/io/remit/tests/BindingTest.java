@@ -641,6 +641,17 @@ class BindingTest {
   }
 
   @Test
+  void anExplanationIsAboutTheStateThatDecides(@Autowired Remit remit) {
+    Check moved = cards.on(CARD_EDIT, card(1L, 2, null));
+    for (var why : List.of(authorizers.of(ADA).explain(moved), moved.explain(remit, Subject.of("user:bound-ada")))) {
+      assertThat(why.isAllowed()).isFalse();
+      assertThat(why.staffOnly().explanation().getCause().getFacts().getResourceUri()).startsWith("/org/2/");
+    }
+    assertThat(authorizers.of(ADA).explain(cards.onId(CARD_EDIT, 1)).isAllowed()).isTrue();
+    assertThat(authorizers.of(ADA).explain(cards.onId(CARD_EDIT, 9)).staffOnly().code()).isEqualTo("ROW_NOT_FOUND");
+  }
+
+  @Test
   void anEntityWithoutABindingFails() throws Exception {
     assertThat(save("/getters", ADA, "{'id': 3, 'orgId': 1, 'title': 'taken'}")).isEqualTo("503");
     assertThat(stored(3)).isEqualTo("2 3 theirs");

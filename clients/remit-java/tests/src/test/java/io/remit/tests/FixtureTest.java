@@ -60,6 +60,13 @@ class FixtureTest {
   }
 
   @Test
+  void explainsUncommittedRows(@Autowired Authorizer authorizer) {
+    entities.persist(new Tracker.Member());
+    entities.flush();
+    assertThat(authorizer.explain(ISSUE_READ.on(issue(1, 1))).staffOnly().explanation().getSourcesCount()).isOne();
+  }
+
+  @Test
   void rejectsAGrantThatOnlyARowMayGive(Remit remit) {
     assertThatThrownBy(() -> remit.transaction().add(Changes.grantRole("user:1", "reader", "/ws/1/team/a")).commit())
         .isInstanceOfSatisfying(RemitException.class, e -> assertThat(e.reason()).isEqualTo("MAPPED_RECORD"))

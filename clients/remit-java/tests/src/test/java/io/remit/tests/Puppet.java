@@ -109,6 +109,7 @@ public final class Puppet {
     Check check = c.check(c.text("resource"));
     return switch (settings.text("call")) {
       case "check" -> authorizer.check(check);
+      case "explain" -> authorizer.explain(check).isAllowed();
       case "list_page" -> {
         var request = GetListFilterRequest.newBuilder().setPermission(c.text("permission"));
         var listing = Support.listing(request.setResourceTemplate(c.text("resource") + "/{id}").build(), List.of("id"));

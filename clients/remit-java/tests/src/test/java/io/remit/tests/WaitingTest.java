@@ -9,9 +9,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import access.v1.AccessServiceGrpc;
 import access.v1.AccessServiceOuterClass.BatchCheckRequest;
 import access.v1.AccessServiceOuterClass.BatchCheckResponse;
+import access.v1.AccessServiceOuterClass.ExplainRequest;
+import access.v1.AccessServiceOuterClass.ExplainResponse;
 import access.v1.AccessServiceOuterClass.Expression;
 import access.v1.AccessServiceOuterClass.GetListFilterRequest;
 import access.v1.AccessServiceOuterClass.GetListFilterResponse;
+import access.v1.AccessServiceOuterClass.ListHoldersRequest;
+import access.v1.AccessServiceOuterClass.ListHoldersResponse;
 import access.v1.AccessServiceOuterClass.Operator;
 import com.google.common.net.InetAddresses;
 import com.google.gson.JsonObject;
@@ -21,6 +25,7 @@ import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.stub.StreamObserver;
 import io.remit.client.Authorizer;
 import io.remit.client.Check;
+import io.remit.client.ExplainedDecision;
 import io.remit.client.Remit;
 import io.remit.client.RemitBuilder;
 import io.remit.client.RemitException;
@@ -76,6 +81,23 @@ class WaitingTest {
       var message = BatchCheckResponse.newBuilder();
       request.getChecksList().forEach(check -> message.addResultsBuilder().setAllowed(check.getResourceUri().matches(allowed)));
       response.onNext(message.build());
+      response.onCompleted();
+    }
+
+    @Override
+    public void explain(ExplainRequest request, StreamObserver<ExplainResponse> response) {
+      String allowed = request.getToken().equals(NEW) ? ".*/(old|changed|new)" : ".*/(old|changed)";
+      var message = ExplainResponse.newBuilder().setAllowed(request.getResourceUri().matches(allowed));
+      if (!message.getAllowed() && !request.getResourceUri().endsWith("uncaused")) {
+        message.getCauseBuilder().setCode("NOT_GRANTED").setPublicMessage("Ask for access.");
+      }
+      response.onNext(message.build());
+      response.onCompleted();
+    }
+
+    @Override
+    public void listHolders(ListHoldersRequest request, StreamObserver<ListHoldersResponse> response) {
+      response.onNext(ListHoldersResponse.getDefaultInstance());
       response.onCompleted();
     }
 
@@ -153,6 +175,10 @@ class WaitingTest {
     List<Check> checks = step.on().stream().map(path -> Check.of("read", path)).toList();
     return switch (step.call()) {
       case "prefetch" -> authorizer.checkMany(checks);
+      case "explain" -> {
+        ExplainedDecision why = authorizer.explain(checks.get(0));
+        yield why.isAllowed() + "|" + why.staffOnly().code() + "|" + why.getPublicMessage();
+      }
       case "list" -> authorizer.listFilter(ISSUE_READ.below("/ws/1"));
       case "token" -> authorizer.token("/ws/1");
       case "refresh" -> authorizer.refresh("/ws/1");
@@ -179,6 +205,11 @@ class WaitingTest {
     assertThat(observed).hasSize(3);
     assertThat(logged).extracting(LogRecord::getLevel).containsExactly(Level.WARNING);
     assertThat(new SimpleFormatter().formatMessage(logged.get(0))).contains("up to 500 ms behind in /ws/1", "maxStaleness");
+  }
+
+  @Test
+  void anIgnoredPrefixFails() {
+    assertThatThrownBy(() -> remit.who(Check.of("read", "/ws/1"), "user:")).hasMessageContaining("older release");
   }
 
   @Test
