@@ -69,9 +69,9 @@ func TestPreviewOfMove(t *testing.T) {
 		{[]*changesv1.Change{moving("/hr/pay", "/public/pay")}, []string{"+everyone /hr/pay /public/pay"}, 1, 0},
 		{[]*changesv1.Change{moving("/public/pay", "/hr/pay")}, []string{"-everyone /public/pay /hr/pay"}, 0, 1},
 		{[]*changesv1.Change{moving("/hr/pay", "/hr/wages")}, nil, 0, 0},
-		{[]*changesv1.Change{moving("/hr/secret", "/public/secret")}, nil, 1, 3}, // only the two paths are closed and opened
+		{[]*changesv1.Change{moving("/hr/secret", "/public/secret")}, nil, 0, 0}, // it stays closed
 		{[]*changesv1.Change{moving("/hr/pay", "/hr/secret/pay")}, []string{"-hanna /hr/pay /hr/secret/pay"}, 0, 1},
-		{[]*changesv1.Change{moving("/hr/plans", "/old")}, []string{"-hanna /hr/plans /old"}, 1, 2}, // paul's grant has another path
+		{[]*changesv1.Change{moving("/hr/plans", "/old")}, []string{"-hanna /hr/plans /old"}, 0, 1}, // paul's grant has another path
 		{[]*changesv1.Change{moving("/hr/pay", "/public/pay"), moving("/public/pay", "/hr/wages")}, nil, 0, 0},
 		{[]*changesv1.Change{moving("/hr/pay", "/hr/wages"), moving("/hr/wages/7", "/old")}, []string{"-hanna /hr/pay/7 /old"}, 0, 1},
 	} {
@@ -92,6 +92,47 @@ func TestPreviewOfMove(t *testing.T) {
 	api.apply(many...)
 	if e := api.preview(moving("/hr/plans", "/old")); !e.More || !slices.Equal(movedRows(e), []string{"-hanna /hr/plans /old"}) {
 		t.Errorf("a move in parts: %v, more %t", movedRows(e), e.More)
+	}
+}
+
+// A moved resource's paths count only if something else is there.
+func TestPreviewOfMovedPaths(t *testing.T) {
+	api := newNode(t).ready().localClient()
+	api.permission("read")
+	api.grant("hanna", "/hr", []string{"read"}, nil)
+	api.grant("paul", "/hr/secret", []string{"read"}, nil)
+	api.grant("uma", "/used/a", []string{"read"}, nil)
+	api.apply(changeWith(&changesv1.CloseResourceRequest{ResourceUri: "/hr/secret"}))
+	reuse := changeWith(grantRequest(project, "rita", "/hr/secret", []string{"read"}))
+	for name, c := range map[string]struct {
+		changes           []*changesv1.Change
+		counted, pathOnly string
+		gaining, losing   int64
+	}{
+		"a closed folder": {
+			[]*changesv1.Change{moving("/hr/secret/", "/old")}, "", "+hanna /hr/secret,+paul /old,-paul /hr/secret", 0, 0,
+		},
+		"onto another resource": {
+			[]*changesv1.Change{moving("/hr/secret", "/used")}, "+paul /used", "+hanna /hr/secret,-paul /hr/secret", 2, 0,
+		},
+		"the old path is used again": {
+			[]*changesv1.Change{moving("/hr/secret", "/old"), reuse}, "+hanna /hr/secret,+rita /hr/secret,-paul /hr/secret", "+paul /old", 2, 1,
+		},
+		"overlapping moves": {
+			[]*changesv1.Change{moving("/hr/secret", "/old"), moving("/used", "/old/b")},
+			"+hanna /hr/secret,+paul /old,+uma /old/b/a,-paul /hr/secret,-uma /used/a", "", 3, 2,
+		},
+	} {
+		e := api.preview(c.changes...)
+		rows := map[bool][]string{}
+		for _, d := range e.Differences {
+			sign := map[bool]string{true: "+", false: "-"}[d.Gained]
+			rows[d.GetPathOnly()] = append(rows[d.GetPathOnly()], sign+d.PrincipalId+" "+d.ResourceUri)
+		}
+		joined := func(isPathOnly bool) string { return strings.Join(slices.Sorted(slices.Values(rows[isPathOnly])), ",") }
+		if joined(false) != c.counted || joined(true) != c.pathOnly || e.Gaining != c.gaining || e.Losing != c.losing {
+			t.Errorf("%s: %d gain and %d lose, with %q and the paths %q", name, e.Gaining, e.Losing, joined(false), joined(true))
+		}
 	}
 }
 

@@ -79,10 +79,15 @@ func Loses(e *changesv1.Effect) bool {
 
 // unmetWords says that principals gain, or lose, a grant whose requirements only the parents or groups of a request can meet.
 func unmetWords(e *changesv1.Effect, gained bool, verb string) string {
-	if slices.ContainsFunc(e.GetUnmetDifferences(), func(d *changesv1.Difference) bool { return d.GetGained() == gained }) {
+	if slices.ContainsFunc(e.GetUnmetDifferences(), func(d *changesv1.Difference) bool { return counts(d, gained) }) {
 		return "some principals may " + verb + " access"
 	}
 	return ""
+}
+
+// counts reports whether a difference counts as a gain, or as a loss.
+func counts(d *changesv1.Difference, gained bool) bool {
+	return d.GetGained() == gained && !d.GetPathOnly()
 }
 
 // groupWords says which groups would gain, or lose, access. The counts leave groups out, but callers can name one in a check, so
@@ -101,7 +106,7 @@ func groupWords(e *changesv1.Effect, gained bool, verb string) string {
 // groupsAmong names the groups that gain, or lose, in some differences. It does not count them, since a page may not have all.
 func groupsAmong(differences []*changesv1.Difference, gained bool) (words string, several bool) {
 	for _, d := range differences {
-		if d.GetGained() != gained || !fsm.IsGroup(d.GetPrincipalId()) {
+		if !counts(d, gained) || !fsm.IsGroup(d.GetPrincipalId()) {
 			continue
 		}
 		name := cli.Name(d.GetPrincipalId())
@@ -132,8 +137,17 @@ const MoreDifferences = "  … --dry-run -o json shows more"
 // EffectLines says the same, and which roles and principals gain or lose what, as far as the page has it.
 func EffectLines(e *changesv1.Effect) []string {
 	lines := append([]string{EffectWords(e)}, roleLines(e)...)
+	var ofPaths []string
 	for _, d := range slices.Concat(e.GetMovedDifferences(), e.GetDifferences(), e.GetExpiryDifferences(), e.GetUnmetDifferences()) {
-		lines = append(lines, "  "+differenceWords(d))
+		if d.GetPathOnly() {
+			ofPaths = append(ofPaths, "    "+differenceWords(d))
+		} else {
+			lines = append(lines, "  "+differenceWords(d))
+		}
+	}
+	if len(ofPaths) > 0 {
+		lines = append(lines, "  not counted: for anything that stays at the old path, or is already at the new one")
+		lines = append(lines, ofPaths...)
 	}
 	if e.GetPagination().GetNextCursor() != "" {
 		lines = append(lines, MoreDifferences)

@@ -23,6 +23,7 @@ func TestEffectOnGroups(t *testing.T) {
 		{&changesv1.Effect{}, "nobody gains or loses access", ""},
 		{&changesv1.Effect{Differences: rows{loses, loses}}, "group:a loses access", "group:a loses access"},
 		{&changesv1.Effect{Differences: rows{loses, other}}, "group:a and other groups lose access", "group:a and other groups lose access"},
+		{&changesv1.Effect{Differences: rows{{PrincipalId: "group:a", PathOnly: new(true)}}}, "nobody gains or loses access", ""},
 		{&changesv1.Effect{MovedDifferences: rows{gains}}, "group:c gains access", ""},
 		{&changesv1.Effect{Gaining: 1, Differences: rows{loses}}, "1 principal gains access, group:a loses access", "group:a loses access"},
 		{&changesv1.Effect{Losing: 2, Differences: rows{loses}}, "2 principals lose access", "2 principals lose access"},

@@ -142,7 +142,8 @@ func TestPreviewOfMovesAndExpiries(t *testing.T) {
 	f := clitest.StartProxy(t)
 	clitest.Stage(t, "permission create read", "group create team anna", "grant group:team --permission read --on /a",
 		"grant --everyone --permission read --on /public", "grant anna --permission read --on /hr/pay")
-	clitest.Prints(t, "everyone gains access, 1 principal loses access\n  everyone gains read on /public/pay (moved from /hr/pay)\n  anna loses read on /hr/pay\n",
+	clitest.Prints(t, "everyone gains access\n  everyone gains read on /public/pay (moved from /hr/pay)\n"+
+		"  not counted: for anything that stays at the old path, or is already at the new one\n    anna loses read on /hr/pay\n",
 		"resource", "move", "/hr/pay", "/public/pay", "--dry-run")
 	clitest.Prints(t, "nobody gains or loses access now, access expires earlier for 1 principal\n  anna keeps read on /a until "+end+" (before: without expiry)\n",
 		"group", "remove", "team", "anna", "--at", end, "--dry-run")

@@ -94,8 +94,10 @@ func (t *transaction) addImpacts(w *rpc.Work, c *rpc.Call, page *effectPage) {
 		view := func(p *fsm.Project) *fsm.Project {
 			return c.Confine(p).KeepingAccess().WithRedaction(redaction).WithBudget(w.Budget)
 		}
+		moves := t.moves(before.ID)
+		page.movedPaths = movedPathsOf(before, now, moves)
 		before, now = view(before), view(now)
-		for moved := range fsm.MovedEffects(before, now, t.moves(before.ID), t.more) {
+		for moved := range fsm.MovedEffects(before, now, moves, t.more) {
 			page.add(before, moved)
 		}
 		if page.add(before, fsm.EffectOf(before, now, t.dryRun.Changes()).WithExpiries()); redaction.Applied {

@@ -22,6 +22,8 @@ type effectPage struct {
 	isOpen  bool        // whether the page has begun
 	hasNext bool
 	counted map[string]uint8 // by principal of the current project, one bit for each count that includes it
+	// movedPaths are those of the current project. Differences there are listed, but not counted.
+	movedPaths movedPaths
 }
 
 // An effectPlace is the number of a difference in its project, from 1.
@@ -33,7 +35,7 @@ type effectPlace struct {
 func (p effectPlace) String() string { return p.project + "\n" + strconv.Itoa(p.number) }
 
 // A summary says which kinds of differences the caller may see in an impact.
-type summary struct{ gains, loses, later, earlier, unmet bool }
+type summary struct{ gains, loses, later, earlier, uncounted bool }
 
 func newEffectPage(c *rpc.Call, mayList func(*fsm.Project, fsm.Difference) bool, effect *changesv1.Effect, limit int, behind string) *effectPage {
 	project, text, _ := strings.Cut(behind, "\n")
@@ -82,7 +84,7 @@ func (p *effectPage) read(project *fsm.Project, impact fsm.Impact) (s summary) {
 		}
 		rows, gaining, losing := &p.Differences, &s.gains, &s.loses
 		if d.UnmetRequirement != nil {
-			rows, gaining, losing = &p.UnmetDifferences, &s.unmet, &s.unmet
+			rows, gaining, losing = &p.UnmetDifferences, &s.uncounted, &s.uncounted
 			if !p.call.MaySee("permission.get", "permission", d.UnmetRequirement.Name) {
 				d.UnmetRequirement = nil
 			}
@@ -90,6 +92,10 @@ func (p *effectPage) read(project *fsm.Project, impact fsm.Impact) (s summary) {
 			rows, gaining, losing = &p.ExpiryDifferences, &s.later, &s.earlier
 		} else if d.PreviousURI != "" {
 			rows = &p.MovedDifferences
+		}
+		isPathOnly := p.movedPaths.covers(d)
+		if isPathOnly {
+			gaining, losing = &s.uncounted, &s.uncounted
 		}
 		if d.Gained {
 			*gaining = true
@@ -100,7 +106,11 @@ func (p *effectPage) read(project *fsm.Project, impact fsm.Impact) (s summary) {
 		case !p.isOpen:
 			p.isOpen = p.at == p.last
 		case p.room > 0:
-			*rows, p.room, p.last = append(*rows, differenceMessage(p.at.project, d)), p.room-1, p.at
+			row := differenceMessage(p.at.project, d)
+			row.PathOnly = convert.OnlyTrue(isPathOnly)
+			*rows = append(*rows, row)
+			p.room--
+			p.last = p.at
 		default:
 			p.hasNext = true
 		}

@@ -396,6 +396,8 @@ export interface Difference {
   gained_until?: string | null;
   /** The required permission that the principal lacks. */
   unmet_requirement?: string | null;
+  /** Whether it compares only the path that a moved resource leaves or takes, and is not counted. */
+  path_only?: boolean | null;
 }
 
 export interface Conflict {

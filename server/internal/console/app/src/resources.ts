@@ -8,6 +8,9 @@ import { useSession } from './session';
 /** isLinkable says whether a text is the path of one resource below the root. Anything else would fail a whole batch. */
 export const isLinkable = (uri: string) => /^(?:\/(?!\.\.?(?:\/|$))[^/*\p{Cc}]+)+\/?$/u.test(uri);
 
+/** withoutSlash returns a path as the node names it. Spaces stay, since a segment can end with one. */
+export const withoutSlash = (uri: string) => uri.replace(/(?<=[^/])\/$/, '');
+
 /** describe omits the resources that the caller cannot read. */
 export async function describe(api: Api, project: string, uris: string[], signal?: AbortSignal) {
   const asked = { project_name: project, resource_uris: uris };

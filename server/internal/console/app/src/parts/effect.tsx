@@ -23,12 +23,15 @@ import {
 } from './names';
 import { ShowMore } from './states';
 
+/** counts says whether a difference counts as a gain, or as a loss. */
+const counts = (one: Difference, gained: boolean) => one.gained === gained && !one.path_only;
+
 /**
  * groupsAmong names the groups that gain, or lose, in some differences. The counts leave groups out, but callers can name
  * one in a check, so people are affected even if it has no stored members.
  */
 function groupsAmong(differences: Difference[], gained: boolean): string[] {
-  const ids = differences.filter((one) => one.gained === gained).map((one) => one.principal_id);
+  const ids = differences.filter((one) => counts(one, gained)).map((one) => one.principal_id);
   const [first, second] = new Set(ids.filter((id) => id.startsWith('group:')));
   // A page may not have all of them, so they are not counted.
   return first ? [inText(first), ...(second ? ['other groups'] : [])] : [];
@@ -47,7 +50,7 @@ function wordsOf(effect: Effect): string {
     const groups = groupsAmong([...(effect.moved_differences ?? []), ...effect.differences], verb === 'gain');
     const who = n ? `${more ? 'at least ' : ''}${count(n, 'principal')}` : groups.join(' and ');
     if (who) return [`${who} ${verb}${(n || groups.length) === 1 ? 's' : ''} access`];
-    const isPossible = effect.unmet_differences?.some((one) => one.gained === (verb === 'gain'));
+    const isPossible = effect.unmet_differences?.some((one) => counts(one, verb === 'gain'));
     return isPossible ? [`some principals may ${verb} access`] : [];
   });
   for (const [n, when] of [
@@ -248,20 +251,34 @@ function Roles({ effect: { role_differences: all = [], more_roles: more } }: { e
   );
 }
 
-function Differences({ pages }: { pages: Pages<Difference> }) {
+function Lines({ all }: { all: Difference[] }) {
   const { project } = useSession();
+  return (
+    <ul class="plain">
+      {linesOf(all).map(([key, one]) => (
+        <li key={key}>
+          <Different one={one} />
+          {one.project_name !== project && withNames` in project ${one.project_name}`}
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function Differences({ pages }: { pages: Pages<Difference> }) {
   if (!pages.data?.length) return null;
+  const counted = pages.data.filter((one) => !one.path_only);
+  const ofPaths = pages.data.filter((one) => one.path_only);
   return (
     <Unlinking>
       <Among list={pages.data}>
-        <ul class="plain">
-          {linesOf(pages.data).map(([key, one]) => (
-            <li key={key}>
-              <Different one={one} />
-              {one.project_name !== project && withNames` in project ${one.project_name}`}
-            </li>
-          ))}
-        </ul>
+        {counted.length > 0 && <Lines all={counted} />}
+        {ofPaths.length > 0 && (
+          <details>
+            <summary>Not counted: for anything that stays at the old path, or is already at the new one</summary>
+            <Lines all={ofPaths} />
+          </details>
+        )}
       </Among>
       <ShowMore pages={pages} />
     </Unlinking>

@@ -10,7 +10,7 @@ import { ScopedNames, countOfScoped, useScopedIn } from '../parts/scoped';
 import { Failure } from '../parts/states';
 import { makeWhole } from '../parts/taking';
 import { some, useRead } from '../reading';
-import { linksOf } from '../resources';
+import { linksOf, useResource, withoutSlash } from '../resources';
 import { stopsOf } from '../rules';
 import { useAddress, useSession } from '../session';
 import { count } from '../words';
@@ -108,6 +108,7 @@ export function MoveGrants({ uri, onClose }: Props) {
   const { api, project, announce } = useSession();
   const { go } = useAddress();
   const [to, setTo] = useState('');
+  const isClosed = useResource(uri).data?.closed;
   const change = { move_resource: { project_name: project, resource_uri: uri, new_resource_uri: to } };
   return (
     <ChangeDialog
@@ -121,13 +122,19 @@ export function MoveGrants({ uri, onClose }: Props) {
             Moved {count(total, 'grant')} to <Name>{to}</Name>.{!isDone && ' Some grants remain.'}
           </>,
         );
-        if (isDone) go('resource', { uri: to });
+        if (isDone) go('resource', { uri: withoutSlash(to) });
       }}
     >
       <p>
         This moves every grant on <Resource uri={uri} /> and below it to a new path. Existing grants on the new path are
         kept. Stops there move too, and those above it no longer apply.
       </p>
+      {isClosed && (
+        <p>
+          Inheritance stays blocked at the new path. The old path inherits again, so move the resource in your
+          application first.
+        </p>
+      )}
       <ResourceField label="New path" value={to} onInput={setTo} hint="For example, /archive/456" />
       {to && <LookAlikes uri={to} />}
       {to && <EffectOf changes={[change]} />}
