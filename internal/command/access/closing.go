@@ -90,6 +90,7 @@ func newClosingCommand(c *api.Connection, cmd *cobra.Command, keep *[]string) *c
 			if err != nil {
 				return err
 			}
+			defer closing.noteUnaffected()
 			defer c.NoteLinked(cmd, tried.Effect)
 			return c.Print(cmd, tried, func() error { return cli.WriteLines(cmd, api.EffectLines(tried.Effect)) })
 		}
@@ -165,6 +166,7 @@ func (cl *closing) agree(confirm *cli.Confirmation) error {
 		return err
 	}
 	deed := showEffect(cl.c, cl.cmd, tried, "changes")
+	cl.noteUnaffected()
 	if cl.opens || err != nil || !api.Loses(tried.Effect) {
 		return confirm.Agree(cl.cmd, "This "+deed+".", "this "+deed)
 	}

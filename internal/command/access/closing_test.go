@@ -68,8 +68,10 @@ func TestCloseResource(t *testing.T) {
 	clitest.Stage(t, "grant anna --role viewer --on /w", "grant CN=ben,OU=hr --role editor --on /w", "grant carl --role viewer --on /*/pay",
 		"group add engineering dora", "grant group:engineering --role viewer --on /w/pay")
 	lost := "  CN=ben,OU=hr loses document.read on /w/pay\n  anna loses document.read on /w/pay\n  carl loses document.read on /w/pay\n"
-	clitest.Expect(t, clitest.Outcome{Stdout: "3 principals lose access\n" + lost}, "resource", "close", "/w/pay", "--dry-run")
-	clitest.Expect(t, clitest.Outcome{Code: 2, Stderr: lost + "remit: not confirmed, so nothing changed: this takes effect immediately: 3 principals lose access\n" +
+	const unaffected = "note: closing does not affect grants on or below /w/pay, so these keep access: emil, group:engineering\n"
+	clitest.Stage(t, "grant emil --role viewer --on /w/pay/june")
+	clitest.Expect(t, clitest.Outcome{Stdout: "3 principals lose access\n" + lost, Stderr: unaffected}, "resource", "close", "/w/pay", "--dry-run")
+	clitest.Expect(t, clitest.Outcome{Code: 2, Stderr: lost + unaffected + "remit: not confirmed, so nothing changed: this takes effect immediately: 3 principals lose access\n" +
 		"hint: --yes closes without asking\n"}, "resource", "close", "/w/pay")
 	clitest.Fails(t, "remit: nobody has no access to /w/pay to keep, so nothing changed\n"+
 		"hint: check the name; --dry-run shows who would lose access\n", "resource", "close", "/w/pay", "--keep", "anna,nobody", "--yes")

@@ -128,6 +128,49 @@ function CutOff({ uri, kept }: { uri: string; kept: string[] }) {
   );
 }
 
+/** Unaffected lists the grants that still apply once a resource is closed. The preview has only what changes. */
+function Unaffected({ uri }: { uri: string }) {
+  const { api, project } = useSession();
+  const list = storedGrants(api, 'holders', {
+    project_name: project,
+    resource_uri: uri,
+    include_below: true,
+    limit: 50,
+  });
+  const holders = usePages(`unaffected ${uri}`, async (cursor, signal) => {
+    const { items, next } = await list(cursor, signal);
+    return { items: items.filter((holder) => outside(holder, uri).length < holder.sources.length), next };
+  });
+  return (
+    <Paged pages={holders} empty={null}>
+      {(all) => (
+        <>
+          <p class="warning">These principals also keep access, through grants on this resource or below it:</p>
+          <Preview label="Grants that still apply">
+            <ul class="plain">
+              {all.map((holder) => (
+                <li>
+                  <Principal id={holder.principal_id} /> {holder.stopped && <Stopped />}{' '}
+                  {holder.sources.map((source) => (
+                    <GrantedOn source={source} />
+                  ))}
+                </li>
+              ))}
+            </ul>
+          </Preview>
+        </>
+      )}
+    </Paged>
+  );
+}
+
+const GrantedOn = ({ source }: { source: Source }) => (
+  <small>
+    <Given source={source} /> on <NamedResource uri={source.resource_uri} />
+    {isLinked(source) && ', through a link'}{' '}
+  </small>
+);
+
 export function CloseResource({ uri, onClose }: Props) {
   const { api, project, can, announce } = useSession();
   const [chosen, setChosen] = useState<string[]>([]);
@@ -208,10 +251,7 @@ export function CloseResource({ uri, onClose }: Props) {
                   )}{' '}
                   {stopped.has(name) && <Stopped />}{' '}
                   {[...sources.values()].map((source) => (
-                    <small key={source.resource_uri}>
-                      <Given source={source} /> on <NamedResource uri={source.resource_uri} />
-                      {isLinked(source) && ', through a link'}{' '}
-                    </small>
+                    <GrantedOn key={source.resource_uri} source={source} />
                   ))}
                 </li>
               ))}
@@ -219,6 +259,7 @@ export function CloseResource({ uri, onClose }: Props) {
           </Preview>
         )}
       </Paged>
+      <Unaffected uri={uri} />
       <CutOff uri={uri} kept={chosen} />
       <Sensitive all={sensitive} />
       {keeping.error && <Failure error={keeping.error} reload={keeping.reload} />}
