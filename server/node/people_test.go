@@ -61,9 +61,8 @@ func openWorkplace(t testing.TB, cfg Config, secure *tls.Config) *workplace {
 
 func newWorkplace(t testing.TB, n *Node, secure *tls.Config) *workplace {
 	t.Helper()
-	api := n.server.Load()
-	w := &workplace{t: t, node: n, idp: signintest.New(t), tls: secure, local: server.NewLocal(api.LocalInterceptor)}
-	api.Register(w.local)
+	w := &workplace{t: t, idp: signintest.New(t), tls: secure}
+	w.moveTo(n)
 	w.must(identityv1.NewIdentityServiceClient(w.local).ConfigureProvider(w.as(rootKey), &identityv1.ConfigureProviderRequest{
 		Provider: &identityv1.Provider{Name: "corp", Issuer: w.idp.URL, Audiences: []string{signintest.Audience}, GroupsClaim: "groups"},
 	}))
@@ -73,6 +72,14 @@ func newWorkplace(t testing.TB, n *Node, secure *tls.Config) *workplace {
 		ProjectName: project, UserId: "group:corp/" + signintest.Groups(1)[0], ResourceUri: "/wiki", Permissions: []string{"read"},
 	}))
 	return w
+}
+
+// moveTo makes all further calls go to a node.
+func (w *workplace) moveTo(n *Node) {
+	api := n.server.Load()
+	w.node = n
+	w.local = server.NewLocal(api.LocalInterceptor)
+	api.Register(w.local)
 }
 
 func (w *workplace) must(_ any, err error) {
@@ -196,12 +203,29 @@ func TestIssuerThatCannotBeReached_Long(t *testing.T) {
 	testsize.Slow(t)
 	cfg, log := testConfig(t, t.TempDir()), &clustertest.Log{}
 	cfg.Logger, cfg.RootKey = log.Logger(), rootKey
-	w := newWorkplace(t, openNode(t, cfg), nil) // the operator has not allowed loopback
+	w := openWorkplace(t, cfg, nil)
+	if err := w.node.Close(); err != nil {
+		t.Fatal(err)
+	}
+	w.moveTo(openNode(t, cfg)) // the operator no longer allows loopback
 	got := w.overREST(w.idp.Token(nil))
-	if !strings.HasPrefix(got, "503") || !strings.Contains(got, "PROVIDER_UNREACHABLE") || strings.Contains(got, w.idp.URL) || w.idp.Fetches() > 0 {
+	isNamed := strings.Contains(got, "PROVIDER_UNREACHABLE") && strings.Contains(got, "--private-issuers")
+	if !strings.HasPrefix(got, "503") || !isNamed || strings.Contains(got, w.idp.URL) || w.idp.Fetches() > 0 {
 		t.Errorf("after %d fetches, the caller hears %s", w.idp.Fetches(), got)
 	}
 	log.Take(t, "the cause", "--private-issuers")
+
+	configure := func(name string) error {
+		provider := &identityv1.Provider{Name: name, Issuer: w.idp.URL, Audiences: []string{name}}
+		_, err := identityv1.NewIdentityServiceClient(w.local).ConfigureProvider(w.as(rootKey), &identityv1.ConfigureProviderRequest{Provider: provider})
+		return err
+	}
+	if err := configure("other"); !strings.Contains(fmt.Sprint(err), "--private-issuers") {
+		t.Errorf("adding a provider at that address: %v", err)
+	}
+	if err := configure("corp"); err != nil {
+		t.Errorf("changing the stored provider: %v", err)
+	}
 }
 
 // New connections are read slowly, but not their first call. At a stranger's pace, this one would take 375 ms or more.
@@ -261,6 +285,12 @@ func TestPersonWritesThroughFollower_Long(t *testing.T) {
 	follower.cfg.Replica, follower.cfg.PrivateIssuers = true, signintest.Loopback
 	leader.cfg.GossipKey = make([]byte, 32)
 	follower.cfg.GossipKey = leader.cfg.GossipKey
+	leader.cfg.PrivateIssuers = signintest.Loopback // only to save the provider
+	leader.open(0)
+	leader.ready()
+	w := newWorkplace(t, leader.Node, nil)
+	leader.close()
+	leader.cfg.PrivateIssuers = nil
 	leader.open(0)
 	leader.ready()
 	follower.open(0)
@@ -268,7 +298,7 @@ func TestPersonWritesThroughFollower_Long(t *testing.T) {
 		t.Fatal(err)
 	}
 	follower.ready()
-	w := newWorkplace(t, follower.Node, nil)
+	w.moveTo(follower.Node)
 	provider, _ := leader.store.State().ProviderOf(w.idp.URL, signintest.Audience)
 	w.must(permissionsv1.NewPermissionsServiceClient(w.local).GrantUserPermissionsAndRolesOnResource(w.as(rootKey),
 		&permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{

@@ -1,14 +1,18 @@
 package signin
 
 import (
+	"errors"
 	"net/netip"
+	"net/url"
 	"slices"
+	"strings"
 )
 
 var (
 	// internet6 has all of IPv6 that the internet routes. Outside it are loopback, link-local, unique local and multicast addresses, and
 	// those that stand for one of IPv4 (mapped, NAT64).
 	internet6 = netip.MustParsePrefix("2000::/3")
+	loopback4 = netip.MustParsePrefix("127.0.0.0/8")
 	// special are the other networks in which no issuer of the internet can be.
 	special = networks{
 		netip.MustParsePrefix("0.0.0.0/8"),        // this machine
@@ -55,4 +59,29 @@ func checkAddress(address netip.Addr, encrypted bool, allowed networks) error {
 		return errPlain
 	}
 	return nil
+}
+
+// CheckIssuer fails if the URL of an issuer shows that the node will not connect to it. It resolves no name, because the address can change
+// before the node connects.
+func (v *Verifier) CheckIssuer(issuer *url.URL) error {
+	encrypted := issuer.Scheme == "https"
+	if address, err := netip.ParseAddr(issuer.Hostname()); err == nil {
+		return checkAddress(address.Unmap(), encrypted, v.allowed)
+	}
+	if strings.EqualFold(issuer.Hostname(), "localhost") && !slices.ContainsFunc(v.allowed, hasLoopback) {
+		return errPrivate
+	}
+	if !encrypted && len(v.allowed) == 0 {
+		return errPlain
+	}
+	return nil
+}
+
+func hasLoopback(network netip.Prefix) bool {
+	return network.Overlaps(loopback4) || network.Contains(netip.IPv6Loopback())
+}
+
+// IsAddressDenied reports whether a request failed because --private-issuers does not list its address. A retry does not help.
+func IsAddressDenied(err error) bool {
+	return errors.Is(err, errPrivate) || errors.Is(err, errPlain)
 }

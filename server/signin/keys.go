@@ -76,7 +76,7 @@ func withoutCertificates(jwk json.RawMessage) json.RawMessage {
 // verifySignature returns for how long it can be believed that the key is not withdrawn.
 func (v *Verifier) verifySignature(ctx context.Context, p *fsm.Provider, t *jwt) (recheck time.Time, _ *Refusal) {
 	unreachable := func(err error) *Refusal {
-		return &Refusal{Provider: p, Unreachable: true, Cause: "cannot fetch the provider's signing keys: " + err.Error()}
+		return &Refusal{Provider: p, Unreachable: true, AddressDenied: IsAddressDenied(err), Cause: "cannot fetch the provider's signing keys: " + err.Error()}
 	}
 	began := v.now()
 	pub, err := v.published(ctx, p.Issuer)

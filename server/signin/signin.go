@@ -20,7 +20,9 @@ type Refusal struct {
 	Provider *fsm.Provider
 	// Unreachable says that the provider's keys could not be fetched. The token may be good.
 	Unreachable bool
-	Cause       string
+	// AddressDenied says that this is because the node does not allow the provider's address. Who has shown the token hears that much.
+	AddressDenied bool
+	Cause         string
 }
 
 func (r *Refusal) Error() string { return r.Cause }

@@ -41,6 +41,7 @@ type Config struct {
 // A Verifier reads the tokens of identity providers, and sessions. Many goroutines can use it at a time.
 type Verifier struct {
 	client    *http.Client
+	allowed   networks // Config.PrivateIssuers
 	aead      cipher.AEAD
 	secondary []cipher.AEAD // these only open
 	now       func() time.Time
@@ -58,7 +59,7 @@ type Verifier struct {
 // New returns a Verifier. It fetches nothing until a token needs it.
 func New(cfg Config) *Verifier {
 	v := &Verifier{
-		client: newClient(cfg), aead: newAEAD(cfg.SessionKey), now: time.Now, seed: maphash.MakeSeed(),
+		client: newClient(cfg), allowed: cfg.PrivateIssuers, aead: newAEAD(cfg.SessionKey), now: time.Now, seed: maphash.MakeSeed(),
 		known: newCache[uint64, knownToken](maxKnownBytes), issuers: newCache[string, *issuer](maxIssuerBytes),
 	}
 	for _, key := range cfg.SecondarySessionKeys {

@@ -279,6 +279,9 @@ var (
 var (
 	ProviderUnreachable = reason.New(codes.Unavailable, "PROVIDER_UNREACHABLE",
 		"cannot verify the token because its identity provider's signing keys cannot be fetched; retry")
+	ProviderAddressDenied = reason.New(codes.Unavailable, "PROVIDER_UNREACHABLE",
+		"cannot verify the token because its identity provider has a private address or uses plain HTTP: "+
+			"an operator can allow that with --private-issuers")
 	GroupsUnknown = reason.New(codes.FailedPrecondition, "GROUPS_UNKNOWN",
 		"the result depends on the groups of %q, but the token omits them: "+
 			"configure the identity provider to send fewer groups, or provision them with SCIM", "principal")
@@ -288,6 +291,7 @@ var (
 		"several identity providers match: specify the provider's name and your organisation's ID")
 	IssuerWrong = reason.New(codes.InvalidArgument, "INVALID_PROVIDER",
 		"invalid issuer %q: expected the URL in the iss claim of its tokens, such as https://login.example.com", "value")
+	IssuerDenied = reason.New(codes.InvalidArgument, "INVALID_PROVIDER", "the node would not connect to issuer %q: %s", "value", "cause")
 	IssuerPublic = reason.New(codes.InvalidArgument, "INVALID_PROVIDER",
 		"anybody can get a token from %q: require a claim that only your users have, such as hd=example.com for Google. "+
 			"To admit every account, require the claim iss with this issuer as its value", "value")

@@ -84,6 +84,9 @@ func (p *People) reject(ctx context.Context, err error) error {
 		provider = *rejection.Provider
 	}
 	p.log(ctx, provider.Organisation, "token rejected", "provider", provider.Name, "cause", rejection.Cause)
+	if rejection.AddressDenied {
+		return problem.ProviderAddressDenied.With()
+	}
 	if rejection.Unreachable {
 		return problem.ProviderUnreachable.With()
 	}

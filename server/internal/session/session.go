@@ -47,13 +47,14 @@ type Config struct {
 type problem string
 
 const (
-	noProvider  problem = "NO_PROVIDER" // it is gone, or has another issuer or client, or none for the console
-	unreachable problem = "UNREACHABLE" // the provider does not answer, or the node is too busy to ask
-	interrupted problem = "INTERRUPTED" // the browser came back late, or to a sign-in that it had not begun
-	refused     problem = "REFUSED"     // the provider said no
-	badToken    problem = "BAD_TOKEN"   // the provider said yes, with a token that is not taken
-	noRenewal   problem = "NO_RENEWAL"  // the provider gives no refresh token, or no new ID token for it
-	tooOld      problem = "TOO_OLD"     // maxAge has passed
+	noProvider    problem = "NO_PROVIDER"    // it is gone, or has another issuer or client, or none for the console
+	unreachable   problem = "UNREACHABLE"    // the provider does not answer, or the node is too busy to ask
+	addressDenied problem = "ADDRESS_DENIED" // the node does not allow the provider's address
+	interrupted   problem = "INTERRUPTED"    // the browser came back late, or to a sign-in that it had not begun
+	refused       problem = "REFUSED"        // the provider said no
+	badToken      problem = "BAD_TOKEN"      // the provider said yes, with a token that is not taken
+	noRenewal     problem = "NO_RENEWAL"     // the provider gives no refresh token, or no new ID token for it
+	tooOld        problem = "TOO_OLD"        // maxAge has passed
 )
 
 type handler struct {

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/signin"
 )
 
 const (
@@ -73,7 +74,7 @@ func (h *handler) start(w http.ResponseWriter, r *http.Request, at site) {
 	config, endpoints, err := h.configOf(ctx, p)
 	if err != nil {
 		h.warn(p, "cannot start a sign-in", err.Error())
-		answer(w, startAnswer{Problem: unreachable})
+		answer(w, startAnswer{Problem: unreached(err)})
 		return
 	}
 	a := attempt{
@@ -84,6 +85,14 @@ func (h *handler) start(w http.ResponseWriter, r *http.Request, at site) {
 	at.write(w, attemptCookie, h.seal(attemptCookie, a))
 	options := append(endpoints.OfflineOptions(p.Issuer, config.Scopes), oauth2.S256ChallengeOption(a.Verifier), oauth2.SetAuthURLParam("nonce", a.Nonce))
 	answer(w, startAnswer{URL: config.AuthCodeURL(a.State, options...)})
+}
+
+// unreached returns the problem of a sign-in that could not read the provider's endpoints.
+func unreached(err error) problem {
+	if signin.IsAddressDenied(err) {
+		return addressDenied
+	}
+	return unreachable
 }
 
 // callback ends a sign-in, and sends the browser back to the console. The fragment of that address says what went wrong.
@@ -145,11 +154,13 @@ func (h *handler) redeem(a attempt, query url.Values) (cookies, problem) {
 	defer done()
 	config, _, err := h.configOf(ctx, p)
 	if err != nil {
-		return fail(unreachable, err.Error())
+		return fail(unreached(err), err.Error())
 	}
 	config.RedirectURL = a.Site.redirectURI()
 	tokens, err := config.Exchange(ctx, code, oauth2.VerifierOption(a.Verifier))
-	if err != nil {
+	if signin.IsAddressDenied(err) {
+		return fail(addressDenied, err.Error())
+	} else if err != nil {
 		return fail(failure(err))
 	}
 	who, failed, cause := h.identify(ctx, p, idTokenOf(tokens))

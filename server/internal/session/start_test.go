@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/signin"
 	"github.com/remit-io/remit/server/signin/signintest"
 )
 
@@ -46,6 +47,19 @@ func TestSignIn(t *testing.T) {
 		if p == nil || p.Principal != "corp/anna" || len(p.Groups) != 2 || time.Until(time.UnixMilli(p.Until)) > 10*time.Minute {
 			t.Errorf("%s: the caller is %+v", site, p)
 		}
+	}
+}
+
+func TestSignInAtDeniedAddress(t *testing.T) {
+	w := newWorld(t)
+	w.start("")
+	w.node.Verifier = signin.New(signin.Config{SessionKey: [32]byte{1}})
+	t.Cleanup(w.node.Verifier.Close)
+	if to := w.send(w.comingBack("")).Header().Get("Location"); to != "../#ADDRESS_DENIED" {
+		t.Errorf("a sign-in that began at another node leads to %q", to)
+	}
+	if started := w.start(""); started != (startAnswer{Problem: addressDenied}) {
+		t.Errorf("a sign-in starts with %+v", started)
 	}
 }
 

@@ -18,8 +18,8 @@ import (
 // ConfigureProvider adds a provider, or replaces its settings.
 func (s *Service) ConfigureProvider(ctx context.Context, req *identityv1.ConfigureProviderRequest) (*identityv1.ConfigureProviderResponse, error) {
 	c, p := rpc.CallOf(ctx), cmp.Or(req.Provider, &identityv1.Provider{})
-	if u, err := url.Parse(p.Issuer); err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" || u.User != nil || u.RawQuery+u.Fragment != "" {
-		return nil, problem.IssuerWrong.With(p.Issuer)
+	if err := s.validateIssuer(c, p); err != nil {
+		return nil, err
 	}
 	key, ok := fsm.ParseID(p.ScimKeyId)
 	if !ok && p.ScimKeyId != "" {
@@ -38,6 +38,23 @@ func (s *Service) ConfigureProvider(ctx context.Context, req *identityv1.Configu
 		},
 	})
 	return &identityv1.ConfigureProviderResponse{Token: token}, err
+}
+
+// validateIssuer fails for an issuer at which nobody could sign in.
+func (s *Service) validateIssuer(c *rpc.Call, p *identityv1.Provider) error {
+	u, err := url.Parse(p.Issuer)
+	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" || u.User != nil || u.RawQuery+u.Fragment != "" {
+		return problem.IssuerWrong.With(p.Issuer)
+	}
+	// Other nodes may allow a stored issuer, so an owner must still be able to restrict its provider.
+	stored, exists := c.State.FindProvider(c.Caller.Organisation.ID, p.Name)
+	if s.people.Verifier == nil || exists && stored.Issuer == p.Issuer {
+		return nil
+	}
+	if err := s.people.Verifier.CheckIssuer(u); err != nil {
+		return problem.IssuerDenied.With(p.Issuer, err.Error())
+	}
+	return nil
 }
 
 // ListProviders returns all providers of the caller's organisation.

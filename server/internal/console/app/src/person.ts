@@ -18,6 +18,8 @@ const problems = new Map(
   Object.entries({
     NO_PROVIDER: 'The identity provider was deleted or changed, or has no client for the console.',
     UNREACHABLE: 'Your identity provider is not responding.',
+    ADDRESS_DENIED:
+      'Your identity provider has a private address or uses plain HTTP. An operator can allow that with --private-issuers on every node.',
     INTERRUPTED: 'The sign-in timed out or was started in another browser. Make sure that cookies are enabled.',
     REFUSED: `Your identity provider rejected the request. ${seeLog}`,
     BAD_TOKEN: `remit rejected the token from your identity provider. ${seeLog}`,
