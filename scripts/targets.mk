@@ -224,8 +224,9 @@ test-helm: ## test the chart with Helm 3 and 4 against a real Kubernetes control
 test-kubernetes: ## run the chart with real nodes on that control plane (also needs root; KUBERNETES="-only upgrade -v")
 	scripts/tests/kubernetes/with-programs $(GO) run ./scripts/tests/kubernetes $(KUBERNETES)
 
-test-sign-in: bin/idp ## test SSO and SCIM provisioning with a real identity provider
+test-sign-in: build bin/idp $(CONSOLE)/node_modules/.installed ## test SSO, the console's sessions and SCIM with a real identity provider (needs Node.js and Chromium)
 	REMIT_TEST_IDP=$(CURDIR)/bin/idp $(GO) test -count=1 -timeout 5m -run TestSignIn ./scripts/tests/e2e
+	cd $(CONSOLE) && npm test -- session.spec --output test-results/sign-in
 
 bin/idp: $(wildcard scripts/tools/idp/*)
 	$(GO) -C scripts/tools/idp build -o $(CURDIR)/$@ .

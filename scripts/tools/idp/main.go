@@ -27,6 +27,10 @@
 // This adds a user, or replaces all of one. A disabled user can neither sign in nor refresh a token.
 //
 //	curl -X PUT ISSUER/control/users/anna -d '{"groups": ["security"], "disabled": false}'
+//
+// This returns how many refresh tokens a user was issued, and how many of them still work, as in {"issued": 3, "valid": 1}.
+//
+//	curl ISSUER/control/users/anna/refresh-tokens
 package main
 
 import (
@@ -59,9 +63,12 @@ func main() {
 	users := newUsers()
 	warnings := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 
+	store := newStore(users, redirects, *lifetime)
+
 	mux := http.NewServeMux()
-	mux.Handle("/", exampleop.SetupServer(issuer, newStore(users, redirects, *lifetime), warnings, false))
+	mux.Handle("/", exampleop.SetupServer(issuer, store, warnings, false))
 	mux.HandleFunc("PUT /control/users/{name}", users.put)
+	mux.HandleFunc("GET /control/users/{name}/refresh-tokens", store.countRefreshTokens)
 	fmt.Println(issuer)
 	fmt.Fprintln(os.Stderr, http.Serve(listener, mux))
 	os.Exit(1)

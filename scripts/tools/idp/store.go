@@ -2,7 +2,10 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"net/http"
+	"sync"
 	"time"
 
 	"github.com/zitadel/oidc/v3/example/server/storage"
@@ -15,6 +18,9 @@ type store struct {
 	*storage.Storage
 	users   *users
 	clients map[string]client
+
+	mu     sync.Mutex
+	issued map[string][]string // refresh tokens by user
 }
 
 func newStore(users *users, redirects []string, lifetime time.Duration) *store {
@@ -22,6 +28,7 @@ func newStore(users *users, redirects []string, lifetime time.Duration) *store {
 	return &store{
 		Storage: storage.NewStorageWithClients(users, map[string]*storage.Client{"console": console, "cli": cli}),
 		users:   users,
+		issued:  map[string][]string{},
 		clients: map[string]client{
 			"console": {console, redirects, lifetime},
 			"cli":     {cli, []string{"http://{127.0.0.1,localhost}:*", "http://{127.0.0.1,localhost}:*/**"}, lifetime},
@@ -59,7 +66,26 @@ func (s *store) CreateAccessAndRefreshTokens(ctx context.Context, request op.Tok
 	if device, ok := request.(*op.DeviceAuthorizationState); ok {
 		request = &storage.AuthRequest{ApplicationID: device.ClientID, UserID: device.Subject, Scopes: device.Scopes}
 	}
-	return s.Storage.CreateAccessAndRefreshTokens(ctx, request, current)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	access, refresh, expiry, err := s.Storage.CreateAccessAndRefreshTokens(ctx, request, current)
+	if err == nil {
+		s.issued[request.GetSubject()] = append(s.issued[request.GetSubject()], refresh)
+	}
+	return access, refresh, expiry, err
+}
+
+func (s *store) countRefreshTokens(w http.ResponseWriter, r *http.Request) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	issued := s.issued[r.PathValue("name")]
+	valid := 0
+	for _, token := range issued {
+		if _, err := s.Storage.TokenRequestByRefreshToken(r.Context(), token); err == nil {
+			valid++
+		}
+	}
+	_ = json.NewEncoder(w).Encode(map[string]int{"issued": len(issued), "valid": valid}) // fails if the client has gone
 }
 
 type client struct {

@@ -23,6 +23,10 @@ export async function startIdp(lifetime: string) {
       const answer = await fetch(`${issuer}/control/users/${name}`, { method: 'PUT', body: JSON.stringify(user) });
       if (!answer.ok) throw new Error(await answer.text());
     },
+    /** refreshTokens returns how many the provider has issued to a user, and how many of them it still accepts. */
+    async refreshTokens(name: string): Promise<{ issued: number; valid: number }> {
+      return (await fetch(`${issuer}/control/users/${name}/refresh-tokens`)).json();
+    },
     /** idToken signs a user in as a program does. */
     async idToken(name: string): Promise<string> {
       const client = { client_id: 'console', redirect_uri: 'http://localhost:1/console/session/callback' };

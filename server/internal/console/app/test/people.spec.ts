@@ -1,39 +1,15 @@
-// People sign in at a real provider. The console is at localhost and the provider at 127.0.0.1: to a browser, these are two sites.
+// People sign in at a real provider.
 import { randomBytes } from 'node:crypto';
 import { createServer, request, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Page } from '@playwright/test';
 import { expectAccessible } from './accessible';
-import { allowError, expect, open, signIn, test as base } from './fixtures';
-import { logIn, startIdp, type Idp } from './idp';
-import { project, rootKey, sample, startNodes, type Node } from './node';
+import { allowError, expect, open, signIn } from './fixtures';
+import { logIn } from './idp';
+import { project, rootKey } from './node';
+import { configure, letAdminister, providers, signInAs, test as base } from './world';
 
-interface World {
-  nodes: Node[];
-  node: Node;
-  idp: Idp;
-  url: string;
-}
-
-// Each test has its own cluster: a provider changes the first page for all.
-const test = base.extend<{
-  world: (size: number, lifetime: string) => Promise<World>;
-  serve: (answer: RequestListener) => Promise<string>;
-}>({
-  world: async ({}, use) => {
-    const ends: (() => unknown)[] = [];
-    await use(async (size, lifetime) => {
-      allowError(/status of 404/); // the provider has no icon
-      const idp = await startIdp(lifetime);
-      ends.push(idp.end);
-      const key = size > 1 ? ['--gossip-key', randomBytes(32).toString('base64')] : [];
-      const { nodes, end } = await startNodes(size, ['--private-issuers', '127.0.0.1', ...key]);
-      ends.push(end);
-      await sample(nodes[0]!);
-      return { nodes, node: nodes[0]!, idp, url: nodes[0]!.url.replace('127.0.0.1', 'localhost') };
-    });
-    await Promise.all(ends.map((end) => end()));
-  },
+const test = base.extend<{ serve: (answer: RequestListener) => Promise<string> }>({
   serve: async ({}, use) => {
     const server = createServer();
     await use(async (answer) => {
@@ -44,36 +20,6 @@ const test = base.extend<{
     server.close();
   },
 });
-
-const providers = '/identity-service/v1/providers';
-
-const configure = ({ node, idp }: World, more = {}) =>
-  node.call('PUT', providers, {
-    provider: {
-      name: 'corp',
-      issuer: idp.issuer,
-      client_id: 'console',
-      client_secret: 'console-secret',
-      groups_claim: 'groups',
-      ...more,
-    },
-  });
-
-async function letAdminister({ node }: World, principal: string, role: string, below = '') {
-  const { organisation } = await node.call('GET', '/organisation-service/v1/whoami');
-  await node.call('POST', '/permissions-service/v1/permissions/assign', {
-    project_name: 'remit',
-    user_id: principal,
-    resource_uri: `/organisation/${organisation.id}${below}`,
-    roles: [role],
-  });
-}
-
-async function signInAs(page: Page, url: string, name: string, view = '') {
-  await page.goto(`${url}/console/${view}`);
-  await page.getByRole('button', { name: 'Continue with corp' }).click();
-  await logIn(page, name);
-}
 
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
 
@@ -323,4 +269,17 @@ test('a sign-in that fails says so, and rights on one project lead there', async
   await letAdminister(here, 'corp/anna', 'viewer', `/project/${project}`);
   await signInAs(page, here.url, 'anna');
   await expect(page.getByText(`Project ${project}`, { exact: true })).toBeVisible();
+});
+
+test('a provider at an address that the node does not allow is named as that', async ({ world, page }) => {
+  const here = await world(1, '1h', '127.0.0.2');
+  await expect(configure(here)).rejects.toThrow(
+    /INVALID_PROVIDER.*--private-issuers|--private-issuers.*INVALID_PROVIDER/s,
+  );
+
+  // The address of a name is known only when the node connects.
+  await configure(here, { issuer: here.idp.issuer.replace('127.0.0.1', 'localhost') });
+  await page.goto(`${here.url}/console/`);
+  await button(page, 'Continue with corp').click();
+  await expect(page.getByRole('alert')).toContainText('An operator can allow that with --private-issuers');
 });
