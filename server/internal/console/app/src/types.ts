@@ -196,6 +196,12 @@ export function bind(schema: Schema, uri: string, given: { row?: string; request
   return { type, row, request, parents, values: Object.fromEntries(values) as Sent['values'] };
 }
 
+/** hasValues says whether somebody gave a value that conditions can test. A NULL counts, although no request has it. */
+export function hasValues({ type, row, request }: Bound): boolean {
+  const isGiven = (name: string) => row.has(name) && !type!.columns.some((one) => one.name === name && one.isInPath);
+  return request.size > 0 || [...(type?.rowValues.values() ?? [])].some((part) => isGiven(part.column));
+}
+
 /**
  * missingIn returns the columns and request values on which a response still depends. The API also reports those as omitted
  * that are known to be NULL. What the console knows no template for keeps the name that the API gave it.

@@ -5,6 +5,7 @@ import { groupPath, segment, type Api, type Motive, type Values } from '../api';
 import type { GrantDescriptions, GrantName, Holder, Named, Source } from '../messages';
 import { everyone } from '../everyone';
 import { listOf, useRead } from '../reading';
+import { useReserved } from '../rules';
 import { isInReach, scopeIn } from '../scopes';
 import { useSession } from '../session';
 import { day, inText, number } from '../words';
@@ -53,6 +54,12 @@ type Description = GrantDescriptions['grants'][number];
 
 export interface Described {
   of(grant: GrantName): Description | undefined;
+  /** isHidden says whether a grant or a group is outside of the caller's tenants. */
+  isHidden(grant: GrantName): boolean;
+  /** Whether a request for descriptions failed. */
+  hasFailed: boolean;
+  /** Whether the node tells the caller anything about the use of grants. */
+  tellsUse: boolean;
   /** Whether everything is described that can be. */
   isDone: boolean;
   /** A grant without an event is older than this. */
@@ -69,16 +76,24 @@ const manyNames = 500;
 
 /** useDescriptions describes grants as they appear in a list. */
 export function useDescriptions(holders: Holder[]): Described {
-  const { api, project, changes } = useSession();
+  const { api, project, tenants, changes } = useSession();
   const known = useRef(new Map<string, Description>());
-  const [about, setAbout] = useState({ isDone: false, searchedSince: null as string | null, isUseKnown: false });
+  const [about, setAbout] = useState({
+    isDone: false,
+    hasFailed: false,
+    tellsUse: tenants.length === 0,
+    searchedSince: null as string | null,
+    isUseKnown: false,
+  });
+  // The node rejects a whole batch that has one of these.
+  const isHidden = (grant: GrantName) => !isInReach(tenants, grant.group ? scopeIn(grant.group) : grant.resource_uri);
   useEffect(() => known.current.clear(), [changes, project]);
   useEffect(() => {
     const abort = new AbortController();
     const names = new Map<string, GrantName>();
     for (const holder of holders) {
       for (const grant of holder.sources.flatMap((source) => pathOf(holder.principal_id, source))) {
-        if (!known.current.has(keyOf(grant))) names.set(keyOf(grant), grant);
+        if (!known.current.has(keyOf(grant)) && !isHidden(grant)) names.set(keyOf(grant), grant);
       }
     }
     if (names.size > 0) setAbout((old) => ({ ...old, isDone: false }));
@@ -94,18 +109,24 @@ export function useDescriptions(holders: Holder[]): Described {
         answer.grants.forEach((description, j) => known.current.set(keyOf(grants[j]!), description));
         setAbout({
           isDone: false,
+          hasFailed: false,
+          tellsUse: !!answer.watched_since || [...known.current.values()].some((one) => one.last_needed),
           searchedSince: answer.searched_since,
           isUseKnown: !!answer.watched_since && answer.missing_nodes.length === 0,
         });
       }
     };
     // A list is of use without its descriptions.
-    read()
-      .catch(() => undefined)
-      .then(() => abort.signal.aborted || setAbout((old) => ({ ...old, isDone: true })));
+    const finish = (hasFailed: boolean) => {
+      if (!abort.signal.aborted) setAbout((old) => ({ ...old, isDone: true, hasFailed }));
+    };
+    read().then(
+      () => finish(false),
+      () => finish(true),
+    );
     return () => abort.abort();
   }, [holders, changes, project]);
-  return { of: (grant) => known.current.get(keyOf(grant)), ...about };
+  return { of: (grant) => known.current.get(keyOf(grant)), isHidden, ...about };
 }
 
 /** newestOf returns the event that completed a path. */
@@ -202,7 +223,9 @@ function Since({ path, described }: { path: GrantName[]; described: Described })
         </small>
       </>
     );
+  if (path.some(described.isHidden)) return <span class="muted">Outside your resources</span>;
   if (!described.isDone) return <span class="muted">…</span>;
+  if (described.hasFailed) return <span class="muted">Failed to load</span>;
   return (
     <span class="muted">
       {described.searchedSince ? `Before ${day(described.searchedSince.slice(0, 10))} UTC` : 'Unknown'}
@@ -213,7 +236,8 @@ function Since({ path, described }: { path: GrantName[]; described: Described })
 /** lastUseOf returns the last day (UTC) on which a check used the grant at the end of a path, or else why there is none. */
 export function lastUseOf(path: GrantName[], described: Described): { date?: string; note?: string } {
   const description = described.of(path.at(-1)!);
-  if (!description) return { note: described.isDone ? 'Unknown' : '…' };
+  if (!described.tellsUse) return { note: 'Not available' };
+  if (!description) return { note: described.isDone ? 'Failed to load' : '…' };
   if (!description.last_needed) return { note: described.isUseKnown ? 'No recorded use' : 'Unknown' };
   // Usage is tracked by grant, so a group's grant does not tell which member used it.
   return { date: description.last_needed, note: path.length > 1 ? 'by a group member' : undefined };
@@ -230,8 +254,13 @@ function LastUsed({ path, described }: { path: GrantName[]; described: Described
   );
 }
 
-/** The heads of the cells that follow. */
-export const sourceHeads = ['Access', 'Source', 'Granted', 'Last used'];
+/** sourceHeads returns the heads of the cells that follow. */
+export const sourceHeads = (described: Described) => [
+  'Access',
+  'Source',
+  'Granted',
+  ...(described.tellsUse ? ['Last used'] : []),
+];
 
 /** SourceCells are the cells about one way in which somebody has access to a resource. */
 export function SourceCells({
@@ -263,9 +292,11 @@ export function SourceCells({
       <td data-label="Granted">
         <Since path={path} described={described} />
       </td>
-      <td data-label="Last used">
-        <LastUsed path={path} described={described} />
-      </td>
+      {described.tellsUse && (
+        <td data-label="Last used">
+          <LastUsed path={path} described={described} />
+        </td>
+      )}
     </>
   );
 }
@@ -339,19 +370,29 @@ function Exceptions({ holder: { exceptions = [], more_exceptions: isCut } }: { h
   );
 }
 
+/** useBeyondTenant returns a test for the grants that a tenant cannot revoke: those outside of it, and those of reserved permissions. */
+export function useBeyondTenant() {
+  const { tenants } = useSession();
+  const reserved = useReserved(tenants.length > 0);
+  return (grant: Granted) =>
+    !isInReach(tenants, grant.resource_uri) || grant.permissions.some(({ name }) => reserved.includes(name));
+}
+
 /** AccessTable lists holders, with a row for each source. */
 export function AccessTable({ holders, of, caption, uri, isOnlyRequired }: AccessTableProps) {
   const { can } = useSession();
   const described = useDescriptions(holders);
+  const isBeyondTenant = useBeyondTenant();
+  const heads = sourceHeads(described);
   const [revoked, setRevoked] = useState<{ principal: string; source: Source }>();
   const mayRevoke = can('principal.assignment.delete');
   const isRevocable = (principal: string, source: Source) =>
-    throughOf(principal, source).length === 0 && !endsWithRow(principal, source, described);
+    throughOf(principal, source).length === 0 && !endsWithRow(principal, source, described) && !isBeyondTenant(source);
   return (
     <>
       <table class="access">
         <caption class="hidden">{caption}</caption>
-        <TableHead heads={[of === 'principals' ? 'Principal' : 'Resource', ...sourceHeads]} hasActions={mayRevoke} />
+        <TableHead heads={[of === 'principals' ? 'Principal' : 'Resource', ...heads]} hasActions={mayRevoke} />
         {merged(holders).map((holder) => (
           <tbody key={`${holder.principal_id}\n${holder.resource_uri}`}>
             {[...holder.rows].map((source, i) => (
@@ -379,7 +420,7 @@ export function AccessTable({ holders, of, caption, uri, isOnlyRequired }: Acces
                     described={described}
                   />
                 ) : (
-                  <td colSpan={sourceHeads.length} class="muted">
+                  <td colSpan={heads.length} class="muted">
                     Inherited through a link. The grant is redacted.
                   </td>
                 )}

@@ -85,8 +85,8 @@ export function useHolders(key: string, path: string, values: Values, sent?: Sen
   const pages = usePages<Holder>(key, async (cursor, signal) => {
     const asked = {
       limit: 50,
-      ...values,
       include_conditional: path === 'holders',
+      ...values,
       cursor,
     };
     const page = await readPage(api, path, asked, signal, sent);

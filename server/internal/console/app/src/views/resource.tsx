@@ -30,11 +30,11 @@ import { Empty, Failure, Paged } from '../parts/states';
 import { StopDialog, Stops } from '../parts/stops';
 import type { Event } from '../messages';
 import { listOf, some, useDebounced, usePages, useRead } from '../reading';
-import { isLinkable, useResource } from '../resources';
+import { isLinkable, useResource, withoutSlash } from '../resources';
 import { stopsOf, withoutBelow } from '../rules';
 import { isInReach } from '../scopes';
 import { useAddress, useSession } from '../session';
-import { bind, inheritingFromOutside, missingIn } from '../types';
+import { bind, hasValues, inheritingFromOutside, missingIn } from '../types';
 import { inText, lastSegment } from '../words';
 import { CloseResource, OpenResource } from './closing';
 import { RemoveFromResource } from './leaving';
@@ -44,7 +44,8 @@ import { SetDisplayName } from './naming';
 
 export function ResourceView() {
   const { tenants } = useSession();
-  const uri = useAddress().query.uri || (tenants.length === 1 ? tenants[0]! : '/');
+  const { query } = useAddress();
+  const uri = withoutSlash(query.uri ?? '') || (tenants.length === 1 ? tenants[0]! : '/');
   if (isInReach(tenants, uri)) return <OneResource uri={uri} />;
   return (
     <>
@@ -77,24 +78,27 @@ function OneResource({ uri }: { uri: string }) {
   const permission = useDebounced(query.permission ?? '');
   const below = query.below === 'true';
   const asGranted = query.groups === 'true';
+  const schema = useSchema();
+  const carried = { row: query.row, request: query.request };
+  const bound = bind(schema, uri, carried);
+  // Child resources have rows of their own, so this one's values must not hide their conditional grants.
+  const sent = { parents: bound.parents, values: below ? {} : bound.values };
+  // With values, the node evaluates the conditions. Asked for conditional access too, it would add those who fail them.
+  const listsConditions = below || !hasValues(bound);
   const asked = {
     project_name: project,
     resource_uri: uri,
     permission,
     include_below: below,
     expand_groups: !asGranted,
+    include_conditional: listsConditions,
   };
-  const schema = useSchema();
-  const carried = { row: query.row, request: query.request };
-  const bound = bind(schema, uri, carried);
-  // Child resources have rows of their own, so this one's values must not hide their conditional grants.
-  const sent = { parents: bound.parents, values: below ? {} : bound.values };
   const holders = useHolders(JSON.stringify([asked, sent]), 'holders', asked, sent);
   const { closed, isRedacted, partial, omitted, type_error: mismatch } = holders;
   const missing = missingIn(bound, omitted);
   const dependsOn = schema.isRead && holders.pages.data && missingText(omitted?.type, missing);
-  const isIncomplete = missing.columns.length > 0;
-  // Request values add nobody to the list: those who need them are there with their conditions.
+  const isIncomplete = missing.columns.length > 0 || (!listsConditions && missing.requestValues.length > 0);
+  // Otherwise request values add nobody to the list: those who need them are there with their conditions.
   const isConditional = holders.pages.data?.some(({ sources }) =>
     sources.some((source) => [...source.roles, ...source.permissions].some((one) => one.conditions?.length)),
   );

@@ -368,7 +368,7 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
       )}
       <table class="access review">
         <caption class="hidden">Access to review</caption>
-        <TableHead heads={['Principal', ...sourceHeads, 'Decision']} />
+        <TableHead heads={['Principal', ...sourceHeads(described), 'Decision']} />
         <Among list={holders}>
           <tbody>
             {accesses.map((access) => {
