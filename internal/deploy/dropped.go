@@ -6,6 +6,7 @@ import (
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/internal/policy"
+	"github.com/remit-io/remit/internal/relay"
 )
 
 // A role or permission that the policy drops normally stays until the mapping has replaced its grants. But the new records would pass on
@@ -85,9 +86,14 @@ func (p *Plan) omitDropped() {
 	preview := p.mapping.preview
 	isDropped := droppedDefinitions(p.policy)
 	isGone := func(r planner.Record) bool { return isDropped[r] && !p.mapping.target.Mapping().Owns(r) }
-	preview.Differences = slices.DeleteFunc(preview.Differences, func(d *planner.Difference) bool {
-		return d.Kind == planner.Grant && !d.Restricts() && isGone(grantedBy(d.Record))
-	})
+	rejected := relay.Rejections{}
+	for _, d := range preview.Differences {
+		if d.Kind == planner.Grant && !d.Restricts() && isGone(grantedBy(d.Record)) {
+			rejected[d] = "the policy drops " + d.Granted()
+		}
+	}
+	preview.NoteRejected(rejected)
+	preview.Differences = slices.DeleteFunc(preview.Differences, rejected.Has)
 	for _, d := range preview.Differences {
 		if d.Kind != planner.Role || d.Definition == nil {
 			continue

@@ -11,6 +11,7 @@ import (
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/internal/policy"
+	"github.com/remit-io/remit/internal/relay"
 	"github.com/remit-io/remit/internal/relay/delivery"
 	"github.com/remit-io/remit/internal/relay/fencing"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -28,7 +29,7 @@ func (d *Deployer) tryChanges(ctx context.Context, p *Plan, purpose Purpose) err
 	}
 	if p.effect == nil {
 		if err != nil {
-			p.effectNote = fmt.Sprintf("the effect on access omits the mapping's records, because a node rejects one: %v", err)
+			p.effectNote = fmt.Sprintf("the effect on access omits the mapping's records, because their dry run has failed: %v", err)
 		}
 		p.effect, err = d.try(ctx, dryRun{changes: p.policy.Changes(), isPartial: len(p.mapped()) > 0, asMapping: p.writerOfPolicy()})
 	}
@@ -36,7 +37,8 @@ func (d *Deployer) tryChanges(ctx context.Context, p *Plan, purpose Purpose) err
 		api.MarkUntried(p.effect, false)
 	}
 	if err == nil && p.narrowing != nil {
-		if _, err = d.try(ctx, dryRun{changes: p.narrowing.Changes(), asMapping: p.writerOfPolicy()}); err != nil && !isInconclusive(err, purpose) {
+		_, err = d.try(ctx, dryRun{changes: p.narrowing.Changes(), asMapping: p.writerOfPolicy(), isOnlyValidation: true})
+		if err != nil && !isInconclusive(err, purpose) {
 			return fmt.Errorf("the old and the new policy cannot both hold while the mapping changes, so deploy one of the files at a time: %w", err)
 		}
 	}
@@ -59,6 +61,8 @@ type dryRun struct {
 	isPartial bool
 	// asMapping is set if they can include a mapping's records.
 	asMapping *string
+	// isOnlyValidation means that nobody reads its effect.
+	isOnlyValidation bool
 }
 
 // writerOfPolicy returns the mapping's name if the policy may change records that its relay has yet to give up.
@@ -81,10 +85,12 @@ func (d *Deployer) try(ctx context.Context, run dryRun) (*changesv1.Effect, erro
 	for !api.InOneCall(changes[:n]) || !policy.FitsOneCall(changes[:n]) {
 		n /= 2
 	}
-	request := &changesv1.ApplyRequest{
-		ProjectName: d.project().Name, Changes: changes[:n], DryRun: true, AsMapping: run.asMapping, Pagination: d.Connection.DifferencePage(),
+	request := &changesv1.ApplyRequest{ProjectName: d.project().Name, Changes: changes[:n], DryRun: true, AsMapping: run.asMapping}
+	if run.isOnlyValidation {
+		_, err := d.project().Changes().Apply(ctx, request)
+		return nil, err
 	}
-	tried, err := d.project().Changes().Apply(ctx, request)
+	tried, err := d.Connection.DryRun(ctx, d.project().Changes(), request)
 	if tried.GetEffect() != nil && (run.isPartial || n < len(changes)) {
 		api.MarkUntried(tried.Effect, false)
 	}
@@ -93,65 +99,32 @@ func (d *Deployer) try(ctx context.Context, run dryRun) (*changesv1.Effect, erro
 
 // tryBoth puts the policy between the mapping's revocations, which can name what it deletes, and its additions, which can name what it creates.
 func (d *Deployer) tryBoth(ctx context.Context, p *Plan) (*changesv1.Effect, error) {
-	isHandedOver := map[*planner.Difference]bool{}
-	for _, difference := range p.handedOver {
-		isHandedOver[difference] = true
-	}
-	all := slices.DeleteFunc(slices.Clone(p.mapped()), func(difference *planner.Difference) bool {
-		isRemovedTwice := p.policy.Removes(difference.Record) && !isHandedOver[difference]
-		return difference.Kind.IsName() || d.Files.Policy.Has(difference.Record) || isRemovedTwice
-	})
-	isPartial := len(all) > maxTried
-	if isPartial {
+	all := slices.DeleteFunc(d.sentByRelay(p), func(difference *planner.Difference) bool { return difference.Kind.IsName() })
+	total := len(all)
+	if total > maxTried {
 		all = sample(all)
 	}
-	var before, after, lifted []*planner.Difference
+	isPartial := len(all) < total
+	var before, after, lifted, deleted []*planner.Difference
 	for _, difference := range all {
 		switch {
 		case difference.Kind.IsRestriction() && !difference.Restricts():
 			lifted = append(lifted, difference)
-		case difference.Restricts() && !difference.Kind.IsRestriction() && difference.Kind != planner.Role && difference.Kind != planner.Group:
+		case isDefinition(difference.Kind) && difference.Action == planner.Remove: // other records can name it until then
+			deleted = append(deleted, difference)
+		case difference.Restricts() && !difference.Kind.IsRestriction() && !isDefinition(difference.Kind):
 			before = append(before, difference)
 		default:
 			after = append(after, difference)
 		}
 	}
-	slices.SortStableFunc(after, func(a, b *planner.Difference) int { return rank(a) - rank(b) })
-	changes := slices.Concat(changesOf(before), p.policy.Changes(), changesOf(after))
+	changes := slices.Concat(changesOf(before), p.policy.Changes(), changesOf(relay.DefinitionsFirst(after)), changesOf(deleted))
 	name := p.mapping.name()
 	effect, err := d.try(ctx, dryRun{changes: slices.Concat(liftsOf(name, lifted), changes), isPartial: isPartial, asMapping: &name})
 	if err == nil || len(lifted) == 0 {
 		return effect, err
 	}
 	return d.try(ctx, dryRun{changes: changes, isPartial: true, asMapping: &name}) // a row may have lifted one meanwhile
-}
-
-// sample keeps the definitions, which other records need, and all records of the first principals and resources. A replacement then does
-// not look like a loss.
-func sample(all []*planner.Difference) []*planner.Difference {
-	slices.SortStableFunc(all, func(a, b *planner.Difference) int { return a.Compare(b.Record) })
-	var definitions, others []*planner.Difference
-	for _, d := range all {
-		switch {
-		case isDefinition(d.Kind):
-			definitions = append(definitions, d)
-		case len(others) < maxTried || d.List() == others[len(others)-1].List():
-			others = append(others, d)
-		}
-	}
-	return slices.Concat(definitions, others)
-}
-
-// rank puts new roles and groups before the records that name them, and deleted ones after those.
-func rank(d *planner.Difference) int {
-	switch {
-	case !isDefinition(d.Kind):
-		return 1
-	case d.Action == planner.Remove:
-		return 2
-	default:
-		return 0
-	}
 }
 
 func changesOf(differences []*planner.Difference) []*changesv1.Change {

@@ -380,10 +380,5 @@ func (p *mappingPlan) disruptions() (all []string) {
 		}
 		all = append(all, "in "+where+", too many records change to replace them at once, so access that they replace pauses briefly")
 	}
-	for _, row := range p.preview.BadRows {
-		if row.Holds {
-			return append(all, "requests fail for those whom a bad row should restrict, such as "+cli.Printable(row.String()))
-		}
-	}
 	return all
 }

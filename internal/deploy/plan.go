@@ -12,6 +12,7 @@ import (
 	"github.com/remit-io/remit/internal/mapping"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/internal/policy"
+	"github.com/remit-io/remit/internal/relay"
 	"github.com/remit-io/remit/internal/relay/dburl"
 	"github.com/remit-io/remit/internal/relay/remote"
 	"github.com/remit-io/remit/internal/relay/store"
@@ -74,6 +75,8 @@ type Plan struct {
 	revivedRoles []string
 	// handedOver are the records that the policy removes, and that the mapping then adds.
 	handedOver []*planner.Difference
+	// rejected are the mapped records that a relay will skip.
+	rejected relay.Rejections
 	// effect is nil if the node cannot tell. effectNote then says why.
 	effect     *changesv1.Effect
 	effectNote string
@@ -116,7 +119,7 @@ func (p *Plan) Disruptions() []string {
 	if p.mapping == nil {
 		return nil
 	}
-	return p.mapping.disruptions()
+	return append(p.mapping.disruptions(), p.heldByBadRows()...)
 }
 
 // MayTakeAccess reports whether anybody may lose some.
@@ -186,6 +189,7 @@ func (d *Deployer) addConsequences(ctx context.Context, p *Plan, purpose Purpose
 			return err
 		}
 	}
+	d.findRejected(ctx, p)
 	return d.tryChanges(ctx, p, purpose)
 }
 

@@ -11,10 +11,17 @@ import (
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/mapping"
 	"github.com/remit-io/remit/internal/planner"
+	"github.com/remit-io/remit/internal/planner/plantext"
+	"github.com/remit-io/remit/internal/relay"
+	"github.com/remit-io/remit/internal/relay/store"
 )
 
-// maxListed is how many lines of a list people see.
-const maxListed = 20
+const (
+	// maxListed is how many lines of a list people see.
+	maxListed = 20
+	// maxBadRows is how many the JSON has.
+	maxBadRows = 100
+)
 
 // A Report is a plan as it is shown.
 type Report struct {
@@ -39,11 +46,12 @@ type Report struct {
 	IsDeployed bool     `json:"deployed"`
 
 	effectLines []string
-	badRows     int
+	badRows     []store.BadRow
+	details     bool
 }
 
-// Report has no nil lists, so that its JSON has none either.
-func (p *Plan) Report() *Report {
+// Report has no nil lists, so that its JSON has none either. With details, it summarizes nothing.
+func (p *Plan) Report(details bool) *Report {
 	list := func(lists ...[]string) []string { return append([]string{}, slices.Concat(lists...)...) }
 	r := &Report{
 		Project:      p.project,
@@ -51,7 +59,7 @@ func (p *Plan) Report() *Report {
 		HandAdded:    list(p.HandAdded()),
 		Policy:       list(p.policy.Lines()),
 		Mapping:      list(),
-		Records:      p.mapped(),
+		Records:      p.accepted(),
 		BadRows:      list(),
 		CodeFirst:    list(p.policy.CodeFirst(p.mapped())),
 		Disruptions:  list(p.Disruptions(), p.gap()),
@@ -60,10 +68,17 @@ func (p *Plan) Report() *Report {
 		Others:       list(p.others),
 		Warnings:     list(),
 		Outdated:     list(),
+		badRows:      p.badRows(),
+		details:      details,
+	}
+	for _, row := range r.badRows {
+		if details || len(r.BadRows) < maxBadRows {
+			r.BadRows = append(r.BadRows, cli.Printable(row.String()))
+		}
 	}
 	if p.effect != nil {
 		r.Effect, _ = protojson.MarshalOptions{UseProtoNames: true}.Marshal(p.effect) // it has come as a valid message
-		r.effectLines = api.EffectLines(p.effect)
+		r.effectLines = api.EffectLines(p.effect, details)
 	}
 	if p.mapping != nil {
 		r.Mapping = list(p.mapping.lines())
@@ -101,10 +116,6 @@ func (r *Report) addPreview(p *mappingPlan) {
 	if p.preview == nil {
 		return
 	}
-	r.badRows = p.preview.Bad
-	for _, row := range p.preview.BadRows {
-		r.BadRows = append(r.BadRows, cli.Printable(row.String()))
-	}
 	for _, record := range p.preview.Adopted {
 		r.Adopted = append(r.Adopted, describe(record))
 	}
@@ -117,51 +128,24 @@ func (r *Report) addPreview(p *mappingPlan) {
 
 // Lines returns it for people, without the warnings.
 func (r *Report) Lines() (all []string) {
-	section := func(title string, lines []string, total int) {
-		if total == 0 {
-			return
+	whole := func(title string, lines []string) { all = append(all, plantext.Section(title, lines)...) }
+	first := func(title string, lines []string) {
+		if more := len(lines) - maxListed; more > 0 && !r.details {
+			lines = append(lines[:maxListed:maxListed], fmt.Sprintf("… and %d more, which --details lists", more))
 		}
-		all = append(all, title)
-		for _, line := range lines {
-			all = append(all, "  "+line)
-		}
-		if total > len(lines) {
-			all = append(all, fmt.Sprintf("  and %d more", total-len(lines)))
-		}
+		whole(title, lines)
 	}
-	whole := func(title string, lines []string) { section(title, lines, len(lines)) }
-	first := func(title string, lines []string, total int) {
-		section(title, lines[:min(len(lines), maxListed)], total)
-	}
-	whole("policy:", r.Policy)
-	whole("mapping:", r.Mapping)
-	first("mapped records:", recordLines(r.Records), len(r.Records))
-	first("bad rows, which give no access:", r.BadRows, r.badRows)
-	whole("access:", r.effectLines)
-	whole("ship the application's code first, which must:", r.CodeFirst)
-	whole("during the deployment:", r.Disruptions)
-	first("deleted for good, because no rollback restores it:", r.Unrestorable, len(r.Unrestorable))
-	first("added by hand, and removed because the policy lacks it:", r.HandAdded, len(r.HandAdded))
-	first("exists already, but belongs to the files from now on, so a rollback removes it:", r.Adopted, len(r.Adopted))
-	first("kept, although the files lack it (change it by hand, or add it to them):", r.Others, len(r.Others))
-	whole("generated code that does not match the policy (remit dev or remit generate writes it):", r.Outdated)
+	whole("policy", r.Policy)
+	whole("mapping", r.Mapping)
+	whole("mapped records", r.Records.Lines(r.details))
+	whole("bad rows, and records that the relay skips", relay.BadRowLines(r.badRows, r.details))
+	whole("access", r.effectLines)
+	whole("ship the application's code first, which must", r.CodeFirst)
+	whole("during the deployment", r.Disruptions)
+	first("deleted for good, because no rollback restores it", r.Unrestorable)
+	first("added by hand, and removed because the policy lacks it", r.HandAdded)
+	first("exists already, but belongs to the files from now on, so a rollback removes it", r.Adopted)
+	first("kept, although the files lack it (change it by hand, or add it to them)", r.Others)
+	whole("generated code that does not match the policy (remit dev or remit generate writes it)", r.Outdated)
 	return all
-}
-
-func recordLines(records mapping.Differences) (lines []string) {
-	for _, d := range records[:min(len(records), maxListed)] {
-		lines = append(lines, fmt.Sprintf("%s %s %s", signOf(d.Action), d.Kind.Noun(), mapping.Describe(d)))
-	}
-	return lines
-}
-
-func signOf(action planner.Action) string {
-	switch action {
-	case planner.Add, planner.Stop, planner.Close:
-		return "+"
-	case planner.Remove, planner.Start, planner.Open:
-		return "-"
-	default:
-		return "~"
-	}
 }

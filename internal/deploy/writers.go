@@ -206,3 +206,15 @@ func (r *run) awaitTakeover(ctx context.Context) error {
 		}
 	}
 }
+
+// rank puts changed roles and groups before the records that name them, and deleted ones after those.
+func rank(d *planner.Difference) int {
+	switch {
+	case !isDefinition(d.Kind):
+		return 1
+	case d.Action == planner.Remove:
+		return 2
+	default:
+		return 0
+	}
+}

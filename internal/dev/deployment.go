@@ -203,13 +203,13 @@ func (s *session) deployer(cmd *cobra.Command, files *deploy.Files, db *store.Da
 
 // printChanges takes the end of its first line.
 func printKept(cmd *cobra.Command, p *deploy.Plan, files *deploy.Files) {
-	if kept := p.Report().Others; len(kept) > 0 {
+	if kept := p.Report(false).Others; len(kept) > 0 {
 		cmd.PrintErrf("remit: the project keeps %s that %s lacks, such as %s\n", cli.Count(len(kept), "record"), cli.Name(files.Layout.Policy), kept[0])
 	}
 }
 
 func printChanges(cmd *cobra.Command, p *deploy.Plan, ending string) {
-	report := p.Report()
+	report := p.Report(false)
 	changes := append(report.Policy, report.Mapping...)
 	cmd.PrintErrln("remit: applied " + cli.Count(len(changes), "change") + ending)
 	if len(changes) <= maxShownChanges {

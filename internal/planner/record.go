@@ -52,7 +52,16 @@ func (k Kind) String() string {
 }
 
 // Noun is the name in a sentence.
-func (k Kind) Noun() string { return strings.ReplaceAll(k.String(), "_", " ") }
+func (k Kind) Noun() string {
+	switch k {
+	case Closed:
+		return "closed resource"
+	case Stopped:
+		return "stopped principal"
+	default:
+		return strings.ReplaceAll(k.String(), "_", " ")
+	}
+}
 
 // IsName reports whether it is the display name of a resource or of a principal, which does not affect access.
 func (k Kind) IsName() bool { return k == DisplayName || k == PrincipalName }

@@ -72,13 +72,7 @@ func (p *plan) show(cmd *cobra.Command, c *api.Connection, node grpc.ClientConnI
 		return err
 	default:
 		api.WarnOfUndoSize(cmd, effect.GetTooLargeToUndo())
-		isCut := effect.GetPagination().GetNextCursor() != ""
-		effect.Pagination = nil
-		lines := api.EffectLines(effect)
-		if isCut {
-			lines = append(lines, "  … apply with --dry-run -o json shows more")
-		}
-		if err := cli.WriteLines(cmd, lines); err != nil {
+		if err := cli.WriteLines(cmd, api.EffectLines(effect, c.Details)); err != nil {
 			return err
 		}
 	}
@@ -106,9 +100,7 @@ const maxTried = 1000
 func (p *plan) try(ctx context.Context, c *api.Connection, node grpc.ClientConnInterface) (*changesv1.Effect, error) {
 	first := firstCall(p.changes)
 	first = first[:min(len(first), maxTried)]
-	tried, err := changesv1.NewChangesServiceClient(node).Apply(ctx, &changesv1.ApplyRequest{
-		ProjectName: p.project, Changes: first, DryRun: true, Pagination: c.DifferencePage(),
-	})
+	tried, err := c.DryRun(ctx, changesv1.NewChangesServiceClient(node), &changesv1.ApplyRequest{ProjectName: p.project, Changes: first})
 	if err == nil && len(first) < len(p.changes) && tried.GetEffect() != nil {
 		api.MarkUntried(tried.Effect, !p.takesAway())
 	}

@@ -152,8 +152,6 @@ func storedWords(r planner.Record) string {
 		return "requirement of " + cli.Name(r.Name)
 	case planner.Role, planner.Group:
 		return subject(r)
-	case planner.Closed:
-		return "closed resource"
 	}
 	return r.Kind.Noun()
 }

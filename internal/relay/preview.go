@@ -3,6 +3,7 @@ package relay
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -43,6 +44,10 @@ type Preview struct {
 	policy  planner.State
 	record  *remote.Registration
 	desired map[planner.Record]mapping.Value
+	// origins has the first row that yields each record which remit may reject.
+	origins map[planner.Record]TracedRow
+	// holding are the bad rows that hold back new access, and harmless are the others.
+	holding, harmless []store.BadRow
 }
 
 // NewPreview compares the tables with remit, and writes to neither. The mapping need not be installed.
@@ -51,7 +56,11 @@ func NewPreview(ctx context.Context, db *store.Database, project *remote.Project
 	if err != nil {
 		return nil, err
 	}
-	return p, p.compareAll(ctx, db)
+	if err := p.compareAll(ctx, db); err != nil {
+		return nil, err
+	}
+	p.skipRejected(ctx)
+	return p, nil
 }
 
 func previewInForce(ctx context.Context, db *store.Database, project *remote.Project, state *store.State) (*Preview, error) {
@@ -71,7 +80,14 @@ func newPreview(ctx context.Context, project *remote.Project, m *mapping.Mapping
 	if err != nil {
 		return nil, err
 	}
-	p := &Preview{BadRows: []store.BadRow{}, mapping: m, project: project, stored: records, policy: policy, desired: map[planner.Record]mapping.Value{}}
+	p := &Preview{
+		mapping: m,
+		project: project,
+		stored:  records,
+		policy:  policy,
+		desired: map[planner.Record]mapping.Value{},
+		origins: map[planner.Record]TracedRow{},
+	}
 	p.record, err = project.ReadRegistration(ctx, m.Name)
 	return p, err
 }
@@ -90,29 +106,29 @@ func (p *Preview) compareAll(ctx context.Context, db *store.Database) error {
 
 func (p *Preview) addRow(table, key string, row *mapping.Row) error {
 	row.FailClosed(nil)
-	for r, v := range row.Records {
+	if row.Err != nil {
+		p.addBadRow(store.BadRow{Table: table, Key: key, Error: row.Err.Error(), Holds: row.Holds})
+	}
+	for _, r := range slices.SortedFunc(maps.Keys(row.Records), planner.Record.Compare) {
 		if err := p.checkName(r); err != nil {
-			row.Err = err
-			row.Holds = row.Holds || r.Kind.IsRestriction()
-		} else {
-			p.desired[r] = p.desired[r].Merge(r.Kind, v)
+			record := ledger.Record{Record: r}.String()
+			p.addBadRow(store.BadRow{Table: table, Key: key, Record: record, Error: err.Error(), Holds: r.Kind.IsRestriction()})
+			continue
 		}
+		_, isYielded := p.desired[r]
+		if !isYielded && (r.Kind == planner.Role || !p.stored.Has(r)) {
+			p.origins[r] = TracedRow{Table: table, Key: key}
+		}
+		p.desired[r] = p.desired[r].Merge(r.Kind, row.Records[r])
 	}
 	if len(p.desired) > maxPreviewed {
 		return fmt.Errorf("the mapping yields more than %d records: check its lookups", maxPreviewed)
 	}
 	p.Rows++
-	if row.Err == nil {
-		return nil
-	}
-	p.Bad++
-	if p.Bad <= maxBadRows {
-		p.BadRows = append(p.BadRows, store.BadRow{Table: table, Key: key, Error: row.Err.Error(), Holds: row.Holds})
-	}
 	return nil
 }
 
-// checkName finds the most common rejection: a role or permission that the policy lacks.
+// checkName finds the most common rejection, a role or permission that the policy lacks, even for a key that may not ask a node.
 func (p *Preview) checkName(r planner.Record) error {
 	if r.Kind != planner.Grant && r.Kind != planner.StoppedOn {
 		return nil

@@ -71,7 +71,7 @@ func (t *Tracer) OfPrincipal(ctx context.Context, principal string) (*Provenance
 	p := &Provenance{Records: []TracedRecord{}, IsIncomplete: len(origins) > maxRowsOfPrincipal}
 	rows := map[string][]TracedRow{}
 	for _, o := range origins[:min(len(origins), maxRowsOfPrincipal)] {
-		record := describeTraced(o.Record)
+		record := o.Record.String()
 		rows[record] = append(rows[record], TracedRow{Table: o.Table, Key: o.Key})
 	}
 	for record, its := range rows {
@@ -79,17 +79,6 @@ func (t *Tracer) OfPrincipal(ctx context.Context, principal string) (*Provenance
 	}
 	slices.SortFunc(p.Records, func(a, b TracedRecord) int { return cmp.Compare(a.Record, b.Record) })
 	return p, t.addWarnings(ctx, p)
-}
-
-func describeTraced(r ledger.Record) string {
-	switch r.Kind {
-	case planner.Closed:
-		return "closed " + r.String()
-	case planner.Stopped:
-		return "stopped " + r.String()
-	default:
-		return r.String()
-	}
 }
 
 func (t *Tracer) addWarnings(ctx context.Context, p *Provenance) error {
@@ -122,7 +111,7 @@ func (t *Tracer) OfCheck(ctx context.Context, principal, permission, resource st
 			return nil, err
 		}
 		p.IsIncomplete = p.IsIncomplete || len(origins) > maxRowsOfRecord
-		traced := TracedRecord{Record: describeTraced(record), Rows: []TracedRow{}}
+		traced := TracedRecord{Record: record.String(), Rows: []TracedRow{}}
 		for _, o := range origins[:min(len(origins), maxRowsOfRecord)] {
 			traced.Rows = append(traced.Rows, TracedRow{Table: o.Table, Key: o.Key})
 		}

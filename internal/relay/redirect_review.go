@@ -221,7 +221,7 @@ func (r *redirectReviewer) rowOf(o store.Origin) *OutdatedRow {
 	if r.rows[o] == nil {
 		r.rows[o] = &OutdatedRow{Table: o.Table, Key: o.Key}
 		if !o.Record.IsZero() {
-			r.rows[o].Record = describeTraced(o.Record)
+			r.rows[o].Record = o.Record.String()
 		}
 	}
 	return r.rows[o]
@@ -255,7 +255,7 @@ func (r *redirectReviewer) noteSurplus(record planner.Record) {
 	if !hasRow {
 		origins = []store.Origin{{}}
 	}
-	described := describeTraced(ledger.Record{Record: record})
+	described := ledger.Record{Record: record}.String()
 	for _, o := range origins {
 		row := r.rowOf(o)
 		if record.Kind.IsRestriction() {

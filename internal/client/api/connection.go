@@ -97,6 +97,8 @@ type Connection struct {
 	tell      *cli.Progress
 	// mappingWarnings are those of the responses so far.
 	mappingWarnings sync.Map
+	// Details says that the running command is to list what it would otherwise summarize.
+	Details bool
 	// timeoutIsSet says that somebody has set Timeout, which then is the limit of waiting, too.
 	timeoutIsSet bool
 	node         grpc.ClientConnInterface // while a call of Dialled runs
@@ -172,6 +174,7 @@ func Dialled[Client any](c *Connection, newClient func(grpc.ClientConnInterface)
 		if c.tell == nil {
 			c.tell = cli.NewProgress(cmd)
 		}
+		c.Details = cli.WantsDetails(cmd)
 		c.timeoutIsSet = cmd.Flags().Changed("timeout")
 		if c.Everywhere && !c.timeoutIsSet {
 			c.Timeout = max(c.Timeout, everywhereTime)

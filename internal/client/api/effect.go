@@ -10,7 +10,6 @@ import (
 	"github.com/remit-io/remit/internal/cli"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
 
 // EffectWords says in some words how many principals would gain and lose access.
@@ -131,26 +130,32 @@ func expiryWords(e *changesv1.Effect) (parts []string) {
 	return parts
 }
 
-// MoreDifferences is the line behind differences that are not all.
-const MoreDifferences = "  … --dry-run -o json shows more"
-
-// EffectLines says the same, and which roles and principals gain or lose what, as far as the page has it.
-func EffectLines(e *changesv1.Effect) []string {
-	lines := append([]string{EffectWords(e)}, roleLines(e)...)
-	var ofPaths []string
-	for _, d := range slices.Concat(e.GetMovedDifferences(), e.GetDifferences(), e.GetExpiryDifferences(), e.GetUnmetDifferences()) {
+// EffectLines says the same, and which roles and principals gain or lose what. Without details, it summarizes long lists.
+func EffectLines(e *changesv1.Effect, details bool) []string {
+	lines := append([]string{EffectWords(e)}, roleLines(e, details)...)
+	var counted, ofPaths []*changesv1.Difference
+	for _, d := range differencesOf(e) {
 		if d.GetPathOnly() {
-			ofPaths = append(ofPaths, "    "+differenceWords(d))
+			ofPaths = append(ofPaths, d)
 		} else {
-			lines = append(lines, "  "+differenceWords(d))
+			counted = append(counted, d)
 		}
+	}
+	for _, line := range differenceLines(counted, isCut(e), details) {
+		lines = append(lines, "  "+line)
 	}
 	if len(ofPaths) > 0 {
 		lines = append(lines, "  not counted: for anything that stays at the old path, or is already at the new one")
-		lines = append(lines, ofPaths...)
 	}
-	if e.GetPagination().GetNextCursor() != "" {
-		lines = append(lines, MoreDifferences)
+	for _, line := range differenceLines(ofPaths, isCut(e), details) {
+		lines = append(lines, "    "+line)
+	}
+	isSummary := !details && (len(counted) > maxListed || len(ofPaths) > maxListed || len(roleChangesOf(e)) > maxListedRoles)
+	if line := omissionLine(e, isSummary, details); line != "" {
+		lines = append(lines, "  "+line)
+	}
+	if mayHideGains(e) {
+		lines = append(lines, "  … the preview is incomplete: others may gain access")
 	}
 	if e.GetDependsOnGroups() {
 		lines = append(lines, "  … the preview covers stored memberships: others may be affected through several groups sent with a request")
@@ -170,30 +175,60 @@ func EffectLines(e *changesv1.Effect) []string {
 // moreTime is the advice for a preview that timed out.
 const moreTime = "try a longer --timeout (REMIT_TIMEOUT), or fewer changes at a time"
 
-func differenceWords(d *changesv1.Difference) string {
-	verb, isExpiry := "loses", d.GetUntil() != nil || d.GetPreviousUntil() != nil
-	if isExpiry {
-		verb = "keeps"
-	} else if d.GetGained() {
-		verb = "gains"
-	}
-	resource := d.GetResourceUri()
-	if d.GetProjectName() == AdminProject {
-		resource = BelowOrganisation(resource)
-	}
-	line := fmt.Sprintf("%s %s %s on %s", cli.Principal(d, cli.Name), verb, cli.Name(d.GetPermission()), cli.Name(resource))
+// mayHideGains is true of an incomplete effect that shows only losses, and has no other line that explains why.
+func mayHideGains(e *changesv1.Effect) bool {
+	isExplained := e.GetDependsOnGroups() || e.GetDependsOnParents() || e.GetRedacted() || e.GetTimedOut()
+	return e.GetMore() && !isExplained && !e.GetOnlyRemoves() && e.GetGaining() == 0 && Loses(e)
+}
+
+func isExpiry(d *changesv1.Difference) bool {
+	return d.GetUntil() != nil || d.GetPreviousUntil() != nil
+}
+
+// differenceWords describes a difference, and those that differ from it only in their permission.
+func differenceWords(d *changesv1.Difference, permissions ...string) string {
+	line := fmt.Sprintf("%s %s %s on %s", cli.Principal(d, cli.Name), verbOf(d, true), cli.NameList(permissions), resourceOf(d))
 	if d.PreviousResourceUri != nil {
 		line += " (moved from " + cli.Name(d.GetPreviousResourceUri()) + ")"
 	}
 	line += cli.AndUntil(d.GetGainedUntil()) + conditionWords(d, true)
-	if isExpiry {
+	if isExpiry(d) {
 		const permanent = " without expiry"
 		line += cmp.Or(cli.AndUntil(d.GetUntil()), permanent) + " (before:" + cmp.Or(cli.AndUntil(d.GetPreviousUntil()), permanent) + ")"
 	}
-	if d.UnmetRequirement != nil {
-		line += ", but only in requests that meet the requirement " + cli.Name(d.GetUnmetRequirement())
+	return line + requirementWords(d)
+}
+
+func verbOf(d *changesv1.Difference, isOne bool) string {
+	verb := "lose"
+	if isExpiry(d) {
+		verb = "keep"
+	} else if d.GetGained() {
+		verb = "gain"
 	}
-	return line
+	if isOne {
+		return verb + "s"
+	}
+	return verb
+}
+
+func resourceOf(d *changesv1.Difference) string {
+	if d.GetProjectName() == AdminProject {
+		return cli.Name(BelowOrganisation(d.GetResourceUri()))
+	}
+	return cli.Name(d.GetResourceUri())
+}
+
+// termsOf says in which requests a difference applies.
+func termsOf(d *changesv1.Difference, isOne bool) string {
+	return conditionWords(d, isOne) + requirementWords(d)
+}
+
+func requirementWords(d *changesv1.Difference) string {
+	if d.UnmetRequirement == nil {
+		return ""
+	}
+	return ", but only in requests that meet the requirement " + cli.Name(d.GetUnmetRequirement())
 }
 
 // conditionWords returns the end of a line about one principal or role, or about several, that gain or lose something on conditions.
@@ -216,18 +251,4 @@ func conditionWords(d interface {
 		return words + ", and keeps it if " + other
 	}
 	return words + ", and keep it if " + other
-}
-
-// How many differences a dry run shows to people and, as JSON, to programs: those are the most that a call returns.
-const (
-	shownDifferences = 100
-	mostDifferences  = 1000
-)
-
-// DifferencePage is the page of differences that a dry run asks for.
-func (c *Connection) DifferencePage() *paginationv1.PaginationRequest {
-	if c.Output == cli.AsJSON {
-		return Page(mostDifferences)
-	}
-	return Page(shownDifferences)
 }

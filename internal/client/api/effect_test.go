@@ -49,7 +49,7 @@ func TestEffectWithRequirements(t *testing.T) {
 	got := strings.Join(EffectLines(&changesv1.Effect{
 		More: true, DependsOnGroups: new(true),
 		UnmetDifferences: []*changesv1.Difference{{PrincipalId: "anna", Permission: "read", ResourceUri: "/a", UnmetRequirement: new("enter")}},
-	}), "\n")
+	}, false), "\n")
 	const want = `some principals may lose access
   anna loses read on /a, but only in requests that meet the requirement enter
   … the preview covers stored memberships: others may be affected through several groups sent with a request`

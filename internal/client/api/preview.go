@@ -38,6 +38,9 @@ func (p *Preview) AddFlag(cmd *cobra.Command) {
 		usage = "show what would happen, without changing anything"
 	}
 	cmd.Flags().BoolVar(&p.dryRun, "dry-run", false, usage)
+	if !p.Whole {
+		cli.AddDetailsFlag(cmd)
+	}
 }
 
 // IsDryRun reports whether --dry-run is given.
@@ -65,10 +68,13 @@ func (p *Preview) Try(c *Connection, cmd *cobra.Command, changes ...*changesv1.C
 	}
 	first := firstCall(changes)
 	request := &changesv1.ApplyRequest{ProjectName: c.Project, Changes: first, DryRun: true}
-	if p.dryRun {
-		request.Pagination = c.DifferencePage()
+	client := changesv1.NewChangesServiceClient(c.node)
+	var tried *changesv1.ApplyResponse
+	if p.dryRun || c.Details {
+		tried, err = c.DryRun(ctx, client, request)
+	} else { // one page, because every write waits for this
+		tried, err = client.Apply(ctx, request)
 	}
-	tried, err := changesv1.NewChangesServiceClient(c.node).Apply(ctx, request)
 	if len(first) < len(changes) && tried.GetEffect() != nil {
 		MarkUntried(tried.Effect, p.OnlyAdds)
 	}
@@ -94,7 +100,7 @@ func (p *Preview) Try(c *Connection, cmd *cobra.Command, changes ...*changesv1.C
 			lines = []string{"would " + p.Deed}
 		}
 		if !p.Whole {
-			effect := EffectLines(tried.GetEffect())
+			effect := EffectLines(tried.GetEffect(), c.Details)
 			if p.MeetsRequirement {
 				effect[0] = strings.Replace(effect[0], "everyone gains access", "everyone gains a required permission", 1)
 			}
@@ -144,14 +150,14 @@ func (p *Preview) Loss() string {
 // Agree asks at a terminal if somebody loses access. Without one, it says so: scripts are older than the question.
 func (p *Preview) Agree(cmd *cobra.Command, confirm *cli.Confirmation) error {
 	loss := p.Loss()
-	if p.Lifts && (p.effect.GetMore() || len(EffectLines(p.effect)) > 1) {
+	if p.Lifts && (p.effect.GetMore() || len(EffectLines(p.effect, false)) > 1) {
 		loss = EffectWords(p.effect)
 	}
 	switch {
 	case loss == "" || confirm.Yes:
 		return nil
 	case cli.IsTerminal(cmd.InOrStdin()):
-		for _, line := range EffectLines(p.effect)[1:] { // the question has the first
+		for _, line := range EffectLines(p.effect, cli.WantsDetails(cmd))[1:] { // the question has the first
 			cmd.PrintErrln(line)
 		}
 		return confirm.Agree(cmd, "With this change, "+loss+".", "with this change, "+loss)

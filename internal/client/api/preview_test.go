@@ -99,7 +99,7 @@ func TestReplacedRoleAsks(t *testing.T) {
 	clitest.Stage(t, "permission create a", full, "grant anna --role editor --on /a", "grant ben --role editor --on /b")
 	clitest.Prints(t, "would create or replace role editor\n2 principals lose access\n  role editor loses a\n  anna loses a on /a\n  ben loses a on /b\n",
 		"role", "create", "editor", "--replace", "--dry-run")
-	if got := clitest.Last[*changesv1.ApplyRequest](t, f).GetPagination(); got.GetLimit() != 100 {
+	if got := clitest.Last[*changesv1.ApplyRequest](t, f).GetPagination(); got.GetLimit() != 1000 {
 		t.Errorf("it asked for the page %v", got)
 	}
 	if got := clitest.Remit(t, "role", "create", "editor", "--replace", "--yes"); got.Code != cli.ExitOK || got.Stderr != "removed from role editor: a\n" {

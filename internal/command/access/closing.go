@@ -92,7 +92,7 @@ func newClosingCommand(c *api.Connection, cmd *cobra.Command, keep *[]string) *c
 			}
 			defer closing.noteUnaffected()
 			defer c.NoteLinked(cmd, tried.Effect)
-			return c.Print(cmd, tried, func() error { return cli.WriteLines(cmd, api.EffectLines(tried.Effect)) })
+			return c.Print(cmd, tried, func() error { return cli.WriteLines(cmd, api.EffectLines(tried.Effect, c.Details)) })
 		}
 		if !confirm.Yes {
 			if err := closing.agree(&confirm); err != nil {
@@ -113,6 +113,7 @@ func newClosingCommand(c *api.Connection, cmd *cobra.Command, keep *[]string) *c
 	c.AddReasonFlags(cmd)
 	c.AddEverywhereFlag(cmd)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show whose access would change, without changing anything")
+	cli.AddDetailsFlag(cmd)
 	confirm.AddFlag(cmd)
 	return cmd
 }
@@ -151,7 +152,7 @@ func (cl *closing) apply(dryRun bool) (*changesv1.ApplyResponse, error) {
 		ProjectName: cl.c.Project, Changes: changes, DryRun: dryRun, Everywhere: !dryRun && cl.c.Everywhere,
 	}
 	if dryRun {
-		request.Pagination = cl.c.DifferencePage()
+		return cl.c.DryRun(cl.cmd.Context(), cl.client, request)
 	}
 	return cl.client.Apply(cl.cmd.Context(), request)
 }

@@ -2,7 +2,6 @@ package dbsync
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,18 +20,18 @@ var mappedKinds = []planner.Kind{
 }
 
 func printDifferences(cmd *cobra.Command, all mapping.Differences) error {
+	if len(all) > maxDifferencesShown && !cli.WantsDetails(cmd) {
+		return cli.WriteLines(cmd, all.Lines(false))
+	}
 	var rows [][]string
-	for _, d := range all[:min(len(all), maxDifferencesShown)] {
+	for _, d := range all {
 		expiry := cmp.Or(d.Until, d.Stored).String()
 		if d.Action == planner.Shorten || d.Action == planner.Extend {
 			expiry = cmp.Or(d.Stored.String(), "never") + " -> " + cmp.Or(d.Until.String(), "never")
 		}
 		rows = append(rows, []string{string(d.Action), d.Kind.Noun(), mapping.Describe(d), expiry})
 	}
-	if err := cli.WriteTable(cmd.OutOrStdout(), []string{"ACTION", "KIND", "RECORD", "EXPIRES"}, rows); err != nil || len(rows) == len(all) {
-		return err
-	}
-	return cli.WriteLines(cmd, []string{fmt.Sprintf("and %d more, which -o json lists", len(all)-len(rows))})
+	return cli.WriteTable(cmd.OutOrStdout(), []string{"ACTION", "KIND", "RECORD", "EXPIRES"}, rows)
 }
 
 // summarize counts differences by action and kind.
@@ -47,10 +46,14 @@ func summarize(differences []*planner.Difference) string {
 		}
 		var kinds []string
 		for _, kind := range mappedKinds {
-			if kind == planner.StoppedOn && counts[kind] > 0 {
-				kinds = append(kinds, "access on resources ("+cli.Count(counts[kind], "stop")+")")
-			} else if counts[kind] > 0 {
-				kinds = append(kinds, cli.Count(counts[kind], kind.Noun()))
+			switch count := counts[kind]; {
+			case count == 0:
+			case kind == planner.StoppedOn:
+				kinds = append(kinds, "access on resources ("+cli.Count(count, "stop")+")")
+			case kind.IsRestriction(): // the action says the rest, as in "close 1 resource"
+				kinds = append(kinds, cli.Count(count, kind.String()))
+			default:
+				kinds = append(kinds, cli.Count(count, kind.Noun()))
 			}
 		}
 		if len(kinds) > 0 {

@@ -84,7 +84,7 @@ func (e *endpoints) newDiffCommand() *cobra.Command {
 		Short: "Show what a mapping would change",
 		Long: `Compares the mapped tables with remit and lists the differences, without changing anything. Use it to
 detect drift, or with --mapping to preview a new or changed mapping. Changes that the relay has not
-delivered yet appear as differences.
+delivered yet appear as differences. A record that remit would reject counts as a bad row instead.
 
 The command also says if the file differs from the installed mapping, but does not fail for that alone.
 To fail on it, use remit deploy --check.
@@ -124,6 +124,7 @@ not form valid records), and 2 on error.`,
 		}),
 	}
 	addMappingFlag(cmd, "the mapping `file`; by default, the mapping that is installed")
+	cli.AddDetailsFlag(cmd)
 	return cmd
 }
 
@@ -141,7 +142,11 @@ func (e *endpoints) isInstalled(ctx context.Context, db *pgxpool.Pool, in *store
 }
 
 func (e *endpoints) printPreview(cmd *cobra.Command, p *relay.Preview, project string) error {
-	lines := describeBadRows(p.BadRows, p.Bad)
+	details := cli.WantsDetails(cmd)
+	if details && p.Bad > 0 {
+		p.BadRows = p.AllBadRows()
+	}
+	lines := relay.BadRowLines(p.AllBadRows(), details)
 	for _, warning := range p.Warnings {
 		lines = append(lines, "warning: "+cli.Printable(warning))
 	}
@@ -216,5 +221,6 @@ was revoked since its backup.`,
 		}),
 	}
 	confirm.AddFlag(cmd)
+	cli.AddDetailsFlag(cmd)
 	return cmd
 }

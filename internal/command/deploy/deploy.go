@@ -82,6 +82,7 @@ The exit code is 0 on success, 1 if --check finds a difference, and 2 on error.`
 	addDatabaseFlag(cmd, &o.database)
 	flags := cmd.Flags()
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show the plan, and who would gain or lose access, without changing anything")
+	cli.AddDetailsFlag(cmd)
 	flags.BoolVar(&o.check, "check", false, "change nothing, and fail if the project, the database or the generated code differs from the files")
 	o.confirm.AddFlag(cmd)
 	flags.BoolVar(&o.acceptsDataLoss, "accept-data-loss", false, "allow deletions that a rollback cannot restore, such as manual grants of a deleted role")
@@ -268,7 +269,7 @@ func (o *deployOptions) neededFlags(p *deploy.Plan) string {
 
 // describe prints a plan for people.
 func (o *deployOptions) describe(cmd *cobra.Command, p *deploy.Plan, outdated []string) *deploy.Report {
-	report := p.Report()
+	report := p.Report(o.connection.Details)
 	report.Outdated = append(report.Outdated, outdated...)
 	for _, warning := range report.Warnings {
 		cmd.PrintErrln("warning:", cli.Printable(warning))

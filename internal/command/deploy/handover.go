@@ -122,6 +122,7 @@ next deployment that declares a definition takes it over. Use that to rename a d
 	flags := cmd.Flags()
 	flags.BoolVar(&keeps, "keep", false, "leave the definitions and grants in the project, where they then belong to no deployment")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show the plan, and who would lose access, without changing anything")
+	cli.AddDetailsFlag(cmd)
 	o.confirm.AddFlag(cmd)
 	flags.BoolVar(&o.acceptsDataLoss, "accept-data-loss", false, "allow deletions that deploying the files again cannot restore, such as manual grants of a deleted role")
 	return cmd

@@ -38,6 +38,7 @@ The exit code is 0 if there are no changes, 1 if there are changes, and 2 on err
 	cmd.Flags().BoolVar(&prune, "prune", false, pruneUsage)
 	cmd.Flags().StringVar(&out, "out", "", "save a plan for remit apply to this `file`")
 	cli.MarkFiles(cmd.Flags(), "out")
+	cli.AddDetailsFlag(cmd)
 	return cmd
 }
 

@@ -65,6 +65,7 @@ interrupted, run it again.`,
 	flags.StringVar(&o.Organisation, "from-organisation", "", "`name` or ID of the organisation in the source; defaults to your key's organisation or, in another cluster's backup, to the only one")
 	flags.StringVar(&o.FromProject, "from-project", "", "`name` of the project in the source; defaults to that of --project")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "show what would change and what would be left out, without changing anything")
+	cli.AddDetailsFlag(cmd)
 	flags.BoolVar(&o.Readmit, "readmit", false, "also restore the access of removed and demoted principals; a deleted tenant needs it")
 	flags.BoolVar(&o.Reopen, "reopen", false, "also revert what has been made private: closed resources, links, public grants and roles")
 	flags.BoolVar(&o.Hold, "hold", false, "suspend all access to the tenant before the restore, and print the command that lifts that stop")

@@ -152,6 +152,7 @@ If FILE is -, the data is read from standard input.`,
 	cmd.Flags().BoolVar(&o.skipBad, "skip-bad", false, "skip invalid rows and import the rest")
 	cmd.Flags().Var(&o.below, "replace-below", "revoke grants on this resource and below it that are not in the file")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show who would gain or lose access, without changing anything")
+	cli.AddDetailsFlag(cmd)
 	cmd.Flags().BoolVar(&o.exitCode, "exit-code", false, "with --dry-run, exit with code 1 if anyone would gain or lose access, or if the grants under --replace-below differ from the file")
 	o.confirm.AddFlag(cmd)
 	cli.MarkFiles(cmd.Flags(), "rejected", "model", "out")

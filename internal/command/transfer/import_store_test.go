@@ -17,7 +17,7 @@ func TestImportStore(t *testing.T) {
 	t.Parallel()
 	clitest.StartNode(t)
 	store := "../../format/zanzibar/testdata/newspaper.fga.yaml"
-	clitest.Says(t, cli.ExitOK, []string{"import", store, "--dry-run"}, "user:mona gains article.can_publish on /desk/sports")
+	clitest.Says(t, cli.ExitOK, []string{"import", store, "--dry-run", "--details"}, "user:mona gains article.can_publish on /desk/sports")
 	if out := clitest.Says(t, cli.ExitOK, []string{"role", "list"}); strings.Contains(out, "desk") {
 		t.Errorf("a dry run changed something: %s", out)
 	}

@@ -117,7 +117,12 @@ func TestImportIsOneOperation_Long(t *testing.T) {
 	}
 	file := clitest.Saved(t, "many.csv", rows.String())
 	// Each principal counts once, however many calls the file takes.
-	clitest.Says(t, cli.ExitDenied, []string{"import", file, "--dry-run", "--exit-code"}, "100 principals gain access\n  user_0 gains document.read on /many/0\n", "\n  … --dry-run -o json shows more\n")
+	clitest.Says(t, cli.ExitDenied, []string{"import", file, "--dry-run", "--exit-code"},
+		"100 principals gain access\n  at least 96 principals gain document.read",
+		"\n  … this covers only the first 10000 differences, and omits 4 principals with new access: --details")
+	if listed := strings.Count(clitest.Succeeds(t, "import", file, "--dry-run", "--details").Stdout, " gains document.read on "); listed != 10_500 {
+		t.Errorf("--details lists %d differences", listed)
+	}
 	clitest.Says(t, cli.ExitOK, []string{"import", file, "--reason", "moving"}, "imported 10500 rows: 10500 changes")
 	clitest.Says(t, cli.ExitOK, []string{"import", file, "--dry-run", "--exit-code"}, "nobody gains or loses access")
 	revision := regexp.MustCompile(`"revision": (\d+)`).FindStringSubmatch(clitest.Says(t, cli.ExitOK, []string{"history", "--limit", "1", "-o", "json"}))

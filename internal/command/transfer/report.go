@@ -68,7 +68,7 @@ func (w *writer) try(cmd *cobra.Command, definitions [][]*changesv1.Change, entr
 	// One call has all of a principal, so it says what the principal gains and loses in the end.
 	slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(a.principal, b.principal) })
 	w.most, w.bar.total = maxChanges, len(entries)
-	limit, cut, isPartial := int(w.c.DifferencePage().GetLimit()), false, false
+	limit, cut, isPartial := w.c.DifferenceLimit(), false, false
 	for done := 0; len(entries)+len(needed.others) > 0; {
 		if some, omitsLinks := previewable(entries, w.most); omitsLinks {
 			entries, isPartial = some, true
@@ -76,9 +76,7 @@ func (w *writer) try(cmd *cobra.Command, definitions [][]*changesv1.Change, entr
 		w.bar.show(done)
 		left := entries[done:]
 		n := planner.Cut(min(len(left), w.most), len(left), func(i int) bool { return left[i].principal == left[i-1].principal })
-		tried, err := w.client.Apply(cmd.Context(), &changesv1.ApplyRequest{
-			ProjectName: w.c.Project, Changes: needed.before(left[:n]), DryRun: true, Pagination: w.c.DifferencePage(),
-		})
+		tried, err := w.preview(cmd, needed.before(left[:n]), cut)
 		if isTooLarge(err) && n > 1 {
 			w.most = n / 2
 			continue
@@ -107,12 +105,20 @@ func (w *writer) try(cmd *cobra.Command, definitions [][]*changesv1.Change, entr
 	}
 	isListed := e.GetGaining()+e.GetLosing() > 0 || len(e.GetDifferences())+len(e.GetUnmetDifferences()) > 0
 	return isListed || e.GetTimedOut() || e.GetDependsOnParents(), w.c.Print(cmd, all, func() error {
-		lines := api.EffectLines(e)
 		if cut {
-			lines = append(lines, api.MoreDifferences)
+			api.MarkCut(e)
 		}
-		return cli.WriteLines(cmd, lines)
+		return cli.WriteLines(cmd, api.EffectLines(e, w.c.Details))
 	})
+}
+
+// preview reads no further pages of differences if only the counts are needed.
+func (w *writer) preview(cmd *cobra.Command, changes []*changesv1.Change, onlyCounts bool) (*changesv1.ApplyResponse, error) {
+	request := &changesv1.ApplyRequest{ProjectName: w.c.Project, Changes: changes, DryRun: true}
+	if onlyCounts {
+		return w.client.Apply(cmd.Context(), request)
+	}
+	return w.c.DryRun(cmd.Context(), w.client, request)
 }
 
 // prerequisites are the definitions that a dry run has to repeat in each call. There can be more groups than one call has room for.

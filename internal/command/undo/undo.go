@@ -16,6 +16,7 @@ import (
 	"github.com/remit-io/remit/internal/client/api"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
+	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	"github.com/remit-io/remit/server/seed"
 )
 
@@ -71,10 +72,10 @@ Run it again to continue.`,
 				return cli.Usagef("specify the revisions to undo (see remit history --revisions), or a key with --by and --since")
 			}
 			if dryRun {
-				request.Pagination = c.DifferencePage()
+				request.Pagination = api.DifferencePage()
 			}
 			request.SkipEffect = confirm.Yes && !dryRun // nobody would read it
-			tried, err := tryUndo(cmd, client, request)
+			tried, err := tryUndo(c, cmd, client, request)
 			if err != nil {
 				return err
 			}
@@ -114,14 +115,26 @@ Run it again to continue.`,
 	cmd.Flags().Var(&since, "since", "with --by, undo changes since this time, such as 1h or 2026-12-01T15:04:05Z")
 	cmd.Flags().BoolVar(&skip, "skip-conflicts", false, "skip changes that cannot be undone, and undo the rest")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be undone, without changing anything")
+	cli.AddDetailsFlag(cmd)
 	confirm.AddFlag(cmd)
 	return cmd
 }
 
 // tryUndo returns the dry run of the first part, with the conflicts of all parts.
-func tryUndo(cmd *cobra.Command, client changesv1.ChangesServiceClient, request *changesv1.UndoRequest) (tried *changesv1.UndoResponse, _ error) {
+func tryUndo(
+	c *api.Connection, cmd *cobra.Command, client changesv1.ChangesServiceClient, request *changesv1.UndoRequest,
+) (tried *changesv1.UndoResponse, _ error) {
 	for next := proto.CloneOf(request); ; {
+		began := time.Now()
 		part, err := client.Undo(cmd.Context(), next)
+		if request.Pagination != nil {
+			c.ReadDifferences(part.GetEffect(), began, func(page *paginationv1.PaginationRequest) (*changesv1.Effect, error) {
+				again := proto.CloneOf(next)
+				again.Pagination = page
+				repeated, err := client.Undo(cmd.Context(), again)
+				return repeated.GetEffect(), err
+			})
+		}
 		if wantsEffect := !next.SkipEffect; api.IsPassing(err) {
 			next.SkipEffect = true
 			if part, err = undoPart(cmd, client, next); err == nil && wantsEffect {

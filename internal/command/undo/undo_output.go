@@ -78,7 +78,7 @@ func undoneLines(c *api.Connection, answer *changesv1.UndoResponse, say prefixes
 		lines = append(lines, fmt.Sprintf("not undone (revision %d): %s", conflict.Revision, cli.Printable(conflict.Message)))
 	}
 	if answer.Effect != nil && len(answer.Undone) > 0 {
-		lines = append(lines, api.EffectLines(answer.Effect)...)
+		lines = append(lines, api.EffectLines(answer.Effect, c.Details)...)
 	}
 	return lines
 }

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/remit-io/remit/internal/client/api"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 )
@@ -32,7 +33,7 @@ func TestUndoSurvivesItsPreview(t *testing.T) {
 	cmd := &cobra.Command{}
 	cmd.SetContext(t.Context())
 	cmd.SetErr(&stderr)
-	tried, err := tryUndo(cmd, slowPreviews{}, &changesv1.UndoRequest{DryRun: true})
+	tried, err := tryUndo(&api.Connection{}, cmd, slowPreviews{}, &changesv1.UndoRequest{DryRun: true})
 	if err != nil || len(tried.Undone) != 1 || !strings.Contains(stderr.String(), "timed out") {
 		t.Errorf("%v, %v, and it says %q", tried, err, stderr.String())
 	}

@@ -36,9 +36,7 @@ func (r *restore) preview(p *plan) error {
 	for limit := previewSteps; len(p.steps) > 0; {
 		n := nextBatch(p.steps, limit)
 		changes, sources := p.changesFor(p.steps[:n])
-		tried, err := r.changes.Apply(r.cmd.Context(), &changesv1.ApplyRequest{
-			ProjectName: r.c.Project, Changes: changes, DryRun: true, Pagination: r.c.DifferencePage(),
-		})
+		tried, err := r.c.DryRun(r.cmd.Context(), r.changes, &changesv1.ApplyRequest{ProjectName: r.c.Project, Changes: changes})
 		switch {
 		case err == nil:
 			if p.effect = tried.Effect; n < len(p.steps) {

@@ -151,7 +151,7 @@ func (c crossing) lines() []string {
 }
 
 // lines are the preview.
-func (p *plan) lines() []string {
+func (p *plan) lines(details bool) []string {
 	lines := []string{"source: " + p.Source}
 	if p.IsMove {
 		lines = append(lines, "the source is another cluster or project, so the tenant moves here with its stops")
@@ -168,7 +168,7 @@ func (p *plan) lines() []string {
 	}
 	if lines = append(lines, plantext.Section(cli.Count(len(p.steps), "change"), changes)...); len(p.steps) == 0 {
 		lines = append(lines, "nothing to change in "+cli.Name(p.Tenant))
-	} else if effect := api.EffectLines(p.effect); p.DryRun {
+	} else if effect := api.EffectLines(p.effect, details); p.DryRun {
 		lines = append(lines, effect...)
 	} else {
 		lines = append(lines, effect[0])

@@ -82,7 +82,7 @@ func (r *restore) run() error {
 	}
 	isJSON := r.c.Output == cli.AsJSON
 	if !isJSON {
-		if err := cli.WriteLines(r.cmd, p.lines()); err != nil {
+		if err := cli.WriteLines(r.cmd, p.lines(r.c.Details)); err != nil {
 			return err
 		}
 	}

@@ -104,21 +104,13 @@ func (t *transaction) addChanges(halves []Half) {
 	if len(halves) == 0 {
 		return
 	}
-	// The links of these resources have not been read, so the boundary must not cover them.
-	c := planner.Comparison{Stored: planner.NewState(), Desired: planner.NewState(), Boundary: func(planner.Record) bool { return false }}
 	differences := make([]*planner.Difference, len(halves))
 	byRecord := make(map[planner.Record]Half, len(halves))
 	for i, h := range halves {
-		d := h.difference()
-		differences[i] = d
-		byRecord[d.Record] = h
-		if d.Definition != nil {
-			c.Desired.Put(d.Record, d.Definition)
-		}
+		differences[i] = h.difference()
+		byRecord[differences[i].Record] = h
 	}
-	// A node adds sorted grants to its index in one pass.
-	slices.SortFunc(differences, func(a, b *planner.Difference) int { return a.Compare(b.Record) })
-	changes, sources := planner.Changes(c.Order(differences).All(), nil)
+	changes, sources := planner.Changes(InOrder(differences), nil)
 	for i, d := range sources {
 		h := byRecord[d.Record]
 		own := changes[i : i+1]
@@ -130,6 +122,20 @@ func (t *transaction) addChanges(halves []Half) {
 			t.sources = append(t.sources, h)
 		}
 	}
+}
+
+// InOrder returns differences in the order of a transaction. It also reorders its argument.
+func InOrder(differences []*planner.Difference) []*planner.Difference {
+	// The links of these resources have not been read, so the boundary must not cover them.
+	c := planner.Comparison{Stored: planner.NewState(), Desired: planner.NewState(), Boundary: func(planner.Record) bool { return false }}
+	for _, d := range differences {
+		if d.Definition != nil {
+			c.Desired.Put(d.Record, d.Definition)
+		}
+	}
+	// A node adds sorted grants to its index in one pass.
+	slices.SortFunc(differences, func(a, b *planner.Difference) int { return a.Compare(b.Record) })
+	return c.Order(differences).All()
 }
 
 // Requests returns what to send.

@@ -1,0 +1,105 @@
+package mapping
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/internal/planner"
+)
+
+// maxListed is how many differences need no summary.
+const maxListed = 20
+
+// A class has the differences that share a line of a summary.
+type class struct {
+	action planner.Action
+	kind   planner.Kind
+	// granted is the role or permission of a grant.
+	granted    string
+	isEveryone bool
+}
+
+func classOf(d *planner.Difference) class {
+	c := class{action: d.Action, kind: d.Kind, isEveryone: d.Principal == fsm.Everyone}
+	switch {
+	case d.IsRole && MayBeMapped(d.Name): // each tenant can have its own
+		c.granted = "custom roles"
+	case d.Kind == planner.Grant:
+		c.granted = d.Granted()
+	}
+	return c
+}
+
+// Lines lists a few differences. Of more, it counts those of each action and kind, so that many removals hide no addition.
+func (all Differences) Lines(details bool) (lines []string) {
+	if details || len(all) <= maxListed {
+		return cli.Map(all, lineOf)
+	}
+	counts := map[class]int{}
+	var examples Differences
+	for _, d := range all {
+		c := classOf(d)
+		if counts[c] == 0 {
+			examples = append(examples, d)
+		}
+		counts[c]++
+	}
+	for _, d := range examples {
+		lines = append(lines, summaryOf(d, counts[classOf(d)]))
+	}
+	return append(lines, "… --details lists every record")
+}
+
+func lineOf(d *planner.Difference) string {
+	if d.Kind == planner.Group { // its name says so
+		return signOf(d.Action) + " " + Describe(d)
+	}
+	return signOf(d.Action) + " " + d.Kind.Noun() + " " + Describe(d) + remarkOn(d)
+}
+
+func summaryOf(example *planner.Difference, count int) string {
+	if count == 1 {
+		return lineOf(example)
+	}
+	line := signOf(example.Action) + " " + cli.Count(count, example.Kind.Noun())
+	record := Describe(example)
+	if granted := classOf(example).granted; granted != "" {
+		line += " of " + granted
+		record = strings.TrimPrefix(record, granted+" to ")
+	}
+	return line + ", such as " + record + remarkOn(example)
+}
+
+// remarkOn says what the sign and the record leave open.
+func remarkOn(d *planner.Difference) string {
+	expiry := func(e planner.Expiry) string {
+		if e.IsZero() {
+			return ""
+		}
+		return " until " + e.String()
+	}
+	const permanent = " without expiry"
+	switch d.Action {
+	case planner.Add:
+		return expiry(d.Until)
+	case planner.Shorten, planner.Extend:
+		return cmp.Or(expiry(d.Until), permanent) + " (before:" + cmp.Or(expiry(d.Stored), permanent) + ")"
+	case planner.Open, planner.Start:
+		return " (lifts a restriction)"
+	default:
+		return ""
+	}
+}
+
+func signOf(action planner.Action) string {
+	switch action {
+	case planner.Add, planner.Stop, planner.Close:
+		return "+"
+	case planner.Remove, planner.Start, planner.Open:
+		return "-"
+	default:
+		return "~"
+	}
+}
