@@ -6,12 +6,13 @@ import (
 	"slices"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
+	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/internal/relay/ledger"
 	"github.com/remit-io/remit/internal/relay/remote"
 	"github.com/remit-io/remit/internal/relay/store"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
-	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
 const (
@@ -23,18 +24,30 @@ const (
 // A Provenance says which rows are behind a principal's access.
 type Provenance struct {
 	// Allowed is set for a check.
-	Allowed *bool          `json:"allowed,omitempty"`
-	Records []TracedRecord `json:"records"`
+	Allowed *bool `json:"allowed,omitempty"`
+	// Cause is the node's, for a denial.
+	Cause *Cause `json:"cause,omitempty"`
+	// DependsOn says which parts of the request were omitted, although they could allow it. The caller sets it.
+	DependsOn string         `json:"depends_on,omitempty"`
+	Records   []TracedRecord `json:"records"`
 	// IsIncomplete means that further records or rows were omitted.
 	IsIncomplete bool `json:"incomplete,omitempty"`
 	// Warnings say why the rows can differ from what remit has.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
+// A Cause is a part of the API's DenialCause.
+type Cause struct {
+	Code    string `json:"code"`
+	Message string `json:"message"`
+}
+
 // A TracedRecord has no rows if the mapping does not yield it.
 type TracedRecord struct {
 	Record string      `json:"record"`
 	Rows   []TracedRow `json:"rows"`
+	// IsOfRequest marks a link or a membership that the request has supplied.
+	IsOfRequest bool `json:"of_request,omitempty"`
 }
 
 // A TracedRow is a row of the application.
@@ -46,8 +59,7 @@ type TracedRow struct {
 
 // A Tracer finds rows through the ledger.
 type Tracer struct {
-	db      *store.Database
-	project *remote.Project
+	db *store.Database
 }
 
 // NewTracer fails unless the database feeds the project.
@@ -59,7 +71,7 @@ func NewTracer(ctx context.Context, db *store.Database, project *remote.Project)
 	if _, err := verifyPairing(ctx, db, project, state); err != nil {
 		return nil, err
 	}
-	return &Tracer{db: db, project: project}, nil
+	return &Tracer{db: db}, nil
 }
 
 // OfPrincipal returns the grants, memberships and stops that rows yield for a principal.
@@ -75,7 +87,7 @@ func (t *Tracer) OfPrincipal(ctx context.Context, principal string) (*Provenance
 		rows[record] = append(rows[record], TracedRow{Table: o.Table, Key: o.Key})
 	}
 	for record, its := range rows {
-		p.Records = append(p.Records, TracedRecord{record, sortedRows(its)})
+		p.Records = append(p.Records, TracedRecord{Record: record, Rows: sortedRows(its)})
 	}
 	slices.SortFunc(p.Records, func(a, b TracedRecord) int { return cmp.Compare(a.Record, b.Record) })
 	return p, t.addWarnings(ctx, p)
@@ -95,17 +107,14 @@ func (t *Tracer) addWarnings(ctx context.Context, p *Provenance) error {
 	return nil
 }
 
-// OfCheck returns the records that decide a check: those that give the permission, or the restrictions that block it.
-func (t *Tracer) OfCheck(ctx context.Context, principal, permission, resource string) (*Provenance, error) {
-	explained, err := accessv1.NewAccessServiceClient(t.project.Conn).Explain(ctx, &accessv1.ExplainRequest{
-		ProjectName: t.project.Name, PrincipalId: principal, Permission: permission, ResourceUri: resource,
-		Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
-	})
-	if err != nil {
-		return nil, err
+// OfCheck returns the records that decide a check: those that give the permission, or those behind the cause of the denial.
+func (t *Tracer) OfCheck(ctx context.Context, request *accessv1.ExplainRequest, explained *accessv1.ExplainResponse) (*Provenance, error) {
+	p := &Provenance{Allowed: &explained.Allowed, Records: []TracedRecord{}, IsIncomplete: explained.MoreSources || explained.Actor.GetMoreSources()}
+	if cause := explained.Cause; cause != nil {
+		p.Cause = &Cause{Code: cause.Code, Message: cause.Message}
 	}
-	p := &Provenance{Allowed: &explained.Allowed, Records: []TracedRecord{}, IsIncomplete: explained.MoreSources}
-	for _, record := range decidingRecords(principal, explained) {
+	isSupplied := suppliedBy(request)
+	for _, record := range decidingRecords(request, explained) {
 		origins, err := t.db.OriginsOf(ctx, []ledger.Record{record}, maxRowsOfRecord+1)
 		if err != nil {
 			return nil, err
@@ -116,6 +125,7 @@ func (t *Tracer) OfCheck(ctx context.Context, principal, permission, resource st
 			traced.Rows = append(traced.Rows, TracedRow{Table: o.Table, Key: o.Key})
 		}
 		traced.Rows = sortedRows(traced.Rows)
+		traced.IsOfRequest = isSupplied[record.Record]
 		if len(traced.Rows) > 0 || record.Kind != planner.Role { // most roles are from the policy
 			p.Records = append(p.Records, traced)
 		}
@@ -128,32 +138,62 @@ func sortedRows(rows []TracedRow) []TracedRow {
 	return rows
 }
 
-func decidingRecords(principal string, explained *accessv1.ExplainResponse) (all []ledger.Record) {
-	var records []planner.Record
-	for _, source := range explained.Sources {
-		records = append(records, recordsOfSource(principal, source)...)
+// principalOf returns fsm.Everyone for an anonymous user.
+func principalOf(request *accessv1.ExplainRequest) string {
+	if request.Acting != nil {
+		return cli.HolderOf(request.Acting)
 	}
-	denial := explained.Denial
-	if denial.GetReason() == accessv1.DenialReason_STOPPED {
-		records = append(records, planner.Record{Kind: planner.Stopped, Principal: principal})
+	return cli.HolderOf(request)
+}
+
+// suppliedBy returns the links and memberships that a request has sent.
+func suppliedBy(request *accessv1.ExplainRequest) map[planner.Record]bool {
+	isSupplied := map[planner.Record]bool{}
+	for _, group := range request.Groups {
+		isSupplied[planner.Record{Kind: planner.Membership, Principal: principalOf(request), Name: group}] = true
 	}
-	if stop := denial.GetStop(); stop != nil {
-		who := stop.PrincipalId
-		if stop.Everyone {
-			who = fsm.Everyone
-		}
-		records = slices.AppendSeq(records, planner.Stops(who, stop.ResourceUri, stop.Permissions))
+	for _, link := range request.Parents {
+		// The node has accepted both paths.
+		child, _ := index.ParseURI(cmp.Or(link.ResourceUri, request.ResourceUri))
+		parent, _ := index.ParseURI(link.ParentUri)
+		isSupplied[planner.Record{Kind: planner.Link, Resource: child, Name: parent}] = true
 	}
-	if denial.GetClosedOff() != nil {
-		records = append(records, planner.Record{Kind: planner.Closed, Resource: explained.ClosedResource})
-	}
-	if parent := denial.GetClosedParent(); parent != nil {
-		records = append(records, planner.Record{Kind: planner.Closed, Resource: parent.ResourceUri})
+	return isSupplied
+}
+
+func decidingRecords(request *accessv1.ExplainRequest, explained *accessv1.ExplainResponse) (all []ledger.Record) {
+	records := recordsOfCause(explained.Cause)
+	if explained.Allowed {
+		records = slices.Concat(recordsOfSources(principalOf(request), explained), recordsOfSources(request.Acting.GetActorId(), explained.Actor))
 	}
 	for _, r := range records {
 		if record := (ledger.Record{Record: r}); !slices.Contains(all, record) {
 			all = append(all, record)
 		}
+	}
+	return all
+}
+
+// recordsOfCause returns the restriction that a cause names. Other obstacles are records that do not exist, and so have no rows.
+func recordsOfCause(cause *accessv1.DenialCause) []planner.Record {
+	facts := cause.GetFacts()
+	switch code := cause.GetCode(); {
+	case code == "STOPPED":
+		return []planner.Record{{Kind: planner.Stopped, Principal: facts.GetPrincipalId()}}
+	case code == "STOPPED_ON_RESOURCE" && facts.GetStop() != nil:
+		return slices.Collect(planner.Stops(cli.HolderOf(facts.Stop), facts.Stop.ResourceUri, facts.Stop.Permissions))
+	case code == "CLOSED" && facts.GetOn() != "":
+		return []planner.Record{{Kind: planner.Closed, Resource: facts.On}}
+	case code == "CONDITION_NOT_MET" && facts.GetRole() != "":
+		return []planner.Record{{Kind: planner.Role, Name: facts.Role}}
+	default:
+		return nil
+	}
+}
+
+func recordsOfSources(principal string, explained *accessv1.ExplainResponse) (all []planner.Record) {
+	for _, source := range explained.GetSources() {
+		all = append(all, recordsOfSource(principal, source)...)
 	}
 	return all
 }

@@ -18,6 +18,7 @@ func TestDeployPlans(t *testing.T) {
 		"many bad rows":       (*deployRig).testManyBadRows,
 		"gain among losses":   (*deployRig).testGainAmongLosses,
 		"missing restriction": (*deployRig).testMissingRestriction,
+		"why with a row":      (*deployRig).testWhyWithRow,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newDeployRig(t, pg)
@@ -167,4 +168,46 @@ func (s *deployRig) testMissingRestriction() {
 `
 	plan := s.prints("and needs --yes", "deploy --dry-run --dir "+s.directory(standardPolicy, mapping))
 	s.contains(plan, `requests fail for those whom a bad row should restrict, such as row ["1"] of bans`)
+}
+
+func (s *deployRig) testWhyWithRow() {
+	s.exec(`
+		INSERT INTO roles VALUES (1, 1, NULL, NULL), (2, 1, NULL, 'amount < 5');
+		INSERT INTO shares VALUES (7, 1, 1, '3'), (8, 1, 2, '3'), (9, 1, 1, '3');
+		INSERT INTO folders VALUES (6, 1, NULL, true);
+		INSERT INTO bans VALUES (9, 1)`)
+	s.deploy(folderPolicy, folderMapping)
+	s.prints("", "grant group:sso --role viewer --on /ws/1/folder/50")
+	const share = `on /ws/1/folder/3` + "\n" + `  from row ["7"] of shares`
+	const parent = "link /ws/1/folder/5 to /ws/1/folder/3\n  from the request\n"
+	for check, want := range map[string][]string{
+		"user:7 read /ws/1/folder/5":                         {"denied\n", "add --row parent=..."},
+		"user:7 read /ws/1/folder/5 --row parent=3":          {"allowed\n", share, parent},
+		"user:7 read /ws/1/folder/5 --parent /ws/1/folder/3": {"allowed\n", share, parent},
+		"user:7 read /ws/1/folder/6 --row parent=3":          {"denied\n", "closed resource /ws/1/folder/6\n", `["6"] of folders`},
+		"user:8 read /ws/1/folder/3 --value amount=1":        {"allowed\n", `["8"] of shares`},
+		"user:8 read /ws/1/folder/3 --value amount=9":        {"denied\n", `["2"] of roles`},
+		"user:9 read /ws/1/folder/3":                         {"denied\n", "stopped principal user:9\n", `["9"] of bans`},
+		"user:7 read /ws/1/folder/3 --as user:9":             {"denied\n", `["9"] of bans`},
+		"user:2 read /ws/1/folder/50 --group sso":            {"allowed\n", "membership user:2 in group:sso\n  from the request\n"},
+		"--everyone read /ws/1/folder/3 --row parent=":       {"denied\n"},
+	} {
+		s.contains(s.prints("", "sync why "+check), want...)
+	}
+
+	// The sentence is the node's, and a NULL settles the row.
+	type explanation struct {
+		Cause     struct{ Code, Message string }
+		DependsOn string `json:"depends_on"`
+	}
+	var traced, explained explanation
+	const check = "user:7 read %s/ws/1/folder/5 --row parent="
+	out, _ := s.command(s.t.Context(), "check --explain -o json "+fmt.Sprintf(check, "--on ")).Output() // it fails, because it is denied
+	must(s.t, json.Unmarshal(out, &explained))
+	must(s.t, json.Unmarshal([]byte(s.prints("", "sync why -o json "+fmt.Sprintf(check, ""))), &traced))
+	if traced != explained || traced.Cause.Message == "" {
+		s.t.Errorf("got %+v, want %+v", traced, explained)
+	}
+	s.prints("denied\n  "+explained.Cause.Message+"\n", "sync why "+fmt.Sprintf(check, ""))
+	s.fails("add a permission and a resource", "sync why user:7 --row parent=3")
 }
