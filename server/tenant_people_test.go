@@ -148,6 +148,17 @@ func TestTenantsByDisplayName(t *testing.T) {
 			wantText(t, name, fmt.Sprint(got), want[i])
 		}
 	}
+	// A whole name wins over the names that contain it, and a tenant's key finds no other tenant.
+	for name, want := range map[string][2]string{"acme": {"[/ws/1]", "[/ws/1]"}, "Labs": {"[/ws/2]", "[]"}, "Acm": {"[/ws/1 /ws/2]", "[/ws/1]"}} {
+		for i, ctx := range []context.Context{w.ctx, w.key} {
+			found := sendAs[*accessv1.SearchResponse](w, ctx, &accessv1.SearchRequest{Search: name, TenantsOnly: true, PartialNames: true})
+			var got []string
+			for _, r := range found.NamedResources {
+				got = append(got, r.ResourceUri)
+			}
+			wantText(t, name, fmt.Sprint(got), want[i])
+		}
+	}
 }
 
 // BenchmarkListPeople reads the first 100 people of a tenant, in three projects in turn. Everyone has a UUID, a name, a team and a grant,

@@ -3404,7 +3404,10 @@ type SearchRequest struct {
 	// Search only the people, groups, roles and resources of this tenant, and what all tenants share.
 	Tenant string `protobuf:"bytes,5,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// Return only named_resources: the outermost ones whose whole display name is the search string.
-	TenantsOnly   bool `protobuf:"varint,6,opt,name=tenants_only,json=tenantsOnly,proto3" json:"tenants_only,omitempty"`
+	TenantsOnly bool `protobuf:"varint,6,opt,name=tenants_only,json=tenantsOnly,proto3" json:"tenants_only,omitempty"`
+	// With tenants_only: if no display name is the search string, return the tenants whose display
+	// name contains it.
+	PartialNames  bool `protobuf:"varint,7,opt,name=partial_names,json=partialNames,proto3" json:"partial_names,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3477,6 +3480,13 @@ func (x *SearchRequest) GetTenant() string {
 func (x *SearchRequest) GetTenantsOnly() bool {
 	if x != nil {
 		return x.TenantsOnly
+	}
+	return false
+}
+
+func (x *SearchRequest) GetPartialNames() bool {
+	if x != nil {
+		return x.PartialNames
 	}
 	return false
 }
@@ -10643,14 +10653,15 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x05until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampH\x00R\x05until\x88\x01\x01\x12\x1b\n" +
 	"\x06mapped\x18\x04 \x01(\bH\x01R\x06mapped\x88\x01\x01B\b\n" +
 	"\x06_untilB\t\n" +
-	"\a_mapped\"\xda\x01\n" +
+	"\a_mapped\"\xff\x01\n" +
 	"\rSearchRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x16\n" +
 	"\x06search\x18\x02 \x01(\tR\x06search\x12=\n" +
 	"\vconsistency\x18\x03 \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
 	"\x05token\x18\x04 \x01(\tR\x05token\x12\x16\n" +
 	"\x06tenant\x18\x05 \x01(\tR\x06tenant\x12!\n" +
-	"\ftenants_only\x18\x06 \x01(\bR\vtenantsOnly\"\x99\x03\n" +
+	"\ftenants_only\x18\x06 \x01(\bR\vtenantsOnly\x12#\n" +
+	"\rpartial_names\x18\a \x01(\bR\fpartialNames\"\x99\x03\n" +
 	"\x0eSearchResponse\x12\x1e\n" +
 	"\n" +
 	"principals\x18\x01 \x03(\tR\n" +

@@ -3914,9 +3914,13 @@ type Person struct {
 	// Whether the token omits the user's groups.
 	GroupsUnknown bool `protobuf:"varint,4,opt,name=groups_unknown,json=groupsUnknown,proto3" json:"groups_unknown,omitempty"`
 	// The expiry time of the token.
-	Until         *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=until,proto3" json:"until,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Until *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=until,proto3" json:"until,omitempty"`
+	// Up to 1,000 admin grants that the user has through groups.
+	GroupAssignments []*Assignment `protobuf:"bytes,6,rep,name=group_assignments,json=groupAssignments,proto3" json:"group_assignments,omitempty"`
+	// Whether the user has more admin grants through groups.
+	MoreGroupAssignments bool `protobuf:"varint,7,opt,name=more_group_assignments,json=moreGroupAssignments,proto3" json:"more_group_assignments,omitempty"`
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *Person) Reset() {
@@ -3982,6 +3986,20 @@ func (x *Person) GetUntil() *timestamppb.Timestamp {
 		return x.Until
 	}
 	return nil
+}
+
+func (x *Person) GetGroupAssignments() []*Assignment {
+	if x != nil {
+		return x.GroupAssignments
+	}
+	return nil
+}
+
+func (x *Person) GetMoreGroupAssignments() bool {
+	if x != nil {
+		return x.MoreGroupAssignments
+	}
+	return false
 }
 
 // GetRemainingAccessRequest identifies the principal to report on.
@@ -4577,13 +4595,15 @@ const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12.\n" +
 	"\x04time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12!\n" +
-	"\fneeds_repair\x18\x05 \x01(\bR\vneedsRepair\"\xa9\x01\n" +
+	"\fneeds_repair\x18\x05 \x01(\bR\vneedsRepair\"\xa9\x02\n" +
 	"\x06Person\x12\x1a\n" +
 	"\bprovider\x18\x01 \x01(\tR\bprovider\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
 	"\x06groups\x18\x03 \x03(\tR\x06groups\x12%\n" +
 	"\x0egroups_unknown\x18\x04 \x01(\bR\rgroupsUnknown\x120\n" +
-	"\x05until\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\"\xda\x01\n" +
+	"\x05until\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12H\n" +
+	"\x11group_assignments\x18\x06 \x03(\v2\x1b.organisation.v1.AssignmentR\x10groupAssignments\x124\n" +
+	"\x16more_group_assignments\x18\a \x01(\bR\x14moreGroupAssignments\"\xda\x01\n" +
 	"\x19GetRemainingAccessRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12!\n" +
@@ -4803,56 +4823,57 @@ var file_proto_organisation_v1_organisation_service_proto_depIdxs = []int32{
 	53, // 54: organisation.v1.Lineage.ancestors:type_name -> organisation.v1.Ancestor
 	58, // 55: organisation.v1.Ancestor.time:type_name -> google.protobuf.Timestamp
 	58, // 56: organisation.v1.Person.until:type_name -> google.protobuf.Timestamp
-	0,  // 57: organisation.v1.GetRemainingAccessRequest.consistency:type_name -> organisation.v1.Consistency
-	3,  // 58: organisation.v1.GetRemainingAccessResponse.verdict:type_name -> organisation.v1.AccessVerdict
-	57, // 59: organisation.v1.GetRemainingAccessResponse.findings:type_name -> organisation.v1.AccessFinding
-	4,  // 60: organisation.v1.AccessFinding.kind:type_name -> organisation.v1.FindingKind
-	3,  // 61: organisation.v1.AccessFinding.verdict:type_name -> organisation.v1.AccessVerdict
-	11, // 62: organisation.v1.OrganisationService.CreateOrganisation:input_type -> organisation.v1.CreateOrganisationRequest
-	13, // 63: organisation.v1.OrganisationService.GetOrganisation:input_type -> organisation.v1.GetOrganisationRequest
-	15, // 64: organisation.v1.OrganisationService.ListOrganisations:input_type -> organisation.v1.ListOrganisationsRequest
-	17, // 65: organisation.v1.OrganisationService.UpdateOrganisation:input_type -> organisation.v1.UpdateOrganisationRequest
-	19, // 66: organisation.v1.OrganisationService.DeleteOrganisation:input_type -> organisation.v1.DeleteOrganisationRequest
-	23, // 67: organisation.v1.OrganisationService.GetQuotas:input_type -> organisation.v1.GetQuotasRequest
-	25, // 68: organisation.v1.OrganisationService.UpdateQuotas:input_type -> organisation.v1.UpdateQuotasRequest
-	28, // 69: organisation.v1.OrganisationService.GetRateLimits:input_type -> organisation.v1.GetRateLimitsRequest
-	30, // 70: organisation.v1.OrganisationService.UpdateRateLimits:input_type -> organisation.v1.UpdateRateLimitsRequest
-	32, // 71: organisation.v1.OrganisationService.CreateProject:input_type -> organisation.v1.CreateProjectRequest
-	34, // 72: organisation.v1.OrganisationService.GetProject:input_type -> organisation.v1.GetProjectRequest
-	36, // 73: organisation.v1.OrganisationService.GetProjectsForOrganisation:input_type -> organisation.v1.GetProjectsForOrganisationRequest
-	38, // 74: organisation.v1.OrganisationService.DeleteProject:input_type -> organisation.v1.DeleteProjectRequest
-	40, // 75: organisation.v1.OrganisationService.CreateAPIKey:input_type -> organisation.v1.CreateAPIKeyRequest
-	42, // 76: organisation.v1.OrganisationService.CreateActorKey:input_type -> organisation.v1.CreateActorKeyRequest
-	44, // 77: organisation.v1.OrganisationService.CreateBackupKey:input_type -> organisation.v1.CreateBackupKeyRequest
-	46, // 78: organisation.v1.OrganisationService.ListAPIKeys:input_type -> organisation.v1.ListAPIKeysRequest
-	48, // 79: organisation.v1.OrganisationService.InvalidateAPIKey:input_type -> organisation.v1.InvalidateAPIKeyRequest
-	50, // 80: organisation.v1.OrganisationService.WhoAmI:input_type -> organisation.v1.WhoAmIRequest
-	55, // 81: organisation.v1.OrganisationService.GetRemainingAccess:input_type -> organisation.v1.GetRemainingAccessRequest
-	12, // 82: organisation.v1.OrganisationService.CreateOrganisation:output_type -> organisation.v1.CreateOrganisationResponse
-	14, // 83: organisation.v1.OrganisationService.GetOrganisation:output_type -> organisation.v1.GetOrganisationResponse
-	16, // 84: organisation.v1.OrganisationService.ListOrganisations:output_type -> organisation.v1.ListOrganisationsResponse
-	18, // 85: organisation.v1.OrganisationService.UpdateOrganisation:output_type -> organisation.v1.UpdateOrganisationResponse
-	20, // 86: organisation.v1.OrganisationService.DeleteOrganisation:output_type -> organisation.v1.DeleteOrganisationResponse
-	24, // 87: organisation.v1.OrganisationService.GetQuotas:output_type -> organisation.v1.GetQuotasResponse
-	26, // 88: organisation.v1.OrganisationService.UpdateQuotas:output_type -> organisation.v1.UpdateQuotasResponse
-	29, // 89: organisation.v1.OrganisationService.GetRateLimits:output_type -> organisation.v1.GetRateLimitsResponse
-	31, // 90: organisation.v1.OrganisationService.UpdateRateLimits:output_type -> organisation.v1.UpdateRateLimitsResponse
-	33, // 91: organisation.v1.OrganisationService.CreateProject:output_type -> organisation.v1.CreateProjectResponse
-	35, // 92: organisation.v1.OrganisationService.GetProject:output_type -> organisation.v1.GetProjectResponse
-	37, // 93: organisation.v1.OrganisationService.GetProjectsForOrganisation:output_type -> organisation.v1.GetProjectsForOrganisationResponse
-	39, // 94: organisation.v1.OrganisationService.DeleteProject:output_type -> organisation.v1.DeleteProjectResponse
-	41, // 95: organisation.v1.OrganisationService.CreateAPIKey:output_type -> organisation.v1.CreateAPIKeyResponse
-	43, // 96: organisation.v1.OrganisationService.CreateActorKey:output_type -> organisation.v1.CreateActorKeyResponse
-	45, // 97: organisation.v1.OrganisationService.CreateBackupKey:output_type -> organisation.v1.CreateBackupKeyResponse
-	47, // 98: organisation.v1.OrganisationService.ListAPIKeys:output_type -> organisation.v1.ListAPIKeysResponse
-	49, // 99: organisation.v1.OrganisationService.InvalidateAPIKey:output_type -> organisation.v1.InvalidateAPIKeyResponse
-	51, // 100: organisation.v1.OrganisationService.WhoAmI:output_type -> organisation.v1.WhoAmIResponse
-	56, // 101: organisation.v1.OrganisationService.GetRemainingAccess:output_type -> organisation.v1.GetRemainingAccessResponse
-	82, // [82:102] is the sub-list for method output_type
-	62, // [62:82] is the sub-list for method input_type
-	62, // [62:62] is the sub-list for extension type_name
-	62, // [62:62] is the sub-list for extension extendee
-	0,  // [0:62] is the sub-list for field type_name
+	10, // 57: organisation.v1.Person.group_assignments:type_name -> organisation.v1.Assignment
+	0,  // 58: organisation.v1.GetRemainingAccessRequest.consistency:type_name -> organisation.v1.Consistency
+	3,  // 59: organisation.v1.GetRemainingAccessResponse.verdict:type_name -> organisation.v1.AccessVerdict
+	57, // 60: organisation.v1.GetRemainingAccessResponse.findings:type_name -> organisation.v1.AccessFinding
+	4,  // 61: organisation.v1.AccessFinding.kind:type_name -> organisation.v1.FindingKind
+	3,  // 62: organisation.v1.AccessFinding.verdict:type_name -> organisation.v1.AccessVerdict
+	11, // 63: organisation.v1.OrganisationService.CreateOrganisation:input_type -> organisation.v1.CreateOrganisationRequest
+	13, // 64: organisation.v1.OrganisationService.GetOrganisation:input_type -> organisation.v1.GetOrganisationRequest
+	15, // 65: organisation.v1.OrganisationService.ListOrganisations:input_type -> organisation.v1.ListOrganisationsRequest
+	17, // 66: organisation.v1.OrganisationService.UpdateOrganisation:input_type -> organisation.v1.UpdateOrganisationRequest
+	19, // 67: organisation.v1.OrganisationService.DeleteOrganisation:input_type -> organisation.v1.DeleteOrganisationRequest
+	23, // 68: organisation.v1.OrganisationService.GetQuotas:input_type -> organisation.v1.GetQuotasRequest
+	25, // 69: organisation.v1.OrganisationService.UpdateQuotas:input_type -> organisation.v1.UpdateQuotasRequest
+	28, // 70: organisation.v1.OrganisationService.GetRateLimits:input_type -> organisation.v1.GetRateLimitsRequest
+	30, // 71: organisation.v1.OrganisationService.UpdateRateLimits:input_type -> organisation.v1.UpdateRateLimitsRequest
+	32, // 72: organisation.v1.OrganisationService.CreateProject:input_type -> organisation.v1.CreateProjectRequest
+	34, // 73: organisation.v1.OrganisationService.GetProject:input_type -> organisation.v1.GetProjectRequest
+	36, // 74: organisation.v1.OrganisationService.GetProjectsForOrganisation:input_type -> organisation.v1.GetProjectsForOrganisationRequest
+	38, // 75: organisation.v1.OrganisationService.DeleteProject:input_type -> organisation.v1.DeleteProjectRequest
+	40, // 76: organisation.v1.OrganisationService.CreateAPIKey:input_type -> organisation.v1.CreateAPIKeyRequest
+	42, // 77: organisation.v1.OrganisationService.CreateActorKey:input_type -> organisation.v1.CreateActorKeyRequest
+	44, // 78: organisation.v1.OrganisationService.CreateBackupKey:input_type -> organisation.v1.CreateBackupKeyRequest
+	46, // 79: organisation.v1.OrganisationService.ListAPIKeys:input_type -> organisation.v1.ListAPIKeysRequest
+	48, // 80: organisation.v1.OrganisationService.InvalidateAPIKey:input_type -> organisation.v1.InvalidateAPIKeyRequest
+	50, // 81: organisation.v1.OrganisationService.WhoAmI:input_type -> organisation.v1.WhoAmIRequest
+	55, // 82: organisation.v1.OrganisationService.GetRemainingAccess:input_type -> organisation.v1.GetRemainingAccessRequest
+	12, // 83: organisation.v1.OrganisationService.CreateOrganisation:output_type -> organisation.v1.CreateOrganisationResponse
+	14, // 84: organisation.v1.OrganisationService.GetOrganisation:output_type -> organisation.v1.GetOrganisationResponse
+	16, // 85: organisation.v1.OrganisationService.ListOrganisations:output_type -> organisation.v1.ListOrganisationsResponse
+	18, // 86: organisation.v1.OrganisationService.UpdateOrganisation:output_type -> organisation.v1.UpdateOrganisationResponse
+	20, // 87: organisation.v1.OrganisationService.DeleteOrganisation:output_type -> organisation.v1.DeleteOrganisationResponse
+	24, // 88: organisation.v1.OrganisationService.GetQuotas:output_type -> organisation.v1.GetQuotasResponse
+	26, // 89: organisation.v1.OrganisationService.UpdateQuotas:output_type -> organisation.v1.UpdateQuotasResponse
+	29, // 90: organisation.v1.OrganisationService.GetRateLimits:output_type -> organisation.v1.GetRateLimitsResponse
+	31, // 91: organisation.v1.OrganisationService.UpdateRateLimits:output_type -> organisation.v1.UpdateRateLimitsResponse
+	33, // 92: organisation.v1.OrganisationService.CreateProject:output_type -> organisation.v1.CreateProjectResponse
+	35, // 93: organisation.v1.OrganisationService.GetProject:output_type -> organisation.v1.GetProjectResponse
+	37, // 94: organisation.v1.OrganisationService.GetProjectsForOrganisation:output_type -> organisation.v1.GetProjectsForOrganisationResponse
+	39, // 95: organisation.v1.OrganisationService.DeleteProject:output_type -> organisation.v1.DeleteProjectResponse
+	41, // 96: organisation.v1.OrganisationService.CreateAPIKey:output_type -> organisation.v1.CreateAPIKeyResponse
+	43, // 97: organisation.v1.OrganisationService.CreateActorKey:output_type -> organisation.v1.CreateActorKeyResponse
+	45, // 98: organisation.v1.OrganisationService.CreateBackupKey:output_type -> organisation.v1.CreateBackupKeyResponse
+	47, // 99: organisation.v1.OrganisationService.ListAPIKeys:output_type -> organisation.v1.ListAPIKeysResponse
+	49, // 100: organisation.v1.OrganisationService.InvalidateAPIKey:output_type -> organisation.v1.InvalidateAPIKeyResponse
+	51, // 101: organisation.v1.OrganisationService.WhoAmI:output_type -> organisation.v1.WhoAmIResponse
+	56, // 102: organisation.v1.OrganisationService.GetRemainingAccess:output_type -> organisation.v1.GetRemainingAccessResponse
+	83, // [83:103] is the sub-list for method output_type
+	63, // [63:83] is the sub-list for method input_type
+	63, // [63:63] is the sub-list for extension type_name
+	63, // [63:63] is the sub-list for extension extendee
+	0,  // [0:63] is the sub-list for field type_name
 }
 
 func init() { file_proto_organisation_v1_organisation_service_proto_init() }

@@ -31,7 +31,10 @@ func (s *Service) Search(ctx context.Context, req *accessv1.SearchRequest) (*acc
 	f := finder{Work: w, match: w.Search(req.Search)}
 	switch {
 	case req.TenantsOnly:
-		resp.NamedResources = f.findTenants(v.Project, req.Search)
+		resp.NamedResources = f.findTenants(v.Project, isNamed(req.Search))
+		if req.PartialNames && len(resp.NamedResources) == 0 && !f.more {
+			resp.NamedResources = f.findTenants(v.Project, f.match)
+		}
 	case req.Tenant != "":
 		tenant, err := index.ParseURI(req.Tenant)
 		if err != nil {

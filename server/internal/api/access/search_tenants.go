@@ -41,10 +41,15 @@ func (f *finder) findInTenant(v convert.View, tenant, text string, resp *accessv
 	resp.NamedResources = f.findNamed(p, tenant, text)
 }
 
-// findTenants returns the readable resources with a display name that have the fewest named resources above them. So the name of a folder
-// in one tenant does not make that of another ambiguous, and the names within tenants are not even read.
-func (f *finder) findTenants(p *fsm.Project, name string) (found []*accessv1.Resource) {
-	name = strings.TrimSpace(name)
+// isNamed returns a test for a whole display name.
+func isNamed(text string) func(name string) bool {
+	text = strings.TrimSpace(text)
+	return func(name string) bool { return strings.EqualFold(name, text) || lookalike.Are(name, text) }
+}
+
+// findTenants returns the readable resources with a matching display name that have the fewest named resources above them. So a folder
+// in one tenant does not make the name of another ambiguous, and the names within tenants are not even read.
+func (f *finder) findTenants(p *fsm.Project, match func(name string) bool) (found []*accessv1.Resource) {
 	level, isTop := f.Call.Caller.ReadableSubtrees(p, "/"), true
 	for range 2 { // a collection such as /ws can have a name too
 		var next []string
@@ -53,7 +58,8 @@ func (f *finder) findTenants(p *fsm.Project, name string) (found []*accessv1.Res
 				if f.more = !f.Spend(nameSteps) || f.Used() > rpc.MaxSteps/2 || len(found) == MaxFound; f.more {
 					return found
 				}
-				if next = append(next, r.URI); (strings.EqualFold(r.Name, name) || lookalike.Are(r.Name, name)) && f.Call.Caller.ReadsGrantsOn(p, r.URI) {
+				next = append(next, r.URI)
+				if match(r.Name) && f.Call.Caller.ReadsGrantsOn(p, r.URI) {
 					found = append(found, &accessv1.Resource{ResourceUri: r.URI, DisplayName: r.Name, Closed: p.IsClosed(r.URI)})
 				}
 			}

@@ -201,6 +201,7 @@ func (s *Service) WhoAmI(ctx context.Context, req *organisationv1.WhoAmIRequest)
 		resp.Person = &organisationv1.Person{
 			Provider: provider, Name: person.Name, Groups: slices.Collect(c.Caller.Groups()), GroupsUnknown: person.GroupsUnknown, Until: convert.Until(person.Until),
 		}
+		resp.Person.GroupAssignments, resp.Person.MoreGroupAssignments = groupAssignments(c, builtIn.Project)
 	}
 	if resp.Person == nil && !c.Caller.IsGuest() {
 		key.Capabilities = capabilitiesOf(w, c.Caller.Key())
@@ -223,6 +224,28 @@ func (s *Service) WhoAmI(ctx context.Context, req *organisationv1.WhoAmIRequest)
 		resp.Assignments = append(resp.Assignments, assignmentMessage(builtIn.Project, a))
 	}
 	return resp, w.Err()
+}
+
+// maxGroupAssignments is how many admin grants of a user's groups WhoAmI returns.
+const maxGroupAssignments = 1000
+
+// groupAssignments returns the admin grants that the caller has through its groups.
+func groupAssignments(c *rpc.Call, builtIn *fsm.Project) (all []*organisationv1.Assignment, more bool) {
+	for _, holder := range c.Caller.Holders() {
+		if holder == c.Caller.Principal() {
+			continue
+		}
+		for g := range builtIn.AllGrants(holder, "/", "") {
+			if !g.HoldsAnything() {
+				continue
+			}
+			if len(all) == maxGroupAssignments {
+				return all, true
+			}
+			all = append(all, assignmentMessage(builtIn, g))
+		}
+	}
+	return all, false
 }
 
 // keyAgain tells the secret of a key only to the call that created it, in whichever attempt: the same seed drew it.
