@@ -179,6 +179,11 @@ func TestCauses(t *testing.T) {
 			code:  "REQUIREMENT_NOT_MET", message: `read requires pass, but Mia does not have pass on "HR only".`, remedy: "GRANT",
 		},
 		{
+			name: "neither a grant nor a reserved requirement", check: mia,
+			steps: []string{needsPass, `{"update_permission_rules": {"permission": "pass", "reserved": true}}`},
+			code:  "NOT_GRANTED", message: "Mia does not have read on /ws/1/hr/doc.", advice: "A grant alone would not help: read also requires pass.",
+		},
+		{
 			name: "stopped for a requirement", check: mia,
 			steps: []string{onAll, needsPass, `{"stop_on_resource": {"principal_id": "user:7", "resource_uri": "/ws/1", "permissions": ["pass"]}}`},
 			code:  "STOPPED_ON_RESOURCE", message: "read requires pass, but Mia is stopped on /ws/1 for pass.", remedy: "START",

@@ -57,7 +57,7 @@ denied
 	clitest.Says(t, cli.ExitDenied, strings.Fields("check ben write --on /ws/1/doc --explain"),
 		"\n  write requires plan, but ben does not have plan on /ws/1.\n", "\n  plan is reserved: a direct grant could bypass its rule.\n")
 	clitest.Mentions(t, cli.ExitDenied, "but no path on or above /x matches /ws/*.", "check ben write --on /x --explain")
-	clitest.Says(t, cli.ExitDenied, strings.Fields("check anna write --on /ws/1 --details"), "to grant it: remit grant anna --permission write", "write requires plan on /ws/1: not met")
+	clitest.Says(t, cli.ExitDenied, strings.Fields("check anna write --on /ws/1 --details"), "A grant alone would not help: write also requires plan.", "write requires plan on /ws/1: not met")
 	clitest.Succeeds(t, "role", "create", "office", "--permission", "plan", "--if", "ip within 10.0.0.0/8")
 	clitest.Stage(t, "grant ben --role office --on /ws/1")
 	clitest.Mentions(t, cli.ExitDenied, "ip is 10.1.2.3:80, which is not an IP address", "check ben write --on /ws/1/doc --value ip=10.1.2.3:80 --explain")

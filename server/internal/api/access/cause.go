@@ -63,7 +63,9 @@ func addCauses(c *rpc.Call, v convert.View, e *explanation, isActor bool) {
 		of := d.about(term)
 		term.response.Denial.Cause = of.cause(of.find())
 	}
-	e.response.Denial.Cause = d.cause(d.find())
+	f := d.find()
+	d.noteUnmetRequirements(&f)
+	e.response.Denial.Cause = d.cause(f)
 }
 
 // about returns the diagnosis of a required permission.
@@ -262,6 +264,9 @@ func (d diagnosis) requirementNotMet() finding {
 	}
 	if f.facts.Event == nil && f.code == causeRequirementNotMet {
 		f.facts.Event = d.response.Denial.Revoked // which has added the requirement
+	}
+	if len(unmet.Alternatives) > 0 && f.remedy == remedyGrant { // it would go around the other alternatives
+		f.remedy = ""
 	}
 	f.facts.RequiredBy = unmet.RequiredBy
 	f.clause = unmet.RequiredBy + " requires " + unmet.Permission + ", but " + f.clause

@@ -30,6 +30,23 @@ func (d diagnosis) suggestGrant(f *finding) {
 	}
 }
 
+// noteUnmetRequirements says that a grant is not all that is missing. It withdraws the remedy unless grants can meet the requirements too.
+func (d diagnosis) noteUnmetRequirements(f *finding) {
+	if f.remedy != remedyGrant || f.facts.RequiredBy != "" {
+		return
+	}
+	for _, r := range d.response.Requirements {
+		if r.Met {
+			continue
+		}
+		f.advice = "A grant alone would not help: " + r.RequiredBy + " also requires " + r.Permission + "."
+		if r.Denial.GetCause().GetRemedy() != remedyGrant {
+			f.remedy = ""
+			return
+		}
+	}
+}
+
 // mayLackParent reports whether a requirement looks like a gate whose parent was left out: the principal meets it elsewhere, and nobody
 // does through the parents that were sent. For a resource with a type, the response lists what the request has omitted.
 func (d diagnosis) mayLackParent() bool {

@@ -1,6 +1,6 @@
 // Somebody acts for somebody else, and roles have conditions.
 import type { Page } from '@playwright/test';
-import { allowError, expect, open, test } from './fixtures';
+import { allowError, expect, open, test, unfold } from './fixtures';
 import { project } from './node';
 
 const ask = (page: Page, more: string) =>
@@ -23,6 +23,8 @@ test('a check says whose right is missing, and which condition is not met', asyn
   await page.getByLabel('Values').fill('amount=300, region=eu');
   await page.getByRole('button', { name: 'Check' }).click();
   await expect(page.getByRole('heading', { name: 'Denied', exact: true })).toBeVisible();
+  await expect(page.getByRole('group', { name: 'Cause' })).toContainText('agent:1');
+  await unfold(page);
   await expect(page.getByRole('heading', { name: 'zoe is allowed', exact: true })).toBeVisible();
   await expect(page.getByRole('heading', { name: 'agent:1 is denied' })).toBeVisible();
 
@@ -32,10 +34,10 @@ test('a check says whose right is missing, and which condition is not met', asyn
   await expect(page.getByRole('heading', { name: 'Allowed', exact: true })).toBeVisible();
 
   await ask(page, 'values=amount=700');
-  await expect(page.getByText('limited on /acted requires amount <= 500, but amount is 700.')).toBeVisible();
+  await expect(page.getByText('limited on /acted applies only if amount <= 500, and amount is 700.')).toBeVisible();
   await expect(page.getByRole('button', { name: 'Grant access' })).toHaveCount(0);
   await ask(page, '');
-  await expect(page.getByText('but amount is missing.')).toBeVisible();
+  await expect(page.getByText('and the request has no value for amount.')).toBeVisible();
 
   await open(page, 'resource?uri=/acted');
   await expect(page.getByRole('row', { name: /zoe/ })).toContainText('if amount <= 500');

@@ -421,9 +421,7 @@ test('a requirement that only a parent can meet is no proof of a denial', async 
     grant('gated dana', '/gated/team/1', ['gated']),
   ]);
   await open(page, 'check?principal=gated dana&permission=gated.read&uri=/gated/issue/8');
-  await expect(page.getByRole('main')).toContainText(
-    'has this permission on other resources, in checks whose parents provide the required gated.enter.',
-  );
+  await expect(page.getByRole('main')).toContainText('Allowed with gated.enter on/gated/team/1');
   await open(page, 'role?name=gated');
   await page.getByRole('button', { name: 'Delete', exact: true }).click();
   await expect(effect(page).getByRole('status')).toHaveText('Some principals may lose access');

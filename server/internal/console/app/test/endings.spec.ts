@@ -169,5 +169,5 @@ test('the history says what ended by itself', async ({ node, signedIn: page }) =
   await open(page, 'history?principal=brief');
   await expect(page.locator('.events li').first()).toContainText('Expired: document.read for brief on /brief');
   await open(page, 'check?principal=brief&permission=document.read&uri=/brief');
-  await expect(page.locator('.answer')).toContainText('(expired)');
+  await expect(page.locator('.answer')).toContainText('on /brief to brief expired at');
 });

@@ -63,6 +63,9 @@ export async function open(page: Page, path: string) {
   }, `/console/${path}`);
 }
 
+/** unfold opens the full explanation of a denial. */
+export const unfold = (page: Page) => page.getByText('Full explanation').click();
+
 /** choose picks one of the less common actions of a view. */
 export async function choose(page: Page, action: string) {
   await page.getByRole('button', { name: 'More actions' }).click();

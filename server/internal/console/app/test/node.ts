@@ -123,6 +123,8 @@ export async function startNodes(
     await Promise.all(nodes.map((node) => node.start()));
   } catch (error) {
     await end();
+    // Another process can take a port between its choice and the node's start.
+    if (String(error).includes('address already in use')) return startNodes(count, flags);
     throw error;
   }
   return { nodes, end };

@@ -95,7 +95,7 @@ test('a resource is closed, without those who keep it, and opened', async ({ nod
 
   await open(page, 'check?principal=loses&permission=payroll.read&uri=/w/pay/may');
   await expect(
-    page.getByText('Inheritance is blocked at /w/pay: accountant on /w does not apply there.'),
+    page.getByText('/w/pay is closed, which blocks the grant of role accountant on /w to loses.'),
   ).toBeVisible();
   await open(page, 'principal?id=loses');
   await expect(page.getByText('Inherited access does not apply to /w/pay')).toBeVisible();

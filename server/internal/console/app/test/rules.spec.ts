@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import type { Page } from '@playwright/test';
 import { expectAccessible } from './accessible';
-import { allowError, choose, expect, open, saved, signIn, test } from './fixtures';
+import { allowError, choose, expect, open, saved, signIn, test, unfold } from './fixtures';
 import { remit, rootKey, type Node } from './node';
 
 const grant = (user: string, uri: string, ...permissions: string[]) => ({
@@ -30,6 +30,7 @@ async function setUp(node: Node, more: object[]) {
 const dialog = (page: Page) => page.getByRole('dialog');
 const region = (page: Page, name: string) => page.getByRole('region', { name, exact: true });
 const button = (page: Page, name: string | RegExp) => page.getByRole('button', { name });
+const cause = (page: Page) => page.getByRole('group', { name: 'Cause' });
 const requirements = (page: Page) => page.getByRole('list', { name: 'Requirements' });
 const reason = (page: Page) => dialog(page).getByLabel('Reason', { exact: true }).fill('agreed');
 const submit = async (page: Page) => {
@@ -68,13 +69,15 @@ test('a requirement is added, explained, met and cut off', async ({ node, page }
   await expect(page.locator('.facts')).toContainText('issue.visible, plan.pro on /ws/*');
 
   await open(page, at('check?principal=ben&permission=issue.read&uri=/other'));
+  await unfold(page);
   await expect(requirements(page)).toContainText('No path on or above /other matches /ws/*');
   await expect(page.locator('.answer')).toContainText('A grant alone would not help');
-  await expect(page.locator('.answer')).not.toContainText('Roles with this permission');
   await expect(button(page, /^Grant/)).toHaveCount(0);
 
   await open(page, at('check?principal=anna&permission=issue.read&uri=/ws/1/i/1'));
-  await expect(requirements(page).locator('li')).toHaveText([/visible is reserved.*missing parent/, /pro is reserved/]);
+  await expect(cause(page)).toContainText('issue.read requires issue.visible, but anna does not have');
+  await unfold(page);
+  await expect(requirements(page).locator('li')).toHaveText([/visible is reserved/, /pro is reserved/]);
   await expect(button(page, /^Grant/)).toHaveCount(0);
   await change(
     ...['issue.visible', 'plan.pro'].map((permission) => ({
@@ -83,8 +86,12 @@ test('a requirement is added, explained, met and cut off', async ({ node, page }
   );
   await open(page, at('permission?name=plan.pro'));
   await open(page, at('check?principal=anna&permission=issue.read&uri=/ws/1/i/1'));
-  await expect(button(page, /^Grant/)).toHaveText(['Grant issue.visible', 'Grant plan.pro']);
+  await expect(button(page, /^Grant/)).toHaveText(['Grant issue.visible']);
+  await unfold(page);
   await expectUsable(page, 'unmet requirements');
+  const visible = { user_id: 'anna', resource_uri: '/ws/1/i/1', permissions: ['issue.visible'] };
+  await change({ grant: visible });
+  await button(page, /^Check$/).click();
   await button(page, 'Grant plan.pro').click();
   await expect(dialog(page).getByLabel('Resource', { exact: true })).toHaveValue('/ws/1');
   await dialog(page).getByLabel('Everyone').check();
@@ -95,6 +102,7 @@ test('a requirement is added, explained, met and cut off', async ({ node, page }
   await expect(dialog(page)).toContainText('This grant is public');
   await button(page, 'Remove reader').click();
   await submit(page);
+  await change({ revoke: visible });
 
   await open(page, at('role?name=office'));
   await button(page, 'Edit').click();
@@ -109,7 +117,7 @@ test('a requirement is added, explained, met and cut off', async ({ node, page }
       ),
     );
   await open(page, from('10.1.2.3:80'));
-  await expect(requirements(page)).toContainText('but ip is 10.1.2.3:80. The value must be one IP address');
+  await expect(page.locator('.answer')).toContainText('ip is 10.1.2.3:80, which is not an IP address');
   await expect(button(page, /^Grant/)).toHaveCount(0);
   await open(page, from('10.1.2.3'));
   await expect(page.getByRole('heading', { name: 'Allowed' })).toBeVisible();
@@ -158,7 +166,7 @@ test('neither keeping access nor an explanation gets round a gate or a stop', as
     { stop_on_resource: { principal_id: 'bob', resource_uri: '/ws/1/proj/3' } },
   ]);
   await signIn(page, node, at('/console/check?principal=anna&permission=issue.read&uri=/ws/1/i/1'));
-  await expect(requirements(page)).toContainText('add that parent to the check');
+  await expect(cause(page)).toContainText('send that parent with the check');
   await expect(button(page, /^Grant/)).toHaveCount(0);
 
   await open(page, at('resource?uri=/ws/1/i/9'));
@@ -276,7 +284,7 @@ test('a tenant on a phone manages its own stops, and is not offered reserved per
   await expect(page.locator('.answer')).toContainText('everyone is stopped on /ws/1 for issue.edit');
   await expect(page.locator('.answer button')).toHaveCount(0);
   await open(page, at('check?principal=anna&permission=issue.read&uri=/ws/1/i/1'));
-  await expect(requirements(page)).toContainText('issue.visible is reserved');
+  await expect(cause(page)).toContainText('issue.visible is reserved');
   await expect(page.locator('.answer button')).toHaveCount(0);
   await expectUsable(page, 'a requirement on a phone');
 
@@ -311,8 +319,13 @@ test('conditions and alternatives are added, explained and kept', async ({ node,
   await expect(page.locator('.facts')).toContainText(rule);
 
   await open(page, at('check?principal=anna&permission=issue.read&uri=/ws/1/issue/7'));
+  await unfold(page);
   const alternatives = page.getByRole('list', { name: 'Alternatives' }).locator('> li');
-  await expect(alternatives).toContainText(['confidential is missing', 'reporter is missing', 'not met issue.visible']);
+  await expect(alternatives).toContainText([
+    'no value for confidential',
+    'no value for reporter',
+    'not met issue.visible',
+  ]);
   await expect(button(page, /^Grant/)).toHaveCount(0);
   await expectUsable(page, 'unmet alternatives');
 

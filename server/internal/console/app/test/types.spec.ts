@@ -3,7 +3,7 @@ import type { Page } from '@playwright/test';
 import type { ResourceType } from '../src/messages';
 import { bind, columnsFrom, inheritingFromOutside, missingIn, parseRow, parseSchema, typeOf } from '../src/types';
 import { expectAccessible } from './accessible';
-import { allowError, expect, open, saved, signIn, test } from './fixtures';
+import { allowError, expect, open, saved, signIn, test, unfold } from './fixtures';
 import { grant, issues, setUpTracker } from './tracker';
 
 const press = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).last().click();
@@ -63,7 +63,9 @@ test('why can Dana not see issue 123?', async ({ node, page }) => {
   );
   await paste(page, { ...issues.otherTeam, reporter_id: 9 });
   await press(page, 'Check');
-  await expect(answer).toContainText('reporter on /ws/1 requires reporter is principal, but reporter is user:9.');
+  await expect(answer).toContainText(
+    'reporter on /ws/1 applies only if reporter is principal, and reporter is user:9.',
+  );
   await expect(answer).toContainText('The issue’s team /ws/1/team/8 (Billing) is not linked to anything');
   await expect(verdict).toHaveText('Denied');
 
@@ -72,6 +74,7 @@ test('why can Dana not see issue 123?', async ({ node, page }) => {
   });
   await page.getByLabel('Permission', { exact: true }).fill('issue.edit');
   await press(page, 'Check');
+  await unfold(page);
   await expect(page.getByRole('list', { name: 'Requirements' })).toContainText(
     /The issue’s team \/ws\/1\/team\/8 .* has issue\.read\./,
   );
@@ -79,7 +82,7 @@ test('why can Dana not see issue 123?', async ({ node, page }) => {
   await page.getByLabel('Permission', { exact: true }).fill('issue.read');
   await paste(page, issues.confidential);
   await press(page, 'Check');
-  await expect(answer).toContainText('requires confidential = false, but confidential is true');
+  await expect(answer).toContainText('applies only if confidential = false, and confidential is true');
   await expect(verdict).toHaveText('Denied');
 
   await paste(page, issues.readable);

@@ -241,7 +241,7 @@ function Answer({ schema, principal, permission, uri, actor, values, parents = '
             {cause ? (
               <details>
                 <summary>Full explanation</summary>
-                <div class="answer">{reasons}</div>
+                <div class="reasons">{reasons}</div>
               </details>
             ) : (
               reasons
