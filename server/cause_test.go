@@ -183,6 +183,37 @@ func TestCauses(t *testing.T) {
 			steps: []string{needsPass, `{"update_permission_rules": {"permission": "pass", "reserved": true}}`},
 			code:  "NOT_GRANTED", message: "Mia does not have read on /ws/1/hr/doc.", advice: "A grant alone would not help: read also requires pass.",
 		},
+		{name: "the next numeric ID", check: `"principal_id": "user:8", "permission": "read", "resource_uri": "/a"`,
+			code: "UNKNOWN_PRINCIPAL", message: "Project production has no record of user:8.", remedy: "GRANT"},
+		{
+			name: "a public link has expired", check: mia, steps: []string{`{"grant": {"everyone": true, "roles": ["viewer"], "resource_uri": "/ws/1"}` + until, expire},
+			code: "GRANT_EXPIRED", message: "The grant of role viewer on /ws/1 to everyone expired at 2090-01-01T00:00:00Z.", remedy: "GRANT",
+		},
+		{
+			name: "a pass from a parent has expired", check: inFolder,
+			steps: []string{onAll, needsPass, `{"grant": {"user_id": "user:7", "permissions": ["pass"], "resource_uri": "/ws/1/hr"}` + until, expire},
+			code:  "GRANT_EXPIRED", message: `read requires pass, but the grant of pass on "HR only" to Mia expired at 2090-01-01T00:00:00Z.`,
+		},
+		{
+			name: "moved", check: mia, steps: []string{`{"grant": ` + onHR + `}`, `{"move_resource": {"resource_uri": "/ws/1/hr", "new_resource_uri": "/ws/1/people"}}`},
+			code: "RESOURCE_MOVED", message: `/ws/1/hr was moved with its grants to "HR only".`,
+		},
+		{
+			name: "offboarded", check: mia, steps: []string{onAll, `{"remove_principal": {"principal_id": "user:7"}}`},
+			code: "PRINCIPAL_REMOVED", message: "user:7 was removed from the project.",
+		},
+		{
+			name: "the nearer of two conditional roles", check: mia + `, "values": {"floor": "7"}`,
+			steps: []string{inOffice, onAll, `{"create_role": {"name": "with_mfa", "permissions": ["read"]}},
+				{"set_role_conditions": {"role": "with_mfa", "conditions": ["floor <= 9", "mfa = true"]}},
+				{"grant": {"user_id": "user:7", "roles": ["with_mfa"], "resource_uri": "/ws/1"}}`},
+			code: "CONDITION_NOT_MET", message: "Role with_mfa on /ws/1 applies only if mfa = true, and the request has no value for mfa.",
+		},
+		{
+			name: "confidential", check: mia + `, "values": {"secret": "yes"}`,
+			steps: []string{onAll, `{"update_permission_rules": {"permission": "read", "add_requirements": [{"any": [{"conditions": ["secret = no"]}, {"permission": "pass"}]}]}}`},
+			code:  "REQUIREMENT_NOT_MET", message: "read requires (secret = no) or pass, but secret is yes, and Mia does not have pass on /ws/1/hr/doc.",
+		},
 		{
 			name: "stopped for a requirement", check: mia,
 			steps: []string{onAll, needsPass, `{"stop_on_resource": {"principal_id": "user:7", "resource_uri": "/ws/1", "permissions": ["pass"]}}`},
@@ -218,6 +249,9 @@ func TestCauses(t *testing.T) {
 			if got.GetCode() != c.code || got.GetMessage() != c.message || got.GetRemedy() != c.remedy || got.GetAdvice() != c.advice || got.GetPublicMessage() != c.public {
 				t.Errorf("the cause is %v, want %+v", got, c)
 			}
+			if got.GetRemedy() == "GRANT" && got.Facts.RequiredBy != "" && got.Facts.ResourceUri != "/ws/1/hr" {
+				t.Errorf("the remedy goes around the restricted parent: %v", got)
+			}
 			if similar := resp.GetDenial().GetSimilarPrincipals(); len(similar) > 0 && c.code != "UNKNOWN_PRINCIPAL" {
 				t.Errorf("a known principal gets the suggestions %q", similar)
 			}
@@ -239,6 +273,13 @@ func TestCauseNamesTheMappingOfAStop(t *testing.T) {
 	if got.GetMessage() != "Mia is stopped on /ws/1, by a row of the mapping app." || got.GetRemedy() != "CHANGE_ROW" || got.GetFacts().GetMapping() != "app" {
 		t.Errorf("the cause is %v", got)
 	}
+
+	const byHand = `{"user_id": "staff:ann", "roles": ["viewer"], "resource_uri": "/office"}`
+	api.applyJSON(`{"grant": ` + byHand + `}`)
+	api.applyJSON(`{"revoke": ` + byHand + `}`)
+	if got := api.explainJSON(`"principal_id": "staff:ann", "permission": "read", "resource_uri": "/office"`).GetCause(); got.GetRemedy() != "GRANT" {
+		t.Errorf("for a grant that no row has made, the cause is %v", got)
+	}
 }
 
 // A tenant's key sees no display name of a principal, and cannot tell a user of another tenant from a name that nobody has.
@@ -255,6 +296,20 @@ func TestCauseForATenant(t *testing.T) {
 		}
 		if text := resp.String(); strings.Contains(text, "Mia") || strings.Contains(text, "/other") {
 			t.Errorf("the response tells too much: %s", text)
+		}
+	}
+}
+
+func TestATenantIsNotToldToLiftTheProjectsStop(t *testing.T) {
+	t.Parallel()
+	api := newNode(t).run().localClient()
+	api.applyJSON(wikiOfCauses + `, {"create_scoped_group": {"name": "group:team", "scope": "/ws/1"}}, {"stop_principal": {"principal_id": "user:7"}},
+		{"stop_on_resource": {"principal_id": "user:9", "resource_uri": "/ws"}}`)
+	tenant := api.as((&scopedTenants{apiClient: api}).keyOf(1))
+	for _, principal := range []string{"user:7", "user:9"} {
+		got := tenant.explainJSON(`"principal_id": "` + principal + `", "permission": "read", "resource_uri": "/ws/1/hr"`).GetCause()
+		if !strings.HasPrefix(got.GetCode(), "STOPPED") || got.GetRemedy() != "" {
+			t.Errorf("the cause is %v", got)
 		}
 	}
 }

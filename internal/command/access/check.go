@@ -3,7 +3,6 @@ package access
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -195,6 +194,9 @@ const maxHintedNames = 10
 
 // mayBeMistyped is false if the node knows a principal, such as one whose last grant has expired.
 func mayBeMistyped(c *api.Connection, cmd *cobra.Command, principal string, decision *permissionsv1.CheckPermissionResponse) bool {
+	if !namecheck.IsUnknown(cmd.Context(), c, principal) { // which costs less than an explanation
+		return false
+	}
 	denied := decision.GetMissingPermissions()
 	if len(denied) == 0 || len(denied[0].GetMissingPermissions()) == 0 {
 		return true
@@ -204,7 +206,8 @@ func mayBeMistyped(c *api.Connection, cmd *cobra.Command, principal string, deci
 	explained, _ := c.Access().Explain(ctx, &accessv1.ExplainRequest{
 		ProjectName: c.Project, PrincipalId: principal, Permission: denied[0].GetMissingPermissions()[0], ResourceUri: denied[0].GetResourceUri(),
 	})
-	return slices.Contains([]string{"", "UNKNOWN_PRINCIPAL", "NO_SUCH_PERMISSION"}, explained.GetCause().GetCode())
+	cause := explained.GetCause()
+	return cause == nil || cause.Code == "UNKNOWN_PRINCIPAL" || len(explained.Denial.GetSimilarPrincipals()) > 0
 }
 
 // hintAtNames says on stderr if the names in a denied check are unknown: they may be

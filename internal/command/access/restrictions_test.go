@@ -55,7 +55,7 @@ denied
 	clitest.Says(t, cli.ExitDenied, strings.Fields("check ben read --on /ws/2/doc --value secret=no --details"),
 		"\n    everyone is stopped on /ws/2/doc for read, write\n", "role reviewer@/ws/2 (includes viewer) on /ws/2/doc would allow it\n")
 	clitest.Says(t, cli.ExitDenied, strings.Fields("check ben write --on /ws/1/doc --explain"),
-		"\n  write requires plan, but ben does not have plan on /ws/1.\n", "\n  plan is reserved: a direct grant could bypass its rule.\n")
+		"\n  write requires plan, but ben does not have plan on /ws/1.\n", "\n  plan is reserved, so a tenant cannot grant it.\n")
 	clitest.Mentions(t, cli.ExitDenied, "but no path on or above /x matches /ws/*.", "check ben write --on /x --explain")
 	clitest.Says(t, cli.ExitDenied, strings.Fields("check anna write --on /ws/1 --details"), "A grant alone would not help: write also requires plan.", "write requires plan on /ws/1: not met")
 	clitest.Succeeds(t, "role", "create", "office", "--permission", "plan", "--if", "ip within 10.0.0.0/8")

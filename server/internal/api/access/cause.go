@@ -28,6 +28,10 @@ const (
 	causeRoleChanged       = "ROLE_CHANGED"
 	causeRoleDeleted       = "ROLE_DELETED"
 	causePermissionDeleted = "PERMISSION_DELETED"
+	causeResourceMoved     = "RESOURCE_MOVED"
+	causeResourceRemoved   = "RESOURCE_REMOVED"
+	causePrincipalRenamed  = "PRINCIPAL_RENAMED"
+	causePrincipalRemoved  = "PRINCIPAL_REMOVED"
 	causeUnlinked          = "UNLINKED"
 	causeNotGranted        = "NOT_GRANTED"
 )
@@ -80,7 +84,7 @@ func (d diagnosis) cause(f finding) *accessv1.DenialCause {
 	return &accessv1.DenialCause{
 		Code:          f.code,
 		Message:       f.clause + ".",
-		PublicMessage: publicMessage(f.code, d.isActor),
+		PublicMessage: publicMessage(f, d.isRequired),
 		Facts:         f.facts,
 		Remedy:        f.remedy,
 		Advice:        f.advice,
@@ -110,12 +114,10 @@ func (d diagnosis) find() finding {
 	switch {
 	case d.ownUnmet != nil:
 		return d.conditionNotMet(d.ownUnmet)
-	case d.isUnknown && len(denial.SimilarPrincipals) > 0:
-		return d.unknownPrincipal()
 	case denial.ClosedOff != nil || denial.ClosedParent != nil:
 		return d.closed()
-	case len(denial.UnmetConditions) > 0:
-		return d.publicConditionNotMet(denial.UnmetConditions[0])
+	case d.anyUnmet != nil:
+		return d.publicConditionNotMet(d.anyUnmet)
 	case d.isUnknown && !d.isRequired:
 		return d.unknownPrincipal()
 	}
@@ -141,7 +143,7 @@ func (d diagnosis) unknownPrincipal() finding {
 
 func (d diagnosis) stopped() finding {
 	principal := d.who.Principal
-	if !d.project.HasStop(principal) {
+	if !d.project.HasStop(principal) && d.names.seesProject { // a tenant must not learn who a provider's users are
 		f := d.newFinding(causeDeactivated)
 		f.facts.Event = d.response.Denial.Revoked
 		f.clause = d.subject() + " is deactivated by the identity provider"
@@ -151,7 +153,7 @@ func (d diagnosis) stopped() finding {
 	f := d.newFinding(causeStopped)
 	f.facts.Event = d.response.Denial.Revoked
 	f.clause = d.subject() + " is stopped in the whole project"
-	d.suggestStart(&f, fsm.ClaimName(principal, "", ""))
+	d.suggestStart(&f, principal, "", "")
 	return f
 }
 
@@ -173,7 +175,7 @@ func (d diagnosis) stoppedOnResource() finding {
 		limitedTo = d.permission
 		f.clause += " for " + limitedTo
 	}
-	d.suggestStart(&f, fsm.ClaimName(convert.PrincipalOf(stop), stop.ResourceUri, limitedTo))
+	d.suggestStart(&f, convert.PrincipalOf(stop), stop.ResourceUri, limitedTo)
 	return f
 }
 
@@ -225,6 +227,7 @@ func (d diagnosis) publicConditionNotMet(unmet *accessv1.UnmetCondition) finding
 	f := d.conditionNotMet(unmet)
 	if !d.isRequired && d.who.Principal != fsm.Everyone {
 		f.clause = d.notGranted().clause + ": everyone's role " + quoted(f.facts.Role) + " applies only if " + unmet.Condition + ", and " + unmet.GetFailure()
+		f.advice = didYouMean(d.who.Principal, d.response.Denial.SimilarPrincipals)
 	}
 	return f
 }
@@ -238,7 +241,8 @@ func (d diagnosis) notGranted() finding {
 	where := d.names.resource(d.uri)
 	switch {
 	case f.facts.On == "":
-	case d.isRequired:
+	case d.isRequired: // a grant on the resource itself would go around the parent's restriction
+		f.facts.ResourceUri = f.facts.On
 		where = d.names.resource(f.facts.On)
 	default:
 		where += " or its " + d.names.kindOf(f.facts.On) + " " + d.names.resource(f.facts.On)
@@ -287,7 +291,7 @@ func (d diagnosis) nearestAlternative(unmet *accessv1.RequirementResult) finding
 		return explained[i]
 	}
 	if len(explained) > 0 {
-		return explained[0]
+		return withFailedCondition(explained[0], unmet)
 	}
 	f, first := d.newFinding(causeRequirementNotMet), alternativesOf(unmet)[0]
 	f.facts.Permission = unmet.Permission
@@ -300,6 +304,18 @@ func (d diagnosis) nearestAlternative(unmet *accessv1.RequirementResult) finding
 		f.clause = "no path on or above " + d.names.resource(d.uri) + " matches " + quoted(first.On)
 	default: // the caller may not see why
 		f.clause = d.subject() + " does not meet that"
+	}
+	return f
+}
+
+// withFailedCondition adds why the requirement applies at all, such as that the issue is confidential.
+func withFailedCondition(f finding, unmet *accessv1.RequirementResult) finding {
+	for _, alternative := range unmet.Alternatives {
+		if failed := alternative.Denial.GetUnmetConditions(); len(alternative.Conditions) > 0 && len(failed) > 0 {
+			f.facts.Condition = failed[0]
+			f.clause = failed[0].GetFailure() + ", and " + f.clause
+			break
+		}
 	}
 	return f
 }

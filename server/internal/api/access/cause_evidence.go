@@ -1,9 +1,11 @@
 package access
 
 import (
+	"regexp"
 	"slices"
 
 	"github.com/remit-io/remit/fsm"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
@@ -13,24 +15,64 @@ const maxExaminedGrants = 1000
 
 // addEvidence reads what a diagnosis needs from the state, beyond the denial's own fields.
 func (e *explanation) addEvidence(c *rpc.Call, v convert.View, why fsm.Denial) {
+	e.anyUnmet = nearestUnmet(e.who, why.Unmet)
 	if len(why.Unmet) > 0 && e.who.Principal != fsm.Everyone {
 		own := e.who
 		own.WithoutEveryone = true
-		for _, unmet := range v.Project.WithoutRequirements().WhyDeniedWithin(e.uri, own, e.uri, e.wanted, 1, 0).Unmet {
-			e.ownUnmet = unmetMessage(e.who, unmet.Condition, convert.RoleRecord(unmet.Role), unmet.URI)
-		}
+		e.ownUnmet = nearestUnmet(e.who, v.Project.WithoutRequirements().WhyDeniedWithin(e.uri, own, e.uri, e.wanted, maxNear, 0).Unmet)
 	}
-	e.grantedToOthersOn = ancestorWithGrant(v.Project, e.uri, e.who.Parents, e.wanted)
+	ancestors, t := v.Project.Ancestors(e.uri, e.who.Parents), v.Project.Schema().TypeOf(e.uri)
+	e.hasParents = len(ancestors) > 0 || t != nil && len(t.Edges) > 0
+	if e.isRequired { // it enters at the restricted ancestor, and nearer grants are exceptions
+		slices.Reverse(ancestors)
+	}
+	e.grantedToOthersOn = firstWithGrant(v.Project, ancestors, e.wanted)
 	// A caller who sees only a part of the project must not learn whether the rest knows a name.
 	seesAll := c.MaySee("principal.list") && !c.IsConfined()
-	e.isUnknown = why.HoldsNothing && seesAll && !hasRecord(v.Project, e.who.Principal) && !isProvisioned(c, e.who.Principal)
+	isVouchedFor := e.isRequired || len(e.who.Groups) > 0
+	e.isUnknown = why.HoldsNothing && seesAll && !isVouchedFor && !hasRecord(v.Project, e.who.Principal) && !isProvisioned(c, e.who.Principal)
 }
 
-// ancestorWithGrant returns the nearest linked ancestor on which somebody was granted the permission. Of a resource's many parents, that is
-// the one whose members people ask about.
-func ancestorWithGrant(p *fsm.Project, uri string, parents *fsm.RequestLinks, wanted *fsm.Permission) string {
+// nearestUnmet picks a condition of the role that the request comes closest to. A wrong value is further off than a missing one, and being
+// somebody else is further still.
+func nearestUnmet(who fsm.Subject, all []fsm.UnmetCondition) *accessv1.UnmetCondition {
+	if len(all) == 0 {
+		return nil
+	}
+	const missing, wrong, somebodyElse = 1, maxNear, maxNear * maxNear
+	type grant struct {
+		role *fsm.Role
+		uri  string
+	}
+	distances := map[grant]int{}
+	for _, unmet := range all {
+		distance := missing
+		if _, isSent := who.Values[unmet.Name]; unmet.IsPrincipal {
+			distance = somebodyElse
+		} else if isSent {
+			distance = wrong
+		}
+		distances[grant{unmet.Role, unmet.URI}] += distance
+	}
+	nearest := slices.MinFunc(all, func(a, b fsm.UnmetCondition) int {
+		return distances[grant{a.Role, a.URI}] - distances[grant{b.Role, b.URI}]
+	})
+	return unmetMessage(who, nearest.Condition, convert.RoleRecord(nearest.Role), nearest.URI)
+}
+
+// withOtherLetters omits the names that differ from one only in their digits. Nearly every numeric ID has such neighbours, who are other people.
+func withOtherLetters(names []string, name string) []string {
+	letters := digits.ReplaceAllString(name, "")
+	return slices.DeleteFunc(names, func(other string) bool { return digits.ReplaceAllString(other, "") == letters })
+}
+
+var digits = regexp.MustCompile(`[0-9]+`)
+
+// firstWithGrant returns the first ancestor on which somebody was granted the permission. Of a resource's many parents, that is the one whose
+// members people ask about.
+func firstWithGrant(p *fsm.Project, ancestors []string, wanted *fsm.Permission) string {
 	examined := 0
-	for _, ancestor := range p.Ancestors(uri, parents) {
+	for _, ancestor := range ancestors {
 		for g := range p.GranteesNear(ancestor, false, false, wanted, fsm.Grantee{}) {
 			if g.Grant.Pattern == ancestor && p.StoredGrant(g.Principal, ancestor, wanted).HoldsAnything() {
 				return ancestor

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -15,6 +16,10 @@ func (d diagnosis) lost() (f finding, found bool) {
 		return f, false
 	}
 	event, change := denial.Revoked, onlyChange(denial.Revoked)
+	if f, found := d.lostWithRecord(change); found {
+		f.facts.Event = event
+		return f, true
+	}
 	switch change.Type {
 	case historyv1.RecordType_RESOURCE: // closed names what it blocks
 		if denial.ClosedOff == nil && denial.ClosedParent == nil {
@@ -44,9 +49,50 @@ func (d diagnosis) lost() (f finding, found bool) {
 		return f, false
 	}
 	f.facts.Event = event
-	if f.code != causeConditionNotMet && d.ownUnmet == nil { // a grant would go around the condition
+	if f.code != causeConditionNotMet {
 		d.suggestGrant(&f)
 	}
+	return f, true
+}
+
+// lostWithRecord explains a change that was part of a move, rename or removal. It has no remedy: a grant to the former name or path would go
+// to whoever gets that next.
+func (d diagnosis) lostWithRecord(change *historyv1.Change) (f finding, found bool) {
+	if change.Action != historyv1.Action_REVOKED {
+		return f, false
+	}
+	from, to := change.Cause.GetFrom(), change.Cause.GetTo() // which are empty if the caller may not see them
+	holder := d.names.principal(change.PrincipalId)
+	if change.Everyone {
+		holder = d.opening("everyone")
+	}
+	switch change.Cause.GetType() {
+	case historyv1.CauseType_RESOURCE_MOVED:
+		f = d.newFinding(causeResourceMoved)
+		f.clause = d.names.resource(cmp.Or(from, change.ResourceUri)) + " was moved with its grants"
+		if to != "" {
+			f.clause += " to " + d.names.resource(to)
+		}
+	case historyv1.CauseType_RESOURCE_REMOVED:
+		f = d.newFinding(causeResourceRemoved)
+		f.clause = d.names.resource(cmp.Or(from, change.ResourceUri)) + " was removed with its grants"
+	case historyv1.CauseType_PRINCIPAL_RENAMED:
+		f = d.newFinding(causePrincipalRenamed)
+		f.clause = d.opening("the identity provider has renamed ") + quoted(cmp.Or(from, change.PrincipalId))
+		if to != "" {
+			f.clause += " to " + quoted(to)
+		}
+	case historyv1.CauseType_PRINCIPAL_REMOVED:
+		f = d.newFinding(causePrincipalRemoved)
+		f.clause = holder + " was removed from the project"
+	case historyv1.CauseType_PRINCIPAL_REMOVED_FROM_RESOURCE:
+		f = d.newFinding(causePrincipalRemoved)
+		f.clause = holder + " was removed from " + d.names.resource(cmp.Or(to, change.ResourceUri, d.uri))
+	default:
+		return f, false
+	}
+	f.facts.On = change.ResourceUri
+	f.facts.Holder = change.PrincipalId
 	return f, true
 }
 
@@ -67,7 +113,9 @@ func (d diagnosis) lostGrant(event *historyv1.Event, change *historyv1.Change) f
 // revokedRole returns the role of a revocation that gave the permission, or nothing if it was granted directly.
 func (d diagnosis) revokedRole(change *historyv1.Change) string {
 	gives := func(record *historyv1.NamedRecord) bool {
-		return slices.ContainsFunc(d.giving, func(giving *historyv1.NamedRecord) bool { return giving.Id == record.Id && d.who.Meets(giving.Conditions) })
+		return slices.ContainsFunc(d.giving, func(giving *historyv1.NamedRecord) bool {
+			return giving.Id == record.Id && d.who.Meets(giving.Conditions)
+		})
 	}
 	if len(change.Roles) == 0 || slices.ContainsFunc(change.Permissions, gives) {
 		return ""

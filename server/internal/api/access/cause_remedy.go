@@ -1,6 +1,8 @@
 package access
 
 import (
+	"cmp"
+
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -19,15 +21,30 @@ func (d diagnosis) suggestGrant(f *finding) {
 	switch {
 	case scope != "" && !index.Covers(scope, d.uri):
 		f.advice = d.subject() + " can be granted access only on " + d.names.resource(scope) + " and below it."
+	case d.ownUnmet != nil: // a grant would go around the condition
 	case d.mayLackParent():
 		f.advice = "If the resource inherits " + d.permission + " from a parent, send that parent with the check."
-	case d.project.HasMappings(): // a grant would be rejected, or outlive the principal's rows
+	case d.project.HasMappings() && !d.hasLostHandMade(f): // a grant would be rejected, or outlive the principal's rows
 		f.remedy = remedyChangeRow
+	case d.wanted.Reserved && d.isRequiredOnPath:
+		f.advice = d.permission + " is reserved, so a tenant cannot grant it."
 	case d.wanted.Reserved && (d.isRequired || d.call.IsConfined()):
 		f.advice = d.permission + " is reserved: a direct grant could bypass its rule."
+	case d.isRequired && !d.isRequiredOnPath && d.hasParents && f.facts.ResourceUri == d.uri: // it is meant to come from a parent
 	default:
 		f.remedy = remedyGrant
 	}
+}
+
+// hasLostHandMade reports whether a finding is about a grant or membership that no mapping owns.
+func (d diagnosis) hasLostHandMade(f *finding) bool {
+	switch f.code {
+	case causeGrantExpired, causeGrantRevoked:
+		return !isMappedGrant(d.project, fsm.Grant{Principal: cmp.Or(f.facts.Holder, fsm.Everyone), URI: f.facts.On})
+	case causeMembershipExpired, causeLeftGroup:
+		return !isMappedMembership(d.project, f.facts.Holder, f.facts.Group)
+	}
+	return false
 }
 
 // noteUnmetRequirements says that a grant is not all that is missing. It withdraws the remedy unless grants can meet the requirements too.
@@ -58,11 +75,18 @@ func (d diagnosis) mayLackParent() bool {
 	return takesParents && denial.Reason == accessv1.DenialReason_HELD_ELSEWHERE && d.grantedToOthersOn == "" && !d.isLossDecisive
 }
 
-// suggestStart proposes to lift a stop, unless a mapping would keep it.
-func (d diagnosis) suggestStart(f *finding, claim string) {
-	mapping := d.claimant(claim)
+// suggestStart proposes to lift a stop, unless a mapping would keep it or the caller is a tenant who cannot. Without a URI, it is a stop in
+// the whole project, and without a permission one of all.
+func (d diagnosis) suggestStart(f *finding, principal, uri, permission string) {
+	mapping := d.claimant(fsm.ClaimName(principal, uri, permission))
 	if mapping == nil {
-		f.remedy = remedyStart
+		isOutside := d.call.IsConfined() && (uri == "" || !d.call.Caller.ReadsGrantsOn(d.project, uri))
+		isProjects := d.project.Cursor(fsm.OtherPlacerName(principal, uri, permission)) != fsm.PlacedByTenant
+		if isOutside || isProjects && d.call.Caller.IsConfined() {
+			f.advice = "Only the project's administrators can lift this stop."
+		} else {
+			f.remedy = remedyStart
+		}
 		return
 	}
 	f.remedy = remedyChangeRow

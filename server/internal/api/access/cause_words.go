@@ -103,14 +103,17 @@ func didYouMean(given string, similar []string) string {
 	return "Did you mean " + quoted(similar[0]) + "?"
 }
 
-// publicMessage tells denied users only about their own account. Any other cause could reveal a block, a private parent or a rule.
-func publicMessage(code string, isActor bool) string {
+// publicMessage tells denied users only about their own account and their own access. Any other cause could reveal a block, a private
+// parent or a rule.
+func publicMessage(f finding, isRequired bool) string {
+	hasExpired := f.code == causeGrantExpired || f.code == causeMembershipExpired
 	switch {
-	case isActor:
+	case f.facts.Actor:
 		return "This application does not have permission to do this for you."
-	case code == causeStopped || code == causeDeactivated:
+	case isRequired || f.facts.RequiredBy != "":
+	case f.code == causeStopped || f.code == causeDeactivated:
 		return "Your account is suspended."
-	case code == causeGrantExpired || code == causeMembershipExpired:
+	case hasExpired && f.facts.Holder != "": // an expired grant to everyone would tell strangers that the resource exists
 		return "Your access has expired."
 	}
 	return "You do not have permission to do this."

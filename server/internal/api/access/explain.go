@@ -53,7 +53,7 @@ func (s *Service) Explain(ctx context.Context, req *accessv1.ExplainRequest) (*a
 	}
 	var all []*explanation
 	for _, who := range about {
-		e, err := explain(c, w, v, who, uri, req.Permission)
+		e, err := explain(c, w, v, &explanation{who: who, uri: uri, permission: req.Permission})
 		if err := cmp.Or(err, w.Err()); err != nil {
 			return nil, err
 		}
@@ -102,15 +102,18 @@ type explanation struct {
 
 	// The evidence from which a diagnosis picks the cause of a denial.
 	ownUnmet          *accessv1.UnmetCondition // of a grant that is not everyone's
+	anyUnmet          *accessv1.UnmetCondition // of any grant
+	hasParents        bool                     // stored, sent or declared by its type
 	grantedToOthersOn string                   // a linked ancestor
 	isUnknown         bool                     // the project has no record of the principal
 	isLossDecisive    bool                     // the subject would have the permission without the change in Denial.Revoked
 }
 
-// explain answers for one subject, whoever acts for it.
-func explain(c *rpc.Call, w *rpc.Work, v convert.View, who fsm.Subject, uri, permission string) (*explanation, error) {
+// explain completes an explanation for one subject, whoever acts for it.
+func explain(c *rpc.Call, w *rpc.Work, v convert.View, e *explanation) (*explanation, error) {
+	who, uri, permission := e.who, e.uri, e.permission
 	response := &accessv1.ExplainResponse{ClosedResource: v.Project.ClosedAbove(uri)}
-	e := &explanation{who: who, uri: uri, permission: permission, response: response}
+	e.response = response
 	wanted, known := v.Project.Permission(permission)
 	if !known {
 		response.Denial = &accessv1.Denial{Reason: accessv1.DenialReason_NO_SUCH_PERMISSION, SimilarPermissions: similar(w, permission, permissionNames(c, v))}
@@ -255,7 +258,7 @@ func (e *explanation) denial(c *rpc.Call, w *rpc.Work, v convert.View, uri strin
 	}
 	e.addEvidence(c, v, why)
 	if e.isUnknown {
-		d.SimilarPrincipals = similar(w, who.Principal, principalsLike(v, who.Principal, uri))
+		d.SimilarPrincipals = withOtherLetters(similar(w, who.Principal, principalsLike(v, who.Principal, uri)), who.Principal)
 	}
 	e.giving = giving(v, uri, wanted)
 	for _, role := range e.giving[1:] {

@@ -73,12 +73,10 @@ func (e *explanation) explainTerm(c *rpc.Call, w *rpc.Work, v convert.View, t fs
 		result.Met = v.Project.Allows(who, at, t.Permission)
 		return result, nil
 	}
-	term, err := explain(c, w, v, who, at, t.Permission.Name)
+	term, err := explain(c, w, v, &explanation{who: who, uri: at, permission: t.Permission.Name, isRequired: true, isRequiredOnPath: m.On != ""})
 	if err != nil {
 		return nil, err
 	}
-	term.isRequired = true
-	term.isRequiredOnPath = m.On != ""
 	const maxSources = 10 // of up to 32 terms
 	if result.Met, result.Denial = term.response.Allowed, term.response.Denial; !result.Met && !e.response.Allowed {
 		e.unmet = append(e.unmet, term)

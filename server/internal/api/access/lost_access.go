@@ -169,27 +169,40 @@ func findLostAccess(v convert.View,
 // decisiveChange looks for a change of an event without which the subject would have the permission today. Later changes, such as closing
 // the resource, can have made all of them irrelevant. It returns the event as it is if it finds none.
 func (l *lostAccess) decisiveChange(lost *historyv1.Event, changes []linkChange) (_ *historyv1.Event, isDecisive bool) {
+	if lost == nil {
+		return nil, false
+	}
 	tried := 0
-	for i, c := range changes {
-		if lost == nil || c.event.Revision != lost.Revision {
+	for _, c := range changes {
+		if c.event.Revision != lost.Revision {
 			continue
 		}
 		tried++
 		if tried > maxCandidates && !proto.Equal(c.change, onlyChange(lost)) {
 			continue
 		}
-		if l.isAllowedWithout(i, changes) {
+		if l.isAllowedWithout(changes, func(other linkChange) bool { return other.change == c.change }) {
 			return withOnly(c.event, c.change), true
+		}
+	}
+	// Removing a group takes both its members and its grants, and neither would suffice.
+	isOfEvent := func(c linkChange) bool { return c.event.Revision == lost.Revision }
+	for _, c := range changes {
+		if isOfEvent(c) && (c.deletedRecord != "" || c.change.Cause != nil) {
+			if l.isAllowedWithout(changes, isOfEvent) {
+				return withOnly(c.event, c.change), true
+			}
+			break
 		}
 	}
 	return lost, false
 }
 
-// isAllowedWithout replays all changes but one.
-func (l *lostAccess) isAllowedWithout(skipped int, changes []linkChange) bool {
+// isAllowedWithout replays all changes but some.
+func (l *lostAccess) isAllowedWithout(changes []linkChange, isSkipped func(linkChange) bool) bool {
 	defer l.beginReplay()()
-	for i, c := range slices.Backward(changes) {
-		if i != skipped {
+	for _, c := range slices.Backward(changes) {
+		if !isSkipped(c) {
 			l.play(c)
 		}
 	}
