@@ -72,8 +72,11 @@ func (c *Connection) asGranted(resource string, request any) (granted, hint stri
 	kind, sent := match[2], match[3]
 	name, err := url.PathUnescape(sent)
 	isID := identifier.MatchString(sent)
-	renamed, ok := request.(*permissionsv1.UpdateRoleRequest)
+	renamed, _ := request.(*permissionsv1.UpdateRoleRequest)
 	together, _ := request.(*changesv1.ApplyRequest)
+	for _, change := range together.GetChanges() {
+		renamed = cmp.Or(renamed, change.GetUpdateRole())
+	}
 	switch {
 	case kind == "role" && slices.ContainsFunc(together.GetChanges(), func(c *changesv1.Change) bool {
 		return c.GetCreateRole() != nil && c.GetCreateRole().GetName() == name
@@ -81,7 +84,7 @@ func (c *Connection) asGranted(resource string, request any) (granted, hint stri
 		return match[1] + "/role", "" // it has no id yet
 	case err != nil || isID == (kind == "role"):
 		return resource, ""
-	case ok && renamed.GetName() == name:
+	case renamed != nil && renamed.GetName() == name:
 		return resource, "" // a new name, which has no id yet
 	}
 	by := "id"

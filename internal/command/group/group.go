@@ -2,7 +2,7 @@
 package group
 
 import (
-	"context"
+	"cmp"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -62,10 +62,16 @@ full name is group:GROUP@SCOPE, and its scope never changes.`,
   remit group create support dora emil group:night-shift
   remit group create eng anna ben --scope /ws/1`,
 		Args: cli.MinArgs("GROUP"),
-		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
+		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, api.RestartOnConflict(func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
 			name := cli.GroupName(args[0])
 			add := c.Command("group add", []string{args[0], "MEMBER"})
+			var readAt string
 			if !replace {
+				token, err := c.CurrentToken(cmd)
+				if err != nil {
+					return err
+				}
+				readAt = token
 				present, err := client.GetGroup(cmd.Context(), &accessv1.GetGroupRequest{
 					ProjectName: c.Project, Name: name, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
 				})
@@ -99,7 +105,7 @@ full name is group:GROUP@SCOPE, and its scope never changes.`,
 			if err := requireUnmapped(c, cmd, name, args[1:], owners.Owners.Has); err != nil {
 				return err
 			}
-			created, err := create(cmd.Context(), client, change)
+			created, err := create(c, cmd, client, name, readAt, change)
 			if err != nil {
 				return err
 			}
@@ -120,7 +126,7 @@ full name is group:GROUP@SCOPE, and its scope never changes.`,
 				}
 				return printGroup(cmd, created.GetGroup(), cli.Named("Members", args[1:]...))
 			})
-		}),
+		})),
 	}
 	c.AddReasonFlags(cmd)
 	preview.AddFlag(cmd)
@@ -140,13 +146,23 @@ func creation(r *accessv1.CreateGroupRequest, scope api.ScopeFlag) *changesv1.Ch
 	}}}
 }
 
-// create makes such a change with its own call.
-func create(ctx context.Context, client accessv1.AccessServiceClient, change *changesv1.Change) (*accessv1.CreateGroupResponse, error) {
-	if request := change.GetCreateGroup(); request != nil {
-		return client.CreateGroup(ctx, request)
+// create makes such a change. With a token, it fails if the group has changed since then.
+func create(
+	c *api.Connection, cmd *cobra.Command, client accessv1.AccessServiceClient, name, readAt string, change *changesv1.Change,
+) (*accessv1.CreateGroupResponse, error) {
+	applied, err := c.Together(cmd, api.IfUnchanged(readAt, change)...)
+	if err != nil {
+		return nil, err
 	}
-	created, err := client.CreateScopedGroup(ctx, change.GetCreateScopedGroup())
-	return &accessv1.CreateGroupResponse{Group: created.GetGroup(), Token: created.GetToken()}, err
+	if result := api.LastResult(applied); result != nil {
+		group := cmp.Or(result.GetCreateGroup().GetGroup(), result.GetCreateScopedGroup().GetGroup())
+		return &accessv1.CreateGroupResponse{Group: group, Token: applied.GetToken()}, nil
+	}
+	// The response to a retry says only that it is done.
+	got, err := client.GetGroup(cmd.Context(), &accessv1.GetGroupRequest{
+		ProjectName: c.Project, Name: name, Consistency: permissionsv1.Consistency_AT_LEAST_AS_FRESH, Token: applied.GetToken(),
+	})
+	return &accessv1.CreateGroupResponse{Group: got.GetGroup(), Token: applied.GetToken()}, err
 }
 
 func printGroup(cmd *cobra.Command, g *accessv1.Group, more ...cli.Field) error {

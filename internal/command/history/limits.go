@@ -45,7 +45,7 @@ Requires a cluster key.`,
 	flags.Var(&bytes, "max-size", "maximum memory per node, such as 256MiB (at least 1MiB); 0 restores the default of "+cli.ByteSize(eventtext.DefaultHistorySize))
 	flags.Var(&age, "max-age", "maximum age of a change, such as 90d (at least 1d), or none for no limit")
 	confirm.AddFlag(cmd)
-	cmd.RunE = c.RunCluster(func(cmd *cobra.Command, client clusterv1.ClusterServiceClient, _ []string) error {
+	cmd.RunE = c.RunCluster(api.RestartOnConflict(func(cmd *cobra.Command, client clusterv1.ClusterServiceClient, _ []string) error {
 		present, err := client.GetHistoryLimits(cmd.Context(), &clusterv1.GetHistoryLimitsRequest{})
 		if err != nil {
 			return err
@@ -73,12 +73,12 @@ Requires a cluster key.`,
 				return err
 			}
 		}
-		updated, err := client.UpdateHistoryLimits(cmd.Context(), &clusterv1.UpdateHistoryLimitsRequest{Limits: limits})
+		updated, err := client.UpdateHistoryLimits(cmd.Context(), &clusterv1.UpdateHistoryLimitsRequest{Limits: limits, UnchangedSince: present.GetToken()})
 		if err != nil {
 			return err
 		}
 		return c.Print(cmd, updated, func() error { return cli.WriteFields(cmd.OutOrStdout(), limitFields(updated.GetLimits())...) })
-	})
+	}))
 	return cmd
 }
 

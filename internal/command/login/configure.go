@@ -46,6 +46,7 @@ var lists = []struct {
 func newConfigureCommand(c *api.Connection) *cobra.Command {
 	var (
 		secret     clientSecret
+		secretText *string
 		samePeople bool
 	)
 	cmd := &cobra.Command{
@@ -75,8 +76,8 @@ Requires the owner admin role.`,
   remit login configure corp --client-id remit-console --client-secret-file secret.txt --cli-client-id remit-cli
   remit login configure corp --audience shop --audience billing`,
 		Args: cli.ExactArgs("NAME"),
-		RunE: dialled(c, func(cmd *cobra.Command, client identityv1.IdentityServiceClient, args []string) error {
-			before, err := find(cmd, client, args[0])
+		RunE: dialled(c, api.RestartOnConflict(func(cmd *cobra.Command, client identityv1.IdentityServiceClient, args []string) error {
+			before, token, err := find(cmd, client, args[0])
 			if err != nil {
 				return err
 			}
@@ -88,10 +89,14 @@ Requires the owner admin role.`,
 			if provider.GetIssuer() == "" {
 				return cli.Usagef("--issuer is required to add provider %s: use the URL in the iss claim of its tokens", cli.Name(args[0]))
 			}
-			if provider.ClientSecret, err = secret.read(cmd); err != nil {
-				return err
+			if secretText == nil { // standard input cannot be read again after a conflict
+				if secretText, err = secret.read(cmd); err != nil {
+					return err
+				}
 			}
-			configured, err := client.ConfigureProvider(cmd.Context(), &identityv1.ConfigureProviderRequest{Provider: provider, SamePeople: samePeople})
+			provider.ClientSecret = secretText
+			request := &identityv1.ConfigureProviderRequest{Provider: provider, SamePeople: samePeople, UnchangedSince: token}
+			configured, err := client.ConfigureProvider(cmd.Context(), request)
 			if failed, ok := errors.AsType[*cli.Failure](err); ok && before != nil && reason.Of(err) == "NAME_IN_USE" {
 				failed.Hint = "add --same-people only if every subject and group name still identifies the same user or group"
 			}
@@ -106,7 +111,7 @@ Requires the owner admin role.`,
 					cli.Command("admin grant", []string{"group:" + args[0] + "/GROUP"}, "--role", "viewer", "--on", "/"))
 			}
 			return c.Say(cmd, configured, "%s", done+" provider "+cli.Name(args[0]))
-		}),
+		})),
 	}
 	flags := cmd.Flags()
 	for _, setting := range texts {

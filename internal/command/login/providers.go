@@ -13,15 +13,15 @@ import (
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
-// find returns a provider as it is now, or nil.
-func find(cmd *cobra.Command, client identityv1.IdentityServiceClient, name string) (*identityv1.Provider, error) {
+// find returns a provider as it is now, or nil, and the revision token of that read.
+func find(cmd *cobra.Command, client identityv1.IdentityServiceClient, name string) (_ *identityv1.Provider, token string, _ error) {
 	all, err := client.ListProviders(cmd.Context(), &identityv1.ListProvidersRequest{Consistency: permissionsv1.Consistency_FULLY_CONSISTENT})
 	for _, provider := range all.GetProviders() {
 		if provider.GetName() == name {
-			return provider, nil
+			return provider, all.GetToken(), nil
 		}
 	}
-	return nil, err
+	return nil, all.GetToken(), err
 }
 
 func newListCommand(c *api.Connection) *cobra.Command {
@@ -102,7 +102,7 @@ partway through.`,
 		Args: cli.ExactArgs("NAME"),
 		RunE: dialled(c, func(cmd *cobra.Command, client identityv1.IdentityServiceClient, args []string) error {
 			name := cli.Name(args[0])
-			provider, err := find(cmd, client, args[0])
+			provider, _, err := find(cmd, client, args[0])
 			if err != nil {
 				return err
 			}

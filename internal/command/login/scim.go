@@ -62,8 +62,8 @@ Requires the owner admin role.`,
 		Example: `  remit login scim corp
   remit login scim corp --users-by external-id --groups-by external-id`,
 		Args: cli.ExactArgs("NAME"),
-		RunE: dialled(c, func(cmd *cobra.Command, client identityv1.IdentityServiceClient, args []string) error {
-			before, err := find(cmd, client, args[0])
+		RunE: dialled(c, api.RestartOnConflict(func(cmd *cobra.Command, client identityv1.IdentityServiceClient, args []string) error {
+			before, token, err := find(cmd, client, args[0])
 			if err != nil {
 				return err
 			}
@@ -78,10 +78,10 @@ Requires the owner admin role.`,
 				provider.GroupsByExternalId = bool(groupsBy)
 			}
 			if off {
-				return endSCIM(c, cmd, client, provider)
+				return endSCIM(c, cmd, client, provider, token)
 			}
-			return replaceKey(c, cmd, client, provider)
-		}),
+			return replaceKey(c, cmd, client, provider, token)
+		})),
 	}
 	cmd.Flags().Var(&usersBy, "users-by", "user attribute that matches the subject claim: name or external-id")
 	cmd.Flags().Var(&groupsBy, "groups-by", "group attribute that names groups in grants: name or external-id")
@@ -90,7 +90,7 @@ Requires the owner admin role.`,
 	return cmd
 }
 
-func replaceKey(c *api.Connection, cmd *cobra.Command, client identityv1.IdentityServiceClient, provider *identityv1.Provider) error {
+func replaceKey(c *api.Connection, cmd *cobra.Command, client identityv1.IdentityServiceClient, provider *identityv1.Provider, readAt string) error {
 	keys := organisationv1.NewOrganisationServiceClient(c.Node())
 	created, err := keys.CreateAPIKey(cmd.Context(), &organisationv1.CreateAPIKeyRequest{ProjectName: api.AdminProject, Name: "scim-" + provider.GetName()})
 	if err != nil {
@@ -98,7 +98,7 @@ func replaceKey(c *api.Connection, cmd *cobra.Command, client identityv1.Identit
 	}
 	former, key, name := provider.GetScimKeyId(), created.GetApiKey(), cli.Name(provider.GetName())
 	provider.ScimKeyId = key.GetId()
-	if _, err := client.ConfigureProvider(cmd.Context(), &identityv1.ConfigureProviderRequest{Provider: provider}); err != nil {
+	if _, err := client.ConfigureProvider(cmd.Context(), &identityv1.ConfigureProviderRequest{Provider: provider, UnchangedSince: readAt}); err != nil {
 		retireKey(c, cmd, key.GetId()) // nobody has seen its secret
 		return err
 	}
@@ -114,10 +114,10 @@ func replaceKey(c *api.Connection, cmd *cobra.Command, client identityv1.Identit
 	})
 }
 
-func endSCIM(c *api.Connection, cmd *cobra.Command, client identityv1.IdentityServiceClient, provider *identityv1.Provider) error {
+func endSCIM(c *api.Connection, cmd *cobra.Command, client identityv1.IdentityServiceClient, provider *identityv1.Provider, readAt string) error {
 	former := provider.GetScimKeyId()
 	provider.ScimKeyId = ""
-	configured, err := client.ConfigureProvider(cmd.Context(), &identityv1.ConfigureProviderRequest{Provider: provider})
+	configured, err := client.ConfigureProvider(cmd.Context(), &identityv1.ConfigureProviderRequest{Provider: provider, UnchangedSince: readAt})
 	if err != nil {
 		return err
 	}

@@ -35,12 +35,12 @@ Requires a cluster key.`,
 	flags.Var(&bytes, "bytes", "maximum memory per node, such as 2GiB")
 	flags.Uint64Var(&keys, "keys", 0, "maximum number of valid API keys")
 	flags.Uint64Var(&projects, "projects", 0, "maximum number of projects")
-	cmd.RunE = c.RunOrganisation(func(cmd *cobra.Command, client organisationv1.OrganisationServiceClient, args []string) error {
+	cmd.RunE = c.RunOrganisation(api.RestartOnConflict(func(cmd *cobra.Command, client organisationv1.OrganisationServiceClient, args []string) error {
 		present, err := client.GetQuotas(cmd.Context(), &organisationv1.GetQuotasRequest{Id: args[0], Consistency: organisationv1.Consistency_FULLY_CONSISTENT})
 		if err != nil {
 			return err
 		}
-		request, changed := &organisationv1.UpdateQuotasRequest{Id: args[0]}, false
+		request, changed := &organisationv1.UpdateQuotasRequest{Id: args[0], UnchangedSince: present.GetToken()}, false
 		for _, quota := range []struct {
 			flag           string
 			to             *int64
@@ -64,7 +64,7 @@ Requires a cluster key.`,
 			return err
 		}
 		return c.Print(cmd, updated, func() error { return printQuotas(cmd, updated.GetQuotas(), updated.GetUsage()) })
-	})
+	}))
 	return cmd
 }
 

@@ -47,7 +47,7 @@ Requires a cluster key. That key's own cluster management requests are never rat
 	for i, usage := range [...]string{"checks and list filters per minute", "other requests per minute", "searches, imports and transactions per minute"} {
 		flags.Var(&values[i], names[i], usage)
 	}
-	cmd.RunE = c.RunOrganisation(func(cmd *cobra.Command, client organisationv1.OrganisationServiceClient, _ []string) error {
+	cmd.RunE = c.RunOrganisation(api.RestartOnConflict(func(cmd *cobra.Command, client organisationv1.OrganisationServiceClient, _ []string) error {
 		of.Consistency = organisationv1.Consistency_FULLY_CONSISTENT
 		present, err := client.GetRateLimits(cmd.Context(), &of)
 		if err != nil {
@@ -66,7 +66,10 @@ Requires a cluster key. That key's own cluster management requests are never rat
 			}
 		}
 		if changed {
-			if _, err := client.UpdateRateLimits(cmd.Context(), &organisationv1.UpdateRateLimitsRequest{OrganisationId: of.OrganisationId, KeyId: of.KeyId, Limits: limits}); err != nil {
+			request := &organisationv1.UpdateRateLimitsRequest{
+				OrganisationId: of.OrganisationId, KeyId: of.KeyId, Limits: limits, UnchangedSince: present.GetToken(),
+			}
+			if _, err := client.UpdateRateLimits(cmd.Context(), request); err != nil {
 				return err
 			}
 			if present, err = client.GetRateLimits(cmd.Context(), &of); err != nil {
@@ -74,7 +77,7 @@ Requires a cluster key. That key's own cluster management requests are never rat
 			}
 		}
 		return c.Print(cmd, present, func() error { return printRateLimits(cmd, present.GetLimits(), present.GetApplied()) })
-	})
+	}))
 	return cmd
 }
 

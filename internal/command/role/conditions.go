@@ -36,19 +36,23 @@ func hasConditions(c *api.Connection, cmd *cobra.Command, client permissionsv1.P
 	return present.GetName() == name && len(present.GetConditions()) > 0
 }
 
-// makeTogether makes the changes of a role in one, the last of which sets its conditions or creates it in a scope. It returns the role
-// as it is then.
+// makeTogether makes the changes of a role in one transaction. It returns the role as it is then.
 func makeTogether(
 	c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, name string, changes []*changesv1.Change,
-) (*permissionsv1.GetRoleResponse, error) {
+) (roleAnswer, error) {
 	applied, err := c.Together(cmd, changes...)
 	if err != nil && changes[len(changes)-1].GetSetRoleConditions() != nil {
 		return nil, explainConditions(err)
 	} else if err != nil {
 		return nil, err
 	}
-	if n := len(applied.GetResults()); n > 0 {
-		r := cmp.Or(applied.Results[n-1].GetSetRoleConditions().GetRole(), applied.Results[n-1].GetCreateScopedRole().GetRole())
+	switch last := api.LastResult(applied); {
+	case last.GetCreateRole() != nil:
+		return last.GetCreateRole(), nil
+	case last.GetUpdateRole() != nil:
+		return last.GetUpdateRole(), nil
+	case last != nil:
+		r := cmp.Or(last.GetSetRoleConditions().GetRole(), last.GetCreateScopedRole().GetRole())
 		return &permissionsv1.GetRoleResponse{
 			Id: r.GetId(), OrganisationId: r.GetOrganisationId(), Name: r.GetName(), Description: r.GetDescription(), Permissions: r.GetPermissions(),
 			IncludedRoles: r.GetIncludedRoles(), Conditions: r.GetConditions(), Scope: api.Given(r.GetScope()), ProjectName: r.GetProjectName(),

@@ -117,15 +117,21 @@ colons and hyphens.` + likeText + rulesText,
   remit permission create plan.insights --reserved
   remit permission create insights.view --add-requirement 'plan.insights on /ws/*'`,
 		Args: cli.ExactArgs("NAME"),
-		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
+		RunE: c.Run(api.RestartOnConflict(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
 			if cmd.Flags().Changed("like") {
 				namecheck.WarnOfLookAlikes(c, cmd, "permission", args[0], "", permissionsNamed(c, client))
 				return split(c, cmd, client, &accessv1.SplitPermissionRequest{
 					ProjectName: c.Project, Permission: like, NewName: args[0], Description: description, DryRun: preview.IsDryRun(),
 				})
 			}
+			var readAt string
 			if !replace {
-				_, err := currentPermission(c, cmd, client, args[0], false)
+				token, err := c.CurrentToken(cmd)
+				if err != nil {
+					return err
+				}
+				readAt = token
+				_, err = currentPermission(c, cmd, client, args[0], false)
 				if found, err := cli.Exists(err); err != nil {
 					return api.ExplainLook(err, "create first checks whether the permission exists, which requires permission.get; --replace skips that check")
 				} else if found {
@@ -148,13 +154,16 @@ colons and hyphens.` + likeText + rulesText,
 				if err := rules.warnOfLifted(c, cmd, client, args[0]); err != nil {
 					return err
 				}
-				return rules.apply(c, cmd, client, &preview, args[0], change)
+				return rules.apply(c, cmd, client, &preview, args[0], readAt, change)
 			}
 			if done, err := preview.Only(c, cmd, change); done || err != nil {
 				return err
 			}
+			if readAt != "" {
+				return putIfUnchanged(c, cmd, client, args[0], readAt, change)
+			}
 			return api.Send(c, cmd, client.CreatePermission, request, printPermission)
-		}),
+		})),
 	}
 	c.AddReasonFlags(cmd)
 	preview.AddFlag(cmd)
@@ -212,7 +221,7 @@ roles, grants, requirements and stops.` + rulesText,
   remit permission update issue.read --add-requirement issue.visible
   remit permission update insights.view --remove-requirement 'plan.insights on /ws/*' --dry-run`,
 		Args: cli.ExactArgs("NAME"),
-		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
+		RunE: c.Run(api.RestartOnConflict(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
 			described := cmd.Flags().Changed("description")
 			changesMore := described || rename != "" || sensitive.given(cmd) != nil
 			if !changesMore && !rules.isGiven(cmd) {
@@ -222,8 +231,9 @@ roles, grants, requirements and stops.` + rulesText,
 				return err
 			}
 			if preview.Deed = changeOrRename("permission", args[0], rename); !changesMore {
-				return rules.apply(c, cmd, client, &preview, args[0])
+				return rules.apply(c, cmd, client, &preview, args[0], "")
 			}
+			var readAt string
 			if !described {
 				// The call replaces the description, so it has to be sent again.
 				present, err := currentPermission(c, cmd, client, args[0], false)
@@ -231,6 +241,7 @@ roles, grants, requirements and stops.` + rulesText,
 					return api.ExplainLook(err, "update first reads the description to preserve it, which requires permission.get; --description skips that read")
 				}
 				description = present.GetDescription()
+				readAt = present.GetToken()
 			}
 			if rename != "" {
 				namecheck.WarnOfLookAlikes(c, cmd, "permission", rename, args[0], permissionsNamed(c, client))
@@ -244,13 +255,16 @@ roles, grants, requirements and stops.` + rulesText,
 			}
 			change := &changesv1.Change{Change: &changesv1.Change_UpdatePermission{UpdatePermission: request}}
 			if rules.isGiven(cmd) {
-				return rules.apply(c, cmd, client, &preview, cmp.Or(rename, args[0]), change)
+				return rules.apply(c, cmd, client, &preview, cmp.Or(rename, args[0]), readAt, change)
 			}
 			if done, err := preview.Only(c, cmd, change); done || err != nil {
 				return err
 			}
+			if readAt != "" {
+				return putIfUnchanged(c, cmd, client, cmp.Or(rename, args[0]), readAt, change)
+			}
 			return api.Send(c, cmd, client.UpdatePermission, request, printPermission)
-		}),
+		})),
 	}
 	c.AddReasonFlags(cmd)
 	preview.AddFlag(cmd)
@@ -259,6 +273,30 @@ roles, grants, requirements and stops.` + rulesText,
 	cmd.Flags().StringVar(&rename, "rename", "", "new `name`")
 	cmd.Flags().StringVar(&description, "description", "", "new description `text`")
 	return cmd
+}
+
+// putIfUnchanged creates or updates a permission, unless it has changed since a read. It prints the permission, which then has this name.
+func putIfUnchanged(
+	c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, name, readAt string, change *changesv1.Change,
+) error {
+	applied, err := c.Together(cmd, api.UnchangedSince(readAt), change)
+	if err != nil {
+		return err
+	}
+	if created := api.LastResult(applied).GetCreatePermission(); created != nil {
+		return c.Print(cmd, created, func() error { return printPermission(cmd, created) })
+	}
+	if updated := api.LastResult(applied).GetUpdatePermission(); updated != nil {
+		return c.Print(cmd, updated, func() error { return printPermission(cmd, updated) })
+	}
+	return printPermissionAt(c, cmd, client, name, applied.GetToken())
+}
+
+// printPermissionAt reads and prints a permission after a retried transaction, whose response says only that it is done.
+func printPermissionAt(c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, name, token string) error {
+	return api.Send(c, cmd, client.GetPermission, &permissionsv1.GetPermissionRequest{
+		ProjectName: c.Project, Name: name, Consistency: permissionsv1.Consistency_AT_LEAST_AS_FRESH, Token: token,
+	}, printPermission)
 }
 
 // changeOrRename says what an update of a role or permission does.

@@ -130,9 +130,10 @@ func (r *ruleChange) warnOfLifted(c *api.Connection, cmd *cobra.Command, client 
 }
 
 // apply changes the rules of a permission in one transaction with some earlier changes, after which it has this name. It prints the
-// permission.
+// permission. readAt is the token of the read on which the earlier changes are based, if there was one.
 func (r *ruleChange) apply(
-	c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, preview *api.Preview, name string, earlier ...*changesv1.Change,
+	c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, preview *api.Preview, name, readAt string,
+	earlier ...*changesv1.Change,
 ) error {
 	request := &accessv1.UpdatePermissionRulesRequest{Permission: name, AddRequirements: r.add, RemoveRequirements: r.remove}
 	if cmd.Flags().Changed("reserved") {
@@ -144,23 +145,18 @@ func (r *ruleChange) apply(
 	if done, err := preview.Confirm(c, cmd, &r.confirm, changes...); done || err != nil {
 		return err
 	}
-	applied, err := c.Together(cmd, changes...)
+	applied, err := c.Together(cmd, api.IfUnchanged(readAt, changes...)...)
 	if err != nil {
 		return err
 	}
 	defer preview.HintAtUndo(c, cmd, applied.GetToken())
-	var result *accessv1.UpdatePermissionRulesResponse
-	if n := len(applied.GetResults()); n > 0 {
-		result = applied.Results[n-1].GetUpdatePermissionRules()
-	}
+	result := api.LastResult(applied).GetUpdatePermissionRules()
 	for _, warning := range result.GetWarnings() {
 		cmd.PrintErrln("warning: " + cli.Printable(warning))
 	}
 	p := result.GetPermission()
-	if p == nil { // the response to a retry says only that it is done
-		return api.Send(c, cmd, client.GetPermission, &permissionsv1.GetPermissionRequest{
-			ProjectName: c.Project, Name: name, Consistency: permissionsv1.Consistency_AT_LEAST_AS_FRESH, Token: applied.GetToken(),
-		}, printPermission)
+	if p == nil {
+		return printPermissionAt(c, cmd, client, name, applied.GetToken())
 	}
 	updated := &permissionsv1.UpdatePermissionResponse{ // so that the JSON has the same fields with and without these flags
 		Id: p.GetId(), OrganisationId: p.GetOrganisationId(), Name: p.GetName(), Description: p.GetDescription(), ProjectName: p.GetProjectName(),

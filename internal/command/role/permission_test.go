@@ -100,7 +100,7 @@ func TestSensitivePermission(t *testing.T) {
 	t.Parallel()
 	f := clitest.StartProxy(t)
 	clitest.Stage(t, "permission create document.read")
-	if got := clitest.Last[*permissionsv1.CreatePermissionRequest](t, f); got.Sensitive != nil {
+	if got := clitest.Last[*changesv1.ApplyRequest](t, f).Changes[1].GetCreatePermission(); got.Sensitive != nil {
 		t.Errorf("without --sensitive it sent %v", got)
 	}
 	const sensitive = `

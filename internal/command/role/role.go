@@ -123,7 +123,8 @@ exactly those that you specify, and keeps its grants. In a terminal, if any prin
 access, the command shows how many and asks for confirmation.
 
 A role that includes other roles has all their permissions, including any that are added later.
-The conditions of an included role still apply to its permissions.
+The conditions of an included role still apply to its permissions. A permission that you list with
+--permission stays even if an included role loses it.
 
 --if adds a condition: the role then applies only to checks whose values satisfy all of its
 conditions. =, !=, in and "not in" compare with text, and <, <=, > and >= with a number or another
@@ -141,12 +142,16 @@ can include unscoped ones.`,
   remit role create reviewer --scope /ws/1 --role document_editor --permission document.share
   remit role create auditor --description "Reads everything" --permission document.read -o json`,
 		Args: cli.ExactArgs("NAME"),
-		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
+		RunE: c.Run(api.RestartOnConflict(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
 			conditions, err := parseConditions("if", conditions)
 			if err != nil {
 				return err
 			}
+			var readAt string
 			if !replace {
+				if readAt, err = c.CurrentToken(cmd); err != nil {
+					return err
+				}
 				if err := refuseExistingRole(c, cmd, client, args[0], scope != ""); err != nil {
 					return err
 				}
@@ -165,7 +170,7 @@ can include unscoped ones.`,
 				request.TenantGrantable = &grantable
 			}
 			if replace || len(roles) > 0 { // without it, an existing role keeps those that it includes
-				request.IncludedRoles = &permissionsv1.IncludedRoles{Roles: roles}
+				request.IncludedRoles = &permissionsv1.IncludedRoles{Roles: roles, ListedAreDirect: new(true)}
 			}
 			preview.Deed = cli.CreateOrReplace(replace) + " role " + cli.Name(args[0])
 			changes := []*changesv1.Change{creation(request, scope)}
@@ -191,8 +196,8 @@ can include unscoped ones.`,
 				defer preview.HintAtUndo(c, cmd, created.GetToken())
 				return printRole(c, cmd, created)
 			}
-			if len(changes) > 1 || scope != "" {
-				created, err := makeTogether(c, cmd, client, args[0], changes)
+			if len(changes) > 1 || scope != "" || readAt != "" {
+				created, err := makeTogether(c, cmd, client, args[0], api.IfUnchanged(readAt, changes...))
 				if err != nil {
 					return err
 				}
@@ -203,7 +208,7 @@ can include unscoped ones.`,
 				return err
 			}
 			return report(created)
-		}),
+		})),
 	}
 	scope.AddForArgument(c, cmd, "role")
 	c.AddReasonFlags(cmd)

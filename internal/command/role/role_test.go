@@ -246,7 +246,7 @@ Project:      production
 ID:           <id>
 `
 	clitest.Prints(t, made, "role", "create", "refunder", "--permission", "refund.create", "--if", "amount >= 0", "--if", "amount <= 500")
-	if changes := clitest.Last[*changesv1.ApplyRequest](t, f).Changes; len(changes) != 2 || changes[0].GetCreateRole() == nil || changes[1].GetSetRoleConditions() == nil {
+	if changes := clitest.Last[*changesv1.ApplyRequest](t, f).Changes; len(changes) != 3 || changes[1].GetCreateRole() == nil || changes[2].GetSetRoleConditions() == nil {
 		t.Errorf("the changes are %v", changes)
 	}
 	clitest.Prints(t, made, "role", "get", "refunder")
@@ -306,7 +306,7 @@ func TestIncludedRoles(t *testing.T) {
 		if got := clitest.Remit(t, append([]string{"role", "update", "editor"}, args...)...); got.Code != 0 {
 			t.Fatalf("%q: %+v", args, got)
 		}
-		return clitest.Last[*permissionsv1.UpdateRoleRequest](t, f)
+		return clitest.Last[*changesv1.ApplyRequest](t, f).Changes[1].GetUpdateRole()
 	}
 	clitest.Fails(t, "remit: role \"editor\" has read only through included roles: reader\n", "role", "update", "editor", "--remove-permission", "read")
 	if got := update("--description", "x"); got.IncludedRoles != nil || len(got.Permissions) != 1 {

@@ -50,7 +50,7 @@ grants and keeps its scope.
 In a terminal, if any principals would lose access, the command shows how many and asks for
 confirmation.
 
-If a role is updated concurrently, the last write wins.`,
+If somebody else updates the role at the same time, the command starts over from their version.`,
 		Example: `  remit role update document_editor --add-permission document.share --remove-permission document.write
   remit role update document_editor --rename editor --description "Works on documents"
   remit role update document_owner --add-role document_editor
@@ -58,7 +58,7 @@ If a role is updated concurrently, the last write wins.`,
   remit role update reviewer --scope /ws/1 --rename approver
   remit role update refunder --remove-if 'amount <= 500' --add-if 'amount <= 800'`,
 		Args: cli.ExactArgs("ROLE"),
-		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) (err error) {
+		RunE: c.Run(api.RestartOnConflict(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) (err error) {
 			change.described = cmd.Flags().Changed("description")
 			change.replacing = cmd.Flags().Changed("permission")
 			if cmd.Flags().Changed("tenant-grantable") {
@@ -81,12 +81,14 @@ If a role is updated concurrently, the last write wins.`,
 			}
 			request.TenantGrantable = change.tenantGrantable
 			var conditions []*changesv1.Change
+			var readAt string
 			if !change.described || !change.replacing || change.changesRoles() || change.changesConditions() {
 				// The call replaces both, so what stays has to be sent again.
 				present, err := currentRole(cmd.Context(), c, client, args[0])
 				if err != nil {
 					return api.ExplainLook(err, "update first reads the role to preserve its other fields, which requires role.get; specify both --description and --permission to skip that read")
 				}
+				readAt = present.GetToken()
 				c.UsedOn = cmp.Or(present.GetScope(), "/") // an ID does not tell
 				for _, role := range change.removeRoles {
 					warnIfNotIncluded(cmd, present, role)
@@ -99,8 +101,7 @@ If a role is updated concurrently, the last write wins.`,
 					if err != nil {
 						return err
 					}
-					// Nobody else's condition gets lost meanwhile.
-					conditions = []*changesv1.Change{api.UnchangedSince(present.GetToken()), setConditions(present.GetId(), all)}
+					conditions = []*changesv1.Change{setConditions(present.GetId(), all)}
 				}
 			}
 			if change.rename != "" {
@@ -120,8 +121,8 @@ If a role is updated concurrently, the last write wins.`,
 				sayLost = watchLoss(c, cmd, client, request.Id)
 			}
 			var updated roleAnswer
-			if len(conditions) > 0 {
-				updated, err = makeTogether(c, cmd, client, request.Id, changes)
+			if readAt != "" {
+				updated, err = makeTogether(c, cmd, client, request.Id, api.IfUnchanged(readAt, changes...))
 			} else {
 				updated, err = client.UpdateRole(cmd.Context(), request)
 			}
@@ -139,7 +140,7 @@ If a role is updated concurrently, the last write wins.`,
 			sayLost(updated)
 			defer preview.HintAtUndo(c, cmd, updated.GetToken())
 			return printRole(c, cmd, updated)
-		}),
+		})),
 	}
 	c.AddReasonFlags(cmd)
 	preview.AddFlag(cmd)
@@ -223,21 +224,27 @@ func (r *roleChange) keep(request *permissionsv1.UpdateRoleRequest, present *per
 		request.Description = present.GetDescription()
 	}
 	conditional := present.GetIncludedRoles().GetConditionalPermissions()
-	// Such a permission becomes the role's own only in a request that names the included roles.
+	inherited := present.GetIncludedRoles().GetPermissions()
+	// Such permissions become the role's own only in a request that names the included roles.
+	mayBeInherited := func(name string) bool {
+		_, isID := fsm.ParseID(name)
+		return slices.Contains(inherited, name) || isID && len(inherited) > 0
+	}
 	mayBeConditional := func(name string) bool {
 		_, isID := fsm.ParseID(name)
 		return slices.Contains(conditional, name) || isID && len(conditional) > 0
 	}
-	if r.changesRoles() || slices.ContainsFunc(slices.Concat(r.add, r.permissions), mayBeConditional) {
+	if r.changesRoles() || slices.ContainsFunc(r.add, mayBeInherited) || slices.ContainsFunc(slices.Concat(r.add, r.permissions), mayBeConditional) {
 		kept := slices.DeleteFunc(present.GetIncludedRoles().GetRoles(), func(role string) bool { return slices.Contains(r.removeRoles, role) })
 		request.IncludedRoles = &permissionsv1.IncludedRoles{Roles: append(kept, r.addRoles...)}
+		// The list of --permission is often a copy of what role get shows, with the inherited ones.
+		request.IncludedRoles.ListedAreDirect = new(!r.replacing)
 	}
 	if r.replacing {
 		return nil
 	}
 	// These have both names and ids.
 	kept, removed := map[string]bool{}, map[string]bool{}
-	inherited := present.GetIncludedRoles().GetPermissions()
 	for _, p := range present.GetPermissions() {
 		if slices.Contains(inherited, p.GetName()) { // it stays as long as the role includes the other one
 			if slices.Contains(r.remove, p.GetName()) || slices.Contains(r.remove, p.GetId()) {
