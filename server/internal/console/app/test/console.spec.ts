@@ -238,8 +238,9 @@ test('review who can reach a resource, and take the report along', async ({ node
     resource_uri: '/reviewed',
     roles: ['accountant'],
   });
+  allowError(/status of 4(00|09|12)/);
   await page.getByRole('button', { name: 'Sign review' }).click();
-  await expect(page.getByText('Decide on 1 new entry')).toBeVisible();
+  await expect(page.getByText('1 entry added (late)')).toBeVisible();
   await page.getByRole('row', { name: /late/ }).getByLabel('remove').check();
   await page.getByRole('button', { name: 'Sign review' }).click();
   await expect(page.getByRole('heading', { name: 'Signed by Grace, security with API key root' })).toBeVisible();
@@ -303,8 +304,8 @@ test('what ends together is decided together, and a failed signature loses nothi
   await page.getByRole('button', { name: 'Keep all remaining' }).click();
   await page.getByLabel('Your name').fill('Grace');
   let isRefused = true;
-  await page.route('**/reviews', (route) =>
-    isRefused
+  await page.route('**/changes', (route) =>
+    isRefused && !route.request().postDataJSON().dry_run
       ? route.fulfill({ status: 403, json: { error: { code: 7, message: 'not now', reason: 'X' } } })
       : route.continue(),
   );

@@ -112,8 +112,9 @@ test('a tenant is told what is redacted, and signs its review as incomplete', as
   await expect(page.locator('tr.remove')).toContainText('Revokes the grant on another resource, /ws/1/team/a/root');
   await page.getByLabel('Your name').fill('Grace');
   await change(link('/ws/1/f/2', '/ws/7/f/9'));
+  allowError(/status of 4(00|09|12)/);
   await press(page, 'Sign review');
-  await expect(page.locator('.sign .error')).toContainText('Confirm that the review is incomplete');
+  await expect(page.locator('.sign .error')).toContainText('a link now leads to grants that you cannot read');
   await expectAccessible(page, 'a redacted review');
   await page.locator('.sign input:invalid').check();
   await press(page, 'Sign review');

@@ -231,8 +231,9 @@ test('stops are placed, listed, reviewed and lifted', async ({ node, page }) => 
   await button(page, 'Keep all remaining').click();
   await page.getByLabel('Your name').fill('Grace');
   await change({ start_on_resource: stopOfBen });
+  allowError(/status of 4(00|09|12)/);
   await button(page, 'Sign review').click();
-  await expect(page.locator('.sign .error')).toContainText('a stop was lifted during the review');
+  await expect(page.locator('.sign .error')).toContainText('a stop was lifted (ben on /ws/1/f');
   await button(page, 'Sign review').click();
   const { rows } = await saved(page, 'Download report');
   expect(rows.find((row) => row[0] === 'Stops on resources')![1]).toContain('anna on /ws/1: all permissions');

@@ -1,6 +1,6 @@
 // Whatever copies, reviews or revokes grants sees those that give nothing now, too.
 import type { Page } from '@playwright/test';
-import { choose, expect, open, saved, signIn, test } from './fixtures';
+import { allowError, choose, expect, open, saved, signIn, test } from './fixtures';
 import { project, sample, startNodes, type Node } from './node';
 
 const dialog = (page: Page) => page.getByRole('dialog');
@@ -80,9 +80,10 @@ test('a review has all stored grants and memberships, and its report their restr
   await page.getByLabel('Your name').fill('Grace');
 
   // A decision does not cover a role that came into the grant afterwards.
+  allowError(/status of 4(00|09|12)/);
   await apply(node, [grant('mixed', '/audit', ['editor_of_documents'])]);
   await page.getByRole('button', { name: 'Sign review' }).click();
-  await expect(page.getByRole('alert')).toContainText('Decide on 1 new entry');
+  await expect(page.getByRole('alert')).toContainText('1 entry changed (mixed)');
   await row('mixed').getByLabel('remove').check();
   await page.getByRole('button', { name: 'Sign review' }).click();
 

@@ -2,13 +2,11 @@
 import { Search } from 'lucide';
 import type { ComponentChildren } from 'preact';
 import { useId, useState } from 'preact/hooks';
-import { Problem, groupPath, rolePath, segment, type Api } from '../api';
+import { segment } from '../api';
 import { calledIn } from '../display';
-import type { Found } from '../messages';
 import { useDebounced, useRead } from '../reading';
-import { scopeIn } from '../scopes';
 import { useAddress, useSession } from '../session';
-import { count, inText } from '../words';
+import { count } from '../words';
 import { RemoveButton } from './buttons';
 import { Icon } from './icon';
 import { Name, Names, PrincipalName } from './names';
@@ -377,34 +375,5 @@ export function LookAlikes({ uri, link }: { uri: string; link?: LinkTo }) {
       </b>
       .
     </Warning>
-  );
-}
-
-/** refuseKnown fails for a name that exists: the API would replace what has it. */
-export async function refuseKnown(api: Api, project: string, kind: Kind, name: string) {
-  if (await isKnown(api, project, kind, name)) throw new Error(`${inText(name)} already exists.`);
-}
-
-async function isKnown(api: Api, project: string, kind: Kind, name: string) {
-  const named = { project_name: project };
-  if (kind === 'permissions' || !scopeIn(name))
-    return (await api.get<Found>('/access-service/v1/search', { ...named, search: name }))[kind].includes(name);
-  // A search would look through the names of all tenants.
-  return api.get(kind === 'roles' ? rolePath(name) : groupPath(name), named).then(
-    () => true,
-    (problem) => {
-      if (problem instanceof Problem && problem.status === 404) return false;
-      throw problem;
-    },
-  );
-}
-
-/** refuseChanged fails if somebody has changed a record since a dialog began with it: to save it would undo that. */
-export function refuseChanged(api: Api, began: object, now: object) {
-  const [before, after] = [began, now].map((record) => JSON.stringify({ ...record, token: '' }));
-  if (before === after) return;
-  api.renew();
-  throw new Error(
-    'Someone else changed this while you were editing. Cancel, review the current version, and try again.',
   );
 }

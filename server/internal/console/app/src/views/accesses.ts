@@ -46,9 +46,22 @@ export function accessesOf(holders: Holder[]): Access[] {
   return [...all.values()];
 }
 
-/** contentsOf names each role and permission of an access, and each link that lets it in. */
-export const contentsOf = ({ id, source, linked }: Access) =>
-  [...[...source.roles, ...source.permissions].map((one) => one.id), ...linked.keys()].map((part) => `${id}\n${part}`);
+/** contentOf is all that a decision on an access is about: what it gives, until when, through which links, and whether it is stopped. */
+function contentOf({ source, linked, isStopped }: Access): string {
+  const given = [...source.roles, ...source.permissions].map((one) => [one.id, roleText(one), one.until].join('\n'));
+  return JSON.stringify([given.sort(), source.until ?? '', [...linked.keys()].sort(), isStopped]);
+}
+
+/** compareAccesses returns how a list has changed. */
+export function compareAccesses(before: Access[], after: Access[]) {
+  const known = new Map(before.map((access) => [access.id, contentOf(access)]));
+  const remaining = new Set(after.map((access) => access.id));
+  return {
+    added: after.filter((access) => !known.has(access.id)),
+    changed: after.filter((access) => known.has(access.id) && known.get(access.id) !== contentOf(access)),
+    gone: before.filter((access) => !remaining.has(access.id)),
+  };
+}
 
 /** roleText names a role for a report, with the conditions that restrict it. */
 export const roleText = ({ name, conditions }: Named) =>

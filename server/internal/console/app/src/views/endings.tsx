@@ -1,9 +1,10 @@
 // What ends by itself soon, and a way to let it go on or to end it now.
 import { KeyRound } from 'lucide';
 import { useState } from 'preact/hooks';
-import { groupPath } from '../api';
+import type { Api } from '../api';
+import { newest, retryConflicts, unchangedSince } from '../editing';
 import type { Ending } from '../messages';
-import { RevokeDialog, assign, type Granted } from '../parts/access';
+import { RevokeDialog, type Granted } from '../parts/access';
 import { Button, RowButton } from '../parts/buttons';
 import { ChangeDialog } from '../parts/dialog';
 import { Sensitive, useSensitive } from '../parts/grant';
@@ -21,6 +22,7 @@ import {
   Until,
 } from '../parts/names';
 import { ShowMore, Unread } from '../parts/states';
+import { apply } from '../parts/taking';
 import { UntilField, aWeekAfter } from '../parts/until';
 import { listOf, readAll, usePages, useRead, type Pages, type ReadPage } from '../reading';
 import { unlessDenied } from '../scopes';
@@ -60,7 +62,7 @@ function useEndings(): Pages<Found> {
   return { ...pages, data, error: pages.error ?? keys.error };
 }
 
-const keyOf = (one: Found) =>
+const keyOf = (one: Ending) =>
   [one.principal_id, one.group, one.resource_uri, one.role?.id, one.permission?.id].join('\n');
 
 export function Endings() {
@@ -149,6 +151,21 @@ const grantOf = ({ resource_uri, role, permission }: Found): Granted => ({
   permissions: permission ? [permission] : [],
 });
 
+/** requireCurrent fails unless an expiry is still as it was shown, or extending it would undo a revocation. It returns the read's token. */
+async function requireCurrent(api: Api, one: Found): Promise<string> {
+  type Page = { endings: Ending[]; token: string; pagination: { next_cursor: string } | null };
+  const asked = { project_name: one.project, within: '7d', limit: pageSize, ...newest };
+  let cursor = '';
+  do {
+    const page = await api.get<Page>('/access-service/v1/endings', { ...asked, cursor });
+    const isListed = page.endings.some((other) => keyOf(other) === keyOf(one) && other.until === one.until);
+    if (isListed) return page.token;
+    cursor = page.pagination?.next_cursor ?? '';
+  } while (cursor);
+  api.renew();
+  throw new Error('This access was revoked, has expired, or has another expiry by now. Nothing was changed.');
+}
+
 /** Extend gives somebody the same again, for longer. */
 function Extend({ one, onClose }: { one: Found; onClose: () => void }) {
   const { api, project, announce } = useSession();
@@ -165,10 +182,14 @@ function Extend({ one, onClose }: { one: Found; onClose: () => void }) {
       run={async (motive) => {
         if (until && Date.parse(until) <= Date.parse(one.until))
           throw new Error('Choose an expiry later than the current one.');
-        const values = { project_name: project, ...(until && { until }) };
         const { principal_id: principal, resource_uri, group } = one;
-        if (group) await api.write('POST', `${groupPath(group)}/members`, { ...values, members: [principal] }, motive);
-        else await assign(api, { ...values, user_id: principal, resource_uri, roles, permissions }, motive);
+        const change = group
+          ? { add_members: { name: group, members: [principal] } }
+          : { grant: { user_id: principal, resource_uri, roles, permissions } };
+        await retryConflicts(async () => {
+          const token = await requireCurrent(api, one);
+          await apply(api, [unchangedSince(token), { ...change, ...(until && { until }) }], motive, project);
+        });
         announce(
           <>
             <Name>{one.principal_id}</Name> keeps this access {until ? <Until at={until} /> : 'with no expiry'}.

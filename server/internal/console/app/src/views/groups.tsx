@@ -2,20 +2,23 @@
 import { Plus, SearchX, Users } from 'lucide';
 import { useState } from 'preact/hooks';
 import { groupPath, unless } from '../api';
+import { newest, requireFreeName, unchangedSince, useEdit } from '../editing';
 import type { End, Group } from '../messages';
 import { Unresolved, leave } from '../parts/access';
 import { Button, RemoveButton } from '../parts/buttons';
 import { ChangeDialog } from '../parts/dialog';
 import { EffectIfAsked, EffectOf } from '../parts/effect';
-import { NamesField, TextField, refuseChanged, refuseKnown } from '../parts/fields';
+import { NamesField, TextField } from '../parts/fields';
 import { Head, Table } from '../parts/layout';
-import { BoldName, Expires, Name, Principal, PrincipalEntry, Resource, withNames } from '../parts/names';
+import { BoldName, Expires, Name, Principal, PrincipalEntry, Resource, Until, withNames } from '../parts/names';
 import { ScopeField, ScopeFilter, scopeColumn, useScopeField, useScopeFilter } from '../parts/scoped';
 import { Empty, Paged, Shown } from '../parts/states';
+import { apply } from '../parts/taking';
 import { UntilField } from '../parts/until';
 import { listOf, providerOf, usePages, useRead } from '../reading';
 import { fullName, isInReach, localName, scopeIn } from '../scopes';
 import { useAddress, useSession } from '../session';
+import { count } from '../words';
 
 export function GroupsView() {
   const { api, project, tenants, can } = useSession();
@@ -71,7 +74,17 @@ function EditGroup({ group, onClose }: { group?: Group; onClose: () => void }) {
   const [began] = useState(group);
   const [name, setName] = useState(group ? localName(group) : '');
   const { scope, field } = useScopeField(group);
-  const [description, setDescription] = useState(group?.description ?? '');
+  const local = `group:${name.replace(/^group:/, '')}`;
+  const whole = fullName(local, scope);
+  const read = async () => {
+    if (!began) return { fields: { description: '' }, token: await requireFreeName(api, project, 'groups', whole) };
+    const asked = { project_name: project, ...newest };
+    const current = await api.get<{ group: Group; token: string }>(groupPath(began.name), asked);
+    return { fields: { description: current.group.description }, token: current.token };
+  };
+  const shown = { description: group?.description ?? '' };
+  const { fields, set, save } = useEdit({ shown, labels: { description: 'Description' }, read });
+  const { description } = fields;
   const [members, setMembers] = useState<string[]>([]);
   return (
     <ChangeDialog
@@ -79,19 +92,13 @@ function EditGroup({ group, onClose }: { group?: Group; onClose: () => void }) {
       action={group ? 'Save' : 'Create'}
       onClose={onClose}
       run={async (motive) => {
-        const local = `group:${name.replace(/^group:/, '')}`;
-        const whole = fullName(local, scope);
-        if (began) {
-          const fresh = { project_name: project, consistency: 'FULLY_CONSISTENT' };
-          refuseChanged(api, began, (await api.get<{ group: Group }>(groupPath(began.name), fresh)).group);
-        } else await refuseKnown(api, project, 'groups', whole);
         const changes: object[] = [
           scope
             ? { create_scoped_group: { name: local, scope, description } }
             : { create_group: { name: whole, description } },
         ];
         if (members.length > 0) changes.push({ add_members: { name: whole, members } });
-        await api.write('POST', '/changes-service/v1/changes', { project_name: project, changes }, motive);
+        await save((token) => apply(api, [unchangedSince(token), ...changes], motive, project));
         announce(withNames`Saved ${whole}.`);
         go('principal', { id: whole });
       }}
@@ -100,7 +107,7 @@ function EditGroup({ group, onClose }: { group?: Group; onClose: () => void }) {
         <TextField label="Name" required autofocus value={name} onInput={setName} hint="For example, finance" />
       )}
       <ScopeField {...field} />
-      <TextField label="Description" rows={2} value={description} onInput={setDescription} autofocus={!!group} />
+      <TextField label="Description" rows={2} value={description} onInput={set('description')} autofocus={!!group} />
       {!group && (
         <NamesField
           label="Members"
@@ -147,6 +154,37 @@ export function GroupParts({ name }: { name: string }) {
         )
       }
     </Shown>
+  );
+}
+
+type Added = { token: string; added?: number | null; until?: string | null };
+
+interface AdditionProps {
+  group: string;
+  members: string[];
+  /** The expiry that was asked for. */
+  until: string;
+  answer: Added;
+}
+
+/** Addition says what came of adding members. That never shortens a membership, so its expiry can differ from the request's. */
+function Addition({ group, members, until, answer }: AdditionProps) {
+  const added = answer.added ?? members.length; // the response to a retry has no count
+  const existing = members.length - added;
+  if (existing === 0) return <>{withNames`Added members to ${group}.`}</>;
+  if (members.length === 1) {
+    return (
+      <>
+        {withNames`${members[0]!} was already a member of ${group}, and stays one`}{' '}
+        {answer.until ? <Until at={answer.until} /> : 'with no expiry'}.
+      </>
+    );
+  }
+  return (
+    <>
+      Added {count(added, 'member')} to <Name>{group}</Name>. It already had {count(existing, 'of them', 'of them')}
+      {until ? ', and a membership that lasts longer than you asked for stays as it is' : ''}.
+    </>
   );
 }
 
@@ -230,8 +268,8 @@ function Members({ name, group, provider }: { name: string; group: Group; provid
           run={async (motive) => {
             if (added.length === 0) throw new Error('Enter at least one member.');
             const values = { project_name: project, members: added, ...(until && { until }) };
-            await api.write('POST', `${groupPath(name)}/members`, values, motive);
-            announce(withNames`Added members to ${name}.`);
+            const answer = await api.write<Added>('POST', `${groupPath(name)}/members`, values, motive);
+            announce(<Addition group={name} members={added} until={until} answer={answer} />);
           }}
         >
           <NamesField

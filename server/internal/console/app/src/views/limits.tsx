@@ -1,5 +1,7 @@
 // How much the organisation may have, and how often its keys may call.
 import { useState } from 'preact/hooks';
+import type { Values } from '../api';
+import { newest, useEdit } from '../editing';
 import type { Amounts, RateLimits } from '../messages';
 import { Button } from '../parts/buttons';
 import { ChangeDialog } from '../parts/dialog';
@@ -48,16 +50,20 @@ function Limits() {
   const { api, me } = useSession();
   const [dialog, setDialog] = useState<'quotas' | 'rates'>();
   const organisation = `/organisation-service/v1/organisation/${me.organisation.id}`;
-  const amounts = useRead('quotas', (signal) =>
-    api.get<{ quotas: Amounts; own_quotas: Amounts; usage: Amounts }>(`${organisation}/quotas`, {}, signal),
-  );
-  const limits = useRead('rates', (signal) =>
-    api.get<{ limits: RateLimits; applied: RateLimits }>(
-      '/organisation-service/v1/rate-limits',
-      { organisation_id: me.organisation.id },
+  const readQuotas = (consistency: Values, signal?: AbortSignal) =>
+    api.get<{ quotas: Amounts; own_quotas: Amounts; usage: Amounts; token: string }>(
+      `${organisation}/quotas`,
+      consistency,
       signal,
-    ),
-  );
+    );
+  const readRates = (consistency: Values, signal?: AbortSignal) =>
+    api.get<{ limits: RateLimits; applied: RateLimits; token: string }>(
+      '/organisation-service/v1/rate-limits',
+      { organisation_id: me.organisation.id, ...consistency },
+      signal,
+    );
+  const amounts = useRead('quotas', (signal) => readQuotas({}, signal));
+  const limits = useRead('rates', (signal) => readRates({}, signal));
   const shown = (field: keyof Amounts, value: string) => (field === 'bytes' ? bytes(value) : number(value));
   return (
     <>
@@ -112,6 +118,7 @@ function Limits() {
           title="Edit quotas"
           fields={quotas}
           values={amounts.data.own_quotas}
+          read={() => readQuotas(newest).then(({ own_quotas: values, token }) => ({ values, token }))}
           hint="Enter 0 to use the default. Memory is in bytes."
           onClose={() => setDialog(undefined)}
           path={`${organisation}/quotas`}
@@ -123,6 +130,7 @@ function Limits() {
           title="Edit rate limits"
           fields={rates}
           values={limits.data.limits}
+          read={() => readRates(newest).then(({ limits: values, token }) => ({ values, token }))}
           hint="Requests per minute. Enter 0 to use the cluster’s limit, or -1 for no limit."
           onClose={() => setDialog(undefined)}
           path="/organisation-service/v1/rate-limits"
@@ -137,17 +145,25 @@ interface ChangeProps {
   title: string;
   fields: [string, string, string?][];
   values: object;
+  /** read returns the values as they are now. */
+  read: () => Promise<{ values: object; token: string }>;
   hint: string;
   path: string;
   wrap: (values: Record<string, string>) => object;
   onClose: () => void;
 }
 
-function Change({ title, fields, values, hint, path, wrap, onClose }: ChangeProps) {
+function Change({ title, fields, values, read, hint, path, wrap, onClose }: ChangeProps) {
   const { api, announce } = useSession();
-  const [texts, setTexts] = useState(
-    Object.fromEntries(fields.map(([field]) => [field, String((values as Record<string, string | number>)[field])])),
-  );
+  // Numbers above 2^53 would lose digits, so they stay text.
+  const textsOf = (all: object) =>
+    Object.fromEntries(fields.map(([field]) => [field, String((all as Record<string, string | number>)[field])]));
+  const edit = useEdit({
+    shown: textsOf(values),
+    labels: Object.fromEntries(fields.map(([field, label]) => [field, label])),
+    read: () => read().then((current) => ({ fields: textsOf(current.values), token: current.token })),
+  });
+  const texts = edit.fields;
   return (
     <ChangeDialog
       title={title}
@@ -158,7 +174,7 @@ function Change({ title, fields, values, hint, path, wrap, onClose }: ChangeProp
           if (!Number.isInteger(Number(texts[field])))
             throw new Error(`${label}: "${texts[field]}" is not an integer.`);
         }
-        await api.write('PUT', path, wrap(texts), motive); // as text, since numbers above 2^53 would lose digits
+        await edit.save((token) => api.write('PUT', path, { ...wrap(texts), unchanged_since: token }, motive));
         announce('Saved the limits.');
       }}
     >
@@ -168,7 +184,7 @@ function Change({ title, fields, values, hint, path, wrap, onClose }: ChangeProp
           label={label}
           required
           value={texts[field]!}
-          onInput={(text) => setTexts({ ...texts, [field]: text.trim() })}
+          onInput={(text) => edit.set(field)(text.trim())}
         />
       ))}
       <p class="muted">{hint}</p>

@@ -2,12 +2,13 @@
 import { LockKeyhole, Plus, SearchX } from 'lucide';
 import { useState } from 'preact/hooks';
 import { permissionPath } from '../api';
+import { lacking, newest, requireFreeName, unchangedSince, useEdit } from '../editing';
 import type { Permission } from '../messages';
 import { Button } from '../parts/buttons';
 import { DeclaredNote, DeploymentFact, deploymentColumn } from '../parts/declared';
 import { ChangeDialog } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
-import { Checkbox, Filter, Resembles, TextField, refuseChanged, refuseKnown } from '../parts/fields';
+import { Checkbox, Filter, Resembles, TextField } from '../parts/fields';
 import { Entity } from '../parts/icon';
 import { Fact, Head, Table } from '../parts/layout';
 import { Link, Name, NamesFact, PermissionName, withNames } from '../parts/names';
@@ -19,6 +20,7 @@ import { listOf, useDebounced, usePages, useRead } from '../reading';
 import { requiring, usePermissions } from '../rules';
 import { startOf } from '../scopes';
 import { useAddress, useSession } from '../session';
+import { inText } from '../words';
 
 const Tags = ({ of }: { of: Permission }) => (
   <>
@@ -104,8 +106,30 @@ export function PermissionsView() {
   );
 }
 
-const lacking = (all: object[], others: object[]) =>
-  all.filter((one) => !others.some((other) => JSON.stringify(one) === JSON.stringify(other)));
+const fieldsOf = (permission?: Permission) => ({
+  name: permission?.name ?? '',
+  description: permission?.description ?? '',
+  sensitive: !!permission?.sensitive,
+  reserved: !!permission?.reserved,
+  typed: (permission?.requirements ?? []).map(typedOf),
+});
+
+const labels = {
+  name: 'Name',
+  description: 'Description',
+  sensitive: 'Sensitive',
+  reserved: 'Reserved',
+  typed: 'Requirements',
+};
+
+/** textOf words the value of a field, or a requirement. */
+function textOf(value: unknown): string {
+  if (!Array.isArray(value)) return inText(String(value));
+  const alternatives = (value as ReturnType<typeof typedOf>).map(({ permission, on, lines }) =>
+    lines ? `(${lines.replaceAll('\n', ' and ')})` : [permission, on].filter(Boolean).map(inText).join(' on '),
+  );
+  return alternatives.join(' or ');
+}
 
 type Saved = { token: string; results: { update_permission_rules?: { warnings?: string[] } }[] };
 
@@ -113,19 +137,22 @@ export function EditPermission({ permission, onClose }: { permission?: Permissio
   const { api, project, announce, warn } = useSession();
   const { go } = useAddress();
   const [began] = useState(permission);
-  const [name, setName] = useState(permission?.name ?? '');
-  const [description, setDescription] = useState(permission?.description ?? '');
-  const [sensitive, setSensitive] = useState(!!permission?.sensitive);
-  const [reserved, setReserved] = useState(!!permission?.reserved);
-  const stored = (began?.requirements ?? []).map(typedOf);
-  const [typed, setTyped] = useState(stored);
-  const [had, has] = [stored.map(requestOf), typed.map(requestOf)];
+  const read = async () => {
+    if (!began) return { fields: fieldsOf(), token: await requireFreeName(api, project, 'permissions', name) };
+    const asked = { project_name: project, ...newest };
+    const current = await api.get<Permission & { token: string }>(permissionPath(began.id), asked);
+    return { fields: fieldsOf(current), token: current.token };
+  };
+  const { base, fields, set, save } = useEdit({ shown: fieldsOf(permission), labels, read, textOf });
+  const { description, sensitive, reserved, typed } = fields;
+  const name: string = fields.name;
+  const [had, has] = [base.typed.map(requestOf), typed.map(requestOf)];
   const isComplete = typed.flat().every((one) => one.permission || one.lines);
   const rules = {
     permission: began?.id ?? name,
     add_requirements: lacking(has, had),
     remove_requirements: lacking(had, has),
-    reserved: reserved === !!began?.reserved ? undefined : reserved,
+    reserved: reserved === base.reserved ? undefined : reserved,
   };
   const changesRules =
     rules.add_requirements.length + rules.remove_requirements.length > 0 || rules.reserved !== undefined;
@@ -136,22 +163,14 @@ export function EditPermission({ permission, onClose }: { permission?: Permissio
       needsReason={rules.remove_requirements.length > 0} // That lifts a restriction.
       onClose={onClose}
       run={async (motive) => {
-        const values = { project_name: project, description, sensitive };
-        if (began) {
-          const fresh = { project_name: project, consistency: 'FULLY_CONSISTENT' };
-          refuseChanged(api, began, await api.get<Permission>(permissionPath(began.name), fresh));
-        } else await refuseKnown(api, project, 'permissions', name);
-        if (changesRules) {
-          const changes = began
-            ? [
-                { update_permission_rules: rules },
-                { update_permission: { ...values, name: began.name, new_name: name } },
-              ]
-            : [{ create_permission: { ...values, name } }, { update_permission_rules: rules }];
-          const { results } = await apply<Saved>(api, changes, motive, project);
-          warn(results.flatMap((result) => result.update_permission_rules?.warnings ?? []));
-        } else if (began) await api.write('PUT', permissionPath(began.name), { ...values, new_name: name }, motive);
-        else await api.write('POST', '/permissions-service/v1/permissions', { ...values, name }, motive);
+        const ruleChanges = changesRules ? [{ update_permission_rules: rules }] : [];
+        const changes = began
+          ? [...ruleChanges, { update_permission: { name: base.name, new_name: name, description, sensitive } }]
+          : [{ create_permission: { name, description, sensitive } }, ...ruleChanges];
+        const { results } = await save((token) =>
+          apply<Saved>(api, [unchangedSince(token), ...changes], motive, project),
+        );
+        warn(results.flatMap((result) => result.update_permission_rules?.warnings ?? []));
         announce(withNames`Saved ${name}.`);
         if (permission && name !== permission.name) go('permission', { name });
       }}
@@ -162,24 +181,24 @@ export function EditPermission({ permission, onClose }: { permission?: Permissio
         required
         autofocus
         value={name}
-        onInput={setName}
+        onInput={set('name')}
         hint={
           permission?.deployment ? undefined : 'For example, document.read. Renaming a permission keeps its grants.'
         }
       />
       {!permission && <Resembles kinds={['permissions']} name={name} />}
-      <TextField label="Description" rows={2} value={description} onInput={setDescription} />
+      <TextField label="Description" rows={2} value={description} onInput={set('description')} />
       <Checkbox
         label="Sensitive: granting it is recorded as an escalation"
         checked={sensitive}
-        onChange={setSensitive}
+        onChange={set('sensitive')}
       />
       <Checkbox
         label="Reserved: tenants cannot list it in a scoped role, or grant it directly"
         checked={reserved}
-        onChange={setReserved}
+        onChange={set('reserved')}
       />
-      <RequirementsField all={typed} onChange={setTyped} />
+      <RequirementsField all={typed} onChange={set('typed')} />
       {began && changesRules && isComplete && <EffectOf changes={[{ update_permission_rules: rules }]} />}
     </ChangeDialog>
   );

@@ -1,10 +1,11 @@
 // Identity providers: where people sign in, and where their groups come from.
 import { LogIn, Plus } from 'lucide';
 import { useRef, useState } from 'preact/hooks';
-import { root, segment } from '../api';
+import { root, segment, type Api } from '../api';
+import { newest, retryConflicts, useEdit } from '../editing';
 import type { ApiKey, Provider, TriedToken } from '../messages';
 import { ChangeDialog, Dialog } from '../parts/dialog';
-import { Checkbox, TextField, refuseChanged } from '../parts/fields';
+import { Checkbox, TextField } from '../parts/fields';
 import { FormError, useSubmit } from '../parts/form';
 import { Icon } from '../parts/icon';
 import { keysPath } from '../parts/keys';
@@ -28,21 +29,19 @@ type Open =
   | { dialog: 'secret'; created: ApiKey }
   | { dialog: 'try' };
 
-/** useProviders returns the way to read them. A change replaces all settings, so it begins with the newest. */
-function useProviders() {
-  const { api } = useSession();
-  return async (isNewest?: boolean) =>
-    (await api.get<{ providers: Provider[] }>(path, { consistency: isNewest && 'FULLY_CONSISTENT' })).providers;
+/** readProvider returns a provider as it is now, if it exists, and the token for the precondition of a change. */
+async function readProvider(api: Api, name: string) {
+  const { providers, token } = await api.get<{ providers: Provider[]; token: string }>(path, newest);
+  return { current: providers.find((one) => one.name === name), token };
 }
 
 /** settingsOf leaves out what only answers have. */
 const settingsOf = ({ has_client_secret: _, users: __, groups: ___, ...settings }: Provider) => settings;
 
 export function ProvidersView() {
-  const { me, can } = useSession();
+  const { api, me, can } = useSession();
   const [open, setOpen] = useState<Open>();
-  const read = useProviders();
-  const providers = useRead('providers', () => read());
+  const providers = useRead('providers', async () => (await api.get<{ providers: Provider[] }>(path)).providers);
   const isOwner = can('apiKeys.create');
   const close = () => setOpen(undefined);
   const button = (text: string, next: Open, name = '') =>
@@ -153,14 +152,39 @@ const factsOf = (provider: Provider): Setting[] => [
   ],
 ];
 
+const scimLabels = {
+  scim_key_id: 'SCIM key',
+  users_by_external_id: 'Users by external ID',
+  groups_by_external_id: 'Groups by external ID',
+};
+
+const labels = {
+  ...(Object.fromEntries(names.map((one) => [one, fields[one][0] as string])) as Record<Field, string>),
+  ...scimLabels,
+};
+
+/** formOf returns the settings as the dialog holds them. A list has the lines of its field. */
+const formOf = (provider?: Provider) => ({
+  ...(Object.fromEntries(names.map((one) => [one, provider?.[one] ?? (lists.includes(one) ? [] : '')])) as Record<
+    Field,
+    string | string[]
+  >),
+  scim_key_id: provider?.scim_key_id ?? '',
+  users_by_external_id: !!provider?.users_by_external_id,
+  groups_by_external_id: !!provider?.groups_by_external_id,
+});
+
 function EditProvider({ provider, onClose }: { provider?: Provider; onClose: () => void }) {
   const { api, announce } = useSession();
-  const read = useProviders();
   const [name, setName] = useState(provider?.name ?? '');
-  const [texts, setTexts] = useState(
-    () =>
-      Object.fromEntries(names.map((one) => [one, [provider?.[one] ?? ''].flat().join('\n')])) as Record<Field, string>,
-  );
+  const read = async () => {
+    const { current, token } = await readProvider(api, name);
+    if (!provider && current) throw new Error(`A provider named ${name} already exists.`);
+    if (provider && !current) throw new Error('This provider has been deleted.');
+    return { fields: formOf(current), token };
+  };
+  const edit = useEdit({ shown: formOf(provider), labels, read });
+  const textOf = (one: Field) => [edit.fields[one]].flat().join('\n');
   const [secret, setSecret] = useState('');
   const [hasNoSecret, setNoSecret] = useState(false);
   const [hasScim, setScim] = useState(true);
@@ -171,32 +195,34 @@ function EditProvider({ provider, onClose }: { provider?: Provider; onClose: () 
       hint={fields[one][1]}
       required={one === 'issuer'}
       rows={lists.includes(one) ? 2 : undefined}
-      value={texts[one]}
-      onInput={(text) => setTexts((all) => ({ ...all, [one]: text }))}
+      value={textOf(one)}
+      onInput={(text) => edit.set(one)(lists.includes(one) ? text.split('\n') : text)}
     />
   );
   const valueOf = (one: Field) =>
-    lists.includes(one) ? texts[one].split('\n').flatMap((line) => line.trim() || []) : texts[one].trim();
+    lists.includes(one)
+      ? textOf(one)
+          .split('\n')
+          .flatMap((line) => line.trim() || [])
+      : textOf(one).trim();
   const namesOthers =
     provider &&
-    (valueOf('issuer') !== provider.issuer || (valueOf('subject_claim') || 'sub') !== provider.subject_claim);
+    (valueOf('issuer') !== edit.base.issuer || (valueOf('subject_claim') || 'sub') !== edit.base.subject_claim);
   return (
     <ChangeDialog
       title={provider ? `Edit ${provider.name}` : 'New provider'}
       action={provider ? 'Save' : 'Create'}
       onClose={onClose}
       run={async (motive) => {
-        const newest = (await read(true)).find((one) => one.name === name);
-        if (!provider && newest) throw new Error(`A provider named ${name} already exists.`);
-        if (provider) refuseChanged(api, settingsOf(provider), newest ? settingsOf(newest) : {});
         const settings = {
-          ...(provider && settingsOf(provider)),
+          ...edit.fields,
           ...Object.fromEntries(names.map((one) => [one, valueOf(one)])),
           name,
           client_secret: hasNoSecret ? '' : secret.trim() || undefined,
           ...(!hasScim && { scim_key_id: '', users_by_external_id: false, groups_by_external_id: false }),
         };
-        await api.write('PUT', path, { provider: settings, same_people: !!namesOthers && areSame }, motive);
+        const request = { provider: settings, same_people: !!namesOthers && areSame };
+        await edit.save((token) => api.write('PUT', path, { ...request, unchanged_since: token }, motive));
         announce(`Saved ${name}.`);
       }}
     >
@@ -302,7 +328,6 @@ function DeleteProvider({ provider, onClose }: { provider: Provider; onClose: ()
 
 function CreateScimKey({ provider, onClose }: { provider: Provider; onClose: (created?: ApiKey) => void }) {
   const { api, me } = useSession();
-  const read = useProviders();
   const [users, setUsers] = useState(provider.users_by_external_id);
   const [groups, setGroups] = useState(provider.groups_by_external_id);
   // Who tries again after an error goes on with the same key.
@@ -319,17 +344,21 @@ function CreateScimKey({ provider, onClose }: { provider: Provider; onClose: (cr
           throw new Error(
             'Enabling SCIM would sign you out before the key is shown, because you are not provisioned yet. Sign in with an owner API key instead.',
           );
-        const newest = (await read(true)).find((one) => one.name === provider.name);
-        if (!newest) throw new Error('This provider has been deleted.');
-        const asked = { project_name: 'remit', name: `SCIM for ${provider.name}` };
-        created.current ??= (await api.write<{ token: string; api_key: ApiKey }>('POST', keys, asked, motive)).api_key;
-        const settings = {
-          ...settingsOf(newest),
-          scim_key_id: created.current.id,
-          users_by_external_id: users,
-          groups_by_external_id: groups,
-        };
-        await api.write('PUT', path, { provider: settings }, motive);
+        await retryConflicts(async () => {
+          const { current, token } = await readProvider(api, provider.name);
+          if (!current) throw new Error('This provider has been deleted.');
+          const asked = { project_name: 'remit', name: `SCIM for ${provider.name}` };
+          created.current ??= (
+            await api.write<{ token: string; api_key: ApiKey }>('POST', keys, asked, motive)
+          ).api_key;
+          const settings = {
+            ...settingsOf(current),
+            scim_key_id: created.current.id,
+            ...(users !== provider.users_by_external_id && { users_by_external_id: users }),
+            ...(groups !== provider.groups_by_external_id && { groups_by_external_id: groups }),
+          };
+          await api.write('PUT', path, { provider: settings, unchanged_since: token }, motive);
+        });
         isInUse.current = true;
       }}
     >

@@ -1,6 +1,7 @@
 // The access review: look at everybody who can reach a resource, keep or remove each, sign, and take the report along.
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import { newOperation } from '../api';
+import { OutcomeUnknown } from '../api';
+import { lacking, retryConflicts } from '../editing';
 import type { Holder, ResourceLink, ResourceStop, Source } from '../messages';
 import {
   SourceCells,
@@ -22,18 +23,27 @@ import { Among, Name, Names, PathName, Principal, PrincipalEntry, Resource, Trai
 import { RowForm, missingText, outsideText, useSchema } from '../parts/row';
 import { Empty, Failure, Loading, Shown } from '../parts/states';
 import { StopsTable } from '../parts/stops';
-import { changesOf, take } from '../parts/taking';
+import { apply, changesOf } from '../parts/taking';
 import { providerOf, readAll, useDebounced, useRead } from '../reading';
 import { stopsOf, withoutBelow } from '../rules';
 import { useAddress, useKept, useSession } from '../session';
 import { sheet, sheetType } from '../sheet';
 import { bind, inheritingFromOutside, missingIn, withoutValues } from '../types';
 import { count, cut, download, fullTime, inText, twinsIn } from '../words';
-import { accessesOf, columnsOf, contentsOf, fileOf, fingerprintOf, lineOf, stopText, type Access } from './accesses';
+import {
+  accessesOf,
+  columnsOf,
+  compareAccesses,
+  fileOf,
+  fingerprintOf,
+  lineOf,
+  stopText,
+  type Access,
+} from './accesses';
 
 type Decision = 'keep' | 'remove';
 
-/** A Review is about a list that stays as it was when the review began, whatever it removes. */
+/** A Review is about a list that stays as it is, unless signing finds that it is out of date. */
 interface Review {
   holders: Holder[];
   /** The closed resources in which some of it does not count. */
@@ -184,12 +194,52 @@ function usePushedGroups(holders: Holder[]): string[] {
   return groups.filter((group) => data?.some((provider) => provider && group.startsWith(`group:${provider}/`)));
 }
 
-/** covers says whether a stop has the principal, the resource and at least the permissions of another. */
-const covers = (stop: ResourceStop, other: ResourceStop) =>
-  stop.principal_id === other.principal_id &&
-  stop.resource_uri === other.resource_uri &&
-  (stop.permissions.length === 0 ||
-    (other.permissions.length > 0 && other.permissions.every((name) => stop.permissions.includes(name))));
+const namedPrincipals = 5;
+
+/** entriesText counts some entries, and names the first principals. */
+function entriesText(label: string, accesses: Access[]): string[] {
+  const principals = [...new Set(accesses.map((access) => inText(access.principal)))];
+  const names = principals.slice(0, namedPrincipals).join(', ') + (principals.length > namedPrincipals ? ', …' : '');
+  return accesses.length > 0 ? [`${count(accesses.length, 'entry', 'entries')} ${label} (${names})`] : [];
+}
+
+/** updated returns a review of the current list, with the decisions that still apply, and says what has changed. */
+function updated(review: Review, current: Review): { review: Review; changes: string[] } {
+  const accesses = accessesOf(current.holders);
+  const { added, changed, gone } = compareAccesses(accessesOf(review.holders), accesses);
+  const outdated = new Set([...added, ...changed].map((access) => access.end));
+  const decided = accesses.filter(({ end }) => review.decisions[end] && !outdated.has(end));
+  const decisions = Object.fromEntries(decided.map(({ end }) => [end, review.decisions[end]!]));
+  const [stopsBefore, stopsNow] = [review.stops.map(stopText), current.stops.map(stopText)];
+  const changes = [
+    ...entriesText('added', added),
+    ...entriesText('changed', changed),
+    ...entriesText('removed', gone),
+    // The reviewer may have kept an entry because it was suspended, or blocked.
+    ...lacking(stopsBefore, stopsNow).map((stop) => `a stop was lifted (${stop})`),
+    ...lacking(stopsNow, stopsBefore).map((stop) => `a stop was placed (${stop})`),
+    ...lacking(review.closed, current.closed).map((uri) => `${inText(uri)} was opened`),
+    ...lacking(current.closed, review.closed).map((uri) => `${inText(uri)} was closed`),
+    ...(current.isRedacted && !review.isRedacted ? ['a link now leads to grants that you cannot read'] : []),
+  ];
+  return { review: { ...current, decisions }, changes };
+}
+
+const failureText = (problem: Error) =>
+  problem instanceof OutcomeUnknown
+    ? `${problem.message} The report is in your downloads, in case the review was signed.`
+    : `Not signed yet: ${problem.message}`;
+
+const maxReasonBytes = 256;
+const minSubjectBytes = 40;
+
+/** reasonOf is what the history says of a review. The note is never cut: the node rejects one that is too long. */
+function reasonOf(uri: string, incomplete: string, note: string): string {
+  const subject = `${incomplete} access review of ${inText(uri)}`.trim();
+  const ending = note && `: ${note}`;
+  const room = maxReasonBytes - new TextEncoder().encode(ending).length;
+  return cut(subject, Math.max(room, minSubjectBytes)) + ending;
+}
 
 interface Scope {
   uri: string;
@@ -210,13 +260,13 @@ interface DecisionsProps {
   /** begin begins a new review. */
   begin: () => void;
   /** read reads the list as it is now. */
-  read: () => Promise<Review>;
+  read: () => Promise<Review & { isWhole: boolean }>;
 }
 
 function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
   const { api, me, project, can, announce } = useSession();
   const { uri, below, permission, parents, dependsOn, outside } = scope;
-  const { holders, closed, stops, isRedacted, token, decisions, signed } = review;
+  const { holders, closed, stops, isRedacted, decisions, signed } = review;
   const gaps = [isRedacted && redacted, dependsOn && `access also depends on ${dependsOn}.`].filter(Boolean);
   const incomplete = gaps.map((gap) => `Incomplete: ${gap}`).join(' ');
   const accesses = useMemo(() => accessesOf(holders), [holders]);
@@ -224,12 +274,12 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
   const [reviewer, setReviewer] = useState('');
   const [note, setNote] = useState('');
   const [isAcknowledged, setAcknowledged] = useState(false);
-  const operation = useMemo(newOperation, [token]); // who signs again after an error goes on with the same
   const isOpen = (access: Access) => !decisions[access.end];
   const isRemoved = (access: Access) => decisions[access.end] === 'remove';
   const open = accesses.filter(isOpen).length;
   const removed = accesses.filter(isRemoved);
-  const things = removed.map(({ principal, source }) => ({ project, principal, what: source.groups[0] ?? source }));
+  const endings = [...new Map(removed.map((access) => [access.end, access])).values()];
+  const things = endings.map(({ principal, source }) => ({ project, principal, what: source.groups[0] ?? source }));
   const tried = open === 0 && !signed ? changesOf(things) : [];
   const isBegun = open < accesses.length && !signed;
   useEffect(() => {
@@ -247,54 +297,12 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
     group ? can('group.update') && !pushed.includes(group) : can('principal.assignment.delete');
   const isMapped = ({ principal, source }: Access) => endsWithRow(principal, source, described);
 
-  const sign = async () => {
-    await fingerprintOf(new Uint8Array()); // before anything changes
-    const mapped = removed.filter(isMapped); // decided before its description arrived
-    if (mapped.length > 0) {
-      const others = Object.entries(decisions).filter(([end]) => !mapped.some((access) => access.end === end));
-      onChange({ ...review, decisions: Object.fromEntries(others) });
-      throw new Error(`a mapping owns ${count(mapped.length, 'entry', 'entries')} that you chose to remove.`);
-    }
-    const known = new Set(accesses.flatMap(contentsOf));
-    const { holders: now, stops: stopsNow, isRedacted: isRedactedNow } = await read();
-    if (isRedactedNow && !isRedacted) {
-      onChange({ ...review, isRedacted: true });
-      throw new Error('a link now leads to grants that you cannot read. Confirm that the review is incomplete.');
-    }
-    // The reviewer may have kept an entry because it was suspended.
-    if (stops.some((stop) => !stopsNow.some((other) => covers(other, stop)))) {
-      onChange({ ...review, stops: stopsNow });
-      throw new Error('a stop was lifted during the review. Check your decisions, and sign again.');
-    }
-    // A group that this review has emptied stands for itself now.
-    const emptied = new Set(holders.flatMap((holder) => holder.sources.flatMap((source) => source.groups)));
-    const given = accessesOf(now).filter(
-      (access) => contentsOf(access).some((one) => !known.has(one)) && !emptied.has(access.principal),
-    );
-    if (given.length > 0) {
-      onChange({
-        ...review,
-        // A decision was about what the grant or the membership gave then.
-        decisions: Object.fromEntries(
-          Object.entries(decisions).filter(([end]) => !given.some((access) => access.end === end)),
-        ),
-        holders: [...holders, ...now.filter((one) => given.some((access) => access.principal === one.principal_id))],
-      });
-      throw new Error(
-        `access was granted during the review. Decide on ${count(given.length, 'new entry', 'new entries')}.`,
-      );
-    }
-    const motive = {
-      reason: cut(`access review of ${inText(uri)}${note && `: ${note}`}`, 256),
-      onBehalfOf: reviewer,
-      operation,
-    };
+  const reportOf = (token: string, time: string) => {
     const twins = twinsIn(holders);
     const hasLinks = accesses.some((access) => access.linked.size > 0);
     // The report describes the grants as they are before the removals.
     const lines = accesses.map((access) => lineOf(access, isRemoved(access), described, twins, hasLinks));
-    const time = new Date().toISOString();
-    const report = sheet([
+    return sheet([
       ['Access review of', uri],
       ...(incomplete ? [['Result', incomplete]] : []),
       ['Scope', below ? 'the resource and its child resources' : 'the resource only'],
@@ -321,23 +329,57 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
         'Stopped or deactivated (all checks denied)',
         [...new Set(accesses.filter((one) => one.isStopped).map((one) => one.principal))],
       ],
-      ...(stopsNow.length > 0 ? [['Stops on resources', stopsNow.map(stopText)]] : []),
+      ...(stops.length > 0 ? [['Stops on resources', stops.map(stopText)]] : []),
       [],
       columnsOf(hasLinks),
       ...lines,
     ]);
-    await api.all(async () => {
-      await take(api, things, motive);
-      // The history keeps the fingerprint of the report, so that nobody can change the report unseen.
-      const signature = { report_sha256: await fingerprintOf(report), kept: accesses.length - removed.length };
-      const values = { project_name: project, resource_uri: uri, ...signature, removed: removed.length };
-      const reason = incomplete ? cut(`${incomplete} ${note}`.trim(), 256) : note;
-      await api.write('POST', '/access-service/v1/reviews', values, { reason, onBehalfOf: reviewer });
-    });
-    onChange({ ...review, signed: { by: reviewer, time, report, incomplete } });
-    announce(incomplete ? 'Signed the review as incomplete.' : 'Signed the review.');
   };
-  const { submit, isRunning: isSigning, error } = useSubmit(sign, (problem) => `Not signed yet: ${problem.message}`);
+
+  /** currentToken reads the list again. If that is not what was reviewed, it fails and asks again for what has changed. */
+  const currentToken = async () => {
+    const { isWhole, ...current } = await read();
+    if (!isWhole)
+      throw new Error(`the list has grown beyond ${count(mostHolders, 'entry', 'entries')}. Split the review.`);
+    const { review: next, changes } = updated(review, current);
+    if (changes.length === 0) return current.token;
+    onChange(next);
+    throw new Error(`access changed during the review: ${changes.join('; ')}. Check your decisions, and sign again.`);
+  };
+
+  /** signAt applies the removals and the signature in one transaction, if the list of a revision token is still current. */
+  const signAt = async (token: string) => {
+    const time = new Date().toISOString();
+    const report = reportOf(token, time);
+    // The history keeps the fingerprint of the report, so that nobody can change the report unseen.
+    const signature = { report_sha256: await fingerprintOf(report), kept: accesses.length - removed.length };
+    const changes = [
+      { require: { access_unchanged: { since: token, resource_uri: uri, include_below: below, parents } } },
+      { sign_review: { resource_uri: uri, ...signature, removed: removed.length } },
+      ...things.flatMap((thing) => changesOf([thing])),
+    ];
+    const save = () => download(fileOf(uri, time), sheetType, report);
+    try {
+      await apply(api, changes, { reason: reasonOf(uri, incomplete, note), onBehalfOf: reviewer }, project);
+    } catch (problem) {
+      if (problem instanceof OutcomeUnknown) save(); // it may be signed, and nothing else has the report
+      throw problem;
+    }
+    save();
+    onChange({ ...review, signed: { by: reviewer, time, report, incomplete } });
+    announce(`Signed the review${incomplete && ' as incomplete'}. Its report is in your downloads.`);
+  };
+
+  const sign = async () => {
+    const mapped = removed.filter(isMapped); // decided before its description arrived
+    if (mapped.length > 0) {
+      const others = Object.entries(decisions).filter(([end]) => !mapped.some((access) => access.end === end));
+      onChange({ ...review, decisions: Object.fromEntries(others) });
+      throw new Error(`a mapping owns ${count(mapped.length, 'entry', 'entries')} that you chose to remove.`);
+    }
+    await retryConflicts(async (isRetry) => signAt(isRetry ? await currentToken() : review.token));
+  };
+  const { submit, isRunning: isSigning, error } = useSubmit(sign, failureText);
   return (
     <>
       {isRedacted && (

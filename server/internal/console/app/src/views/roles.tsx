@@ -3,18 +3,20 @@ import { Plus, SearchX, Shield } from 'lucide';
 import { useEffect, useState } from 'preact/hooks';
 import { Problem, rolePath } from '../api';
 import { parseConditions } from '../conditions';
+import { newest, requireFreeName, unchangedSince, useEdit } from '../editing';
 import type { Role } from '../messages';
 import { Button } from '../parts/buttons';
 import { DeclaredNote, DeploymentFact, deploymentColumn } from '../parts/declared';
 import { ChangeDialog } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
-import { Checkbox, Filter, NamesField, Resembles, TextField, refuseChanged, refuseKnown } from '../parts/fields';
+import { Checkbox, Filter, NamesField, Resembles, TextField } from '../parts/fields';
 import { Entity } from '../parts/icon';
 import { Fact, Head, List, Table } from '../parts/layout';
 import { If, Link, Name, Names, NamesFact, PermissionName, Resource, RoleName, withNames } from '../parts/names';
 import { DeleteRecord, GrantCount, HistoryLink, RecordHolders } from '../parts/records';
 import { ScopeField, ScopeFilter, scopeColumn, useScopeField, useScopeFilter } from '../parts/scoped';
 import { Empty, Paged, Shown, Warning } from '../parts/states';
+import { apply } from '../parts/taking';
 import { listOf, useDebounced, usePages, useRead } from '../reading';
 import { useReserved } from '../rules';
 import { fullName, isInReach, localName } from '../scopes';
@@ -115,25 +117,45 @@ function Summary({ role }: { role: Role }) {
 
 type Saved = { token: string; results: { set_role_conditions?: { warnings?: string[] } }[] };
 
+function fieldsOf(role?: Role) {
+  const inherited = new Set(role?.included_roles?.permissions);
+  return {
+    local: role ? localName(role) : '',
+    description: role?.description ?? '',
+    permissions: role?.permissions.map((one) => one.name).filter((one) => !inherited.has(one)) ?? [],
+    roles: role?.included_roles?.roles ?? [],
+    grantable: !!role?.tenant_grantable,
+    lines: role?.conditions ?? [],
+  };
+}
+
+const labels = {
+  local: 'Name',
+  description: 'Description',
+  permissions: 'Permissions',
+  roles: 'Included roles',
+  grantable: 'Tenants can grant it',
+  lines: 'Conditions',
+};
+
 export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }) {
   const { api, project, announce, warn } = useSession();
   const { go } = useAddress();
   const [began] = useState(role);
-  const [local, setLocal] = useState(role ? localName(role) : '');
   const { scope, field } = useScopeField(role);
-  const name = fullName(local, scope);
-  const [description, setDescription] = useState(role?.description ?? '');
-  const included = role?.included_roles?.roles ?? [];
-  const inherited = new Set(role?.included_roles?.permissions);
-  const [permissions, setPermissions] = useState(
-    role?.permissions.map((one) => one.name).filter((one) => !inherited.has(one)) ?? [],
-  );
+  const read = async () => {
+    if (!began) return { fields: fieldsOf(), token: await requireFreeName(api, project, 'roles', name) };
+    const current = await api.get<Role & { token: string }>(rolePath(began.id), { project_name: project, ...newest });
+    return { fields: fieldsOf(current), token: current.token };
+  };
+  const { base, fields, set, save } = useEdit({ shown: fieldsOf(role), labels, read });
+  const { local, description, permissions, roles, grantable } = fields;
+  const name: string = fullName(local, scope);
   const reserved = useReserved(true);
   const listedReserved = permissions.filter((one) => reserved.includes(one));
-  const [roles, setRoles] = useState(included);
-  const [grantable, setGrantable] = useState(!!role?.tenant_grantable);
-  const had = role?.conditions ?? [];
-  const [conditions, setConditions] = useState(had.join('\n'));
+  const had = base.lines;
+  const conditions = fields.lines.join('\n');
+  const included = { roles, listed_are_direct: true };
   const typed = useDebounced(conditions);
   const parsed = useRead(`conditions ${typed}`, (signal) => parseConditions(api, project, typed, had, signal));
   const limiting = (idOrName: string, limits: string[]) =>
@@ -151,33 +173,37 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
           name,
           description,
           permissions,
-          ...(roles.length + included.length > 0 && { included_roles: { roles } }),
-          ...(!scope && grantable !== !!began?.tenant_grantable && { tenant_grantable: grantable }),
+          ...(roles.length + base.roles.length > 0 && { included_roles: included }),
+          ...(!scope && grantable !== base.grantable && { tenant_grantable: grantable }),
         };
-        if (began) {
-          const fresh = { project_name: project, consistency: 'FULLY_CONSISTENT' };
-          refuseChanged(api, began, await api.get<Role>(rolePath(began.id), fresh));
-        } else await refuseKnown(api, project, 'roles', name);
         const creation = scope ? { create_scoped_role: { ...values, name: local, scope } } : { create_role: values };
         const change = began ? { update_role: { id: began.id, ...values } } : creation;
         const changes = [change, ...limiting(began?.id ?? name, limits)];
-        const request = { project_name: project, changes };
-        const { results } = await api.write<Saved>('POST', '/changes-service/v1/changes', request, motive);
+        const { results } = await save((token) =>
+          apply<Saved>(api, [unchangedSince(token), ...changes], motive, project),
+        );
         warn(results.flatMap((result) => result.set_role_conditions?.warnings ?? []));
         announce(withNames`Saved ${name}.`);
         if (role && name !== role.name) go('role', { name });
       }}
     >
       <DeclaredNote kind="role" of={role} />
-      <TextField label="Name" required autofocus value={local} onInput={setLocal} hint="For example, document_editor" />
+      <TextField
+        label="Name"
+        required
+        autofocus
+        value={local}
+        onInput={set('local')}
+        hint="For example, document_editor"
+      />
       {!role && <Resembles kinds={['roles']} name={local && name} />}
       <ScopeField {...field} />
-      <TextField label="Description" rows={2} value={description} onInput={setDescription} />
+      <TextField label="Description" rows={2} value={description} onInput={set('description')} />
       <NamesField
         label="Permissions"
         kinds={['permissions']}
         values={permissions}
-        onChange={setPermissions}
+        onChange={set('permissions')}
         without={scope ? reserved : []}
       />
       {scope && listedReserved.length > 0 && (
@@ -190,28 +216,28 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
         kinds={['roles']}
         usableOn={scope}
         values={roles}
-        onChange={setRoles}
+        onChange={set('roles')}
         hint="The role inherits their permissions, with their conditions."
       />
       {!scope && (reserved.length > 0 || role?.tenant_grantable) && (
         <Checkbox
           label="Tenants can grant it, even if it has reserved permissions"
           checked={grantable}
-          onChange={setGrantable}
+          onChange={set('grantable')}
         />
       )}
       <TextField
         label="Conditions"
         rows={2}
         value={conditions}
-        onInput={setConditions}
+        onInput={(text) => set('lines')(text.split('\n'))}
         hint="One per line, such as amount <= 500, author is principal or ip within 10.0.0.0/8. The role applies only if a check meets all of them."
       />
       {parsed.error && <Warning>{parsed.error.message}</Warning>}
       {began && parsed.data && (
         <EffectOf
           changes={[
-            { update_role: { id: began.id, permissions, included_roles: { roles } } },
+            { update_role: { id: began.id, permissions, included_roles: included } },
             ...limiting(began.id, parsed.data),
           ]}
         />
