@@ -35,7 +35,7 @@ func TestKeyCapabilities(t *testing.T) {
 	clitest.Says(t, cli.ExitOK, []string{"whoami", "--key", granterSecret}, "Can do:        "+ofGranter+"\n")
 	expectKey(t, list, "resting", "stopped", "editor")
 	expectKey(t, list, "bot", "stopped", "checks only")
-	const ofTenant = "tenant's key: permission.get on /permission; apiKeys.list on /project/production; editor on resource /ws/1; role.get on /role"
+	const ofTenant = "tenant's key: editor on resource /ws/1; permission.get on /permission; apiKeys.list on /project/production; role.get on /role"
 	expectKey(t, list, "acme", "valid", ofTenant)
 	expectKey(t, []string{"admin", "key", "list"}, "nightly", "valid", "snapshots only")
 

@@ -40,9 +40,9 @@ func capabilitiesOf(w *rpc.Work, key *fsm.Key) *organisationv1.KeyCapabilities {
 	builtIn, _ := c.Caller.Organisation.Project(fsm.BuiltInProject)
 	builtIn = builtIn.WithBudget(w.Budget)
 	root := fsm.ManagementURI(key.Organisation)
-	var parts []string
+	var ofRoles, ofPermissions []string // roles say more, so they come first
 	if isOperator {
-		parts = append(parts, "cluster operations")
+		ofRoles = append(ofRoles, "cluster operations")
 	}
 	for g := range builtIn.Grants(principal, "") {
 		if isInOtherProject(key, g.URI) {
@@ -50,15 +50,20 @@ func capabilitiesOf(w *rpc.Work, key *fsm.Key) *organisationv1.KeyCapabilities {
 		}
 		if len(can.Assignments) == maxKeyGrants {
 			can.MoreAssignments = true
-			parts = append(parts, "…")
+			ofPermissions = append(ofPermissions, "…")
 			break
 		}
 		assignment := assignmentMessage(builtIn, g)
 		can.Assignments = append(can.Assignments, assignment)
 		names := strings.Join(slices.Concat(assignment.Roles, assignment.Permissions), ", ")
-		parts = append(parts, names+placeOf(key, strings.TrimPrefix(g.URI, root)))
+		text := names + placeOf(key, strings.TrimPrefix(g.URI, root))
+		if len(g.Roles) > 0 {
+			ofRoles = append(ofRoles, text)
+		} else {
+			ofPermissions = append(ofPermissions, text)
+		}
 	}
-	can.Summary = summarize(c.Caller.Organisation, key, parts)
+	can.Summary = summarize(c.Caller.Organisation, key, append(ofRoles, ofPermissions...))
 	return can
 }
 

@@ -108,7 +108,9 @@ test('an admin role that the caller cannot remove, and a mapped grant, are named
   await deliver('user:max', '/ws/1');
   await signIn(page, node, undefined, run('admin key create helpdesk --admin-role editor').trim());
   await removeAll(page, 'corp/olga');
-  await expect(proof(page)).toContainText(/Some access remains.*corp\/olga has the admin role owner.*Denied in remit/);
+  await expect(proof(page)).toContainText(
+    /Some access remains.*corp\/olga has the admin role owner.*Not removed in project remit/,
+  );
   await shoot(page, 'denied');
 
   await removeAll(page, 'user:max');

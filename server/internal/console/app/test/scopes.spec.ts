@@ -142,7 +142,9 @@ test('a member is removed from one tenant, and a tenant with its roles and group
   await expect(page.getByRole('region', { name: 'Preview' })).toContainText('anna loses doc.read on /ws/1');
   await expectAccessible(page, 'removing a member');
   await submit(page, 'Remove');
-  await expect(page.locator('.toast')).toHaveText('Removed 2 grants and memberships of anna from /ws/1.');
+  await expect(page.locator('.toast')).toHaveText(
+    'Removed 2 grants and memberships of anna from /ws/1. No access remains for anna on /ws/1.',
+  );
   expect(await resourcesOf('anna')).toEqual(['/ws/10']);
 
   await choose(page, 'Remove all grants');

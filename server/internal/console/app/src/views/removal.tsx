@@ -97,7 +97,8 @@ export function RemoveAll({ id, onClose, onDone }: Props) {
       try {
         await removal;
       } catch (error) {
-        if (error instanceof Problem && error.status === 403) denied.push(`Denied in ${project}: ${error.message}.`);
+        if (error instanceof Problem && error.status === 403)
+          denied.push(`Not removed in project ${project}. ${error.message}.`);
         else if (!isMappedRecord(error)) throw error;
       }
     };
