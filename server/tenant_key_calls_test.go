@@ -94,6 +94,12 @@ var tenantCalls = map[string][]tenantCall{
 	"OrganisationService/ListAPIKeys":              denied(``),
 	"OrganisationService/InvalidateAPIKey":         denied(`"id": "{role}"`),
 	"OrganisationService/WhoAmI":                   {own(``, "/resource/ws/1")},
+	"OrganisationService/GetRemainingAccess": {
+		own(`"principalId": "anna", "resourceUri": "{ws}"`, "ACCESS_VERDICT_REMAINS"),
+		own(`"principalId": "dora", "resourceUri": "{ws}"`, "ACCESS_VERDICT_NONE"),
+		probe(`"principalId": "group:eng@{ws}", "resourceUri": "/ws/1"`),
+		{forbidden, `"principalId": "anna"`, ""},
+	},
 
 	"MappingsService/ListMappings":  {own(`"tenant": "{ws}"`, ""), {forbidden, ``, ""}, {forbidden, `"tenant": "/ws"`, ""}},
 	"MappingsService/SetMapping":    denied(`"digest": "1"`),

@@ -259,7 +259,7 @@ func TestProposalsToJoinWork(t *testing.T) {
 // comparedProposals follow from what somebody did before, or need a terminal. TestUndoSaysWhatIsLeft, TestHintAtUndo,
 // TestRemovalNamesOtherProjects, TestStopCommand, TestExplainWithActor and the tests of logins and providers compare them word for word.
 var comparedProposals = []string{
-	"access/elsewhere.go principal remove", "api/undo_hint.go undo", "api/undo_hint.go undo",
+	"access/principal_remaining.go principal remove", "api/undo_hint.go undo", "api/undo_hint.go undo",
 	"undo/undo_trail.go admin key invalidate", "undo/undo_trail.go key invalidate", "undo/undo_trail.go key invalidate",
 	"undo/undo_trail.go undo", "undo/undo_trail.go undo", "undo/undo_trail.go history",
 	"access/explain.go start", "stop/stop.go undo", "stop/stop.go history", "stop/stop.go stop",
@@ -269,7 +269,6 @@ var comparedProposals = []string{
 	"tenantrestore/apply.go undo", "tenantrestore/races.go history", // TestPreview, TestConcurrentWrites_Long
 	"undo/undo.go undo",                                                                       // TestUndoFinishesOrFails
 	`api/scope_flag.go kind + " create"`,                                                      // TestScopedNameWithoutScope
-	"access/removal_remains.go where",                                                         // TestRemovePrincipalFromResource
 	"access/removal.go resource closed",                                                       // TestRemoveTenant
 	"api/scope_advice.go group create",                                                        // TestTenantKeyIsFirstToUseScopes
 	"organisation/key_scope.go key invalidate", `transfer/scopes.go string(kind) + " create"`, // TestSuggestionsForTenants

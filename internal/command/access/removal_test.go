@@ -98,7 +98,7 @@ func TestRemoveLargeTenant_Long(t *testing.T) {
 	p.Apply(changes...)
 	before := tenantState(t)
 	for command, want := range map[string]string{
-		"principal remove anna --on /ws/1 --yes": "removed 1101 grants and memberships of anna on /ws/1 and below it\n",
+		"principal remove anna --on /ws/1 --yes": "removed 1101 grants and memberships of anna on /ws/1 and below it\nno access remains for anna on /ws/1\n",
 		"resource remove /ws/1 --yes -o json":    "{\n  \"removed\": 1102,\n  \"more\": false,\n  \"token\": \"<token>\",\n  \"deleted_roles\": 151,\n  \"deleted_groups\": 1\n}\n",
 	} {
 		p.Requests = nil
