@@ -3,6 +3,7 @@ import { Plus, SearchX, Users } from 'lucide';
 import { useState } from 'preact/hooks';
 import { groupPath, unless } from '../api';
 import { newest, requireFreeName, unchangedSince, useEdit } from '../editing';
+import { addMembers, additionsOf, type Added } from '../members';
 import type { End, Group } from '../messages';
 import { Unresolved, leave } from '../parts/access';
 import { Button, RemoveButton } from '../parts/buttons';
@@ -97,7 +98,7 @@ function EditGroup({ group, onClose }: { group?: Group; onClose: () => void }) {
             ? { create_scoped_group: { name: local, scope, description } }
             : { create_group: { name: whole, description } },
         ];
-        if (members.length > 0) changes.push({ add_members: { name: whole, members } });
+        changes.push(...additionsOf(whole, members));
         await save((token) => apply(api, [unchangedSince(token), ...changes], motive, project));
         announce(withNames`Saved ${whole}.`);
         go('principal', { id: whole });
@@ -156,8 +157,6 @@ export function GroupParts({ name }: { name: string }) {
     </Shown>
   );
 }
-
-type Added = { token: string; added?: number | null; until?: string | null };
 
 interface AdditionProps {
   group: string;
@@ -267,8 +266,7 @@ function Members({ name, group, provider }: { name: string; group: Group; provid
           onClose={close}
           run={async (motive) => {
             if (added.length === 0) throw new Error('Enter at least one member.');
-            const values = { project_name: project, members: added, ...(until && { until }) };
-            const answer = await api.write<Added>('POST', `${groupPath(name)}/members`, values, motive);
+            const answer = await addMembers(api, project, additionsOf(name, added, until), motive);
             announce(<Addition group={name} members={added} until={until} answer={answer} />);
           }}
         >
@@ -282,7 +280,7 @@ function Members({ name, group, provider }: { name: string; group: Group; provid
           <UntilField value={until} onChange={setUntil} />
           <p class="muted">New members inherit all of the group’s grants.</p>
           <EffectIfAsked
-            changes={added.length > 0 ? [{ add_members: { name, members: added } }] : []}
+            changes={additionsOf(name, added)}
             grants={added.map((member) => ({ principal_id: member, group: name }))}
           />
         </ChangeDialog>
