@@ -226,8 +226,17 @@ func TestPartsOfTransactions(t *testing.T) {
 			}
 		}
 	}
-	if possible != 40 {
+	if possible != 41 {
 		t.Errorf("%d kinds can be parts", possible)
+	}
+}
+
+// Nodes of the previous release reject a review in a transaction, so apply must do the same at their level.
+func TestNoReviewInATransactionBeforeLevel34(t *testing.T) {
+	m := newMachineAt(t, base.LevelOfConditionalWrites-1)
+	review := part(&SignReview{m.scope, "/docs", Review{Report: [32]byte{1}}})
+	if r := m.play(transaction(rootID, review))[0]; !because(base.PartUnsupported, KindSignReview).Is(r.Err) {
+		t.Errorf("it comes to %v", r.Err)
 	}
 }
 

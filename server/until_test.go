@@ -172,6 +172,7 @@ func TestWhatCanEnd(t *testing.T) {
 		&accessv1.SetRoleConditionsRequest{Role: "viewer", Always: true}, &accessv1.StopPrincipalRequest{PrincipalId: "anna"}, &accessv1.StartPrincipalRequest{PrincipalId: "anna"},
 		&accessv1.StopOnResourceRequest{PrincipalId: "anna", ResourceUri: "/a"}, &accessv1.StartOnResourceRequest{PrincipalId: "anna", ResourceUri: "/a"},
 		&accessv1.UpdatePermissionRulesRequest{Permission: "read", Reserved: new(true)},
+		reviewOf("/a").GetSignReview(),
 	} {
 		name, _ := changes.ChangeOf(changeWith(req))
 		others[name] = req
