@@ -69,11 +69,13 @@ async function setUp(node: Node) {
 
 const faults = /The request failed|Failed to load|would fail|out of date|\bUnknown\b|\bundefined\b/;
 
+const isLongPoll = (url: string) => url.includes('/events/next');
+
 /** watch returns a function that waits until the page has all its responses, and has drawn them. */
 function watch(page: Page) {
   const pending = new Set<object>();
   let last = Date.now();
-  page.on('request', (request) => pending.add(request));
+  page.on('request', (request) => isLongPoll(request.url()) || pending.add(request));
   for (const event of ['requestfinished', 'requestfailed'] as const) {
     page.on(event as 'requestfinished', (request) => {
       pending.delete(request);
@@ -90,7 +92,7 @@ function watch(page: Page) {
 }
 
 /** These open a dialog that previews the change, so the node says whether it would reject it. */
-const previewed = /^(Revoke|Unlink|Lift|Undo|Remove|Delete|Block inheritance|Restore inheritance)/;
+const previewed = /^(Revoke|Unlink|Start|Undo|Remove|Delete|Block inheritance|Restore inheritance)/;
 
 interface Caller {
   name: string;
@@ -120,7 +122,9 @@ async function openEveryView(page: Page, at: (view: string) => string, { name, r
     const more = main.getByRole('button', { name: 'More actions' });
     const hasMore = (await more.count()) > 0;
     if (hasMore) await more.click();
-    const labels = await main.getByRole('button').evaluateAll((all) => all.map((one) => one.ariaLabel ?? one.textContent.trim()));
+    const labels = await main
+      .getByRole('button')
+      .evaluateAll((all) => all.map((one) => one.ariaLabel ?? one.textContent.trim()));
     if (hasMore) await more.click();
     expect
       .soft(
@@ -174,6 +178,6 @@ test('a user whose group audits the organisation opens every view', async ({ wor
   await signInAs(page, here.url, 'ben', at(''));
   await expect(page.locator('#menu')).toBeVisible();
   const changes =
-    /^(New|Add|Grant|Edit|Set|Stop|Move|Link|Enforce|Extend|Invalidate|Revoke|Unlink|Lift|Undo|Remove|Delete|Block)/;
+    /^(New|Add|Grant|Edit|Set|Stop|Move|Link|Enforce|Extend|Invalidate|Revoke|Unlink|Start|Undo|Remove|Delete|Block)/;
   await openEveryView(page, at, { name: 'auditor group', rejected: changes });
 });

@@ -48,4 +48,10 @@ test('a tenant sees the details of its own grants beside one from above', async 
   await expect(page.locator('.access td[data-label="Granted"]')).toHaveText(['Outside your resources', /just now|ago/]);
   await expect(page.locator('.access').getByRole('button')).toHaveAccessibleName('Revoke on /ws/1 from user:6');
   await expect(page.locator('.access')).not.toContainText('Unknown');
+
+  await open(page, at('review?uri=/ws/1/&below=false'));
+  const decisions = (principal: string) => page.getByRole('row', { name: principal }).getByRole('radio');
+  await expect(decisions('robot')).toHaveAccessibleName('Keep');
+  await expect(decisions('user:6')).toHaveCount(2);
+  await expect(page.getByRole('row', { name: 'user:6' })).toContainText('Direct grant');
 });

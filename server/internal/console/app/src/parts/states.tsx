@@ -45,7 +45,19 @@ export const Warning = ({ children }: { children: ComponentChildren }) => (
 );
 
 export function Failure({ error, reload }: { error: Error; reload?: () => void }) {
-  const { me } = useSession();
+  const { me, tenants, can } = useSession();
+  // To ask for the admin permission would not help a tenant, which has it for its own resources.
+  if (
+    error instanceof Problem &&
+    error.reason === 'PERMISSION_MISSING' &&
+    tenants.length > 0 &&
+    can(error.metadata.permission ?? '')
+  )
+    return (
+      <Empty title="Permission denied" icon={Lock}>
+        <p>This is outside of the resources that your admin permissions cover.</p>
+      </Empty>
+    );
   if (error instanceof Problem && error.status === 403)
     return (
       <Empty title="Permission denied" icon={Lock}>

@@ -67,7 +67,7 @@ export function Tenants() {
 }
 
 function OneResource({ uri }: { uri: string }) {
-  const { api, project, can } = useSession();
+  const { api, project, tenants, can } = useSession();
   const { query, set } = useAddress();
   const isRoot = uri === '/';
   const [dialog, setDialog] = useState<
@@ -111,6 +111,8 @@ function OneResource({ uri }: { uri: string }) {
   const mayOpen = can('principal.assignment.create');
   const mayGrant = mayOpen && !isRejected;
   const mayRevoke = can('principal.assignment.delete');
+  const isOnlyTenant = tenants.length === 1 && tenants[0] === uri; // then there is nowhere to move it
+  const mayMove = mayOpen && mayRevoke && !isOnlyTenant;
   const nobody = isRedacted
     ? 'No grants that you can read'
     : partial || isIncomplete || outside || holders.row_types?.length || holders.depends_on_parents
@@ -152,7 +154,7 @@ function OneResource({ uri }: { uri: string }) {
                   !!described.data && { label: 'Set display name', icon: Pencil, run: () => setDialog('name') },
                 mayGrant &&
                   !!described.data && { label: 'Link to a parent', icon: Link2, run: () => setDialog('link') },
-                mayOpen && mayRevoke && { label: 'Move grants', icon: FolderInput, run: () => setDialog('move') },
+                mayMove && { label: 'Move grants', icon: FolderInput, run: () => setDialog('move') },
                 mayRevoke && { label: 'Stop access', icon: Ban, isDangerous: true, run: () => setDialog('stop') },
                 mayRevoke && {
                   label: 'Remove a member',

@@ -10,6 +10,7 @@ import {
   endsWithRow,
   sourceHeads,
   unresolvedOf,
+  useBeyondTenant,
   useDescriptions,
 } from '../parts/access';
 import { Button } from '../parts/buttons';
@@ -25,6 +26,7 @@ import { Empty, Failure, Loading, Shown } from '../parts/states';
 import { StopsTable } from '../parts/stops';
 import { apply, changesOf } from '../parts/taking';
 import { providerOf, readAll, useDebounced, useRead } from '../reading';
+import { withoutSlash } from '../resources';
 import { stopsOf, withoutBelow } from '../rules';
 import { useAddress, useKept, useSession } from '../session';
 import { sheet, sheetType } from '../sheet';
@@ -67,7 +69,7 @@ const redacted = 'redacted grants on linked resources were not reviewed.';
 export function ReviewView() {
   const { api, me, project, can } = useSession();
   const { query, set } = useAddress();
-  const uri = query.uri || '/';
+  const uri = withoutSlash(query.uri || '/');
   const below = query.below !== 'false';
   const permission = useDebounced(query.permission ?? '');
   // Stored grants are listed whatever their conditions, so only the parents of a row matter.
@@ -292,9 +294,13 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
   const decide = (more: Record<string, Decision>) => onChange({ ...review, decisions: { ...decisions, ...more } });
   const keepOthers = () => decide(Object.fromEntries(accesses.filter(isOpen).map((access) => [access.end, 'keep'])));
   const pushed = usePushedGroups(holders);
+  const isBeyondTenant = useBeyondTenant();
   // What somebody has through a group ends when they leave it.
-  const mayRemove = ({ groups: [group] }: Source) =>
-    group ? can('group.update') && !pushed.includes(group) : can('principal.assignment.delete');
+  const mayRemove = (source: Source) => {
+    const [group] = source.groups;
+    if (group) return can('group.update') && !pushed.includes(group);
+    return can('principal.assignment.delete') && !isBeyondTenant(source);
+  };
   const isMapped = ({ principal, source }: Access) => endsWithRow(principal, source, described);
 
   const reportOf = (token: string, time: string) => {

@@ -38,7 +38,7 @@ export function TypesView() {
 }
 
 function Types({ schema, isEnforced }: { schema: Schema; isEnforced: boolean }) {
-  const { api, project, can, announce } = useSession();
+  const { api, project, tenants, can, announce } = useSession();
   const [isSwitching, setSwitching] = useState(false);
   const named = { project_name: project };
   const requests = useRead('type errors', (signal) =>
@@ -67,7 +67,7 @@ function Types({ schema, isEnforced }: { schema: Schema; isEnforced: boolean }) 
         }
         hint={`Checks and writes that do not fit are ${isEnforced ? 'rejected' : 'counted, and still work'}. To change the types, apply a policy file.`}
       >
-        {can('permission.create') && can('permission.update') && (
+        {can('permission.create') && can('permission.update') && tenants.length === 0 && (
           <Button label={action} class={isEnforced ? '' : 'primary'} onClick={() => setSwitching(true)} />
         )}
       </Head>
