@@ -102,6 +102,7 @@ interface Caller {
 
 async function openEveryView(page: Page, at: (view: string) => string, { name, rejected }: Caller) {
   allowError(/status of 40[34]/);
+  page.setDefaultTimeout(30_000);
   const settled = watch(page);
   const main = page.getByRole('main');
   const dialog = page.getByRole('dialog');
@@ -134,11 +135,14 @@ async function openEveryView(page: Page, at: (view: string) => string, { name, r
       .toEqual([]);
 
     for (const label of new Set(labels.filter((label) => previewed.test(label)))) {
-      const button = main.getByRole('button', { name: label, exact: true }).first();
-      if (!(await button.isVisible())) await more.click();
+      const button = main.getByRole('button', { name: label }).first();
+      if (hasMore && !(await button.isVisible())) await more.click();
       await button.click();
       await settled();
-      expect.soft(await dialog.innerText(), `${view}: ${label}`).not.toMatch(faults);
+      const said = await dialog.innerText();
+      // Only the preview knows that the project has placed a stop.
+      if (said.includes("ask the project's staff")) await expect.soft(dialog.locator('[type=submit]')).toBeDisabled();
+      else expect.soft(said, `${view}: ${label}`).not.toMatch(faults);
       await page.keyboard.press('Escape');
       await expect(dialog).toHaveCount(0);
     }

@@ -91,6 +91,9 @@ const rights = ['principal.list', 'principal.assignment.list'];
 
 const takesRight = (error: Error) => error instanceof Problem && rights.includes(error.metadata.permission ?? '');
 
+/** isOfProject says whether a tenant tried to lift a restriction that the project has placed. No list says which those are. */
+const isOfProject = (error: unknown) => error instanceof Problem && error.reason === 'PROJECT_RESTRICTION';
+
 const manyDifferences = 50;
 
 /** Try tries something without a change, and returns a page of what it would come to. */
@@ -115,7 +118,10 @@ export function Tried({ about, read }: { about: string; read: Try }) {
     { once: true },
   );
   const setRejected = useContext(SetRejected);
-  const isRejected = isDeclaredRecord(pages.error) || (isMappedRecord(pages.error) && !leavesMapped(pages.error));
+  const isRejected =
+    isDeclaredRecord(pages.error) ||
+    isOfProject(pages.error) ||
+    (isMappedRecord(pages.error) && !leavesMapped(pages.error));
   useEffect(() => {
     setRejected(isRejected);
     return () => setRejected(false);

@@ -16,7 +16,7 @@ import { count } from '../words';
 import { everyone } from '../everyone';
 
 export function EscalationsView() {
-  const { me } = useSession();
+  const { me, tenants } = useSession();
   // In all projects, and in the administration, if the key sees them.
   const events = useEvents({
     project_name: me.project_name === 'remit' ? undefined : me.project_name,
@@ -55,7 +55,7 @@ export function EscalationsView() {
             }}
           </Paged>
         </section>
-        <Givers />
+        {tenants.length === 0 && <Givers />}
       </div>
     </>
   );
