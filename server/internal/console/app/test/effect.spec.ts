@@ -210,7 +210,7 @@ test('the grants on a resource move with it, and end with it', async ({ node, si
   await expect(effect(page)).toContainText('This change would fail');
   allowError(/status of 400/);
   await dialog(page).getByLabel('New path').fill('/new');
-  await expect(effect(page)).toContainText('2 principals gain access, 2 principals lose access');
+  await expect(effect(page)).toContainText('Nobody gains or loses access');
   await button(page, 'Move').click();
   await expect(page.getByRole('heading', { name: '/new', level: 1 })).toBeVisible();
   await expect(page.getByRole('row', { name: /mover/ })).toBeVisible();
