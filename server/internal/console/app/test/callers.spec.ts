@@ -64,6 +64,7 @@ async function setUp(node: Node) {
     { close_resource: { resource_uri: '/ws/1/team/9' } },
     { stop_on_resource: { principal_id: 'user:7', resource_uri: '/ws/1/team/7', permissions: ['issue.edit'] } },
   );
+  await tracker.change(grant('user:8', 'lead', '/ws/1/team/8')); // which a tenant can undo
   return tracker;
 }
 

@@ -10,6 +10,7 @@ import { Checkbox } from '../parts/fields';
 import { Link, Listed, Name, Names, Unlinking } from '../parts/names';
 import { listOf, readAll, useDebounced, useRead } from '../reading';
 import { isOwnStop } from '../rules';
+import { isInReach, scopeIn } from '../scopes';
 import { useSession, type Session } from '../session';
 import { count, shellWord } from '../words';
 
@@ -44,8 +45,13 @@ function rightsToUndo({ type, action, comes_back: comesBack }: Change): string[]
   return [];
 }
 
+/** isShared says whether a change is of a definition that no tenant of the caller owns. It fails the undo of its whole event. */
+const isShared = ({ type, record }: Change, tenants: string[]) =>
+  ['PERMISSION', 'ROLE', 'GROUP'].includes(type) && !isInReach(tenants, scopeIn(record?.name ?? ''));
+
 /** canUndo says whether a part of an event can be undone, and a key may do that somewhere. */
 export const canUndo = (event: Event, { project, tenants, can }: Session) =>
+  !event.changes.some((change) => isShared(change, tenants)) &&
   event.changes.some(
     (change) =>
       change.project_name === project &&
