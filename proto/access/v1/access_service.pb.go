@@ -1249,7 +1249,8 @@ type DenialCause struct {
 	// REQUIREMENT_NOT_MET.
 	//
 	// Lost access: GRANT_EXPIRED, GRANT_REVOKED, MEMBERSHIP_EXPIRED, LEFT_GROUP, GROUP_DELETED,
-	// ROLE_CHANGED, ROLE_DELETED, PERMISSION_DELETED, UNLINKED.
+	// ROLE_CHANGED, ROLE_DELETED, PERMISSION_DELETED, PRINCIPAL_REMOVED, PRINCIPAL_RENAMED,
+	// RESOURCE_REMOVED, RESOURCE_MOVED, UNLINKED.
 	//
 	// Otherwise: NOT_GRANTED.
 	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
@@ -1355,7 +1356,8 @@ type CauseFacts struct {
 	// The permission that is lacking: the requested one, or one that it requires. For a requirement
 	// with conditions or alternatives, the whole requirement as text.
 	Permission string `protobuf:"bytes,4,opt,name=permission,proto3" json:"permission,omitempty"`
-	// The resource on which it is lacking.
+	// The resource on which it is lacking. For a requirement, this can be the parent from which others
+	// inherit it.
 	ResourceUri string `protobuf:"bytes,5,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
 	// The permission that requires it, if it is not the requested one.
 	RequiredBy string `protobuf:"bytes,6,opt,name=required_by,json=requiredBy,proto3" json:"required_by,omitempty"`
@@ -1371,7 +1373,8 @@ type CauseFacts struct {
 	Role string `protobuf:"bytes,10,opt,name=role,proto3" json:"role,omitempty"`
 	// With UNLINKED, the former parent.
 	ParentUri string `protobuf:"bytes,11,opt,name=parent_uri,json=parentUri,proto3" json:"parent_uri,omitempty"`
-	// With CONDITION_NOT_MET, the condition and the value that it tested.
+	// With CONDITION_NOT_MET, the condition and the value that it tested. For a requirement with
+	// alternatives, the first condition among them that is not met.
 	Condition *UnmetCondition `protobuf:"bytes,12,opt,name=condition,proto3,oneof" json:"condition,omitempty"`
 	// With STOPPED_ON_RESOURCE, the stop.
 	Stop *ResourceStop `protobuf:"bytes,13,opt,name=stop,proto3,oneof" json:"stop,omitempty"`
