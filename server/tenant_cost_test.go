@@ -132,7 +132,7 @@ func TestWorkForOneTenant_Long(t *testing.T) {
 			var resp proto.Message
 			steps[i] = api.stepsOf(func() { resp = api.respond(req) })
 			allocations[i] = int64(testing.AllocsPerRun(2, func() { api.respond(req) }))
-			if applied, ok := resp.(*changesv1.ApplyResponse); ok && (applied.Effect.More || applied.Effect.Gaining+applied.Effect.Losing == 0) {
+			if applied, ok := resp.(*changesv1.ApplyResponse); ok && (applied.Effect.More || len(applied.Effect.Differences) == 0) {
 				t.Errorf("%s: %v", name, applied.Effect)
 			}
 		}

@@ -103,10 +103,10 @@ var firstProposals = []proposal{
 
 // namedProposals are about things with any name. A principal has more than ten grants, and is in a group.
 var namedProposals = []proposal{
-	{site: "access/explain.go where", not: []string{"key:"}, ask: "check --on URI --explain -- NAME document.read",
+	{site: "access/explain_details.go where", not: []string{"key:"}, ask: "check --on URI --details -- NAME document.read",
 		before: "and possibly elsewhere: ", after: atEnd, shows: "/held/own-NUMBER"},
 	{site: "access/explain.go grant", not: []string{"key:"}, ask: "check --on URI --explain -- NAME document.read",
-		before: "to allow it: ", after: atEnd, then: "check --on URI -- NAME document.read"},
+		before: "to grant it: ", after: atEnd, then: "check --on URI -- NAME document.read"},
 	{site: "access/grant.go revoke", not: []string{"key:"}, ask: "grant --permission document.read --on URI --until 2d -- NAME",
 		before: "bring the expiry forward, run: ", after: atEnd, shows: " keeps permission document.read on "},
 	{site: "group/members.go group remove", not: []string{"key:", "group:"}, ask: "group add --until 2d -- engineering NAME",
@@ -273,7 +273,7 @@ var comparedProposals = []string{
 	"api/scope_advice.go group create",                                                        // TestTenantKeyIsFirstToUseScopes
 	"organisation/key_scope.go key invalidate", `transfer/scopes.go string(kind) + " create"`, // TestSuggestionsForTenants
 	"api/advice.go permission get", "api/advice.go stop", // TestPermissionInUse
-	"access/explain_restrictions.go start",                 // TestExplainRestrictions
+	"access/explain.go start",                              // TestExplainRestrictions
 	"stop/unknown_name.go leave",                           // TestStopAsksAboutUnknownNames
 	"sources/stops.go stop",                                // TestStopOnResource
 	"api/types.go type list", "resourcetype/show.go check", // TestShow

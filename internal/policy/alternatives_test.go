@@ -37,8 +37,8 @@ func TestAlternativesWorkWithOtherFeatures(t *testing.T) {
 		return clitest.Says(t, code, strings.Fields(command), texts...)
 	}
 	says(0, "apply -f "+clitest.Saved(t, "a.yaml", withAlternatives), "+ permission read requires "+rule)
-	says(1, "check anna read --on /ws/1 --value confidential=true --explain", rule+": not met", "confidential is true", "reporter is missing", "audit: not met")
-	says(1, "check ben read --on /ws/1 --explain", "audit requires (mfa = true): not met")
+	says(1, "check anna read --on /ws/1 --value confidential=true --details", rule+": not met", "confidential is true", "no value for reporter", "audit: not met")
+	says(1, "check ben read --on /ws/1 --details", "audit requires (mfa = true): not met")
 	says(0, "check ben read --on /ws/1 --explain --value mfa=true", "met by audit")
 	if who := says(0, "who read --on /ws/1 --value reporter=anna", "anna"); strings.Contains(who, "ben") {
 		t.Errorf("ben is listed: %s", who)

@@ -43,8 +43,8 @@ func TestTenantKeyIsToldWhatItCannotSee(t *testing.T) {
 		clitest.Mentions(t, cli.ExitError, "to work there, add "+flag+" /ws/1", command+key)
 	}
 	clitest.Mentions(t, 0, "you are not allowed to see the members of group:staff", "who --on /ws/1"+key)
-	clitest.Mentions(t, cli.ExitDenied, "does not have write on any resource that you can see", "check anna write --on /ws/1 --explain"+key)
-	clitest.Mentions(t, cli.ExitDenied, "cleo has no grants on the resources that you can see", "check cleo write --on /ws/1 --explain"+key)
+	clitest.Mentions(t, cli.ExitDenied, "anna does not have write on /ws/1.", "check anna write --on /ws/1 --explain"+key)
+	clitest.Mentions(t, cli.ExitDenied, "cleo does not have write on /ws/1.", "check cleo write --on /ws/1 --explain"+key)
 
 	exported := clitest.Succeeds(t, "export", "--on", "/ws/1", "--format", "yaml", "--key="+secret).Stdout
 	clitest.Prints(t, "project production matches the file: nothing to change\n", "diff", "--prune", "-f", clitest.Saved(t, "a.yaml", exported), "--key="+secret)

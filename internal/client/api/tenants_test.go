@@ -57,9 +57,9 @@ func TestHintsRespectScopes(t *testing.T) {
 	t.Parallel()
 	clitest.StartTenants(t)
 	clitest.Says(t, cli.ExitDenied, strings.Fields("check group:eng@/ws/1 write --on /ws/1/a --explain"),
-		"to allow it: remit grant group:eng@/ws/1 --permission write --on /ws/1/a\n")
+		"to grant it: remit grant group:eng@/ws/1 --permission write --on /ws/1/a\n")
 	got := clitest.Remit(t, strings.Fields("check group:eng@/ws/1 write --on /ws/2 --explain")...)
-	if !strings.HasSuffix(got.Stdout, "  group:eng@/ws/1 can be granted access only on /ws/1 and below it\n") {
+	if !strings.Contains(got.Stdout, "  group:eng@/ws/1 can be granted access only on /ws/1 and below it.\n") || strings.Contains(got.Stdout, "remit grant") {
 		t.Errorf("%+v", got)
 	}
 	clitest.Stage(t, "grant dora --role viewer --on /WS/1")

@@ -69,6 +69,8 @@ func TestExplainWithActor(t *testing.T) {
 		"ben pay --as agent:1":            lacks("", "ben") + addDetails,
 		"ben pay --as agent:3 --details": lacks("", "ben") + "  ben is denied:\n" + roles + "  agent:3 is denied:\n" +
 			"    The actor agent:3 is stopped in the whole project.\n    changed YYYY-MM-DDThh:mm:ssZ with key root: refunds\n",
+		"anna pay --as agent:3": "denied\n  The actor agent:3 is stopped in the whole project.\n  changed YYYY-MM-DDThh:mm:ssZ with key root: refunds\n" +
+			"  to lift the stop: remit start agent:3\n" + addDetails,
 		"anna unknown --as agent:2": "denied\n  Project production has no permission unknown.\n" + addDetails,
 	} {
 		if got := clitest.Remit(t, strings.Fields("check --on /a --explain "+command)...); !clitest.Matches(got.Stdout, want) {

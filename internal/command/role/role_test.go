@@ -292,7 +292,7 @@ func TestRoleWithPatternNeedsQuotes(t *testing.T) {
 
 	clitest.Succeeds(t, "permission", "update", "read", "--remove-requirement", "email != *@rival.com", "--yes")
 	clitest.Stage(t, "grant anna --role outside --on /a")
-	clitest.Mentions(t, cli.ExitDenied, "anna has read on /a, but only through a role with conditions", "check anna read --on /b --explain")
+	clitest.Mentions(t, cli.ExitDenied, "anna has read on /a, but only through a role with conditions", "check anna read --on /b --details")
 }
 
 // TestIncludedRoles: an update keeps the roles that a role includes, and does not copy what comes from them.

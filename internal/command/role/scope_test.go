@@ -63,7 +63,7 @@ func TestScopedNameWithoutScope(t *testing.T) {
 	clitest.Says(t, cli.ExitOK, strings.Fields("role create reviewer@/ws/1"), fmt.Sprintf(warning, "role", "reviewer"))
 	clitest.Says(t, cli.ExitOK, strings.Fields("group create eng@/ws/1"), fmt.Sprintf(warning, "group", "group:eng"))
 	clitest.Stage(t, "permission create read", "grant anna --role reviewer@/ws/1 --on /ws/2")
-	clitest.Says(t, cli.ExitDenied, strings.Fields("check group:eng@/ws/1 read --on /ws/2 --explain"), "to allow it: ")
+	clitest.Says(t, cli.ExitDenied, strings.Fields("check group:eng@/ws/1 read --on /ws/2 --explain"), "to grant it: ")
 	clitest.Says(t, cli.ExitError, strings.Fields("role create reviewer --scope /ws/1"), "cannot start to use scopes")
 	clitest.Says(t, cli.ExitError, strings.Fields("group create eng --scope /ws/1"), "cannot start to use scopes")
 	if name := clitest.Field(t, "role update reviewer@/ws/1 --rename old", "name"); name != "old" {

@@ -65,8 +65,9 @@ func TestPlausibleMistakes(t *testing.T) {
 		{[]string{"who", "--on", "/elsewhere", "--below"}, true, "", "Nobody has any permission on /elsewhere.\n"},
 		{[]string{"check", "jose\u0301", "document.write", "--on", "/a", "--explain"}, false,
 			`denied
-  $'jose\xcc\x81' has no grants in project production: check the name
-  similar principals with grants: $'jos\xc3\xa9'
+  Project production has no record of ` + "jose\u0301" + `.
+  Did you mean "jos\u00e9" instead of "jose\u0301"?
+  for the full explanation, add --details
 `, ""},
 		{[]string{"group", "remove", "staff", "ANNA"}, true, "group:staff has none of these members: nothing changed\n",
 			"hint: ANNA looks like anna: did you mean that?\n"},

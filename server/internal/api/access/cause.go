@@ -2,6 +2,7 @@ package access
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -133,7 +134,7 @@ func (d diagnosis) noSuchPermission() finding {
 
 func (d diagnosis) unknownPrincipal() finding {
 	f := d.newFinding(causeUnknownPrincipal)
-	f.clause = d.opening("project ") + d.project.Name + " has no record of " + quoted(d.who.Principal)
+	f.clause = d.opening("project ") + d.project.Name + " has no record of " + d.subjectByID()
 	f.advice = didYouMean(d.who.Principal, d.response.Denial.SimilarPrincipals)
 	if f.advice == "" {
 		d.suggestGrant(&f)
@@ -234,18 +235,23 @@ func (d diagnosis) publicConditionNotMet(unmet *accessv1.UnmetCondition) finding
 
 func (d diagnosis) notGranted() finding {
 	f := d.newFinding(causeNotGranted)
-	f.facts.On = d.grantedToOthersOn
-	if ends := d.response.Denial.ChainEnds; f.facts.On == "" && len(ends) == 1 && !d.isRequired {
-		f.facts.On = ends[0].ResourceUri
+	others := d.grantedToOthersOn
+	if ends := d.response.Denial.ChainEnds; len(others) == 0 && len(ends) == 1 && !d.isRequired {
+		others = []string{ends[0].ResourceUri}
+	}
+	if len(others) > 0 {
+		f.facts.On = others[0]
 	}
 	where := d.names.resource(d.uri)
 	switch {
-	case f.facts.On == "":
-	case d.isRequired: // a grant on the resource itself would go around the parent's restriction
+	case len(others) == 0:
+	case !d.isRequired:
+		where += " or its " + d.names.kindOf(f.facts.On) + " " + d.names.resource(f.facts.On)
+	case len(others) == 1: // a grant on the resource itself would go around the parent's restriction
 		f.facts.ResourceUri = f.facts.On
 		where = d.names.resource(f.facts.On)
-	default:
-		where += " or its " + d.names.kindOf(f.facts.On) + " " + d.names.resource(f.facts.On)
+	default: // only people know which of them is meant, and a farther one can open more
+		where = strings.Join(convert.All(others, d.names.resource), " or ")
 	}
 	f.clause = d.subject() + " does not have " + d.permission + " on " + where
 	d.suggestGrant(&f)

@@ -13,6 +13,9 @@ import (
 // maxExaminedGrants limits the search for an ancestor on which others have the permission.
 const maxExaminedGrants = 1000
 
+// maxNamedAncestors keeps a cause short.
+const maxNamedAncestors = 3
+
 // addEvidence reads what a diagnosis needs from the state, beyond the denial's own fields.
 func (e *explanation) addEvidence(c *rpc.Call, v convert.View, why fsm.Denial) {
 	e.anyUnmet = nearestUnmet(e.who, why.Unmet)
@@ -23,10 +26,7 @@ func (e *explanation) addEvidence(c *rpc.Call, v convert.View, why fsm.Denial) {
 	}
 	ancestors, t := v.Project.Ancestors(e.uri, e.who.Parents), v.Project.Schema().TypeOf(e.uri)
 	e.hasParents = len(ancestors) > 0 || t != nil && len(t.Edges) > 0
-	if e.isRequired { // it enters at the restricted ancestor, and nearer grants are exceptions
-		slices.Reverse(ancestors)
-	}
-	e.grantedToOthersOn = firstWithGrant(v.Project, ancestors, e.wanted)
+	e.grantedToOthersOn = withGrants(v.Project, ancestors, e.wanted)
 	// A caller who sees only a part of the project must not learn whether the rest knows a name.
 	seesAll := c.MaySee("principal.list") && !c.IsConfined()
 	isVouchedFor := e.isRequired || len(e.who.Groups) > 0
@@ -68,22 +68,26 @@ func withOtherLetters(names []string, name string) []string {
 
 var digits = regexp.MustCompile(`[0-9]+`)
 
-// firstWithGrant returns the first ancestor on which somebody was granted the permission. Of a resource's many parents, that is the one whose
-// members people ask about.
-func firstWithGrant(p *fsm.Project, ancestors []string, wanted *fsm.Permission) string {
+// withGrants returns the nearest few ancestors on which somebody was granted the permission. Of a resource's many parents, those are the ones
+// whose members people ask about.
+func withGrants(p *fsm.Project, ancestors []string, wanted *fsm.Permission) (found []string) {
 	examined := 0
 	for _, ancestor := range ancestors {
 		for g := range p.GranteesNear(ancestor, false, false, wanted, fsm.Grantee{}) {
 			if g.Grant.Pattern == ancestor && p.StoredGrant(g.Principal, ancestor, wanted).HoldsAnything() {
-				return ancestor
+				found = append(found, ancestor)
+				break
 			}
 			examined++
 			if examined > maxExaminedGrants {
-				return ""
+				return found
 			}
 		}
+		if len(found) == maxNamedAncestors {
+			break
+		}
 	}
-	return ""
+	return found
 }
 
 // hasRecord reports whether the project knows a principal that has no grants.

@@ -71,6 +71,14 @@ func (d diagnosis) subject() string {
 	return d.names.principal(d.who.Principal)
 }
 
+// subjectByID names who is denied within a clause, without a display name.
+func (d diagnosis) subjectByID() string {
+	if d.isActor {
+		return "the actor " + quoted(d.who.Principal)
+	}
+	return quoted(d.who.Principal)
+}
+
 // opening capitalizes the first word of a clause, unless the clause continues the sentence about a requirement.
 func (d diagnosis) opening(words string) string {
 	if d.continues {
