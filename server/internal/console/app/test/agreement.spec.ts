@@ -16,9 +16,17 @@ async function visit(page: Page, project: string, view: string, question: Questi
 }
 
 async function expectSameDecision(page: Page, node: Node, project: string, question: Question) {
-  const { code } = await cli(node, project, 'check', question.principal, question.permission, ...flagsOf(question));
+  const check = ['check', question.principal, question.permission, ...flagsOf(question)];
+  const { code } = await cli(node, project, ...check);
   await visit(page, project, 'check', question);
   await expect(page.locator('.answer h2')).toHaveText(code === 0 ? 'Allowed' : /^(Denied|More information needed)$/);
+  if (code === 0) return;
+  // A busy node can cut its search of the history short, and then names a less specific cause.
+  await expect(async () => {
+    const [, cause] = (await cli(node, project, ...check, '--explain')).stdout.split('\n');
+    await page.getByRole('button', { name: 'Check', exact: true }).click();
+    await expect(page.getByRole('group', { name: 'Cause' }).locator('.cause')).toHaveText(cause!, { timeout: 5000 });
+  }).toPass({ timeout: 60_000 });
 }
 
 /** shownHolders returns each role or permission in the table, after its principal. */
