@@ -23,6 +23,8 @@ export function unquoted(text: string): string {
 const before = /^(?:(?:why )?(?:may|can(?:not|['’]t)?|does(?:n['’]t)?|is(?:n['’]t)?)|(?:remit )?check) (?=.*\S)/is;
 const after =
   /(?<=\S.*) (?:not )?(?:(?:may |can |allowed to )?do|may|can|(?:has|have)(?: permission(?: to)?)?|(?:allowed|able) to) *$/is;
+/** A negation before any verb asks for the same check: why can anna not write /doc/1? */
+const negation = /(?<=\S) +not *$/i;
 
 /**
  * readingsOf returns what a text can ask, the likeliest first. Names can have blanks, and words such as "may" and "do" can
@@ -37,7 +39,7 @@ export function readingsOf(text: string): Question[] {
       if (!permission) continue;
       const uri = unquoted(whole.slice(index + on.length));
       for (const asked of [who.replace(before, ''), who]) {
-        for (const name of [asked.replace(after, ''), asked]) {
+        for (const name of [asked.replace(negation, '').replace(after, ''), asked]) {
           for (const principal of [unquoted(name.trim()), name]) {
             const question = { principal, permission, uri };
             all.set(JSON.stringify(question), question);

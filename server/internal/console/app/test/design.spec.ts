@@ -115,6 +115,9 @@ test('the search understands common phrasings, and echoes input as it was typed'
   for (const text of [
     'emil payroll.read /payroll',
     "why can't emil payroll.read /payroll?",
+    'why can emil not payroll.read /payroll?',
+    'why does emil not have payroll.read on /payroll?',
+    'emil can not payroll.read /payroll',
     'does emil have permission to payroll.read in /payroll',
     'remit check emil payroll.read --on /payroll',
     '/payroll#payroll.read@emil',
