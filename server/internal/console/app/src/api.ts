@@ -34,6 +34,10 @@ export const isDeclaredRecord = (error: unknown) => error instanceof Problem && 
 /** leavesMapped says whether such a change has done all else or, in a preview, would. An offboarding does that. */
 export const leavesMapped = (error: unknown): error is Problem => isMappedRecord(error) && !!error.metadata.committed;
 
+/** isNotFound says whether the node lacks a record that a request names. A proxy's 404 says no such thing. */
+export const isNotFound = (error: unknown) =>
+  error instanceof Problem && error.status === 404 && error.reason.endsWith('_NOT_FOUND');
+
 /** isSecretLost says whether an earlier attempt created an API key, and its response did not arrive. */
 export const isSecretLost = (error: unknown) => error instanceof Problem && error.reason === 'SECRET_SHOWN_ONCE';
 
@@ -153,7 +157,7 @@ const leavesOpen = (error: unknown) =>
   error instanceof Unreachable || (error instanceof Problem && error.reason === 'OUTCOME_UNKNOWN');
 
 /** settles says whether the error of a retry also tells what became of the earlier attempts. */
-const settles = (error: unknown) => error instanceof Problem && error.status < 500 && error.status !== 401;
+export const settles = (error: unknown) => error instanceof Problem && error.status < 500 && error.status !== 401;
 
 export class Api {
   // The revision token of the newest write. Later reads see that write on every node.
@@ -184,7 +188,7 @@ export class Api {
 
   /** write changes something. It ends with the node's response, with Stopped, or with OutcomeUnknown. */
   async write<T extends Written>(method: string, path: string, values: object, motive: Motive = {}): Promise<T> {
-    const headers: Record<string, string> = { 'Remit-Request-Id': hex(crypto.getRandomValues(new Uint8Array(16))) };
+    const headers: Record<string, string> = { 'Remit-Request-Id': motive.requestId ?? newRequestId() };
     if (motive.reason?.trim()) headers['Remit-Reason'] = encodeURIComponent(motive.reason);
     if (motive.onBehalfOf) headers['Remit-On-Behalf-Of'] = encodeURIComponent(motive.onBehalfOf);
     const request: Call = { headers, stop: motive.signal };
@@ -296,9 +300,13 @@ export interface Motive {
   onBehalfOf?: string;
   /** What the calls have in common that make one change together. Only those to the changes service take it. */
   operation?: string;
+  /** The idempotency key, for a single write that the user can repeat after an unknown outcome. */
+  requestId?: string;
   /** Aborted when the user stops the change. After that, no write with this motive is sent or repeated. */
   signal?: AbortSignal;
 }
+
+export const newRequestId = () => hex(crypto.getRandomValues(new Uint8Array(16)));
 
 /** newOperation returns a UUID. The browser's own function for that needs TLS or localhost. */
 export function newOperation(): string {

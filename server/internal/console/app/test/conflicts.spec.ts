@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import type { Page } from '@playwright/test';
 import { readSheet } from 'read-excel-file/node';
-import { allowError, choose, expect, open, test } from './fixtures';
+import { allowError, choose, expect, open, saved, test } from './fixtures';
 import { project, type Node } from './node';
 
 const changesPath = '/changes-service/v1/changes';
@@ -200,4 +200,78 @@ test('a review is signed with its removals or not at all, for the current list',
   const [event] = await reviews();
   expect(event.changes[0].record.review.report_sha256).toBe(createHash('sha256').update(file).digest('hex'));
   expect(await holders()).toEqual(['dee']);
+});
+
+test('a review follows its list and its roles, and is signed once', async ({ node, signedIn: page }) => {
+  allowError(/status of (4(00|03|09|12)|503)/);
+  const access = (user_id: string, role = 'accountant') => ({ user_id, resource_uri: '/followed', roles: [role] });
+  const inner = (...permissions: string[]) => ({ update_role: { id: 'inner', permissions } });
+  const limit = (condition: string) => ({ set_role_conditions: { role: 'inner', conditions: [condition] } });
+  const row = (name: string) => page.getByRole('row').filter({ has: page.getByRole('rowheader', { name }) });
+  const click = (name: string) => page.getByRole('button', { name, exact: true }).click();
+  const error = page.locator('.sign .error');
+  await apply(
+    node,
+    { create_role: { name: 'inner', permissions: ['document.read'] } },
+    { create_role: { name: 'outer', included_roles: { roles: ['inner'] } } },
+  );
+  await open(page, 'review?uri=/followed');
+  await expect(page.getByText('No one has access')).toBeVisible();
+  await apply(node, { grant: access('ada') }, { grant: access('bob') }, { grant: access('vic', 'outer') });
+  await page.evaluate(() => document.dispatchEvent(new Event('visibilitychange')));
+  await row('vic').getByLabel('remove').check();
+  await click('Restart the review');
+  await expect(page.getByText('3 of 3 undecided.')).toBeVisible();
+
+  await row('ada').getByLabel('remove').check();
+  await apply(node, { grant: access('mallory') }, { revoke: access('bob') });
+  await click('Refresh');
+  await expect(page.locator('.sign .warning')).toContainText('1 entry added (mallory); 1 entry removed (bob)');
+  await expect(page.locator('.review tbody th')).toHaveText([/ada/, /mallory/, /vic/]);
+  await expect(row('ada').getByLabel('remove')).toBeChecked();
+
+  await page.getByLabel('Your name').fill('Grace');
+  for (const [change, text] of [
+    [inner('document.read', 'payroll.read'), '1 entry changed (vic); role outer gained payroll.read.'],
+    [limit('amount <= 5'), 'role outer gained document.read if amount <= 5,'],
+    [limit('amount <= 900'), 'role outer gained document.read if amount <= 900,'],
+  ] as const) {
+    await click('Keep all remaining');
+    await overtake(page, changesPath, () => apply(node, change));
+    await click('Sign review');
+    await expect(error).toContainText(text);
+    await expect(page.getByText('1 of 3 undecided.')).toBeVisible();
+  }
+
+  // Refresh must not skip the edit of a role that the reviewer cannot read.
+  const denial = { status: 403, json: { error: { code: 7, message: 'denied', reason: 'PERMISSION_MISSING' } } };
+  await page.route('**/roles/inner?*', (route) => route.fulfill(denial));
+  await click('Keep all remaining');
+  await apply(node, limit('amount <= 1000'), { revoke: access('mallory') });
+  await click('Refresh');
+  await expect(row('mallory')).toHaveCount(0);
+  await click('Sign review');
+  await expect(error).toContainText('1 entry with a role that you cannot read, which may have changed (vic)');
+
+  // The node applies the signature, and no response says so.
+  let isLost = true;
+  await page.route(`**${changesPath}`, async (route) => {
+    if (!isLost || !route.request().headers()['remit-request-id']) return route.fallback();
+    await route.fetch();
+    await route.fulfill({ status: 503, json: { error: { code: 14, message: 'lost', reason: 'OUTCOME_UNKNOWN' } } });
+  });
+  await click('Keep all remaining');
+  await click('Sign review');
+  await expect(error).toContainText('The outcome is unknown', { timeout: 15_000 });
+  isLost = false;
+  await open(page, 'history');
+  await page.goBack();
+  await expect(error).toContainText('The outcome is unknown');
+  await expect(row('ada').getByLabel('keep')).toBeDisabled();
+  await click('Sign review');
+  await expect(page.getByText('1 entry kept, 1 removed')).toBeVisible();
+  const { sha256 } = await saved(page, 'Download report');
+  const { events } = await get(node, '/history-service/v1/events', { reviews: true, resource_uri: '/followed' });
+  expect(events).toHaveLength(1);
+  expect(events[0].changes[0].record.review.report_sha256).toBe(sha256);
 });

@@ -224,13 +224,22 @@ test('review who can reach a resource, and take the report along', async ({ node
   // Who looks the same can be told apart.
   await expect(page.locator('tbody th u[title="U+0065 U+0308"]')).toHaveText('e\u0308');
   await page.getByRole('row', { name: /ben/ }).getByLabel('remove').check();
+  await page.getByLabel('Your name').fill('Grace');
+  await page.getByLabel('Note').fill('Q4');
   // Decisions outlive a look at somebody.
   await page.getByRole('link', { name: 'ben' }).click();
   await expect(page.getByRole('heading', { name: 'ben', level: 1 })).toBeVisible();
   await page.goBack();
   await expect(page.getByRole('row', { name: /ben/ }).getByLabel('remove')).toBeChecked();
+  await expect(page.getByLabel('Your name')).toHaveValue('Grace');
+  await expect(page.getByLabel('Note')).toHaveValue('Q4');
+  await expect(page.locator('.freshness span')).toHaveText(/^Updated/);
   await expect(page.getByRole('button', { name: 'Sign review' })).toBeDisabled();
   await page.getByRole('button', { name: 'Keep all remaining' }).click();
+  await page.getByLabel('Your name').fill('   ');
+  await page.getByRole('button', { name: 'Sign review' }).click();
+  await expect(page.getByText('Enter a name that is not only spaces.')).toBeVisible();
+  await expect(page.getByLabel('Your name')).toBeFocused();
   await page.getByLabel('Your name').fill('Grace, security');
   await node.call('POST', '/permissions-service/v1/permissions/assign', {
     project_name: project,

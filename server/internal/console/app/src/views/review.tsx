@@ -1,7 +1,7 @@
 // The access review: look at everybody who can reach a resource, keep or remove each, sign, and take the report along.
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import { OutcomeUnknown } from '../api';
-import { lacking, retryConflicts } from '../editing';
+import { OutcomeUnknown, newRequestId, settles, type Motive } from '../api';
+import { isConflict, lacking, retryConflicts } from '../editing';
 import type { Holder, ResourceLink, ResourceStop, Source } from '../messages';
 import {
   SourceCells,
@@ -22,7 +22,7 @@ import { TableHead } from '../parts/layout';
 import { Chain, Redacted, isLinked } from '../parts/links';
 import { Among, Name, Names, PathName, Principal, PrincipalEntry, Resource, Trail } from '../parts/names';
 import { RowForm, missingText, outsideText, useSchema } from '../parts/row';
-import { Empty, Failure, Loading, Shown } from '../parts/states';
+import { Empty, Failure, Loading, Shown, Warning } from '../parts/states';
 import { StopsTable } from '../parts/stops';
 import { apply, changesOf } from '../parts/taking';
 import { providerOf, readAll, useDebounced, useRead } from '../reading';
@@ -42,12 +42,31 @@ import {
   stopText,
   type Access,
 } from './accesses';
+import { editedRoles, readRoleContents, type RoleContents } from './contents';
 
 type Decision = 'keep' | 'remove';
 
-/** A Review is about a list that stays as it is, unless signing finds that it is out of date. */
+/** A Signature is a report with the request that signs it. The node applies that request at most once. */
+interface Signature {
+  by: string;
+  time: string;
+  report: Uint8Array<ArrayBuffer>;
+  incomplete: string;
+  changes: object[];
+  motive: Motive;
+}
+
+/**
+ * A Review is a list with decisions. Each newer read replaces the list and drops the decisions that no longer apply, until a
+ * signature is sent: from then on, a read could show the review's own removals.
+ */
 interface Review {
   holders: Holder[];
+  roles: RoleContents;
+  /** Whether the list was short enough to be read to its end. */
+  isWhole: boolean;
+  /** When the read of the list began. */
+  readAt: number;
   /** The closed resources in which some of it does not count. */
   closed: string[];
   /** The stops that suspend some of it. */
@@ -57,7 +76,11 @@ interface Review {
   token: string;
   /** The decisions by what they are about: a grant, or that somebody is in a group. */
   decisions: Record<string, Decision>;
-  signed?: { by: string; time: string; report: Uint8Array<ArrayBuffer>; incomplete: string };
+  /** What newer reads have changed since the first decision, in words. */
+  notices: string[];
+  /** A signature that the node has neither confirmed nor rejected. */
+  sent?: Signature;
+  signed?: Signature;
 }
 
 /** A longer list needs more than one review. */
@@ -65,6 +88,10 @@ const mostHolders = 5000;
 
 /** What the report and the history say about a review with redacted grants. */
 const redacted = 'redacted grants on linked resources were not reviewed.';
+
+const unconfirmed =
+  'The outcome is unknown: the node may have recorded the signature, so its report is in your downloads. ' +
+  'Choose Sign review again to find out. That repeats the same request, and cannot sign twice.';
 
 export function ReviewView() {
   const { api, me, project, can } = useSession();
@@ -80,7 +107,8 @@ export function ReviewView() {
   const { parents } = bound;
   const about = `review ${project} ${uri} ${below} ${permission} ${JSON.stringify(parents)}`;
   const [begun, setBegun] = useKept<Review | undefined>(about, undefined);
-  const read = async (signal?: AbortSignal) => {
+  const read = async (signal?: AbortSignal): Promise<Review> => {
+    const readAt = Date.now();
     const asked = {
       project_name: project,
       resource_uri: uri,
@@ -105,20 +133,25 @@ export function ReviewView() {
       if (!cursor || isCut || holders.length > mostHolders) {
         const all = stopsOf(api, project, uri, { limit: 100, consistency: asked.consistency });
         const stops = await readAll((cursor) => (below ? all : withoutBelow(all, uri))(cursor, signal), mostHolders);
+        const isWhole = !cursor && !isCut && stops.isWhole;
         return {
           stops: stops.all,
           holders,
+          roles: await readRoleContents(api, project, isWhole ? holders : [], signal),
+          readAt,
           closed: [...closed].sort(),
           isRedacted,
           token: page.token,
           decisions: {},
-          isWhole: !cursor && !isCut && stops.isWhole,
+          notices: [],
+          isWhole,
         };
       }
     }
   };
-  const list = useRead(about, read, { once: true });
-  const shown = begun ? { ...list, data: { ...begun, isWhole: true } } : list;
+  const list = useRead(about, read);
+  const latest = useMemo(() => refreshed(begun, list.data), [begun, list.data]);
+  const shown = { ...list, data: latest };
   return (
     <>
       <header class="head">
@@ -153,11 +186,11 @@ export function ReviewView() {
       )}
       {outside && <p class="banner warn">{outside}</p>}
       <Shown reading={shown}>
-        {({ isWhole, ...review }) => {
+        {(review) => {
           // Without the types, nobody can tell whether the list is complete.
           if (schema.error) return <Failure error={schema.error} reload={schema.reload} />;
           if (!schema.isRead) return <Loading />;
-          if (!isWhole) {
+          if (!review.isWhole) {
             return (
               <Empty title={`More than ${count(mostHolders, 'entry', 'entries')}`}>
                 <p>
@@ -178,7 +211,17 @@ export function ReviewView() {
             list.reload();
           };
           const scope = { uri, below, permission, parents, dependsOn, outside };
-          return <Decisions key={about} scope={scope} review={review} onChange={setBegun} begin={begin} read={read} />;
+          return (
+            <Decisions
+              key={about}
+              about={about}
+              scope={scope}
+              review={review}
+              onChange={setBegun}
+              begin={begin}
+              read={read}
+            />
+          );
         }}
       </Shown>
     </>
@@ -205,18 +248,33 @@ function entriesText(label: string, accesses: Access[]): string[] {
   return accesses.length > 0 ? [`${count(accesses.length, 'entry', 'entries')} ${label} (${names})`] : [];
 }
 
-/** updated returns a review of the current list, with the decisions that still apply, and says what has changed. */
-function updated(review: Review, current: Review): { review: Review; changes: string[] } {
+/**
+ * updated returns a review of the current list, with the decisions that still apply, and says what has changed. Only the
+ * node can tell that a role has not changed if the reviewer cannot read it. So a review with such a role keeps its token
+ * until the node reports a conflict, and then asks again.
+ */
+function updated(review: Review, current: Review, hasConflict: boolean): { review: Review; changes: string[] } {
   const accesses = accessesOf(current.holders);
   const { added, changed, gone } = compareAccesses(accessesOf(review.holders), accesses);
-  const outdated = new Set([...added, ...changed].map((access) => access.end));
+  const edits = editedRoles(review.roles, current.roles);
+  const different = new Set([...added, ...changed]);
+  const others = accesses.filter((access) => !different.has(access));
+  const withRole = (test: (id: string) => boolean) =>
+    others.filter(({ source }) => source.roles.some(({ id }) => test(id)));
+  const edited = withRole((id) => edits.has(id));
+  const unknown = withRole((id) => !review.roles.has(id) || !current.roles.has(id));
+  const doubtful = hasConflict ? unknown : [];
+  const token = unknown.length > 0 && !hasConflict ? review.token : current.token;
+  const outdated = new Set([...different, ...edited, ...doubtful].map((access) => access.end));
   const decided = accesses.filter(({ end }) => review.decisions[end] && !outdated.has(end));
   const decisions = Object.fromEntries(decided.map(({ end }) => [end, review.decisions[end]!]));
   const [stopsBefore, stopsNow] = [review.stops.map(stopText), current.stops.map(stopText)];
   const changes = [
     ...entriesText('added', added),
-    ...entriesText('changed', changed),
+    ...entriesText('changed', [...changed, ...edited]),
     ...entriesText('removed', gone),
+    ...edits.values(),
+    ...entriesText('with a role that you cannot read, which may have changed', doubtful),
     // The reviewer may have kept an entry because it was suspended, or blocked.
     ...lacking(stopsBefore, stopsNow).map((stop) => `a stop was lifted (${stop})`),
     ...lacking(stopsNow, stopsBefore).map((stop) => `a stop was placed (${stop})`),
@@ -224,13 +282,19 @@ function updated(review: Review, current: Review): { review: Review; changes: st
     ...lacking(current.closed, review.closed).map((uri) => `${inText(uri)} was closed`),
     ...(current.isRedacted && !review.isRedacted ? ['a link now leads to grants that you cannot read'] : []),
   ];
-  return { review: { ...current, decisions }, changes };
+  return { review: { ...current, token, decisions }, changes };
 }
 
-const failureText = (problem: Error) =>
-  problem instanceof OutcomeUnknown
-    ? `${problem.message} The report is in your downloads, in case the review was signed.`
-    : `Not signed yet: ${problem.message}`;
+/** refreshed returns the review to show, given the one that has decisions and the last read of the list. */
+function refreshed(begun?: Review, current?: Review): Review | undefined {
+  if (!begun) return current;
+  if (!current || begun.sent || begun.signed || current.readAt <= begun.readAt) return begun;
+  const { review, changes } = updated(begun, current, false);
+  return { ...review, notices: [...begun.notices, ...changes] };
+}
+
+/** The form itself explains an unknown outcome, since that must outlast a visit to the history. */
+const failureText = (problem: Error) => (problem instanceof OutcomeUnknown ? '' : `Not signed yet: ${problem.message}`);
 
 const maxReasonBytes = 256;
 const minSubjectBytes = 40;
@@ -256,25 +320,28 @@ interface Scope {
 }
 
 interface DecisionsProps {
+  /** The key under which the review is kept. */
+  about: string;
   scope: Scope;
   review: Review;
   onChange: (review: Review) => void;
   /** begin begins a new review. */
   begin: () => void;
   /** read reads the list as it is now. */
-  read: () => Promise<Review & { isWhole: boolean }>;
+  read: () => Promise<Review>;
 }
 
-function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
+function Decisions({ about, scope, review, onChange, begin, read }: DecisionsProps) {
   const { api, me, project, can, announce } = useSession();
   const { uri, below, permission, parents, dependsOn, outside } = scope;
-  const { holders, closed, stops, isRedacted, decisions, signed } = review;
+  const { holders, closed, stops, isRedacted, decisions, notices, sent, signed } = review;
   const gaps = [isRedacted && redacted, dependsOn && `access also depends on ${dependsOn}.`].filter(Boolean);
   const incomplete = gaps.map((gap) => `Incomplete: ${gap}`).join(' ');
   const accesses = useMemo(() => accessesOf(holders), [holders]);
   const described = useDescriptions(holders);
-  const [reviewer, setReviewer] = useState('');
-  const [note, setNote] = useState('');
+  const [reviewer, setReviewer] = useKept(`reviewer of ${about}`, '');
+  const [note, setNote] = useKept(`note of ${about}`, '');
+  const by = reviewer.trim();
   const [isAcknowledged, setAcknowledged] = useState(false);
   const isOpen = (access: Access) => !decisions[access.end];
   const isRemoved = (access: Access) => decisions[access.end] === 'remove';
@@ -325,7 +392,7 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
       ['Project', project],
       ['Organisation', me.organisation.name || me.organisation.id],
       me.person ? ['Signed in as', me.principal] : ['Signed with API key', me.api_key.name],
-      ['Reviewer', reviewer],
+      ['Reviewer', by],
       ['Signed at', fullTime(time)],
       ['Note', note],
       ['Revision token of the list', token],
@@ -344,17 +411,17 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
 
   /** currentToken reads the list again. If that is not what was reviewed, it fails and asks again for what has changed. */
   const currentToken = async () => {
-    const { isWhole, ...current } = await read();
-    if (!isWhole)
+    const current = await read();
+    if (!current.isWhole)
       throw new Error(`the list has grown beyond ${count(mostHolders, 'entry', 'entries')}. Split the review.`);
-    const { review: next, changes } = updated(review, current);
+    const { review: next, changes } = updated(review, current, true);
     if (changes.length === 0) return current.token;
     onChange(next);
     throw new Error(`access changed during the review: ${changes.join('; ')}. Check your decisions, and sign again.`);
   };
 
-  /** signAt applies the removals and the signature in one transaction, if the list of a revision token is still current. */
-  const signAt = async (token: string) => {
+  /** signatureAt puts the removals and the signature in one transaction, which requires that the list of a token is current. */
+  const signatureAt = async (token: string): Promise<Signature> => {
     const time = new Date().toISOString();
     const report = reportOf(token, time);
     // The history keeps the fingerprint of the report, so that nobody can change the report unseen.
@@ -364,30 +431,59 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
       { sign_review: { resource_uri: uri, ...signature, removed: removed.length } },
       ...things.flatMap((thing) => changesOf([thing])),
     ];
-    const save = () => download(fileOf(uri, time), sheetType, report);
+    const motive = { reason: reasonOf(uri, incomplete, note), onBehalfOf: by, requestId: newRequestId() };
+    return { by, time, report, incomplete, changes, motive };
+  };
+
+  const send = async (signature: Signature) => {
+    const isRepeated = signature === sent;
+    const save = () => download(fileOf(uri, signature.time), sheetType, signature.report);
+    onChange({ ...review, sent: signature });
     try {
-      await apply(api, changes, { reason: reasonOf(uri, incomplete, note), onBehalfOf: reviewer }, project);
+      await apply(api, signature.changes, signature.motive, project);
     } catch (problem) {
-      if (problem instanceof OutcomeUnknown) save(); // it may be signed, and nothing else has the report
+      if (isRepeated && !settles(problem)) throw new OutcomeUnknown();
+      // It may be signed, and nothing else has the report.
+      if (problem instanceof OutcomeUnknown) save();
+      else onChange({ ...review, sent: undefined });
       throw problem;
     }
     save();
-    onChange({ ...review, signed: { by: reviewer, time, report, incomplete } });
-    announce(`Signed the review${incomplete && ' as incomplete'}. Its report is in your downloads.`);
+    onChange({ ...review, sent: undefined, signed: signature });
+    announce(`Signed the review${signature.incomplete && ' as incomplete'}. Its report is in your downloads.`);
   };
 
   const sign = async () => {
+    if (sent) {
+      try {
+        return await send(sent);
+      } catch (problem) {
+        // After a conflict, it is certain that the request was not applied, and never will be.
+        if (!isConflict(problem)) throw problem;
+      }
+    }
     const mapped = removed.filter(isMapped); // decided before its description arrived
     if (mapped.length > 0) {
       const others = Object.entries(decisions).filter(([end]) => !mapped.some((access) => access.end === end));
-      onChange({ ...review, decisions: Object.fromEntries(others) });
+      onChange({ ...review, sent: undefined, decisions: Object.fromEntries(others) });
       throw new Error(`a mapping owns ${count(mapped.length, 'entry', 'entries')} that you chose to remove.`);
     }
-    await retryConflicts(async (isRetry) => signAt(isRetry ? await currentToken() : review.token));
+    await retryConflicts(async (isRetry) => send(await signatureAt(isRetry ? await currentToken() : review.token)));
   };
   const { submit, isRunning: isSigning, error } = useSubmit(sign, failureText);
+  const isUnconfirmed = !!sent && !isSigning;
+  const isFrozen = !!sent || !!signed || isSigning;
   return (
     <>
+      <p class="muted">
+        This list was read at {fullTime(new Date(review.readAt).toISOString())}.{' '}
+        {!signed && (
+          <>
+            Refresh keeps your decisions, and a restart discards them.{' '}
+            <Button label="Restart the review" disabled={!isBegun || isFrozen} onClick={begin} />
+          </>
+        )}
+      </p>
       {isRedacted && (
         <Redacted>
           Other principals may have access. For a complete review, ask someone who can read those resources.
@@ -396,13 +492,13 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
       <Unresolved groups={unresolvedOf(holders)} />
       {pushed.length > 0 && (
         <p class="muted">
-          Only the identity provider can remove members of <Names all={pushed} />. Remove them there, then restart the
-          review.
+          Only the identity provider can remove members of <Names all={pushed} />. Remove them there, then choose
+          Refresh.
         </p>
       )}
       {accesses.some(isMapped) && (
         <p class="muted">
-          Access that a mapping owns ends only with its row. Remove it in your application, then restart the review.
+          Access that a mapping owns ends only with its row. Remove it in your application, then choose Refresh.
         </p>
       )}
       <LeftOut below={closed} />
@@ -431,7 +527,7 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
                     <OtherLinks sources={[...linked.values()].filter((other) => other !== source)} />
                   </SourceCells>
                   <td>
-                    <fieldset class="decision" disabled={!!signed || isSigning}>
+                    <fieldset class="decision" disabled={isFrozen}>
                       <legend class="hidden">
                         {inText(principal)}, {inText(source.resource_uri)}
                       </legend>
@@ -500,8 +596,22 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
             {removed.length > 0 && `${removed.length} to remove.`}
           </p>
           {open > 0 && <Button label="Keep all remaining" onClick={keepOthers} />}
-          <TextField label="Your name" required value={reviewer} onInput={setReviewer} />
-          <TextField label="Note" rows={1} value={note} onInput={setNote} placeholder="Q4 2026" />
+          <TextField
+            label="Your name"
+            required
+            disabled={isUnconfirmed}
+            error={reviewer && !by ? 'Enter a name that is not only spaces.' : undefined}
+            value={reviewer}
+            onInput={setReviewer}
+          />
+          <TextField
+            label="Note"
+            rows={1}
+            disabled={isUnconfirmed}
+            value={note}
+            onInput={setNote}
+            placeholder="Q4 2026"
+          />
           <button
             type="submit"
             class="primary"
@@ -509,7 +619,8 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
           >
             {isSigning ? 'Signing…' : 'Sign review'}
           </button>
-          <FormError error={error} />
+          {notices.length > 0 && <Warning>Access changed during the review: {notices.join('; ')}.</Warning>}
+          <FormError error={isUnconfirmed ? unconfirmed : error} />
         </form>
       )}
     </>
