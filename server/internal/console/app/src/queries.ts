@@ -1,11 +1,17 @@
 // The query client, and what can be said about all reads of a page together.
-import { QueryClient, type InfiniteData, type Query, type QueryFilters } from '@tanstack/preact-query';
+import { QueryCache, QueryClient, type InfiniteData, type Query, type QueryFilters } from '@tanstack/preact-query';
 import { useEffect, useState } from 'preact/hooks';
-import { Problem, Unreachable } from './api';
+import { Problem, Unreachable, isNotFound } from './api';
 
 const retryPause = 2000;
 
 export const queries = new QueryClient({
+  queryCache: new QueryCache({
+    // Other failures leave the last data in place, but a record that is gone must not be shown or offered for editing.
+    onError: (error, query) => {
+      if (isNotFound(error)) query.setState({ data: undefined });
+    },
+  }),
   defaultOptions: {
     queries: {
       // Nothing outlives its view, so a page never opens with the data of an earlier visit, or of an earlier user.

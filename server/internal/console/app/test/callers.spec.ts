@@ -68,7 +68,7 @@ async function setUp(node: Node) {
   return tracker;
 }
 
-const faults = /The request failed|Failed to load|would fail|out of date|\bUnknown\b|\bundefined\b/;
+const faults = /The request failed|Not found|Failed to load|would fail|out of date|\bUnknown\b|\bundefined\b/;
 
 const isLongPoll = (url: string) => url.includes('/events/next');
 

@@ -43,6 +43,25 @@ test('Refresh reads again, and a list that is cut off or has failed says so', as
   await button(page, 'Refresh').click();
   await expect(endings.locator('tbody tr')).toHaveCount(131);
 
+  allowError(/status of 404/);
+  for (const [view, create, path] of [
+    ['role?name=doomed', { create_role: { name: 'doomed' } }, '/permissions-service/v1/roles'],
+    ['permission?name=doomed', { create_permission: { name: 'doomed' } }, '/permissions-service/v1/permissions'],
+    ['principal?id=group:doomed', { create_group: { name: 'group:doomed' } }, '/access-service/v1/groups'],
+  ] as const) {
+    await apply(node, [create]);
+    await open(page, view);
+    const deletion = page.getByRole('button', { name: /^Delete/ });
+    await expect(deletion).toBeVisible();
+    await node.call('DELETE', `${path}/${view.split('=')[1]}`, { project_name: project });
+    await button(page, 'Refresh').click();
+    await expect(page.locator('main')).toContainText(/been deleted/);
+    await expect(deletion).toHaveCount(0);
+    await expect(page.locator('.freshness span')).not.toHaveText(/Not up to date|Updating/);
+  }
+  await open(page, '');
+  await expect(endings).toBeVisible();
+
   allowError(/status of 503/);
   await page.route(/v1\/(endings|events)\?/, (route) => route.fulfill(unavailable));
   await button(page, 'Refresh').click();
@@ -125,6 +144,8 @@ test('the search finds all similar names, and resources and tenants by display n
   await expect(page.getByText('There may be more results.')).toBeVisible();
   await search('can alice read Old Specs?');
   await expect(hits).toHaveText(['Does alice have document.read on Old Specs /ws/1/folder/3?', /payroll.read on Old/]);
+  await search('why can alice not read Specs');
+  await expect(hits.first()).toHaveText('Does alice have document.read on Specs /ws/1/folder/2?');
   await search('who has access to specs');
   await expect(hits).toHaveText(['Who has access to Specs /ws/1/folder/2?']);
   await search('who is in Initech');

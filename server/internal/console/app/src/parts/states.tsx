@@ -1,7 +1,7 @@
 // What a view shows instead of data: that it is loading, empty, failed or not for this key.
 import { CircleAlert, Inbox, Lock, type IconNode } from 'lucide';
 import type { ComponentChildren } from 'preact';
-import { Problem, Unreachable } from '../api';
+import { Problem, Unreachable, isNotFound } from '../api';
 import type { Pages, Reading } from '../reading';
 import { useSession } from '../session';
 import { Button } from './buttons';
@@ -76,6 +76,15 @@ export function Failure({ error, reload }: { error: Error; reload?: () => void }
       <Empty title="Rejected: this does not fit the resource types" icon={CircleAlert}>
         <p>{error.message}</p>
       </Empty>
+    );
+  if (isNotFound(error))
+    return (
+      <div role="alert">
+        <Empty title="Not found" icon={CircleAlert}>
+          <p>{error.message}</p>
+          <p>It may have been deleted or renamed.</p>
+        </Empty>
+      </div>
     );
   return (
     <div class="state" role="alert">

@@ -149,7 +149,10 @@ export function GroupParts({ name }: { name: string }) {
                 Membership comes from the tokens of the identity provider <Name>{provider}</Name>.
               </p>
             ) : (
-              <Unresolved groups={[name]} />
+              <>
+                <p class="muted">This group does not exist in remit: it has been deleted, or was never created.</p>
+                <Unresolved groups={[name]} />
+              </>
             )}
           </section>
         )
