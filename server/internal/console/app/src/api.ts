@@ -302,6 +302,8 @@ export interface Motive {
   operation?: string;
   /** The idempotency key, for a single write that the user can repeat after an unknown outcome. */
   requestId?: string;
+  /** The revision tokens of what the user has reviewed. A transaction fails if its effect has changed since one of them. */
+  reviewed?: string[];
   /** Aborted when the user stops the change. After that, no write with this motive is sent or repeated. */
   signal?: AbortSignal;
 }

@@ -3,7 +3,10 @@ import { X } from 'lucide';
 import { createContext, type ComponentChildren } from 'preact';
 import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { OutcomeUnknown, Stopped, newOperation, type Motive } from '../api';
+import { isConflict } from '../editing';
+import type { Effect } from '../messages';
 import { messageOf } from '../problems';
+import { readAgain } from '../queries';
 import { useSession } from '../session';
 import { Button } from './buttons';
 import { TextField } from './fields';
@@ -92,40 +95,57 @@ export function Dialog({ title, children, onClose, class: name, isLasting }: Dia
 /** A preview calls this with whether its change is certain to be rejected. The dialog around it then does not offer the change. */
 export const SetRejected = createContext((_isRejected: boolean) => {});
 
+/** Previewed is an effect, with the revision token of its dry run if a write can be conditional on that. */
+export type Previewed = Effect & { token?: string };
+
+/** A preview calls this with the effect that it shows, if any. */
+export const SetPreviewed = createContext((_effect?: Previewed) => {});
+
+const outdated =
+  'Access has changed in the meantime, so this change was not made. Review the updated dialog, and confirm again.';
+
 interface ChangeProps {
   title: ComponentChildren;
   /** What the button says. */
   action: string;
   isDangerous?: boolean;
+  /** Whether the change is conditional on its preview. Never set it for a stop or a revocation, which must get through. */
+  givesAccess?: boolean;
   /** Whether nobody should do it without saying why. */
   needsReason?: boolean;
   /** What else to say if it is unknown whether the change was made. */
   ifUnknown?: string;
   children: ComponentChildren;
   /** run makes the change. The dialog closes when it has ended, unless it failed. Stop aborts the signal, which is also the motive's. */
-  run: (motive: Motive, signal: AbortSignal) => Promise<unknown>;
+  run: (motive: Motive, signal: AbortSignal, previewed?: Effect) => Promise<unknown>;
   onClose: () => void;
 }
 
 /** ChangeDialog asks before a change, and why and for whom it is made, since the history keeps that. */
 export function ChangeDialog(props: ChangeProps) {
-  const { title, action, isDangerous, needsReason, ifUnknown = '', children, run, onClose } = props;
+  const { title, action, isDangerous, givesAccess, needsReason, ifUnknown = '', children, run, onClose } = props;
   const { announce } = useSession();
   // Who tries again after an error goes on with the same operation.
   const [motive, setMotive] = useState<Motive>(() => ({ operation: newOperation() }));
   const [isRejected, setRejected] = useState(false);
+  const [previewed, setPreviewed] = useState<Previewed>();
   const [isStopping, setStopping] = useState(false);
   const attempt = useRef<AbortController>(undefined);
   const hasLeft = useRef(false);
-  const explain = (problem: Error) =>
-    problem instanceof OutcomeUnknown ? `${problem.message} ${ifUnknown}` : messageOf(problem);
+  const explain = (problem: Error) => {
+    if (isConflict(problem)) return outdated;
+    return problem instanceof OutcomeUnknown ? `${problem.message} ${ifUnknown}` : messageOf(problem);
+  };
   const { submit, isRunning, error } = useSubmit(async () => {
     attempt.current = new AbortController();
     const { signal } = attempt.current;
+    const reviewed = givesAccess && previewed?.token ? [previewed.token] : [];
     try {
-      await run({ ...motive, signal }, signal);
+      await run({ ...motive, reviewed, signal }, signal, previewed);
       onClose();
     } catch (problem) {
+      // This includes the previews, which do not follow changes.
+      if (isConflict(problem)) readAgain();
       if (hasLeft.current) announce(explain(problem as Error));
       throw problem;
     } finally {
@@ -151,7 +171,9 @@ export function ChangeDialog(props: ChangeProps) {
   return (
     <Dialog title={title} onClose={close}>
       <form onSubmit={submit}>
-        <SetRejected.Provider value={setRejected}>{children}</SetRejected.Provider>
+        <SetRejected.Provider value={setRejected}>
+          <SetPreviewed.Provider value={setPreviewed}>{children}</SetPreviewed.Provider>
+        </SetRejected.Provider>
         <div class="pair motive">
           <TextField
             label="Reason"

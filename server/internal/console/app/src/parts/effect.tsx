@@ -1,12 +1,13 @@
 // What changes come to, before they are made: who gains and who loses access.
-import { useContext, useEffect, useState } from 'preact/hooks';
+import { useContext, useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import { Problem, Unreachable, isDeclaredRecord, isMappedRecord, leavesMapped } from '../api';
+import { lacking } from '../editing';
 import type { Difference, Effect, GrantName } from '../messages';
 import { messageOf } from '../problems';
 import { useDebounced, usePages, type Pages } from '../reading';
 import { useSession } from '../session';
 import { bytes, count, inText } from '../words';
-import { SetRejected } from './dialog';
+import { SetPreviewed, SetRejected, type Previewed } from './dialog';
 import { Redacted } from './links';
 import { useIsMapped } from './mapped';
 import {
@@ -94,29 +95,52 @@ const takesRight = (error: Error) => error instanceof Problem && rights.includes
 /** isOfProject says whether a tenant tried to lift a restriction that the project has placed. No list says which those are. */
 const isOfProject = (error: unknown) => error instanceof Problem && error.reason === 'PROJECT_RESTRICTION';
 
-const manyDifferences = 50;
+export const manyDifferences = 50;
+
+const differencesOf = (page: Effect) =>
+  [page.differences, page.moved_differences, page.expiry_differences, page.unmet_differences].flatMap(
+    (all) => all ?? [],
+  );
+
+/** givesMore compares the first pages of two previews of a change, and says whether the later has a gain that the earlier lacks. */
+export function givesMore(earlier: Effect, later: Effect): boolean {
+  const gainsOf = (effect: Effect) =>
+    [...differencesOf(effect), ...(effect.role_differences ?? [])].filter((one) => one.gained);
+  const counts = ['gaining', 'expiring_later', 'everyone_gains'] as const;
+  return (
+    counts.some((name) => Number(later[name] ?? 0) > Number(earlier[name] ?? 0)) ||
+    lacking(gainsOf(later), gainsOf(earlier)).length > 0
+  );
+}
 
 /** Try tries something without a change, and returns a page of what it would come to. */
-export type Try = (pagination: { limit: number; cursor: string }, signal?: AbortSignal) => Promise<Effect>;
+export type Try = (pagination: { limit: number; cursor: string }, signal?: AbortSignal) => Promise<Previewed>;
 
 /** Tried shows what something would come to. It reads again when about says that it is something else. */
 export function Tried({ about, read }: { about: string; read: Try }) {
   const { can } = useSession();
-  const [effect, setEffect] = useState<Effect>();
+  const [effect, setEffect] = useState<Previewed>();
   const mayKnow = rights.every(can);
   const pages = usePages<Difference>(
     `effect ${mayKnow} ${about}`,
     async (cursor, signal) => {
       if (!mayKnow) return { items: [], next: '' };
-      const page = await read({ limit: manyDifferences, cursor }, signal);
+      const page = await read({ limit: manyDifferences, cursor }, signal).catch((error) => {
+        // Otherwise the change would stay conditional on a preview that cannot be renewed.
+        if (!cursor && !signal?.aborted) setEffect(undefined);
+        throw error;
+      });
       if (!cursor) setEffect(page);
-      const items = [page.differences, page.moved_differences, page.expiry_differences, page.unmet_differences].flatMap(
-        (all) => all ?? [],
-      );
-      return { items, next: page.pagination?.next_cursor ?? '' };
+      return { items: differencesOf(page), next: page.pagination?.next_cursor ?? '' };
     },
     { once: true },
   );
+  const setPreviewed = useContext(SetPreviewed);
+  useLayoutEffect(() => {
+    // One that timed out has promised nothing, and its precondition could time out every time too.
+    setPreviewed(effect?.timed_out ? undefined : effect);
+    return () => setPreviewed(undefined);
+  }, [effect]);
   const setRejected = useContext(SetRejected);
   const isRejected =
     isDeclaredRecord(pages.error) ||
@@ -300,8 +324,12 @@ export function EffectOf({ changes, hasMore }: { changes: object[]; hasMore?: bo
       about={about}
       read={async (pagination, signal) => {
         const tried = { project_name: project, changes: JSON.parse(about), dry_run: true, pagination };
-        const { effect } = await api.ask<{ effect: Effect }>('/changes-service/v1/changes', tried, signal);
-        return hasMore ? { ...effect, more: true, only_adds: false, only_removes: false } : effect;
+        const { effect, token } = await api.ask<{ effect: Effect; token: string }>(
+          '/changes-service/v1/changes',
+          tried,
+          signal,
+        );
+        return hasMore ? { ...effect, more: true, only_adds: false, only_removes: false } : { ...effect, token };
       }}
     />
   );

@@ -6,12 +6,12 @@ import type { Permission, Role } from '../messages';
 import { useRead } from '../reading';
 import { isOnlyRequired, permissionsOf, requiring, usePermissions, useReserved } from '../rules';
 import { useSession } from '../session';
-import { assign } from './access';
 import { ChangeDialog } from './dialog';
 import { EffectIfAsked } from './effect';
 import { Checkbox, LookAlikes, NameField, NamesField, Resembles, ResourceField } from './fields';
 import { Name, Names, Until } from './names';
 import { Warning } from './states';
+import { apply } from './taking';
 import { UntilField } from './until';
 import { isLinkable } from '../resources';
 
@@ -22,18 +22,25 @@ interface GrantProps {
   onClose: () => void;
 }
 
-/** useSensitive returns the sensitive permissions among those that are to be given: that is an escalation. */
-export function useSensitive(roles: string[], permissions: string[]): string[] {
+/**
+ * useSensitive returns the sensitive permissions among those that are to be given: that is an escalation. The revision
+ * tokens say when the roles were read.
+ */
+export function useSensitive(roles: string[], permissions: string[]): { sensitive: string[]; tokens: string[] } {
   const { api, project } = useSession();
-  const sensitive = useRead(`sensitive ${roles} ${permissions}`, async (signal) => {
+  const { data } = useRead(`sensitive ${roles} ${permissions}`, async (signal) => {
     const named = { project_name: project };
-    const known = await Promise.all([
-      ...roles.map(async (role) => (await api.get<Role>(rolePath(role), named, signal)).permissions),
-      ...permissions.map((name) => api.get<Permission>(permissionPath(name), named, signal)),
+    const [ofRoles, direct] = await Promise.all([
+      Promise.all(roles.map((role) => api.get<Role & { token?: string }>(rolePath(role), named, signal))),
+      Promise.all(permissions.map((name) => api.get<Permission>(permissionPath(name), named, signal))),
     ]);
-    return [...new Set(known.flat().flatMap((permission) => (permission.sensitive ? permission.name : [])))];
+    const all = [...ofRoles.flatMap((role) => role.permissions), ...direct];
+    return {
+      sensitive: [...new Set(all.flatMap((permission) => (permission.sensitive ? permission.name : [])))],
+      tokens: ofRoles.flatMap((role) => role.token ?? []),
+    };
   });
-  return sensitive.data ?? [];
+  return data ?? { sensitive: [], tokens: [] };
 }
 
 export const Sensitive = ({ all }: { all: string[] }) =>
@@ -71,6 +78,11 @@ function Public({ roles, permissions }: { roles: string[]; permissions: string[]
   );
 }
 
+interface Assigned {
+  token: string;
+  results: { grant: { changed?: boolean } }[];
+}
+
 export function GrantDialog({ principal = '', resource = '', permission, onClose }: GrantProps) {
   const { api, project, tenants, announce } = useSession();
   const [name, setName] = useState(principal === everyone ? '' : principal);
@@ -80,7 +92,7 @@ export function GrantDialog({ principal = '', resource = '', permission, onClose
   const [roles, setRoles] = useState<string[]>([]);
   const [permissions, setPermissions] = useState<string[]>(permission ? [permission] : []);
   const [until, setUntil] = useState('');
-  const sensitive = useSensitive(roles, permissions);
+  const { sensitive, tokens } = useSensitive(roles, permissions);
   const reserved = useReserved(tenants.length > 0);
   const grant = { user_id: who, resource_uri: where, roles, permissions };
   return (
@@ -88,12 +100,16 @@ export function GrantDialog({ principal = '', resource = '', permission, onClose
       needsReason={sensitive.length > 0}
       title="Grant access"
       action="Grant"
+      givesAccess
       onClose={onClose}
       run={async (motive) => {
         if (roles.length + permissions.length === 0) throw new Error('Choose a role or a permission.');
-        const answer = await assign(api, { project_name: project, ...grant, ...(until && { until }) }, motive);
+        // The warning of sensitive permissions is reviewed even if the preview stays folded.
+        const reviewed = [...(motive.reviewed ?? []), ...tokens];
+        const changes = [{ grant, ...(until && { until }) }];
+        const { results } = await apply<Assigned>(api, changes, { ...motive, reviewed }, project);
         announce(
-          answer.changed === false ? (
+          results[0]?.grant.changed === false ? (
             <>
               <Name>{who}</Name> already has this access{until && ', with the same or a later expiry'}.
             </>

@@ -15,6 +15,7 @@ import { Checkbox, Choice, LookAlikes, NameField, NamesField, Resembles, Resourc
 import { Table } from './layout';
 import { NamedResource, Names, PermissionName, Principal, PrincipalEntry, Unlinking, withNames } from './names';
 import { Paged, Warning } from './states';
+import { apply } from './taking';
 import { Mapped } from './mapped';
 
 export const StoppedPermissions = ({ stop }: { stop: ResourceStop }) =>
@@ -182,16 +183,17 @@ export function StartDialog({ stop, permission = '', onClose }: StartProps) {
   const isChosen = stopped.length === 0 || permissions.length > 0;
   // The principal can have a stop of each kind there, and only this one is lifted.
   const start = { principal_id: who, resource_uri: uri, permissions, keep_limited: stopped.length === 0 };
+  const changes = [{ start_on_resource: start }];
   return (
     <ChangeDialog
       title="Start on a resource"
       action="Lift stop"
+      givesAccess
       needsReason // It can be an escalation, and somebody had a reason to place it.
       onClose={onClose}
       run={async (motive) => {
         if (!isChosen) throw new Error('Choose a permission.');
-        const path = '/access-service/v1/resources/start';
-        await api.write('POST', path, { project_name: project, ...start }, motive);
+        await apply(api, changes, motive, project);
         announce(withNames`Lifted the stop of ${who} on ${uri}.`);
       }}
     >
@@ -216,7 +218,7 @@ export function StartDialog({ stop, permission = '', onClose }: StartProps) {
             }
           />
         ))}
-      {isChosen && <EffectOf changes={[{ start_on_resource: start }]} />}
+      {isChosen && <EffectOf changes={changes} />}
     </ChangeDialog>
   );
 }

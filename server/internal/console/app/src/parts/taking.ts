@@ -34,9 +34,23 @@ export function changesOf(all: Taken[]) {
   return end < 0 ? changes : changes.slice(0, Math.max(1, end));
 }
 
-/** apply makes changes together. All calls of one operation are undone as one. */
-export const apply = <T extends Written>(api: Api, changes: object[], motive: Motive, project?: string) =>
-  api.write<T>('POST', path, { project_name: project, changes, operation: motive.operation }, motive);
+/**
+ * apply makes changes together, if their effect is still the one that was reviewed. All calls of one operation are undone
+ * as one. The response to a retry can have no results.
+ */
+export async function apply<T extends Written>(api: Api, changes: object[], motive: Motive, project?: string) {
+  const preconditions = [...new Set(motive.reviewed)].map((token) => ({ require: { effect_unchanged_since: token } }));
+  const values = { project_name: project, changes: [...preconditions, ...changes], operation: motive.operation };
+  try {
+    const answer = await api.write<T & { results?: object[] }>('POST', path, values, motive);
+    return { ...answer, results: answer.results?.slice(preconditions.length) ?? [] } as T;
+  } catch (problem) {
+    // The node numbers the changes together with the preconditions, which the user does not know of.
+    if (problem instanceof Problem && changes.length === 1)
+      problem.message = problem.message.replace(/^change \d+: /, '');
+    throw problem;
+  }
+}
 
 async function takeOne(api: Api, taken: Taken, motive: Motive) {
   try {
@@ -90,6 +104,12 @@ export async function makeWhole(api: Api, change: object, motive: Motive, signal
   let isDone = false;
   while (!isDone && !signal.aborted) {
     const { results } = await apply<Applied>(api, [change], motive);
+    if (motive.reviewed?.length) {
+      // The later calls would conflict with the first.
+      motive = { ...motive, reviewed: [] };
+      // After a retry, only another call tells whether more remains.
+      if (results.length === 0) continue;
+    }
     const [part] = Object.values(results[0]!);
     const made = part!.removed ?? part!.moved;
     // A node that sends no count does not know whether more remains.

@@ -201,11 +201,12 @@ export function CloseResource({ uri, onClose }: Props) {
   }
   const stopped = new Set(holders.data?.filter((holder) => holder.stopped).map((holder) => holder.principal_id));
   const keepable = new Set(holders.data?.filter((holder) => holder.isKeepable).map((holder) => holder.principal_id));
-  const keeping = useRead(`kept ${uri} ${JSON.stringify(chosen)}`, () => readKept(api, project, chosen, uri), {
+  // The copies are read again with the list: old ones must never be sent with a newer token.
+  const keeping = useRead(`kept ${uri} ${token} ${JSON.stringify(chosen)}`, () => readKept(api, project, chosen, uri), {
     once: true,
   });
   const given = (kind: 'roles' | 'permissions') => [...new Set(keeping.data?.flatMap(({ grant }) => grant[kind]))];
-  const sensitive = useSensitive(given('roles'), given('permissions'));
+  const { sensitive } = useSensitive(given('roles'), given('permissions'));
   const changesWith = (grants: Grant[]) => [
     // Who lost something since the list was read does not get it back.
     ...(grants.length > 0 ? [{ require: { unchanged_since: token } }] : []),
@@ -275,6 +276,7 @@ export function OpenResource({ uri, onClose }: Props) {
     <ChangeDialog
       title="Restore inheritance"
       action="Restore inheritance"
+      givesAccess
       needsReason // It can be an escalation, and somebody had a reason to close it.
       onClose={onClose}
       run={async (motive) => {

@@ -172,7 +172,7 @@ function Extend({ one, onClose }: { one: Found; onClose: () => void }) {
   const [until, setUntil] = useState(aWeekAfter(one.until));
   const roles = one.role ? [one.role.id] : [];
   const permissions = one.permission ? [one.permission.id] : [];
-  const sensitive = useSensitive(roles, permissions);
+  const { sensitive } = useSensitive(roles, permissions);
   return (
     <ChangeDialog
       title="Extend access"

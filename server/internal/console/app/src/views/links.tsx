@@ -81,6 +81,7 @@ export function LinkResource({ uri, from, onClose }: { uri: string; from?: strin
     <ChangeDialog
       title={from ? 'Move to another parent' : 'Link to a parent'}
       action={from ? 'Move' : 'Link'}
+      givesAccess
       onClose={onClose}
       run={async (motive) => {
         const { results } = await apply<Linked>(api, changes, motive, project).catch((problem) => {

@@ -114,6 +114,7 @@ export function MoveGrants({ uri, onClose }: Props) {
     <ChangeDialog
       title="Move grants"
       action="Move"
+      givesAccess
       onClose={onClose}
       run={async (motive, signal) => {
         const { total, isDone } = await api.all(() => makeWhole(api, change, motive, signal));

@@ -2,12 +2,13 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { Problem, staysRestricted, type Api, type Motive } from '../api';
-import type { Change, Conflict, Event, Undone } from '../messages';
+import type { Change, Conflict, Effect, Event, Undone } from '../messages';
 import { ChangeDialog } from '../parts/dialog';
-import { Tried } from '../parts/effect';
+import { Tried, givesMore, manyDifferences, type Try } from '../parts/effect';
 import { Events, hasEndedByItself } from '../parts/events';
 import { Checkbox } from '../parts/fields';
 import { Link, Listed, Name, Names, Unlinking } from '../parts/names';
+import { readAgain } from '../queries';
 import { listOf, readAll, useDebounced, useRead } from '../reading';
 import { isOwnStop } from '../rules';
 import { isInReach, scopeIn } from '../scopes';
@@ -133,7 +134,28 @@ function UndoDialog({ title, asked, known, children, onClose, after }: UndoProps
   const isNothing = !stoppedAt && tried?.undone.length === 0;
   const conflicts = distinct([...progress.skipped, ...(tried?.conflicts ?? [])]);
 
-  const run = async (motive: Motive, signal: AbortSignal) => {
+  const previewOf =
+    (asked: object): Try =>
+    async (pagination, signal) => {
+      const values = { ...valuesOf(asked), dry_run: true, pagination };
+      let part = await api.ask<Undone>(path, { ...values, cursor: stoppedAt }, signal);
+      // The node is still planning, or the part was undone before.
+      while (part.next_cursor && !part.effect && part.undone.length + part.conflicts.length === 0)
+        part = await api.ask<Undone>(path, { ...values, cursor: part.next_cursor }, signal);
+      return part.effect ?? { gaining: '0', losing: '0', more: false, differences: [], pagination: null };
+    };
+
+  /** requireNoMore stands in for the precondition that Undo does not take. Further losses never hold an undo back. */
+  const requireNoMore = async (previewed: Effect, signal: AbortSignal) => {
+    const current = await previewOf(asked)({ limit: manyDifferences, cursor: '' }, signal).catch((problem) => {
+      // If the preview fails too, the dialog says so, and the next attempt goes without it.
+      readAgain();
+      throw problem;
+    });
+    if (givesMore(previewed, current)) throw new Problem('the effect has changed', 400, 'CHANGED_SINCE', {});
+  };
+
+  const run = async (motive: Motive, signal: AbortSignal, previewed?: Effect) => {
     if (isNothing) throw new Error('There is nothing to undo.');
     // A conflict in a later part should not stop it halfway. If the dry run fails, the undo may still work.
     const ahead =
@@ -145,6 +167,7 @@ function UndoDialog({ title, asked, known, children, onClose, after }: UndoProps
         `${count(ahead.conflicts.length, 'change')} cannot be undone. Select “Undo the rest” to continue without them.`,
       );
     }
+    if (previewed && !previewed.only_removes) await requireNoMore(previewed, signal);
     const values = { ...valuesOf(asked), skip_conflicts: isSkipping, operation: motive.operation };
     let now = progress;
     let isRestricted = false;
@@ -194,17 +217,7 @@ function UndoDialog({ title, asked, known, children, onClose, after }: UndoProps
           <Events events={tried?.undone.length ? tried.undone : (known ?? [])} />
         </section>
       </Unlinking>
-      <Tried
-        about={`undo ${about} ${stoppedAt}`}
-        read={async (pagination, signal) => {
-          const values = { ...valuesOf(JSON.parse(about)), dry_run: true, pagination };
-          let part = await api.ask<Undone>(path, { ...values, cursor: stoppedAt }, signal);
-          // The node is still planning, or the part was undone before.
-          while (part.next_cursor && !part.effect && part.undone.length + part.conflicts.length === 0)
-            part = await api.ask<Undone>(path, { ...values, cursor: part.next_cursor }, signal);
-          return part.effect ?? { gaining: '0', losing: '0', more: false, differences: [], pagination: null };
-        }}
-      />
+      <Tried about={`undo ${about} ${stoppedAt}`} read={previewOf(JSON.parse(about))} />
       {tried?.next_cursor && <p>There may be more changes. They are undone in batches.</p>}
       {tried?.warning && (
         <p class="warning">
