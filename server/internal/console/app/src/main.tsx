@@ -6,7 +6,7 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/ho
 import { LocationProvider, useLocation } from 'preact-iso/router';
 import { useCaller, type Caller } from './caller';
 import { menuOf } from './menu';
-import type { Member } from './messages';
+import type { ApiKey, Member } from './messages';
 import { OutageView } from './outage';
 import { Dialog } from './parts/dialog';
 import { Freshness } from './parts/freshness';
@@ -29,7 +29,7 @@ import { GroupsView } from './views/groups';
 import { EscalationsView } from './views/escalations';
 import { HistoryView } from './views/history';
 import { HomeView } from './views/home';
-import { KeysView } from './views/keys';
+import { KeysView, Secret } from './views/keys';
 import { LimitsView } from './views/limits';
 import { PrincipalView } from './views/principal';
 import { PrincipalsView } from './views/principals';
@@ -81,12 +81,17 @@ function Console() {
   // One write can have warnings from the API client and from its view.
   const warn = (more: string[]) => setWarnings((shown) => [...new Set([...shown, ...more])]);
   const dismiss = () => setWarnings([]);
+  // Back takes a view away, and a secret cannot be read again.
+  const [secrets, setSecrets] = useState<{ created: ApiKey; note?: ComponentChildren }[]>([]);
+  const showSecret: Session['showSecret'] = (created, note) => setSecrets((all) => [...all, { created, note }]);
+  const [secret] = secrets;
   const { caller, outage, isKnown, standing, notice, enter, look, signOut } = useCaller({
     reached: setReached,
     changed: () => setChanges((n) => n + 1),
     warned: warn,
   });
   useEffect(dismiss, [caller?.me.principal]);
+  useEffect(() => setSecrets([]), [caller?.me.principal]);
   // After the render, so that a view that a write has closed does not read what the write has deleted.
   useEffect(() => readAgain(following), [changes]);
   // Whatever request has found the node gone, the queries then retry until it is back.
@@ -107,7 +112,13 @@ function Console() {
       look={look}
       signOut={signOut}
       warn={warn}
+      showSecret={showSecret}
     >
+      {secret && (
+        <Secret key={secret.created.id} created={secret.created} onClose={() => setSecrets((all) => all.slice(1))}>
+          {secret.note}
+        </Secret>
+      )}
       {warnings.length > 0 && <Warnings all={warnings} onClose={dismiss} />}
     </Frame>
   );
@@ -137,10 +148,12 @@ interface FrameProps extends Caller {
   look: () => Promise<void>;
   signOut: () => Promise<void>;
   warn: Session['warn'];
+  showSecret: Session['showSecret'];
   children: ComponentChildren;
 }
 
-function Frame({ api, me, projects, changes, isReached, problem, look, signOut, warn, children }: FrameProps) {
+function Frame(props: FrameProps) {
+  const { api, me, projects, changes, isReached, problem, look, signOut, warn, showSecret, children } = props;
   const { path, query, url, route } = useLocation();
   const [said, announce] = useState<ComponentChildren>('');
   const [isSearching, setSearching] = useState(false);
@@ -183,6 +196,7 @@ function Frame({ api, me, projects, changes, isReached, problem, look, signOut, 
       can: (right) => me.rights.includes(right),
       announce,
       warn,
+      showSecret,
       kept,
       isReached,
     }),

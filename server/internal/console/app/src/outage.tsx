@@ -28,6 +28,7 @@ export function OutageView({ outage, isReached, signOut }: OutageProps) {
       can: () => false,
       announce: () => undefined,
       warn: () => undefined,
+      showSecret: () => undefined,
       kept: new Map(),
       isReached,
     }),

@@ -3,7 +3,7 @@ import { createContext, type ComponentChildren } from 'preact';
 import { useContext, useReducer } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
 import { queryOf, root, type Api, type Values } from './api';
-import type { Identity } from './messages';
+import type { ApiKey, Identity } from './messages';
 
 export interface Session {
   api: Api;
@@ -19,6 +19,8 @@ export interface Session {
   announce(text: ComponentChildren): void;
   /** warn shows the warnings about a write until they are dismissed. */
   warn(warnings: string[]): void;
+  /** showSecret shows a new key until it is dismissed, whichever view is open by then. */
+  showSecret(created: ApiKey, note?: ComponentChildren): void;
   /** Whether the node answers. */
   isReached: boolean;
   /** What views keep while somebody looks at others, until they sign out. */

@@ -1,7 +1,7 @@
 // API keys: which there are, and what a new one may do.
 import { KeyRound, Plus } from 'lucide';
 import type { ComponentChildren } from 'preact';
-import { useRef, useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { ApiKey, KeyState } from '../messages';
 import { assign } from '../parts/access';
 import { Button, CopyButton, RowButton } from '../parts/buttons';
@@ -11,7 +11,7 @@ import { Entity } from '../parts/icon';
 import { keysPath } from '../parts/keys';
 import { Head, Table } from '../parts/layout';
 import { BoldName, Expires, Name, Principal, Time, withNames } from '../parts/names';
-import { Empty, Paged } from '../parts/states';
+import { Empty, Paged, Warning } from '../parts/states';
 import { UntilField } from '../parts/until';
 import { listOf, usePages } from '../reading';
 import { useSession } from '../session';
@@ -44,7 +44,7 @@ export function KeysView() {
 
 function Keys({ project, title }: { project: string; title: string }) {
   const { api, me, can } = useSession();
-  const [dialog, setDialog] = useState<'create' | { invalidate: ApiKey } | { created: ApiKey }>();
+  const [dialog, setDialog] = useState<'create' | { invalidate: ApiKey }>();
   const path = keysPath(me.organisation.id);
   const keys = usePages(`keys ${project}`, listOf<ApiKey>(api, path, 'api_keys', { project_name: project }));
   const create = can('apiKeys.create') && (
@@ -93,11 +93,8 @@ function Keys({ project, title }: { project: string; title: string }) {
           />
         )}
       </Paged>
-      {dialog === 'create' && <CreateKey project={project} onClose={(created) => setDialog(created && { created })} />}
-      {typeof dialog === 'object' && 'created' in dialog && <Secret created={dialog.created} onClose={close} />}
-      {typeof dialog === 'object' && 'invalidate' in dialog && (
-        <InvalidateKey project={project} {...dialog.invalidate} onClose={close} />
-      )}
+      {dialog === 'create' && <CreateKey project={project} onClose={close} />}
+      {typeof dialog === 'object' && <InvalidateKey project={project} {...dialog.invalidate} onClose={close} />}
     </section>
   );
 }
@@ -147,22 +144,21 @@ export function InvalidateKey({ project, id, name, onClose }: InvalidateProps) {
   );
 }
 
-function CreateKey({ project, onClose }: { project: string; onClose: (created?: ApiKey) => void }) {
-  const { api, me } = useSession();
+function CreateKey({ project, onClose }: { project: string; onClose: () => void }) {
+  const { api, me, showSecret } = useSession();
   const [name, setName] = useState('');
   const [role, setRole] = useState('');
   const [actor, setActor] = useState('');
   const [until, setUntil] = useState('');
-  const created = useRef<ApiKey | undefined>(undefined);
   return (
     <ChangeDialog
       title={`New API key for ${project === 'remit' ? 'the organisation' : `project ${project}`}`}
       action="Create"
       ifUnknown="If the key appears in the list, invalidate it: its secret cannot be shown."
-      onClose={() => onClose(created.current)}
+      onClose={onClose}
       run={async (motive) => {
         const [first, ...more] = actor ? [] : role.split(' ');
-        created.current = (
+        const created = (
           await api.write<{ token: string; api_key: ApiKey }>(
             'POST',
             actor ? '/organisation-service/v1/actor-key' : keysPath(me.organisation.id),
@@ -178,10 +174,21 @@ function CreateKey({ project, onClose }: { project: string; onClose: (created?: 
         // Each further role is a grant in the administration.
         const grant = {
           project_name: 'remit',
-          user_id: `key:${created.current.id}`,
+          user_id: `key:${created.id}`,
           resource_uri: `/organisation/${me.organisation.id}`,
         };
-        for (const one of more) await assign(api, { ...grant, roles: [one] }, motive);
+        try {
+          for (const one of more) await assign(api, { ...grant, roles: [one] }, motive);
+          showSecret(created);
+        } catch (problem) {
+          // The key exists, so another attempt would create a second one.
+          showSecret(
+            created,
+            <Warning>
+              The key may lack the admin role {more.join(', ')}. {(problem as Error).message}
+            </Warning>,
+          );
+        }
       }}
     >
       <TextField
@@ -223,6 +230,12 @@ interface SecretProps {
 }
 
 export function Secret({ created, onClose, children }: SecretProps) {
+  // Back can also lead out of the console.
+  useEffect(() => {
+    const ask = (event: Event) => event.preventDefault();
+    addEventListener('beforeunload', ask);
+    return () => removeEventListener('beforeunload', ask);
+  }, []);
   return (
     <Dialog title={withNames`API key for ${created.name}`} onClose={onClose} isLasting>
       <p>Copy the key now. It will not be shown again.</p>

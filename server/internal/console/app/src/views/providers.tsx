@@ -11,11 +11,10 @@ import { Icon } from '../parts/icon';
 import { keysPath } from '../parts/keys';
 import { Fact, Head } from '../parts/layout';
 import { Link, Name, Names, Until, withNames } from '../parts/names';
-import { Empty, Shown } from '../parts/states';
+import { Empty, Shown, Warning } from '../parts/states';
 import { useRead } from '../reading';
 import { useSession } from '../session';
 import { command, count } from '../words';
-import { Secret } from './keys';
 
 const service = '/identity-service/v1';
 const path = `${service}/providers`;
@@ -24,10 +23,7 @@ const redirectUri = `${location.origin}${root}/console/session/callback`;
 const scimUrl = `${location.origin}${root}/scim/v2`;
 
 type Open =
-  | { dialog: 'edit'; provider?: Provider }
-  | { dialog: 'delete' | 'scim'; provider: Provider }
-  | { dialog: 'secret'; created: ApiKey }
-  | { dialog: 'try' };
+  { dialog: 'edit'; provider?: Provider } | { dialog: 'delete' | 'scim'; provider: Provider } | { dialog: 'try' };
 
 /** readProvider returns a provider as it is now, if it exists, and the token for the precondition of a change. */
 async function readProvider(api: Api, name: string) {
@@ -101,19 +97,7 @@ export function ProvidersView() {
       </Shown>
       {open?.dialog === 'edit' && <EditProvider provider={open.provider} onClose={close} />}
       {open?.dialog === 'delete' && <DeleteProvider provider={open.provider} onClose={close} />}
-      {open?.dialog === 'scim' && (
-        <CreateScimKey
-          provider={open.provider}
-          onClose={(created) => setOpen(created && { dialog: 'secret', created })}
-        />
-      )}
-      {open?.dialog === 'secret' && (
-        <Secret created={open.created} onClose={close}>
-          <p>
-            Enter it in the identity provider as the bearer token for <code>{scimUrl}</code>
-          </p>
-        </Secret>
-      )}
+      {open?.dialog === 'scim' && <CreateScimKey provider={open.provider} onClose={close} />}
       {open?.dialog === 'try' && <TryToken onClose={close} />}
     </>
   );
@@ -326,20 +310,19 @@ function DeleteProvider({ provider, onClose }: { provider: Provider; onClose: ()
   );
 }
 
-function CreateScimKey({ provider, onClose }: { provider: Provider; onClose: (created?: ApiKey) => void }) {
-  const { api, me } = useSession();
+function CreateScimKey({ provider, onClose }: { provider: Provider; onClose: () => void }) {
+  const { api, me, showSecret } = useSession();
   const [users, setUsers] = useState(provider.users_by_external_id);
   const [groups, setGroups] = useState(provider.groups_by_external_id);
   // Who tries again after an error goes on with the same key.
   const created = useRef<ApiKey | undefined>(undefined);
-  const isInUse = useRef(false);
   const keys = keysPath(me.organisation.id);
   return (
     <ChangeDialog
       title={`New SCIM key for ${provider.name}`}
       action="Create"
-      onClose={() => onClose(isInUse.current ? created.current : undefined)}
-      run={async (motive) => {
+      onClose={onClose}
+      run={async (motive, signal) => {
         if (me.person?.provider === provider.name && !provider.scim_key_id)
           throw new Error(
             'Enabling SCIM would sign you out before the key is shown, because you are not provisioned yet. Sign in with an owner API key instead.',
@@ -358,8 +341,25 @@ function CreateScimKey({ provider, onClose }: { provider: Provider; onClose: (cr
             ...(groups !== provider.groups_by_external_id && { groups_by_external_id: groups }),
           };
           await api.write('PUT', path, { provider: settings, unchanged_since: token }, motive);
-        });
-        isInUse.current = true;
+        }).then(
+          () =>
+            showSecret(
+              created.current!,
+              <p>
+                Enter it in the identity provider as the bearer token for <code>{scimUrl}</code>
+              </p>,
+            ),
+          (problem) => {
+            if (!created.current || !signal.aborted) throw problem;
+            // After Back, there is no dialog left to try again in.
+            showSecret(
+              created.current,
+              <Warning>
+                The setup was stopped, so this key may not work for SCIM. Invalidate it, and create another.
+              </Warning>,
+            );
+          },
+        );
       }}
     >
       <p>
