@@ -1,7 +1,7 @@
 // Fields of forms. Those for names suggest what there is.
 import { Search } from 'lucide';
 import type { ComponentChildren } from 'preact';
-import { useId, useState } from 'preact/hooks';
+import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { segment } from '../api';
 import { calledIn } from '../display';
 import { useDebounced, useRead } from '../reading';
@@ -174,14 +174,32 @@ const Suggestions = ({ id, names, labels }: { id: string } & ReturnType<typeof u
   </datalist>
 );
 
-/** NameField takes one name. Any name is allowed: principals and resources begin to exist when somebody uses them. */
+/**
+ * NameField takes one name. Any name is allowed: principals and resources begin to exist when somebody uses them. Spaces
+ * at the ends are there by mistake, unless that name was prefilled or exists. The field keeps them, since the user may type
+ * on, but its value does not.
+ */
 export function NameField({ kinds, usableOn, ...props }: TextProps & Suggesting) {
   const id = useId();
-  const { names, labels } = useNames(props.value, kinds, usableOn);
+  const prefilled = useRef(props.value).current;
+  const [typed, setTyped] = useState('');
+  const text = typed.trim() === props.value ? typed : props.value;
+  const { names, labels } = useNames(text, kinds, usableOn);
+  const nameOf = (text: string) => (text === prefilled || names.includes(text) ? text : text.trim());
+  // The search that finds such a name ends after the typing.
+  const isFoundLate = text !== props.value && names.includes(text);
+  useLayoutEffect(() => {
+    if (isFoundLate) props.onInput(text, true);
+  }, [isFoundLate]);
   return (
     <div class={`names ${props.class ?? ''}`}>
       <TextField
         {...props}
+        value={text}
+        onInput={(text, isTyped) => {
+          setTyped(text);
+          props.onInput(nameOf(text), isTyped);
+        }}
         class=""
         list={id}
         note={kinds.includes('principals') ? labels.get(props.value) : undefined}
