@@ -1,4 +1,5 @@
 // Somebody leaves: take all that they have, in every project.
+import { useRef } from 'preact/hooks';
 import { isMappedRecord, Problem, type Api, type Motive } from '../api';
 import { assignmentsOf, type Granted } from '../parts/access';
 import { ChangeDialog, Dialog } from '../parts/dialog';
@@ -38,6 +39,12 @@ function without(before: Own, after: Own): Own {
   return { project: before.project, grants, groups, hasName: before.hasName && !after.hasName };
 }
 
+/** joined adds a later list to an earlier one, so that each record is there once. */
+const joined = (earlier: Own[], later: Own[]) => [
+  ...earlier.map((one) => later.filter(({ project }) => project === one.project).reduce(without, one)),
+  ...later,
+];
+
 /** readStored returns what a principal has of its own in a project, including mapped records. */
 async function readStored(api: Api, access: RemainingAccess, project: string, id: string): Promise<Own> {
   const { all: grants } = await readAll(assignmentsOf(api, id, { project_name: project, limit: 100, ...latest }));
@@ -64,6 +71,8 @@ export function RemoveAll({ id, onClose, onDone }: Props) {
   const own = useRead(`own ${id}`, () => readOwn(api, project, id), { once: true });
   const access = own.data?.access;
   const all = own.data?.all ?? [];
+  // What there was before each attempt. One that has failed may have removed a part.
+  const found = useRef<Own[]>([]);
   // Groups and keys do not leave: they lose one thing after the other.
   const isPerson = !/^(group|key):/.test(id);
 
@@ -85,13 +94,14 @@ export function RemoveAll({ id, onClose, onDone }: Props) {
     );
   }
   const ordinary = all.filter((one) => one.project !== admin);
-  const administration = all.filter((one) => one.project === admin);
   const things = thingsOf(ordinary, id);
   const removalIn = (project: string) => ({ remove_principal: { project_name: project, principal_id: id } });
   const changes = isPerson ? ordinary.map((one) => removalIn(one.project)) : changesOf(things);
 
   /** remove returns the denials. Neither they nor a mapping's records may spare the access in other projects. */
-  const remove = async (examined: string[], motive: Motive, signal: AbortSignal) => {
+  const remove = async (held: Own[], examined: string[], motive: Motive, signal: AbortSignal) => {
+    const ordinary = held.filter((one) => one.project !== admin);
+    const administration = held.filter((one) => one.project === admin);
     const denied: string[] = [];
     const attempt = async (project: string, removal: Promise<unknown>) => {
       try {
@@ -109,19 +119,23 @@ export function RemoveAll({ id, onClose, onDone }: Props) {
       if (administration.length > 0) projects.add(admin);
       for (const project of projects) await attempt(project, makeWhole(api, removalIn(project), motive, signal));
     } else {
-      await take(api, things, motive, signal);
+      await take(api, thingsOf(ordinary, id), motive, signal);
       await attempt(admin, take(api, thingsOf(administration, id), motive, signal));
     }
     return denied;
   };
   const run = async (motive: Motive, signal: AbortSignal) => {
     if (!access) throw new Error('The list of grants is still loading. Try again in a moment.');
+    // The dialog's list is as old as the dialog. But a read that fails must not hold back the removal.
+    const current = await readOwn(api, project, id).catch(() => ({ access, all }));
+    found.current = joined(found.current, current.all);
     await api.all(async () => {
-      const denied = await remove(access.project_names, motive, signal);
+      const denied = await remove(current.all, current.access.project_names, motive, signal);
       if (signal.aborted) return announce('Stopped. Choose Remove all access again to resume.');
       const after = await readRemaining(api, project, id, latest);
       const removed: Own[] = [];
-      for (const before of all) removed.push(without(before, await readStored(api, after, before.project, id)));
+      for (const before of found.current)
+        removed.push(without(before, await readStored(api, after, before.project, id)));
       const key = me.person ? me.principal : me.api_key.name;
       onDone({ principal: id, time: new Date().toISOString(), key, isByPerson: !!me.person, motive, removed, denied });
     });
