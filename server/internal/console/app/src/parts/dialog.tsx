@@ -21,9 +21,11 @@ interface DialogProps {
   class?: string;
   /** Whether it closes by its own buttons alone, since what it shows does not come again. */
   isLasting?: boolean;
+  /** Whether a request is under way. onClose then stops it, which discards no input. */
+  isRunning?: boolean;
 }
 
-export function Dialog({ title, children, onClose, class: name, isLasting }: DialogProps) {
+export function Dialog({ title, children, onClose, class: name, isLasting, isRunning }: DialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const heading = useId();
   // Before the next key arrives: who types on at once loses nothing.
@@ -44,20 +46,30 @@ export function Dialog({ title, children, onClose, class: name, isLasting }: Dia
   const dismiss = () => {
     if (!isLasting) onClose();
   };
-  const onMouseDown = (event: MouseEvent) => {
-    if (event.target !== dialog.current) return;
-    if (hasInput.current) setAsking(true);
+  // A click outside and Escape can both happen by accident.
+  const askOrDismiss = () => {
+    if (hasInput.current && !isRunning) setAsking(true);
     else dismiss();
+  };
+  // The question takes the focus, so that a keyboard can answer it.
+  useLayoutEffect(() => {
+    if (!isAsking) return;
+    const before = document.activeElement as HTMLElement | null;
+    dialog.current!.querySelector<HTMLElement>('.discard button')!.focus();
+    return () => before?.focus();
+  }, [isAsking]);
+  const onMouseDown = (event: MouseEvent) => {
+    if (event.target === dialog.current) askOrDismiss();
   };
   const onCancel = (event: Event) => {
     if (event.target !== dialog.current || !event.cancelable) return;
     event.preventDefault();
-    dismiss();
+    askOrDismiss();
   };
   // Browsers close a dialog on a second Escape, whatever the page says.
   const onForcedClose = () => {
     dialog.current?.showModal();
-    dismiss();
+    askOrDismiss();
   };
   const discard = () => {
     setAsking(false);
@@ -169,7 +181,7 @@ export function ChangeDialog(props: ChangeProps) {
   }, []);
   const isReasonBlank = needsReason && !!motive.reason && !motive.reason.trim();
   return (
-    <Dialog title={title} onClose={close}>
+    <Dialog title={title} onClose={close} isRunning={isRunning}>
       <form onSubmit={submit}>
         <SetRejected.Provider value={setRejected}>
           <SetPreviewed.Provider value={setPreviewed}>{children}</SetPreviewed.Provider>
