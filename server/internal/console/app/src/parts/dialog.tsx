@@ -177,7 +177,11 @@ export function ChangeDialog(props: ChangeProps) {
       attempt.current?.abort(new Stopped());
     };
     addEventListener('popstate', leave);
-    return () => removeEventListener('popstate', leave);
+    return () => {
+      // The router can remove the view before the listener runs. A failure must still be reported.
+      hasLeft.current = true;
+      removeEventListener('popstate', leave);
+    };
   }, []);
   const isReasonBlank = needsReason && !!motive.reason && !motive.reason.trim();
   return (
