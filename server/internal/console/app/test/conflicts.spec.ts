@@ -275,3 +275,78 @@ test('a review follows its list and its roles, and is signed once', async ({ nod
   expect(events).toHaveLength(1);
   expect(events[0].changes[0].record.review.report_sha256).toBe(sha256);
 });
+
+test('a dialog gives no access that its preview has not shown', async ({ node, signedIn: page }) => {
+  allowError(/status of 400/);
+  const grant = (user_id: string, resource_uri: string) => ({
+    grant: { user_id, resource_uri, roles: ['accountant'] },
+  });
+  const preview = page.getByRole('region', { name: 'Preview' });
+  const giveReason = () => dialog(page).getByLabel('Reason', { exact: true }).fill('agreed');
+  const confirmTwice = async (button: string, parent: string) => {
+    await expect(preview).toContainText('Nobody gains or loses access');
+    await giveReason();
+    await apply(node, grant('latecomer', parent));
+    await expectConflict(page, 'confirm again', button);
+    await expect(preview).toContainText('latecomer gains payroll.read');
+    await expectSaved(page, button);
+  };
+  const close = (resource_uri: string) => apply(node, { close_resource: { resource_uri } });
+
+  await close('/late-opened/a');
+  await open(page, 'resource?uri=/late-opened/a');
+  await choose(page, 'Restore inheritance');
+  await confirmTwice('Restore inheritance', '/late-opened');
+
+  await close('/late-undone/a');
+  await open(page, 'history?uri=/late-undone/a');
+  await page.getByRole('button', { name: /^Undo/ }).first().click();
+  await confirmTwice('Undo', '/late-undone');
+
+  await open(page, 'resource?uri=/late-child');
+  await choose(page, 'Link to a parent');
+  await dialog(page).getByLabel('New parent').fill('/late-linked');
+  await confirmTwice('Link', '/late-linked');
+
+  // A stop gets through whatever has changed, and a space after the name is no part of it.
+  await open(page, 'resource?uri=/late-lifted/a');
+  await choose(page, 'Stop access');
+  await dialog(page).getByLabel('Principal', { exact: true }).fill('latecomer ');
+  await expect(preview).toContainText('Nobody gains or loses access');
+  await apply(node, { grant: { user_id: 'latecomer', resource_uri: '/late-elsewhere', roles: ['accountant'] } });
+  await expectSaved(page, 'Place stop');
+  await page.getByRole('button', { name: /^Start latecomer on/ }).click();
+  await confirmTwice('Lift stop', '/late-lifted');
+
+  // This move takes several calls, of which only the first can be conditional.
+  const many = Array.from({ length: 600 }, (_, i) => grant('mover', `/late-from/${i}`));
+  await apply(node, ...many);
+  await open(page, 'resource?uri=/late-from');
+  await choose(page, 'Move grants');
+  await dialog(page).getByLabel('New path').fill('/late-to/a');
+  await expect(preview.locator('strong')).toBeVisible();
+  await apply(node, grant('latecomer', '/late-to'));
+  await expectConflict(page, 'confirm again', 'Move');
+  await expect(preview).toContainText('latecomer gains payroll.read');
+  await expectSaved(page, 'Move');
+  await expect(page.getByText('Moved 600 grants to /late-to/a.')).toBeVisible();
+
+  // A role becomes sensitive while the preview is folded. A name with a space at its end stays, because it exists.
+  const putRole = (...permissions: string[]) => apply(node, { create_role: { name: 'growing', permissions } });
+  await putRole('document.read');
+  await apply(node, grant('spaced ', '/late-elsewhere'));
+  await open(page, 'resource?uri=/late-grown');
+  await page.getByRole('button', { name: 'Grant access' }).first().click();
+  await dialog(page).getByLabel('Principal', { exact: true }).fill('spaced ');
+  await expect(dialog(page).locator('option[value="spaced "]')).toBeAttached();
+  const isRead = page.waitForEvent('requestfinished', (request) => request.url().includes('/roles/growing'));
+  await addName(page, 'Roles', 'growing');
+  await isRead;
+  await putRole('document.read', 'payroll.read');
+  await expectConflict(page, 'confirm again', 'Grant');
+  await expect(dialog(page)).toContainText('Includes sensitive permissions: payroll.read');
+  await giveReason();
+  await expectSaved(page, 'Grant');
+  const { holders } = await get(node, '/access-service/v1/holders', { resource_uri: '/late-grown' });
+  expect(holders).toMatchObject([{ principal_id: 'spaced ' }]);
+});

@@ -81,6 +81,14 @@ test('take everything from somebody, and prove it', async ({ node, signedIn: pag
   await open(page, 'principal?id=leaver');
   await page.getByRole('button', { name: 'Remove all access' }).click();
   await expect(page.getByRole('dialog')).toContainText('2 grants and 1 membership');
+  // The report has what there was at the confirmation.
+  await node.call('POST', '/changes-service/v1/changes', {
+    project_name: project,
+    changes: [
+      { grant: { user_id: 'leaver', resource_uri: '/project/3', roles: ['accountant'] } },
+      { revoke: { user_id: 'leaver', resource_uri: '/project/1', roles: ['accountant'] } },
+    ],
+  });
   await page.getByRole('dialog').getByRole('button', { name: 'Remove all access' }).click();
   await expect(page.getByRole('heading', { name: 'All access removed' })).toBeVisible();
   await expect(page.getByText('leaver has no access in this project')).toBeVisible();
@@ -88,7 +96,8 @@ test('take everything from somebody, and prove it', async ({ node, signedIn: pag
   expect(name).toBe('removed-leaver.xlsx');
   expect(rows).toContainEqual(['All access removed from', 'leaver', null, null]);
   expect(rows).toContainEqual([project, 'group:finance', null, null]);
-  expect(rows).toContainEqual([project, '/project/1', 'accountant', null]);
+  expect(rows).toContainEqual([project, '/project/3', 'accountant', null]);
+  expect(rows.flat()).not.toContain('/project/1');
   expect(rows).toContainEqual([project, '/project/2', null, 'document.read']);
   const left = await node.call('GET', '/access-service/v1/resources', {
     project_name: project,
@@ -338,8 +347,14 @@ test('create a key, use it, and invalidate it', async ({ node, signedIn: page })
     .click();
   await page.getByLabel('Name').fill('a program');
   await page.getByLabel('Admin role').selectOption('viewer');
+  // Back loses the secret neither while the request is under way, nor while it is shown.
+  await page.route('**/api-key', async (route) => {
+    if (route.request().method() === 'POST') await page.goBack();
+    await route.continue();
+  });
   await page.getByRole('button', { name: 'Create' }).click();
   const secret = await page.locator('.secret').textContent();
+  await page.goForward();
   expect((await node.call('GET', '/organisation-service/v1/whoami', {}, secret!)).api_key.name).toBe('a program');
   await page.getByRole('button', { name: 'Done' }).click();
   await expect(page.locator('.secret')).toHaveCount(0);

@@ -23,7 +23,13 @@ test('several names can be pasted at once', async ({ signedIn: page }) => {
   await paste(page, 'Members', 'anna\r\nMüller, Jörg\r\n');
   await paste(page, 'Members', '00123\tanna\tben ');
   await expect(chosen('Members')).toHaveText(['anna', 'Müller, Jörg', '00123', 'ben'], { useInnerText: true });
+  // The browser closes a dialog on the second Escape, and the page opens it again.
+  for (let presses = 0; presses < 3; presses++) await page.keyboard.press('Escape');
+  await page.getByRole('button', { name: 'Keep editing' }).click();
+  await expect(chosen('Members')).toHaveCount(4);
   await page.keyboard.press('Escape');
+  await expect(page.getByRole('button', { name: 'Keep editing' })).toBeFocused();
+  await page.getByRole('button', { name: 'Discard' }).click();
   // What the console itself shows with commas.
   await open(page, 'roles');
   await page.getByRole('button', { name: 'New role' }).click();
@@ -114,6 +120,7 @@ test('nobody undoes what somebody else has changed meanwhile', async ({ node, si
   await dialog(page).getByRole('button', { name: 'Save' }).click();
   await expect(dialog(page).getByRole('alert')).toContainText('Someone else changed this');
   await page.keyboard.press('Escape');
+  await page.getByRole('button', { name: 'Discard' }).click();
   await expect(page.locator('.facts')).toContainText('document.write');
   await page.getByRole('button', { name: 'Edit' }).click();
   await dialog(page).getByLabel('Description').fill('For all');

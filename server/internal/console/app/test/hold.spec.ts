@@ -56,6 +56,7 @@ test('after a restore, the banner asks for the repair, and an unverified key lea
     await dialog.getByRole('button', { name: 'Create', exact: true }).click();
     await expect(dialog.getByRole('alert')).toContainText('can therefore only take access away');
     await page.keyboard.press('Escape');
+    await page.getByRole('button', { name: 'Discard' }).click();
 
     run('recover', 'revocations', '--yes');
     await open(page, 'cluster');

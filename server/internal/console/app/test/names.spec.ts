@@ -250,13 +250,13 @@ test('the dialog that grants warns of names that can be taken for others', async
   await page.getByRole('button', { name: 'Grant access' }).click();
   const warning = page.getByRole('dialog').locator('.warning');
   const who = page.getByLabel('Principal', { exact: true });
-  for (const name of ['Cafe\u0301 Owner', 'caf\u00e9  owner', ' Caf\u00e9 Owner']) {
+  for (const name of ['Cafe\u0301 Owner', 'caf\u00e9  owner']) {
     await who.fill(name);
     await expect(warning.locator('b'), JSON.stringify(name)).toHaveText('Caf\u00e9 Owner');
   }
   await who.fill('Caf\u00e9 Owner');
   await expect(warning).toHaveCount(0);
-  await who.fill('somebody new ');
+  await who.fill('somebody new\u200b');
   await expect(warning).toContainText('contains extra spaces or invisible characters');
   await expect(warning.locator('b')).toHaveText('somebody new');
   await who.fill('');

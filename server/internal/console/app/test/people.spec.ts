@@ -197,10 +197,12 @@ test('an owner adds a provider, tries a token, lets it push, and deletes it', as
   await button(page, 'Test token').click();
   await expect(dialog.getByRole('alert')).toContainText(/Token rejected: .*signature/);
   await page.keyboard.press('Escape');
+  await page.getByRole('button', { name: 'Discard' }).click();
 
   await button(page, 'New SCIM key').click();
   await button(page, 'Create').click();
   const key = (await dialog.locator('.secret').textContent())!;
+  await page.goBack();
   await button(page, 'Done').click();
   const scim = (method: string, path: string, body: object) => node.call(method, `/scim/v2${path}`, body, key);
   const schemas = (kind: string) => [`urn:ietf:params:scim:schemas:core:2.0:${kind}`];

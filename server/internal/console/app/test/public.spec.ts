@@ -122,14 +122,20 @@ test('a resource is closed, without those who keep it, and opened', async ({ nod
 
 test('who lost access meanwhile does not keep it', async ({ node, signedIn: page }) => {
   allowError(/status of 400/);
-  await apply(node, [grant({ user_id: 'left' }, '/left')]);
+  await apply(node, [grant({ user_id: 'left' }, '/left'), grant({ user_id: 'stays' }, '/left')]);
   await open(page, 'resource?uri=/left/plan');
   await choose(page, 'Block inheritance');
   await dialog(page).getByLabel('Keep left').check();
+  await dialog(page).getByLabel('Keep stays').check();
   await expect(effect(page).getByRole('status')).toHaveText('Nobody gains or loses access');
   await apply(node, [{ revoke: { user_id: 'left', resource_uri: '/left', roles: ['accountant'] } }]);
   await dialog(page).getByLabel('Reason', { exact: true }).fill('salaries');
   await button(page, 'Block inheritance').click();
-  await expect(dialog(page).getByRole('alert')).toContainText('review the changes again');
+  await expect(dialog(page).getByRole('alert')).toContainText('confirm again');
+  await expect(dialog(page).getByLabel('Keep left')).toHaveCount(0);
+  await expect(effect(page).getByRole('status')).toHaveText('Nobody gains or loses access');
+  await button(page, 'Block inheritance').click();
+  await expect(dialog(page)).toHaveCount(0);
+  expect(await allowed(node, { principal_id: 'stays' }, 'payroll.read', '/left/plan')).toBe(true);
   expect(await allowed(node, { principal_id: 'left' }, 'payroll.read', '/left/plan')).toBe(false);
 });
