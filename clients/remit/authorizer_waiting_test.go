@@ -16,9 +16,11 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	"github.com/remit-io/remit/proto/reason"
 )
 
 // waitingVectors are described in ../DESIGN.md.
@@ -61,7 +63,7 @@ func readWaitingVectors(t *testing.T) (v waitingVectors) {
 // allowByName answers like a node that has only the revision of the request's token.
 func allowByName(s seen) (proto.Message, error) {
 	if request, isExplain := s.request.(*accessv1.ExplainRequest); isExplain {
-		return explainByName(request), nil
+		return explainByName(request)
 	}
 	request, isCheck := s.request.(*accessv1.BatchCheckRequest)
 	if !isCheck {
@@ -76,14 +78,20 @@ func allowByName(s seen) (proto.Message, error) {
 	return response, nil
 }
 
-func explainByName(request *accessv1.ExplainRequest) *accessv1.ExplainResponse {
+func explainByName(request *accessv1.ExplainRequest) (proto.Message, error) {
 	name := path.Base(request.ResourceUri)
+	switch path.Base(path.Dir(request.ResourceUri)) {
+	case "unreadable":
+		return nil, reason.Error(codes.PermissionDenied, "PERMISSION_MISSING", "Permission denied", nil)
+	case "stopped":
+		return nil, reason.Error(codes.PermissionDenied, "API_KEY_STOPPED", "Permission denied", nil)
+	}
 	allowed := name == "old" || name == "changed" || name == "new" && request.Token == withTokens("NEW")
 	response := &accessv1.ExplainResponse{Allowed: allowed, Token: request.Token}
 	if !allowed && name != "uncaused" {
 		response.Cause = &accessv1.DenialCause{Code: "NOT_GRANTED", PublicMessage: "Ask for access."}
 	}
-	return response
+	return response, nil
 }
 
 func TestAuthorizerWaiting(t *testing.T) {

@@ -19,11 +19,11 @@ type ExplainedDecision struct {
 // StaffDetails can name resources, groups and rules that are secret. Log them, or show them to your support staff, but
 // never to the denied user.
 type StaffDetails struct {
-	// Code is that of the [DenialCause], or one of [AccessChanged], [CauseUnknown] and [ShadowMode]. Like Message, it is
-	// empty if remit explains an allowed check.
+	// Code is that of the [DenialCause], or one of [AccessChanged], [CauseUnknown], [KeyCannotExplain] and [ShadowMode].
+	// Like Message, it is empty if remit explains an allowed check.
 	Code    string
 	Message string
-	// Explanation is nil with [AccessChanged] and [ShadowMode].
+	// Explanation is nil with [AccessChanged], [KeyCannotExplain] and [ShadowMode].
 	Explanation *Explanation
 }
 
@@ -33,6 +33,8 @@ const (
 	AccessChanged = "ACCESS_CHANGED"
 	// CauseUnknown means that the node runs an older release.
 	CauseUnknown = "CAUSE_UNKNOWN"
+	// KeyCannotExplain means that the API key can check, but lacks the admin role viewer.
+	KeyCannotExplain = "KEY_CANNOT_EXPLAIN"
 	// ShadowMode means that the decision is that of your previous system.
 	ShadowMode = "SHADOW_MODE"
 )
@@ -57,6 +59,16 @@ func explainedDecision(allowed bool, e Explanation) ExplainedDecision {
 	}
 	details := StaffDetails{Code: e.Cause.Code, Message: e.Cause.Message, Explanation: &e}
 	return ExplainedDecision{PublicMessage: cmp.Or(e.Cause.PublicMessage, genericDenial), details: details}
+}
+
+// unexplainedDecision keeps the check's decision if only the key stands in the way of its explanation. Such a key would
+// otherwise turn every denial into an outage.
+func unexplainedDecision(allowed bool, err error) (ExplainedDecision, error) {
+	if Reason(err) != "PERMISSION_MISSING" {
+		return ExplainedDecision{}, err
+	}
+	const message = "The API key needs the admin role viewer to explain a check. Create such a key: remit key create NAME --admin-role viewer"
+	return withoutCause(allowed, StaffDetails{Code: KeyCannotExplain, Message: message}), nil
 }
 
 func shadowDecision(allowed bool) ExplainedDecision {
@@ -87,7 +99,7 @@ func (a *Authorizer) explain(ctx context.Context, options []QuestionOption, bind
 	}
 	explanation, err := a.explanation(ctx, bind, allowed)
 	if err != nil {
-		return ExplainedDecision{}, a.mark(err)
+		return unexplainedDecision(allowed, a.mark(err))
 	}
 	return explainedDecision(allowed, explanation), nil
 }

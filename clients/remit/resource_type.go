@@ -133,7 +133,7 @@ func (t *ResourceType[R, P]) Explain(ctx context.Context, c *Client, who Subject
 	}
 	explanation, err := c.Explain(ctx, who, permission.String(), resource, options...)
 	if err != nil {
-		return ExplainedDecision{}, err
+		return unexplainedDecision(allowed, err)
 	}
 	return explainedDecision(allowed, explanation), nil
 }

@@ -2,7 +2,7 @@ import type { Explanation } from './access.js';
 import type { Question, Remit } from './client.js';
 import { type Database, type Driver, driverOf, type NoMapping, noMapping } from './database.js';
 import { invalid } from './errors.js';
-import { type ExplainedDecision, explainedDecision, shadowDecision } from './explained-decision.js';
+import { explainDecision, type ExplainedDecision, shadowDecision } from './explained-decision.js';
 import { parentsField } from './links.js';
 import type { ListFilter, TableDescription } from './list-filter.js';
 import type { ListPageOptions } from './list-page.js';
@@ -337,8 +337,7 @@ export class Authorizer {
     const [check] = checks;
     // Only shadow mode gets past a row that cannot be bound.
     if (!check || isInShadow(this.#remit, decisionOf(options))) return shadowDecision(allowed);
-    const explanation = await this.#translating(() => this.#explanation(check, allowed));
-    return explainedDecision(allowed, explanation);
+    return this.#translating(() => explainDecision(allowed, this.#explanation(check, allowed)));
   }
 
   /** Reads a state that is as fresh as the one that has decided the check. */

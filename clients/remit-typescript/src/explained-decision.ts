@@ -1,17 +1,18 @@
 // The decision of a check with its cause, split into what the denied user may see and what they may not.
 import type { Explanation } from './access.js';
+import { hasReason } from './errors.js';
 
 const genericDenial = 'You do not have permission to do this.';
 
 /** For logs and support staff, and never for the denied user: it can name secret resources, groups and rules. */
 export interface StaffDetails {
   /**
-   * That of the cause, or `ACCESS_CHANGED`, `CAUSE_UNKNOWN` or `SHADOW_MODE` if remit has none for the decision. Like
+   * That of the cause, or without one, `ACCESS_CHANGED`, `CAUSE_UNKNOWN`, `KEY_CANNOT_EXPLAIN` or `SHADOW_MODE`. Like
    * `message`, it is empty if remit explains an allowed check.
    */
   readonly code: string;
   readonly message: string;
-  /** Undefined with `ACCESS_CHANGED` and `SHADOW_MODE`. */
+  /** Undefined with `ACCESS_CHANGED`, `KEY_CANNOT_EXPLAIN` and `SHADOW_MODE`. */
   readonly explanation: Explanation | undefined;
 }
 
@@ -48,8 +49,21 @@ class Decision implements ExplainedDecision {
   }
 }
 
+/** Keeps the check's decision if the key lacks an admin permission. An error would turn every denial into an outage. */
+export async function explainDecision(allowed: boolean, explaining: Promise<Explanation>): Promise<ExplainedDecision> {
+  try {
+    return explainedDecision(allowed, await explaining);
+  } catch (error) {
+    if (!hasReason(error, 'PERMISSION_MISSING')) throw error;
+    const message =
+      'The API key needs the admin role viewer to explain a check. ' +
+      'Create such a key: remit key create NAME --admin-role viewer';
+    return new Decision(allowed, { code: 'KEY_CANNOT_EXPLAIN', message, explanation: undefined });
+  }
+}
+
 /** Never overrules the check, and never pairs it with the explanation of another decision. */
-export function explainedDecision(allowed: boolean, explanation: Explanation): ExplainedDecision {
+function explainedDecision(allowed: boolean, explanation: Explanation): ExplainedDecision {
   if (explanation.allowed !== allowed) {
     const message = 'Access has changed since the check.';
     return new Decision(allowed, { code: 'ACCESS_CHANGED', message, explanation: undefined });

@@ -2,7 +2,7 @@
 import type { Holders } from './access.js';
 import type { Question, Remit } from './client.js';
 import { invalid, shareAcrossCopies } from './errors.js';
-import { type ExplainedDecision, explainedDecision, shadowDecision } from './explained-decision.js';
+import { explainDecision, type ExplainedDecision, shadowDecision } from './explained-decision.js';
 import type { Link, Parents } from './links.js';
 import type { ListFilter, TableDescription } from './list-filter.js';
 import type { ListPageOptions } from './list-page.js';
@@ -226,8 +226,7 @@ export function resourceType<Row, Permission extends string, Values extends obje
         return shadowDecision(await type.check(remit, subject, permission, row, options));
       const { resource: uri, ...about } = bind(row, requestValues(options), options.extraParents);
       const allowed = await remit.check(subject, declared(permission), uri, { ...options, ...about });
-      const explanation = await remit.explain(subject, permission, uri, { ...options, ...about });
-      return explainedDecision(allowed, explanation);
+      return explainDecision(allowed, remit.explain(subject, permission, uri, { ...options, ...about }));
     },
 
     checkMany: async (remit, subject, permission, rows, options = {}) =>

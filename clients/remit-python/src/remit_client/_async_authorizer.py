@@ -15,8 +15,8 @@ from ._attempts import encode
 from ._caller import Caller
 from ._connections import async_read_committed, async_read_own_rows
 from ._core import batch_fields
-from ._errors import UnavailableError
-from ._explained_decision import ExplainedDecision, explained_decision, shadow_decision
+from ._errors import RemitError, UnavailableError
+from ._explained_decision import ExplainedDecision, explained_decision, shadow_decision, unexplained_decision
 from ._freshness import Coverage, ReadPoint, RelayState, freshness_unknown, paths_of, scope_of, with_plain_addresses
 from ._links import Parents
 from ._list_filter import Fixed, ListFilter, TableDescription
@@ -271,7 +271,10 @@ class AsyncAuthorizer:
             return shadow_decision(allowed)
         [question] = bind_once()
         with self._caller.calling():
-            explanation = await self._explanation(question, allowed)
+            try:
+                explanation = await self._explanation(question, allowed)
+            except RemitError as error:
+                return unexplained_decision(allowed, error)
         return explained_decision(allowed, explanation)
 
     async def _explanation(self, q: Question, allowed: bool) -> Explanation:

@@ -14,8 +14,8 @@ from ._caller import Caller
 from ._client import Remit
 from ._connections import read_committed, read_own_rows
 from ._core import batch_fields
-from ._errors import UnavailableError
-from ._explained_decision import ExplainedDecision, explained_decision, shadow_decision
+from ._errors import RemitError, UnavailableError
+from ._explained_decision import ExplainedDecision, explained_decision, shadow_decision, unexplained_decision
 from ._freshness import Coverage, ReadPoint, RelayState, freshness_unknown, paths_of, scope_of, with_plain_addresses
 from ._links import Parents
 from ._list_filter import Fixed, ListFilter, TableDescription
@@ -285,7 +285,10 @@ class Authorizer:
             return shadow_decision(allowed)
         [question] = bind_once()
         with self._caller.calling():
-            explanation = self._explanation(question, allowed)
+            try:
+                explanation = self._explanation(question, allowed)
+            except RemitError as error:
+                return unexplained_decision(allowed, error)
         return explained_decision(allowed, explanation)
 
     def _explanation(self, q: Question, allowed: bool) -> Explanation:

@@ -3,6 +3,7 @@
 from dataclasses import InitVar, dataclass
 from typing import cast
 
+from ._errors import RemitError
 from ._records import Explanation
 
 GENERIC_DENIAL = "You do not have permission to do this."
@@ -13,13 +14,13 @@ class StaffDetails:
     """For logs and support staff, and never for the denied user: it can name secret resources, groups and rules."""
 
     code: str
-    """That of the cause, or `ACCESS_CHANGED`, `CAUSE_UNKNOWN` or `SHADOW_MODE` if remit has none for the decision.
+    """That of the cause, or without one, `ACCESS_CHANGED`, `CAUSE_UNKNOWN`, `KEY_CANNOT_EXPLAIN` or `SHADOW_MODE`.
 
     Like `message`, it is empty if remit explains an allowed check.
     """
     message: str
     explanation: Explanation | None = None
-    """None with `ACCESS_CHANGED` and `SHADOW_MODE`."""
+    """None with `ACCESS_CHANGED`, `KEY_CANNOT_EXPLAIN` and `SHADOW_MODE`."""
 
 
 @dataclass(frozen=True)
@@ -61,6 +62,17 @@ def explained_decision(allowed: bool, explanation: Explanation) -> ExplainedDeci
         return _without_cause(allowed, StaffDetails("CAUSE_UNKNOWN", message, explanation))
     details = StaffDetails(cause.code, cause.message, explanation)
     return ExplainedDecision(allowed, cause.public_message or GENERIC_DENIAL, details)
+
+
+def unexplained_decision(allowed: bool, error: RemitError) -> ExplainedDecision:
+    """Raise the error, unless the key lacks an admin permission. That would turn every denial into an outage."""
+    if error.reason != "PERMISSION_MISSING":
+        raise error
+    message = (
+        "The API key needs the admin role viewer to explain a check. "
+        "Create such a key: remit key create NAME --admin-role viewer"
+    )
+    return _without_cause(allowed, StaffDetails("KEY_CANNOT_EXPLAIN", message))
 
 
 def shadow_decision(allowed: bool) -> ExplainedDecision:

@@ -15,8 +15,8 @@ from uuid import UUID
 
 from ._async_client import AsyncRemit
 from ._client import Remit
-from ._errors import InvalidArgumentError
-from ._explained_decision import ExplainedDecision, explained_decision, shadow_decision
+from ._errors import InvalidArgumentError, RemitError
+from ._explained_decision import ExplainedDecision, explained_decision, shadow_decision, unexplained_decision
 from ._links import Link, Parents, as_parents
 from ._list_filter import Fixed, ListFilter, TableDescription
 from ._list_page import AsyncPageQuery, PageQuery
@@ -197,7 +197,10 @@ class ResourceType(Generic[R, P, V]):
             return shadow_decision(client._compare(old, bind, **options))
         q = bind()
         allowed = client.check(subject, permission, q.resource, **q._inputs(), expected=expected, **options)
-        explanation = client.explain(subject, permission, q.resource, **q._inputs(), **options)
+        try:
+            explanation = client.explain(subject, permission, q.resource, **q._inputs(), **options)
+        except RemitError as error:
+            return unexplained_decision(allowed, error)
         return explained_decision(allowed, explanation)
 
     def check_many(
@@ -318,7 +321,10 @@ class ResourceType(Generic[R, P, V]):
             return shadow_decision(await client._compare(old, bind, **options))
         q = bind()
         allowed = await client.check(subject, permission, q.resource, **q._inputs(), expected=expected, **options)
-        explanation = await client.explain(subject, permission, q.resource, **q._inputs(), **options)
+        try:
+            explanation = await client.explain(subject, permission, q.resource, **q._inputs(), **options)
+        except RemitError as error:
+            return unexplained_decision(allowed, error)
         return explained_decision(allowed, explanation)
 
     async def acheck_many(

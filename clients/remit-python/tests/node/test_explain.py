@@ -1,4 +1,5 @@
 import asyncio
+import json
 from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import patch
@@ -93,3 +94,15 @@ def test_only_shadow_mode_accepts_an_invalid_row(project, remit):
                 ISSUE.explain(shadow, "user:1", "issue.read", row, expected=expected),
             ):
                 assert (why.allowed, why.staff_only.code) == (expected, "SHADOW_MODE")
+
+
+def test_a_key_that_can_only_check_gets_the_decision(node, project):
+    created = json.loads(node.cli("key", "create", "checks", "--project", project.project, "-o", "json"))
+    with Remit(url=project.url, key=created["api_key"]["key"], project=project.project) as client:
+        for who, allowed in ("user:1", True), ("user:3", False):
+            for why in (
+                Authorizer(client, NO_MAPPING, who).explain(ISSUE, "issue.read", issue()),
+                ISSUE.explain(client, who, "issue.read", issue()),
+            ):
+                assert (why.allowed, why.staff_only.code) == (allowed, "KEY_CANNOT_EXPLAIN")
+                assert "remit key create NAME --admin-role viewer" in why.staff_only.message

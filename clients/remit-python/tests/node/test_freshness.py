@@ -107,6 +107,8 @@ async def assert_step(authz: Any, scenario: dict[str, Any], step: dict[str, Any]
         return [q.resource.endswith(allowed) for q in questions]
 
     def explain(_subject: object, _permission: str, resource: str, token: str, **_: object) -> SimpleNamespace:
+        if reason := {"unreadable": "PERMISSION_MISSING", "stopped": "API_KEY_STOPPED"}.get(resource.split("/")[-2]):
+            raise RemitError(reason, "Permission denied")
         allowed = ("/old", "/changed", "/new") if token == tokens["NEW"] else ("/old", "/changed")
         cause = SimpleNamespace(code="NOT_GRANTED", message="", public_message="Ask for access.")
         return SimpleNamespace(allowed=resource.endswith(allowed), cause=None if "uncaused" in resource else cause)
@@ -117,7 +119,7 @@ async def assert_step(authz: Any, scenario: dict[str, Any], step: dict[str, Any]
         patch.object(authz._client, "check_many", side_effect=check_many),
         patch.object(authz._client, "explain", side_effect=explain),
     ):
-        if step["want"] in ("RELAY_BEHIND", "FRESHNESS_UNKNOWN"):
+        if step["want"] in ("RELAY_BEHIND", "FRESHNESS_UNKNOWN", "API_KEY_STOPPED"):
             with pytest.raises(RemitError, match=step.get("message", "") + ".*" + step["want"]):
                 await result_of(lambda: call_step(authz, step))
         elif step["call"] == "explain":

@@ -239,6 +239,8 @@ async function assertScenario(
     return Promise.resolve(questions.map(({ resource }) => allowed.test(resource)));
   });
   t.mock.method(remit, 'explain', (_: unknown, __: string, resource: string, { token }: { token: string }) => {
+    const reason = { unreadable: 'PERMISSION_MISSING', stopped: 'API_KEY_STOPPED' }[resource.split('/').at(-2) ?? ''];
+    if (reason) return Promise.reject(new RemitError('PERMISSION_DENIED', reason, 'Permission denied'));
     const allowed = (token === newToken ? /(old|changed|new)$/ : /(old|changed)$/).test(resource);
     const cause = { code: 'NOT_GRANTED', message: '', publicMessage: 'Ask for access.' };
     return Promise.resolve({ allowed, cause: allowed || resource.endsWith('uncaused') ? undefined : cause });
@@ -265,7 +267,7 @@ async function assertScenario(
     names = step.results;
     queries = [];
     sent = [];
-    if (step.want === 'RELAY_BEHIND' || step.want === 'FRESHNESS_UNKNOWN') {
+    if (['RELAY_BEHIND', 'FRESHNESS_UNKNOWN', 'API_KEY_STOPPED'].includes(step.want)) {
       await assert.rejects(callStep(authz, step), { reason: step.want, message: new RegExp(step.message ?? '') });
     } else {
       assert.equal(String(await callStep(authz, step)), step.want);

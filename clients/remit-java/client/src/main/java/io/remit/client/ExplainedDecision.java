@@ -13,8 +13,8 @@ public final class ExplainedDecision {
   /**
    * For logs and support staff, and never for the denied user: it can name secret resources, groups and rules.
    *
-   * @param code that of the cause, or {@code ACCESS_CHANGED}, {@code CAUSE_UNKNOWN}, {@code ROW_NOT_FOUND} or {@code SHADOW_MODE} if remit
-   *     has none for the decision. Like the message, it is empty if remit explains an allowed check
+   * @param code that of the cause, or {@code ACCESS_CHANGED}, {@code CAUSE_UNKNOWN}, {@code KEY_CANNOT_EXPLAIN}, {@code ROW_NOT_FOUND} or
+   *     {@code SHADOW_MODE} if remit has none for the decision. Like the message, it is empty if remit explains an allowed check
    * @param message one sentence with display names
    * @param explanation null unless remit has explained this decision
    */
@@ -37,7 +37,12 @@ public final class ExplainedDecision {
       return withoutCause(allowed, new StaffDetails("ROW_NOT_FOUND", "The row does not exist, or its columns form no valid path.", null));
     }
     for (Check state : states) {
-      ExplainResponse explanation = explain.apply(state);
+      ExplainResponse explanation;
+      try {
+        explanation = explain.apply(state);
+      } catch (RemitException failure) {
+        return unexplained(allowed, failure);
+      }
       if (explanation.getAllowed() == allowed) {
         return of(explanation);
       }
@@ -63,6 +68,16 @@ public final class ExplainedDecision {
 
   static ExplainedDecision unexplained(boolean allowed) {
     return withoutCause(allowed, new StaffDetails("CAUSE_UNKNOWN", "This authorizer cannot explain its decisions.", null));
+  }
+
+  /** Throws the failure, unless the key lacks an admin permission. That would turn every denial into an outage. */
+  private static ExplainedDecision unexplained(boolean allowed, RemitException failure) {
+    if (!failure.reason().equals("PERMISSION_MISSING")) {
+      throw failure;
+    }
+    String message = "The API key needs the admin role viewer to explain a check. "
+        + "Create such a key: remit key create NAME --admin-role viewer";
+    return withoutCause(allowed, new StaffDetails("KEY_CANNOT_EXPLAIN", message, null));
   }
 
   private static ExplainedDecision withoutCause(boolean allowed, StaffDetails details) {

@@ -20,8 +20,13 @@ import access.v1.AccessServiceOuterClass.Operator;
 import com.google.common.net.InetAddresses;
 import com.google.gson.JsonObject;
 import com.google.gson.annotations.SerializedName;
+import com.google.protobuf.Any;
+import com.google.rpc.Code;
+import com.google.rpc.ErrorInfo;
+import com.google.rpc.Status;
 import io.grpc.Server;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+import io.grpc.protobuf.StatusProto;
 import io.grpc.stub.StreamObserver;
 import io.remit.client.Authorizer;
 import io.remit.client.Check;
@@ -86,6 +91,14 @@ class WaitingTest {
 
     @Override
     public void explain(ExplainRequest request, StreamObserver<ExplainResponse> response) {
+      String type = request.getResourceUri().split("/", -1)[3];
+      String reason = Map.of("unreadable", "PERMISSION_MISSING", "stopped", "API_KEY_STOPPED").get(type);
+      if (reason != null) {
+        var info = ErrorInfo.newBuilder().setDomain("remit").setReason(reason).build();
+        var status = Status.newBuilder().setCode(Code.PERMISSION_DENIED_VALUE).addDetails(Any.pack(info)).build();
+        response.onError(StatusProto.toStatusRuntimeException(status));
+        return;
+      }
       String allowed = request.getToken().equals(NEW) ? ".*/(old|changed|new)" : ".*/(old|changed)";
       var message = ExplainResponse.newBuilder().setAllowed(request.getResourceUri().matches(allowed));
       if (!message.getAllowed() && !request.getResourceUri().endsWith("uncaused")) {
@@ -155,7 +168,7 @@ class WaitingTest {
     queries = 0;
     sent.clear();
     observed.clear();
-    if (step.want().matches("RELAY_BEHIND|FRESHNESS_UNKNOWN")) {
+    if (step.want().matches("RELAY_BEHIND|FRESHNESS_UNKNOWN|API_KEY_STOPPED")) {
       assertThatThrownBy(() -> call(authorizer, step))
           .hasMessageContaining(requireNonNullElse(step.message(), ""))
           .isInstanceOfSatisfying(RemitException.class, e -> assertThat(e.reason()).isEqualTo(step.want()));
