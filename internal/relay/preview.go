@@ -29,7 +29,7 @@ type Preview struct {
 	// Unclaimed are the restrictions that rows yield, but somebody else has placed. Adopts means that a load would claim new ones of these.
 	Unclaimed []string `json:"unclaimed,omitempty"`
 	Adopts    bool     `json:"adopts"`
-	// Bad counts the bad rows, of which BadRows are the first 100.
+	// Bad counts each bad row once. BadRows has the first 100 faults, of which a row can have one for each record.
 	Bad     int            `json:"bad"`
 	BadRows []store.BadRow `json:"bad_rows"`
 	// Warnings are about the names that mapped roles do not get.
@@ -48,6 +48,7 @@ type Preview struct {
 	origins map[planner.Record]TracedRow
 	// holding are the bad rows that hold back new access, and harmless are the others.
 	holding, harmless []store.BadRow
+	isBad             map[TracedRow]bool
 }
 
 // NewPreview compares the tables with remit, and writes to neither. The mapping need not be installed.
@@ -87,6 +88,7 @@ func newPreview(ctx context.Context, project *remote.Project, m *mapping.Mapping
 		policy:  policy,
 		desired: map[planner.Record]mapping.Value{},
 		origins: map[planner.Record]TracedRow{},
+		isBad:   map[TracedRow]bool{},
 	}
 	p.record, err = project.ReadRegistration(ctx, m.Name)
 	return p, err

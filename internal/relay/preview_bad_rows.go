@@ -21,7 +21,11 @@ func (p *Preview) addBadRow(row store.BadRow) {
 	} else {
 		p.harmless = append(p.harmless, row)
 	}
-	p.Bad++
+	origin := TracedRow{Table: row.Table, Key: row.Key}
+	if origin.Table == "" || !p.isBad[origin] { // a record whose row is unknown counts by itself
+		p.Bad++
+	}
+	p.isBad[origin] = true
 }
 
 // listBadRows brings BadRows up to date.
