@@ -25,19 +25,20 @@ const maxTried = 1000
 func (d *Deployer) tryChanges(ctx context.Context, p *Plan, purpose Purpose) error {
 	var err error
 	if len(p.mapped()) > 0 {
-		p.effect, err = d.tryBoth(ctx, p)
+		err = d.tryBoth(ctx, p, purpose)
 	}
 	if p.effect == nil {
 		if err != nil {
 			p.effectNote = fmt.Sprintf("the effect on access omits the mapping's records, because their dry run has failed: %v", err)
 		}
-		p.effect, err = d.try(ctx, dryRun{changes: p.policy.Changes(), isPartial: len(p.mapped()) > 0, asMapping: p.writerOfPolicy()})
+		changes := p.policy.Changes()
+		err = d.findEffect(ctx, p, dryRun{changes: changes, sources: make([]*planner.Difference, len(changes)), asMapping: p.writerOfPolicy()})
 	}
 	if p.effect != nil && (len(p.revivedRoles) > 0 || p.mayChangeMappedRoles() || p.revivedByPeers() != "") {
 		api.MarkUntried(p.effect, false)
 	}
 	if err == nil && p.narrowing != nil {
-		_, err = d.try(ctx, dryRun{changes: p.narrowing.Changes(), asMapping: p.writerOfPolicy(), isOnlyValidation: true})
+		err = d.validateNarrowing(ctx, p)
 		if err != nil && !isInconclusive(err, purpose) {
 			return fmt.Errorf("the old and the new policy cannot both hold while the mapping changes, so deploy one of the files at a time: %w", err)
 		}
@@ -49,6 +50,14 @@ func (d *Deployer) tryChanges(ctx context.Context, p *Plan, purpose Purpose) err
 	return err
 }
 
+func (d *Deployer) validateNarrowing(ctx context.Context, p *Plan) error {
+	if len(p.narrowing.Changes()) == 0 {
+		return nil
+	}
+	_, err := d.project().Changes().Apply(ctx, d.requestFor(dryRun{changes: p.narrowing.Changes(), asMapping: p.writerOfPolicy()}))
+	return err
+}
+
 // isInconclusive is true of an error that says nothing against the changes. The key of a review may be read-only.
 func isInconclusive(err error, purpose Purpose) bool {
 	return api.IsDenied(err) && purpose == DryRun || reason.Of(err) == "TIMED_OUT" || status.Code(err) == codes.DeadlineExceeded
@@ -57,12 +66,16 @@ func isInconclusive(err error, purpose Purpose) bool {
 // A dryRun has some changes of a plan.
 type dryRun struct {
 	changes []*changesv1.Change
-	// isPartial says that the deployment has others beside them.
-	isPartial bool
+	// sources has the mapped record of each change, or nil for a change of the policy.
+	sources []*planner.Difference
 	// asMapping is set if they can include a mapping's records.
 	asMapping *string
-	// isOnlyValidation means that nobody reads its effect.
-	isOnlyValidation bool
+}
+
+func (r *dryRun) addRecords(differences []*planner.Difference) {
+	changes, sources := planner.Changes(differences, nil)
+	r.changes = append(r.changes, changes...)
+	r.sources = append(r.sources, sources...)
 }
 
 // writerOfPolicy returns the mapping's name if the policy may change records that its relay has yet to give up.
@@ -74,42 +87,86 @@ func (p *Plan) writerOfPolicy() *string {
 	return nil
 }
 
-// try returns the effect of the first changes.
-func (d *Deployer) try(ctx context.Context, run dryRun) (*changesv1.Effect, error) {
-	changes := run.changes
-	if len(changes) == 0 {
-		return &changesv1.Effect{More: run.isPartial}, nil
+// leadingChanges is how many changes of a request precede those of its dry run.
+const leadingChanges = 1
+
+// requestFor has the first changes of a dry run. With mapped records, it has room for a whole sample beside the policy.
+func (d *Deployer) requestFor(run dryRun) *changesv1.ApplyRequest {
+	limit := maxTried
+	if slices.ContainsFunc(run.sources, func(source *planner.Difference) bool { return source != nil }) {
+		limit = 3 * maxTried
 	}
-	changes = slices.Concat([]*changesv1.Change{policy.AsDeployment(d.Files.Deployment)}, changes)
-	n := min(len(changes), 3*maxTried)
-	for !api.InOneCall(changes[:n]) || !policy.FitsOneCall(changes[:n]) {
+	changes := slices.Concat([]*changesv1.Change{policy.AsDeployment(d.Files.Deployment)}, run.changes)
+	n := min(len(changes), leadingChanges+limit)
+	for !policy.FitsOneCall(changes[:n]) {
 		n /= 2
 	}
-	request := &changesv1.ApplyRequest{ProjectName: d.project().Name, Changes: changes[:n], DryRun: true, AsMapping: run.asMapping}
-	if run.isOnlyValidation {
-		_, err := d.project().Changes().Apply(ctx, request)
-		return nil, err
-	}
-	tried, err := d.Connection.DryRun(ctx, d.project().Changes(), request)
-	if tried.GetEffect() != nil && (run.isPartial || n < len(changes)) {
-		api.MarkUntried(tried.Effect, false)
-	}
-	return tried.GetEffect(), err
+	return &changesv1.ApplyRequest{ProjectName: d.project().Name, Changes: changes[:n], DryRun: true, AsMapping: run.asMapping}
 }
 
-// tryBoth puts the policy between the mapping's revocations, which can name what it deletes, and its additions, which can name what it creates.
-func (d *Deployer) tryBoth(ctx context.Context, p *Plan) (*changesv1.Effect, error) {
-	all := slices.DeleteFunc(d.sentByRelay(p), func(difference *planner.Difference) bool { return difference.Kind.IsName() })
-	total := len(all)
-	if total > maxTried {
-		all = sample(all)
+// findEffect sets the plan's effect to that of the first changes of a dry run, and notes how much of the plan those are.
+func (d *Deployer) findEffect(ctx context.Context, p *Plan, run dryRun) error {
+	request := d.requestFor(run)
+	effect := &changesv1.Effect{}
+	if len(run.changes) > 0 {
+		tried, err := d.Connection.DryRun(ctx, d.project().Changes(), request)
+		if err != nil || tried.GetEffect() == nil {
+			return err
+		}
+		effect = tried.Effect
 	}
-	isPartial := len(all) < total
-	var before, after, lifted, deleted []*planner.Difference
-	for _, difference := range all {
+	sent := max(len(request.Changes)-leadingChanges, 0)
+	p.effect = effect
+	p.coverage = coverageOf(run.sources[:sent], d.affectingAccess(p), len(p.policy.Changes()))
+	if p.coverage.isPartial() {
+		api.MarkUntried(p.effect, false)
+	}
+	return nil
+}
+
+// affectingAccess returns the mapped records that a complete dry run would have.
+func (d *Deployer) affectingAccess(p *Plan) []*planner.Difference {
+	return slices.DeleteFunc(d.sentByRelay(p), func(difference *planner.Difference) bool { return difference.Kind.IsName() })
+}
+
+// tryBoth finds the effect of the policy and of the mapping's records. A record that a node rejects does not hide that of the others.
+func (d *Deployer) tryBoth(ctx context.Context, p *Plan, purpose Purpose) error {
+	tried := d.affectingAccess(p)
+	if len(tried) > maxTried {
+		tried = sample(tried)
+	}
+	err := d.tryRecords(ctx, p, tried)
+	if err == nil || api.IsDenied(err) || isInconclusive(err, purpose) {
+		return err
+	}
+	accepted, listErr := d.withoutRejected(ctx, p, tried)
+	if listErr != nil || len(accepted) == len(tried) {
+		return err
+	}
+	return d.tryRecords(ctx, p, accepted)
+}
+
+func (d *Deployer) tryRecords(ctx context.Context, p *Plan, tried []*planner.Difference) error {
+	run := p.dryRunOf(tried)
+	lifting := liftsOf(p.mapping.name(), tried)
+	if len(lifting.changes) == 0 {
+		return d.findEffect(ctx, p, run)
+	}
+	lifting.changes = append(lifting.changes, run.changes...)
+	lifting.sources = append(lifting.sources, run.sources...)
+	if err := d.findEffect(ctx, p, lifting); err == nil {
+		return nil
+	}
+	return d.findEffect(ctx, p, run) // a row may have lifted one meanwhile
+}
+
+// dryRunOf puts the policy between the mapping's revocations, which can name what it deletes, and its additions, which can name what it
+// creates. It lifts no restriction.
+func (p *Plan) dryRunOf(records []*planner.Difference) dryRun {
+	var before, after, deleted []*planner.Difference
+	for _, difference := range records {
 		switch {
-		case difference.Kind.IsRestriction() && !difference.Restricts():
-			lifted = append(lifted, difference)
+		case lifts(difference):
 		case isDefinition(difference.Kind) && difference.Action == planner.Remove: // other records can name it until then
 			deleted = append(deleted, difference)
 		case difference.Restricts() && !difference.Kind.IsRestriction() && !isDefinition(difference.Kind):
@@ -118,25 +175,26 @@ func (d *Deployer) tryBoth(ctx context.Context, p *Plan) (*changesv1.Effect, err
 			after = append(after, difference)
 		}
 	}
-	changes := slices.Concat(changesOf(before), p.policy.Changes(), changesOf(relay.DefinitionsFirst(after)), changesOf(deleted))
-	name := p.mapping.name()
-	effect, err := d.try(ctx, dryRun{changes: slices.Concat(liftsOf(name, lifted), changes), isPartial: isPartial, asMapping: &name})
-	if err == nil || len(lifted) == 0 {
-		return effect, err
-	}
-	return d.try(ctx, dryRun{changes: changes, isPartial: true, asMapping: &name}) // a row may have lifted one meanwhile
+	run := dryRun{asMapping: new(p.mapping.name())}
+	run.addRecords(before)
+	run.changes = append(run.changes, p.policy.Changes()...)
+	run.sources = append(run.sources, make([]*planner.Difference, len(p.policy.Changes()))...)
+	run.addRecords(relay.DefinitionsFirst(after))
+	run.addRecords(deleted)
+	return run
 }
 
-func changesOf(differences []*planner.Difference) []*changesv1.Change {
-	changes, _ := planner.Changes(differences, nil)
-	return changes
-}
+func lifts(d *planner.Difference) bool { return d.Kind.IsRestriction() && !d.Restricts() }
 
 // liftsOf releases the claim on each of the mapping's restrictions before it lifts that, as a relay does.
-func liftsOf(mappingName string, lifted []*planner.Difference) (all []*changesv1.Change) {
-	for _, difference := range lifted {
-		release := delivery.SetCursor(delivery.ClaimName(difference.Record), fencing.CursorName(mappingName), "")
-		all = append(all, release, difference.Change())
+func liftsOf(mappingName string, records []*planner.Difference) dryRun {
+	run := dryRun{asMapping: &mappingName}
+	for _, difference := range records {
+		if lifts(difference) {
+			release := delivery.SetCursor(delivery.ClaimName(difference.Record), fencing.CursorName(mappingName), "")
+			run.changes = append(run.changes, release, difference.Change())
+			run.sources = append(run.sources, difference, difference)
+		}
 	}
-	return all
+	return run
 }

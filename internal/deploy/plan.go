@@ -80,6 +80,8 @@ type Plan struct {
 	// effect is nil if the node cannot tell. effectNote then says why.
 	effect     *changesv1.Effect
 	effectNote string
+	// coverage says how much of the plan the effect is of.
+	coverage coverage
 	// others are the differences that it leaves.
 	others []string
 	// Unrestorable describes the deletions that deploying the previous files would not undo.
@@ -132,7 +134,7 @@ func (p *Plan) MayTakeAccess() bool {
 
 // Plan changes nothing.
 func (d *Deployer) Plan(ctx context.Context, purpose Purpose) (_ *Plan, err error) {
-	p := &Plan{project: d.project().Name}
+	p := &Plan{project: d.project().Name, rejected: relay.Rejections{}}
 	if p.earlier, p.peers, err = d.readRecords(ctx); err != nil {
 		return nil, err
 	}

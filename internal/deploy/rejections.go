@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/remit-io/remit/internal/cli"
@@ -20,6 +21,14 @@ func (d *Deployer) findRejected(ctx context.Context, p *Plan) {
 	if len(p.mapped()) == 0 {
 		return
 	}
+	err := d.validate(ctx, p, d.sentByRelay(p))
+	if err != nil && !api.IsDenied(err) { // the note on the effect says that
+		p.mapping.warnings = append(p.mapping.warnings, relay.UnvalidatedWarning(err))
+	}
+}
+
+// validate adds those of some accepted differences that a relay will skip to the bad rows. It does so even with an error.
+func (d *Deployer) validate(ctx context.Context, p *Plan, some []*planner.Difference) error {
 	// Grants can be most of a policy, and no mapped record depends on one.
 	changes := slices.DeleteFunc(slices.Clone(p.policy.Changes()), func(c *changesv1.Change) bool { return c.GetGrant() != nil })
 	validator := relay.Validator{
@@ -27,14 +36,38 @@ func (d *Deployer) findRejected(ctx context.Context, p *Plan) {
 		Mapping: p.mapping.name(),
 		Policy:  slices.Concat([]*changesv1.Change{policy.AsDeployment(d.Files.Deployment)}, changes),
 	}
-	var err error
-	p.rejected, err = validator.Validate(ctx, d.sentByRelay(p))
-	if err != nil && !api.IsDenied(err) { // the note on the effect says that
-		p.mapping.warnings = append(p.mapping.warnings, relay.UnvalidatedWarning(err))
-	}
+	rejected, err := validator.Validate(ctx, some)
+	maps.Copy(p.rejected, rejected)
 	if p.mapping.preview != nil {
-		p.mapping.preview.NoteRejected(p.rejected)
+		p.mapping.preview.NoteRejected(rejected)
 	}
+	return err
+}
+
+// withoutRejected returns the records of a failed dry run that a node accepts together.
+//
+// Only the validator makes a record a bad row, because it also sends the removals that a sample lacks. Without those, a node can reject what
+// a relay will deliver, such as a link that reverses another. Such a record is just not tried.
+func (d *Deployer) withoutRejected(ctx context.Context, p *Plan, tried []*planner.Difference) ([]*planner.Difference, error) {
+	isRemoval := func(difference *planner.Difference) bool { return difference.Action == planner.Remove }
+	removals := slices.DeleteFunc(d.sentByRelay(p), func(difference *planner.Difference) bool { return !isRemoval(difference) })
+	_ = d.validate(ctx, p, slices.Concat(removals, slices.DeleteFunc(slices.Clone(tried), isRemoval))) // the next call finds what it has missed
+	tried = slices.DeleteFunc(slices.Clone(tried), p.rejected.Has)
+
+	run := p.dryRunOf(tried)
+	request := d.requestFor(run)
+	request.ListRejections = new(true)
+	resp, err := d.project().Changes().Apply(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	skipped := relay.Rejections{}
+	for _, r := range resp.GetRejections() {
+		if i := int(r.GetChange()) - 1 - leadingChanges; i >= 0 {
+			skipped[run.sources[i]] = r.GetMessage()
+		}
+	}
+	return slices.DeleteFunc(tried, skipped.Has), nil
 }
 
 // sentByRelay returns the accepted differences, except for those that the policy's changes have too.

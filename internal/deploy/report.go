@@ -78,7 +78,7 @@ func (p *Plan) Report(details bool) *Report {
 	}
 	if p.effect != nil {
 		r.Effect, _ = protojson.MarshalOptions{UseProtoNames: true}.Marshal(p.effect) // it has come as a valid message
-		r.effectLines = api.EffectLines(p.effect, details)
+		r.effectLines = append(api.EffectLines(p.effect, details), p.coverage.lines()...)
 	}
 	if p.mapping != nil {
 		r.Mapping = list(p.mapping.lines())

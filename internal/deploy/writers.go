@@ -218,3 +218,8 @@ func rank(d *planner.Difference) int {
 		return 0
 	}
 }
+
+func changesOf(differences []*planner.Difference) []*changesv1.Change {
+	changes, _ := planner.Changes(differences, nil)
+	return changes
+}

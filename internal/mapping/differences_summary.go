@@ -6,6 +6,7 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/planner"
 )
 
@@ -32,24 +33,45 @@ func classOf(d *planner.Difference) class {
 	return c
 }
 
-// Lines lists a few differences. Of more, it counts those of each action and kind, so that many removals hide no addition.
+// Lines lists a few differences. Of more, it counts those of each action and kind, so that many removals hide no addition. The example
+// of each is its widest record.
 func (all Differences) Lines(details bool) (lines []string) {
 	if details || len(all) <= maxListed {
 		return cli.Map(all, lineOf)
 	}
 	counts := map[class]int{}
-	var examples Differences
+	widest := map[class]*planner.Difference{}
+	var classes []class
 	for _, d := range all {
 		c := classOf(d)
 		if counts[c] == 0 {
-			examples = append(examples, d)
+			classes = append(classes, c)
+		}
+		if counts[c] == 0 || WidestFirst(d, widest[c]) < 0 {
+			widest[c] = d
 		}
 		counts[c]++
 	}
-	for _, d := range examples {
-		lines = append(lines, summaryOf(d, counts[classOf(d)]))
+	for _, c := range classes {
+		lines = append(lines, summaryOf(widest[c], counts[c]))
 	}
 	return append(lines, "… --details lists every record")
+}
+
+// WidestFirst orders differences by the depth of their resource, and then puts everyone and groups before single principals.
+func WidestFirst(a, b *planner.Difference) int {
+	return cmp.Or(cmp.Compare(api.FixedSegments(a.Resource), api.FixedSegments(b.Resource)), cmp.Compare(holderRank(a), holderRank(b)))
+}
+
+func holderRank(d *planner.Difference) int {
+	switch {
+	case d.Principal == fsm.Everyone:
+		return 0
+	case fsm.IsGroup(d.Principal):
+		return 1
+	default:
+		return 2
+	}
 }
 
 func lineOf(d *planner.Difference) string {

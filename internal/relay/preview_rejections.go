@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/grpc/status"
 
+	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/planner"
@@ -22,12 +23,15 @@ const (
 	// validatedAtOnce leaves room in a call for the definitions that its records name, and for maxRemovals of each kind.
 	validatedAtOnce = 1000
 	maxRemovals     = 2000
+	// validatedTogether is higher, because a node finds a cycle only among the records of one call.
+	validatedTogether = 5000
 )
 
 // A Validator asks a node which records it would reject, so that a plan can skip those as a relay does.
 //
 // Each record is sent once, with all that could make a node accept it: the policy's changes, the roles and groups that it names, and the
-// removals of its kind. So it is never skipped by mistake, which would hide a gain. A cycle whose records are in different calls is missed.
+// removals of its kind. So it is never skipped by mistake, which would hide a gain. Links have calls of their own, and so do
+// memberships. A cycle is missed only if those need several calls, and its records are in different ones.
 type Validator struct {
 	Project *remote.Project
 	// Mapping is the name of the one whose relay sends the records.
@@ -70,7 +74,7 @@ func (v *Validator) Validate(ctx context.Context, all []*planner.Difference) (Re
 	})
 	candidates = DefinitionsFirst(candidates)
 	candidates = candidates[:min(len(candidates), maxValidated)]
-	for some := range slices.Chunk(candidates, validatedAtOnce) {
+	for _, some := range inCalls(candidates) {
 		if err := v.validateSome(ctx, some); err != nil {
 			return v.rejected, err
 		}
@@ -79,6 +83,26 @@ func (v *Validator) Validate(ctx context.Context, all []*planner.Difference) (Re
 		return v.rejected, fmt.Errorf("only %d of %s were validated", len(candidates), cli.Count(total, "record"))
 	}
 	return v.rejected, nil
+}
+
+// inCalls keeps the records that can form a cycle together. Among memberships, only those of groups can, so they come first.
+func inCalls(candidates []*planner.Difference) [][]*planner.Difference {
+	var others, links, ofGroups, ofPrincipals []*planner.Difference
+	for _, d := range candidates {
+		switch {
+		case d.Kind == planner.Link:
+			links = append(links, d)
+		case d.Kind == planner.Membership && fsm.IsGroup(d.Principal):
+			ofGroups = append(ofGroups, d)
+		case d.Kind == planner.Membership:
+			ofPrincipals = append(ofPrincipals, d)
+		default:
+			others = append(others, d)
+		}
+	}
+	calls := slices.Collect(slices.Chunk(others, validatedAtOnce))
+	calls = slices.AppendSeq(calls, slices.Chunk(links, validatedTogether))
+	return slices.AppendSeq(calls, slices.Chunk(slices.Concat(ofGroups, ofPrincipals), validatedTogether))
 }
 
 // dependsOnRemovals is true of the kinds that can form cycles, or exceed a limit together.

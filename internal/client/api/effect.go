@@ -141,13 +141,14 @@ func EffectLines(e *changesv1.Effect, details bool) []string {
 			counted = append(counted, d)
 		}
 	}
-	for _, line := range differenceLines(counted, isCut(e), details) {
+	isPartial := isCut(e) || e.GetMore()
+	for _, line := range differenceLines(counted, isPartial, details) {
 		lines = append(lines, "  "+line)
 	}
 	if len(ofPaths) > 0 {
 		lines = append(lines, "  not counted: for anything that stays at the old path, or is already at the new one")
 	}
-	for _, line := range differenceLines(ofPaths, isCut(e), details) {
+	for _, line := range differenceLines(ofPaths, isPartial, details) {
 		lines = append(lines, "    "+line)
 	}
 	isSummary := !details && (len(counted) > maxListed || len(ofPaths) > maxListed || len(roleChangesOf(e)) > maxListedRoles)

@@ -48,6 +48,21 @@ func TestSummaryNamesEveryPermission(t *testing.T) {
 	}
 }
 
+func TestIncompleteSummaryGivesLowerBounds(t *testing.T) {
+	e := &changesv1.Effect{Gaining: 12, EveryoneGains: true, More: true}
+	for i := range 11 {
+		e.Differences = append(e.Differences, &changesv1.Difference{PrincipalId: fmt.Sprint("user:", i), Permission: "read", ResourceUri: "/ws/1", Gained: true})
+	}
+	e.Differences = append(e.Differences, &changesv1.Difference{Everyone: true, Permission: "read", ResourceUri: "/ws/2", Gained: true})
+	const want = `everyone gains access
+  everyone gains read on /ws/2
+  at least 11 principals gain read on /ws/1 (such as user:0)
+  … --details lists the differences that the preview has found`
+	if got := strings.Join(EffectLines(e, false), "\n"); got != want {
+		t.Error(got)
+	}
+}
+
 func TestIncompleteLossesDoNotRuleOutGains(t *testing.T) {
 	for onlyRemoves, warns := range map[bool]bool{false: true, true: false} {
 		lines := EffectLines(&changesv1.Effect{Losing: 1000, More: true, OnlyRemoves: &onlyRemoves}, false)

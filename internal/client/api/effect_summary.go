@@ -58,7 +58,7 @@ type bundle struct {
 }
 
 // differenceLines lists a few differences, and summarizes more.
-func differenceLines(all []*changesv1.Difference, isCut, details bool) (lines []string) {
+func differenceLines(all []*changesv1.Difference, isPartial, details bool) (lines []string) {
 	if details || len(all) <= maxListed {
 		return cli.Map(all, func(d *changesv1.Difference) string { return differenceWords(d, d.GetPermission()) })
 	}
@@ -68,7 +68,7 @@ func differenceLines(all []*changesv1.Difference, isCut, details bool) (lines []
 	}
 	for _, differences := range byTrend {
 		for _, b := range withRest(bundlesOf(differences)) {
-			lines = append(lines, b.lines(isCut)...)
+			lines = append(lines, b.lines(isPartial)...)
 		}
 	}
 	return lines
@@ -126,23 +126,23 @@ func compareReach(a, b *changesv1.Difference) int {
 		}
 		return 1
 	}
-	return cmp.Compare(fixedSegments(a.GetResourceUri()), fixedSegments(b.GetResourceUri()))
+	return cmp.Compare(FixedSegments(a.GetResourceUri()), FixedSegments(b.GetResourceUri()))
 }
 
-// fixedSegments counts those before the first wildcard.
-func fixedSegments(uri string) int {
+// FixedSegments counts those before the first wildcard. The fewer a resource has, the wider it is.
+func FixedSegments(uri string) int {
 	fixed, _, _ := strings.Cut(strings.TrimSuffix(uri, "/")+"/", "/"+index.Wildcard+"/")
 	return strings.Count(strings.TrimSuffix(fixed, "/"), "/")
 }
 
 func (b *bundle) example() *changesv1.Difference { return slices.MinFunc(b.differences, compareReach) }
 
-func (b *bundle) lines(isCut bool) []string {
+func (b *bundle) lines(isPartial bool) []string {
 	if len(b.differences) <= maxNamed && !b.isRest {
 		return cli.Map(b.differences, func(d *changesv1.Difference) string { return differenceWords(d, b.permissions...) })
 	}
 	atLeast := ""
-	if isCut {
+	if isPartial {
 		atLeast = "at least "
 	}
 	example := b.example()
@@ -198,7 +198,10 @@ func holderWords(principals, groups int) string {
 
 // omissionLine says what the lines of an effect leave out. It is empty if they have every difference.
 func omissionLine(e *changesv1.Effect, isSummary, details bool) string {
-	const advice = "--details lists every difference"
+	advice := "--details lists every difference"
+	if e.GetMore() {
+		advice = "--details lists the differences that the preview has found"
+	}
 	if !isCut(e) && isSummary {
 		return "… " + advice
 	}

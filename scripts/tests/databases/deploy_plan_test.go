@@ -16,6 +16,11 @@ func TestDeployPlans(t *testing.T) {
 	for name, test := range map[string]func(*deployRig){
 		"rejected records":    (*deployRig).testRejectedRecords,
 		"many bad rows":       (*deployRig).testManyBadRows,
+		"distant cycles":      (*deployRig).testDistantCycles,
+		"cycle in the sample": (*deployRig).testCycleInSample,
+		"reversed link":       (*deployRig).testReversedLink,
+		"widest gain":         (*deployRig).testWidestGain,
+		"count of bad rows":   (*deployRig).testCountOfBadRows,
 		"gain among losses":   (*deployRig).testGainAmongLosses,
 		"missing restriction": (*deployRig).testMissingRestriction,
 		"why with a row":      (*deployRig).testWhyWithRow,
@@ -139,6 +144,109 @@ func (s *deployRig) testManyBadRows() {
 	}
 	if got := strings.Count(s.prints("", line+" --details"), "] of shares: grant"); got != 5001 {
 		s.t.Errorf("--details names %d rows", got)
+	}
+}
+
+// Other records would put the halves of each cycle into different calls.
+func (s *deployRig) testDistantCycles() {
+	s.deploy(folderPolicy, baseMapping)
+	s.exec(`
+		INSERT INTO roles VALUES (1, 1);
+		INSERT INTO shares SELECT i, 1, 1, i FROM generate_series(1000, 1899) i;
+		INSERT INTO folders SELECT i, 1, 1 FROM generate_series(101, 301) i;
+		INSERT INTO folders VALUES (100, 1, 999), (999, 1, 100);
+		INSERT INTO teams VALUES (1, 1, 3), (2, 1, NULL), (3, 1, 1);
+		INSERT INTO team_members SELECT i, 1, 2 FROM generate_series(1, 1100) i`)
+	bad := []string{
+		`row ["1"] of teams: membership group:1@/ws/1 in group:3@/ws/1`,
+		`row ["999"] of folders: link /ws/1/folder/999 to /ws/1/folder/100`,
+	}
+	plan := s.prints("principals gain access", "deploy --dry-run --dir "+s.directory(folderPolicy, folderMapping))
+	s.contains(plan, bad...)
+	if got := s.badRowsOf("sync diff --mapping " + s.file(folderMapping)); !slices.Equal(got, bad) {
+		s.t.Errorf("remit sync diff skips %q", got)
+	}
+}
+
+// The links need two calls. The sample has both halves of the cycle, because their resources are the widest.
+func (s *deployRig) testCycleInSample() {
+	s.deploy(standardPolicy, baseMapping)
+	s.exec(`
+		CREATE TABLE links (child text PRIMARY KEY, ws int NOT NULL, parent text NOT NULL);
+		INSERT INTO links SELECT 'm' || i, 1, 'top' FROM generate_series(1, 5000) i;
+		CREATE TABLE areas (child text PRIMARY KEY, ws int NOT NULL, parent text NOT NULL);
+		INSERT INTO areas VALUES ('a', 1, 'z'), ('z', 1, 'a');
+		INSERT INTO shares VALUES (9, 1, 1, '1')`)
+	mapping := baseMapping + `
+  links: [link: {from: "./folder/{child}", to: "./folder/{parent}"}]
+  areas: [link: {from: "./{child}", to: "./{parent}"}]
+  shares: [grant: {to: "user:{id}", role: viewer, on: "./doc/{folder}"}]
+`
+	plan := s.prints("user:9 gains read on /ws/1/doc/1", "deploy --dry-run --dir "+s.directory(standardPolicy, mapping))
+	s.contains(plan, `row ["z"] of areas: link /ws/1/z to /ws/1/a`, "of 5002 mapped records\n")
+}
+
+// The sample has a link, but not the removal without which it forms a cycle. Its row is not bad.
+func (s *deployRig) testReversedLink() {
+	s.exec(`
+		INSERT INTO folders SELECT i, 1, 1 FROM generate_series(1000, 2199) i;
+		INSERT INTO folders VALUES (9, 1, 8);
+		CREATE TABLE moved (id int PRIMARY KEY, ws int NOT NULL, parent int);
+		INSERT INTO moved VALUES (8, 1, 9);
+		INSERT INTO shares VALUES (9, 1, 1, '1')`)
+	const link = `: [link: {from: "./folder/{id}", to: "./folder/{parent}"}]` + "\n"
+	s.deploy(standardPolicy, baseMapping+"  folders"+link)
+	mapping := baseMapping + "  moved" + link + `  shares: [grant: {to: "user:{id}", role: viewer, on: "./doc/{folder}"}]`
+	plan := s.prints("user:9 gains read on /ws/1/doc/1", "deploy --dry-run --dir "+s.directory(standardPolicy, mapping))
+	s.contains(plan, "+ link /ws/1/folder/8 to /ws/1/folder/9\n")
+	if strings.Contains(plan, "bad rows") {
+		s.t.Errorf("it has a bad row: %s", plan)
+	}
+}
+
+func (s *deployRig) testWidestGain() {
+	s.deploy(standardPolicy, baseMapping)
+	s.exec(`
+		INSERT INTO shares SELECT i, 1, 1, i FROM generate_series(1000, 2499) i;
+		CREATE TABLE admins (name text PRIMARY KEY, ws int NOT NULL);
+		INSERT INTO admins VALUES ('zed', 1);
+		INSERT INTO folders VALUES (7, 1)`)
+	mapping := baseMapping + `
+  shares: [grant: {to: "user:{id}", role: editor, on: "./doc/{folder}"}]
+  admins: [grant: {to: "user:{name}", role: editor, on: .}]
+`
+	const record = "+ 1501 grants of role editor, such as user:zed on /ws/1\n"
+	const gain = "at least 1000 principals gain read, write on at least 1000 resources (such as user:zed on /ws/1)\n"
+	plan := s.prints(record, "deploy --dry-run --dir "+s.directory(standardPolicy, mapping))
+	s.contains(plan, gain, "the dry run has tried only 1000 of 1501 mapped records\n")
+	if strings.Contains(plan, "every difference") {
+		s.t.Errorf("it claims to be complete: %s", plan)
+	}
+	s.fails(record, "sync diff --mapping "+s.file(mapping))
+
+	mapping += `  folders: [grant: {everyone: true, role: viewer, on: "./folder/{id}/public"}]`
+	plan = s.prints("everyone gains read on /ws/1/folder/7/public", "deploy --dry-run --dir "+s.directory(standardPolicy, mapping))
+	s.contains(plan, "at least 999 principals gain write", "the dry run has tried only 1000 of 1502 mapped records\n")
+}
+
+// The first row has two records with an unknown role, and the second has one more that only a node rejects.
+func (s *deployRig) testCountOfBadRows() {
+	s.deploy(folderPolicy, baseMapping)
+	s.exec(`INSERT INTO shares VALUES (1, 1, 1, '1'), (2, 1, 1, 'abc')`)
+	mapping := baseMapping + `
+  shares:
+    - grant: {to: "user:{id}", role: "a{role}", on: ./root}
+    - grant: {to: "user:{id}", role: "b{role}", on: ./root}
+    - grant: {to: "user:{id}", role: viewer, on: "./folder/{folder}"}
+`
+	out, _ := s.command(s.t.Context(), "sync diff -o json --mapping "+s.file(mapping)).Output() // it fails, because there are differences
+	var preview struct {
+		Bad     int
+		BadRows []any `json:"bad_rows"`
+	}
+	must(s.t, json.Unmarshal(out, &preview))
+	if preview.Bad != 2 || len(preview.BadRows) != 5 {
+		s.t.Errorf("want 2 bad rows with 5 faults: %s", out)
 	}
 }
 
