@@ -199,10 +199,14 @@ test('an owner adds a provider, tries a token, lets it push, and deletes it', as
   await page.keyboard.press('Escape');
   await page.getByRole('button', { name: 'Discard' }).click();
 
+  // Back goes to another view, and the secret stays.
+  await open(page, 'roles');
+  await open(page, 'providers');
   await button(page, 'New SCIM key').click();
   await button(page, 'Create').click();
   const key = (await dialog.locator('.secret').textContent())!;
   await page.goBack();
+  await expect(page).toHaveTitle(/^Roles/);
   await button(page, 'Done').click();
   const scim = (method: string, path: string, body: object) => node.call(method, `/scim/v2${path}`, body, key);
   const schemas = (kind: string) => [`urn:ietf:params:scim:schemas:core:2.0:${kind}`];
