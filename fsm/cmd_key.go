@@ -40,6 +40,16 @@ func (s *State) Key(hash [32]byte) (*Key, *Organisation, bool) {
 	return k, o, ok && project.HasProjectOf(o, k) && !project.ViewOf(base.Must(o.Project(k.Project))).IsStoppedKey(k)
 }
 
+// KeyOf returns the key of an organisation that a principal names, even if it is stopped or invalidated.
+func (s *State) KeyOf(o *Organisation, principal string) (*Key, bool) {
+	id, ok := project.KeyOfPrincipal(principal)
+	if !ok {
+		return nil, false
+	}
+	k, ok := s.keys.ids.Get(base.MapKey(id))
+	return k, ok && k.Organisation == o.ID && project.HasProjectOf(o, k)
+}
+
 // IsStoppedKey reports whether the key whose secret has this SHA-256 only cannot call since it is stopped, or who it is bound to.
 func (s *State) IsStoppedKey(hash [32]byte) bool {
 	k, ok := s.keys.hashes.Get(string(hash[:]))

@@ -2,6 +2,7 @@ package access
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -23,7 +24,8 @@ func newPrincipalRemainingCommand(c *api.Connection) *cobra.Command {
 records and identity provider groups. The first line says whether any access remains. It says that
 none does only if you are allowed to see everything. Grants to everyone are noted, but do not count.
 
---on limits the report to one resource of the project, such as a tenant.
+--on limits the report to one resource of the project, such as a tenant. To report on an API key,
+name it as key:ID or key:NAME.
 
 The read includes every acknowledged write. Scripts can test the field verdict of -o json.`,
 		Example: `  remit principal remaining anna
@@ -32,7 +34,11 @@ The read includes every acknowledged write. Scripts can test the field verdict o
 		Args: cli.ExactArgs("PRINCIPAL"),
 		RunE: c.RunOrganisation(api.OfProject(c, func(cmd *cobra.Command, client organisationv1.OrganisationServiceClient, args []string) error {
 			c.TenantFlag = "--on"
-			request := remainingRequest(c, args[0], string(on))
+			principal, err := resolveKey(c, cmd, args[0])
+			if err != nil {
+				return err
+			}
+			request := remainingRequest(c, principal, string(on))
 			report, err := client.GetRemainingAccess(cmd.Context(), request)
 			if err != nil {
 				return err
@@ -49,6 +55,22 @@ The read includes every acknowledged write. Scripts can test the field verdict o
 	}
 	cmd.Flags().Var(&on, "on", "report only the access on this resource and those below it")
 	return cmd
+}
+
+// resolveKey returns the principal of the key that key:ID or key:NAME means. Other principals stay as they are.
+func resolveKey(c *api.Connection, cmd *cobra.Command, principal string) (string, error) {
+	name, isKey := strings.CutPrefix(principal, "key:")
+	if !isKey {
+		return principal, nil
+	}
+	if id, isID := fsm.ParseID(strings.ToLower(name)); isID { // the node finds it in any project
+		return fsm.KeyPrincipal(id), nil
+	}
+	key, err := c.FindKey(cmd, name)
+	if key == nil {
+		return principal, err
+	}
+	return "key:" + key.Id, nil
 }
 
 func remainingRequest(c *api.Connection, principal, uri string) *organisationv1.GetRemainingAccessRequest {

@@ -239,3 +239,61 @@ func TestVerdictAgreesWithChecksAndAdminCalls(t *testing.T) {
 		t.Errorf("only these verdicts came up: %v", seen)
 	}
 }
+
+func TestRemainingAccessOfKeys(t *testing.T) {
+	t.Parallel()
+	node := clitest.StartTenants(t).Node
+	remaining := func(args string, want ...string) string {
+		t.Helper()
+		return clitest.Says(t, cli.ExitOK, strings.Fields("principal remaining "+args), want...)
+	}
+	const remains, mayRemain = "some access remains", "some access may remain"
+	checker, _ := clitest.CreateKey(t, "key create checker")
+	owner, ownerSecret := clitest.CreateKey(t, "key create boss --admin-role owner")
+	operator, _ := clitest.CreateKey(t, "key create ops --operator --project remit")
+	backup, _ := clitest.CreateKey(t, "key create nightly --backup --project remit")
+	clitest.Stage(t, "login configure corp --cli-client-id app --issuer "+signintest.New(t).URL, "login scim corp", "project create other")
+	elsewhere, _ := clitest.CreateKey(t, "key create elsewhere --project other")
+
+	remaining("key:root", remains, "API key root of project remit is valid")
+	remaining("key:boss", remains, "API key boss of project production is valid (capabilities: owner)")
+	remaining("key:"+strings.ToUpper(checker), remains, "checks only")
+	remaining("key:checker --on /ws/1", remains)
+	remaining("key:"+operator, remains, "cluster operations")
+	remaining("key:"+backup+" --on /ws/1", remains, "snapshots only")
+	remaining("key:"+elsewhere, remains)
+	remaining("key:"+elsewhere+" --on /ws/1", "no access remains")
+	clitest.Mentions(t, cli.ExitUsage, "no valid key named nobody", "principal remaining key:nobody")
+
+	client := organisationv1.NewOrganisationServiceClient(node.Conn)
+	keys, err := client.ListAPIKeys(node.Ctx, &organisationv1.ListAPIKeysRequest{ProjectName: "remit", Search: new("corp")})
+	if err != nil || len(keys.ApiKeys) != 1 {
+		t.Fatal(keys, err)
+	}
+	remaining("key:"+keys.ApiKeys[0].Id, remains, "SCIM provisioning only")
+
+	const missing = "00000000-0000-4000-8000-00000000000a"
+	for _, principal := range []string{"key:root", "key:" + strings.ToUpper(owner), "key:" + missing, "key:"} {
+		report, err := client.GetRemainingAccess(node.Ctx, &organisationv1.GetRemainingAccessRequest{ProjectName: "production", PrincipalId: principal})
+		if report.GetVerdict() != organisationv1.AccessVerdict_ACCESS_VERDICT_UNKNOWN {
+			t.Errorf("%s: %v, %v", principal, report, err)
+		}
+	}
+
+	// A key that the caller cannot list looks like one that does not exist.
+	for _, c := range []struct{ hidden, caller string }{
+		{operator, "--key=" + ownerSecret},
+		{elsewhere, "--key=" + ownerSecret},
+		{checker, "--on /ws/1 " + clitest.TenantKey(t, "/ws/1")},
+	} {
+		got := remaining("key:"+c.hidden+" "+c.caller, mayRemain)
+		if want := remaining("key:" + missing + " " + c.caller); strings.ReplaceAll(got, c.hidden, missing) != want {
+			t.Errorf("a hidden key reads\n%s\nand a missing one\n%s", got, want)
+		}
+	}
+
+	clitest.Stage(t, "stop key:boss --yes")
+	remaining("key:boss", "a stop or a deactivation blocks it", "is stopped")
+	clitest.Stage(t, "key invalidate "+checker+" --yes")
+	remaining("key:"+checker, "no access remains", "no longer valid")
+}

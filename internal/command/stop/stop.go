@@ -220,34 +220,27 @@ func suspectOf(c *api.Connection, cmd *cobra.Command, text string) (s suspect, e
 	if text == "everyone" || text == "*" {
 		return s, cli.Usagef("everyone cannot be stopped in the whole project: use --everyone with --on, or remit revoke --everyone to revoke public grants")
 	}
-	name, isKey := strings.CutPrefix(text, "key:")
 	s.principal = text
-	client := organisationv1.NewOrganisationServiceClient(c.Node())
-	for _, project := range []string{c.Project, api.AdminProject} {
-		all, err := api.Collect(cmd.Context(), api.All(), client.ListAPIKeys, &organisationv1.ListAPIKeysRequest{ProjectName: project})
-		if api.IsDenied(err) {
+	if name, isKey := strings.CutPrefix(text, "key:"); isKey {
+		key, err := c.FindKey(cmd, name)
+		if key == nil {
 			s.isUnknown = true
-		} else if err != nil {
 			return s, err
 		}
-		for _, key := range all.ApiKeys {
-			if isKey && (key.Id == name || key.Name == name && !key.Invalidated) || !isKey && key.ActorId == text {
-				s.keys = append(s.keys, key)
-			}
-		}
-		if !isKey || len(s.keys) > 0 {
-			c.Project = project
-			break
-		}
+		c.Project = key.ProjectName
+		return suspect{principal: "key:" + key.Id, keys: []*organisationv1.APIKey{key}}, nil
 	}
-	switch {
-	case !isKey:
-	case len(s.keys) == 1:
-		s.principal = "key:" + s.keys[0].Id
-	case len(s.keys) > 1:
-		return s, cli.Usagef("%d valid keys are named %s: specify one by ID, as key:ID", len(s.keys), cli.Name(name))
-	case !s.isUnknown:
-		return s, cli.Usagef("no valid key named %s exists in project %s or in the organisation: remit key list shows the keys", cli.Name(name), cli.Name(c.Project))
+	client := organisationv1.NewOrganisationServiceClient(c.Node())
+	all, err := api.Collect(cmd.Context(), api.All(), client.ListAPIKeys, &organisationv1.ListAPIKeysRequest{ProjectName: c.Project})
+	if api.IsDenied(err) {
+		s.isUnknown = true
+	} else if err != nil {
+		return s, err
+	}
+	for _, key := range all.ApiKeys {
+		if key.ActorId == text {
+			s.keys = append(s.keys, key)
+		}
 	}
 	return s, nil
 }

@@ -30,7 +30,7 @@ type survey struct {
 // examine adds the findings of a project.
 func (r *report) examine(p *fsm.Project) {
 	s := &survey{report: r, view: r.call.View(p.WithBudget(r.Work.Budget)), verdict: remains}
-	if p.IsStopped(r.Principal) {
+	if p.IsStopped(r.Principal) || p.IsBuiltIn() && r.isStoppedKey {
 		s.verdict = blocked
 	}
 	var ofEveryone *fsm.Source

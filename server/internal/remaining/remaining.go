@@ -36,6 +36,8 @@ type Request struct {
 	Principal string
 	// URI is canonical. Unless it is empty, only the access on and below it in Project counts.
 	URI string
+	// Capabilities says what a key can do, as far as the caller may see that.
+	Capabilities func(*rpc.Work, *fsm.Key) *organisationv1.KeyCapabilities
 }
 
 // A report collects the findings.
@@ -45,6 +47,8 @@ type report struct {
 	provider *fsm.Provider // of the principal, if that is a provider's user
 	findings []*finding
 	examined []string // the names of the projects
+	// isStoppedKey says that the principal is a key that cannot use its admin grants. Its stop is in the key's own project.
+	isStoppedKey bool
 }
 
 // Report examines the principal's access. The caller must have been authorized for the project of the request, and must check the budget
@@ -56,6 +60,9 @@ func Report(request Request) *organisationv1.GetRemainingAccessResponse {
 		r.provider, _ = r.call.State.FindProvider(organisation.ID, r.Principal)
 	}
 	r.noteSpelling()
+	if fsm.IsKeyPrincipal(r.Principal) {
+		r.examineKey()
+	}
 	if !r.Project.IsBuiltIn() {
 		r.examine(r.Project)
 	}

@@ -17,7 +17,7 @@ func (s *Service) GetRemainingAccess(ctx context.Context, req *organisationv1.Ge
 	if err := fsm.ValidatePrincipal(req.PrincipalId, v.State.Level); err != nil {
 		return nil, err
 	}
-	request := remaining.Request{Work: w, Project: v.Project, Principal: req.PrincipalId}
+	request := remaining.Request{Work: w, Project: v.Project, Principal: req.PrincipalId, Capabilities: capabilitiesOf}
 	if req.ResourceUri != "" {
 		if v.Project.IsBuiltIn() {
 			return nil, problem.FieldsExclusive.With("resource_uri", "the project "+fsm.BuiltInProject)
