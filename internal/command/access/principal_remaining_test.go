@@ -297,3 +297,24 @@ func TestRemainingAccessOfKeys(t *testing.T) {
 	clitest.Stage(t, "key invalidate "+checker+" --yes")
 	remaining("key:"+checker, "no access remains", "no longer valid")
 }
+
+// An admin of a linked parent can grant access there, which the subtree inherits.
+func TestRemainingAdminAccessThroughLink(t *testing.T) {
+	t.Parallel()
+	corp := clitest.StartWithRestrictions(t)
+	corp.Push(identityv1.EntryKind_GROUP, &identityv1.Entry{Name: "admins"}, corp.Push(identityv1.EntryKind_USER, &identityv1.Entry{Name: "gil"}))
+	const editorOn = " --role editor --on /project/production/resource"
+	clitest.Stage(t, "key create two --scope /ws/2", "admin grant corp/dora"+editorOn+"/ws/2", "admin grant group:corp/admins"+editorOn+"/ws/2",
+		"admin grant corp/far"+editorOn+"/ws/3", "admin grant corp/beside"+editorOn+"/ws/2/other", "admin grant corp/below"+editorOn+"/ws/2/f/below")
+	want := func(text string, principals ...string) {
+		t.Helper()
+		for _, principal := range principals {
+			clitest.Mentions(t, cli.ExitOK, text, "principal remaining --on /ws/1 "+principal)
+		}
+	}
+	want("no access remains", "key:two", "corp/dora", "corp/gil")
+	clitest.Stage(t, "resource link /ws/1/d --to /ws/2/f", "resource link /ws/2/f --to /ws/3/g")
+	want("some access remains", "key:two", "corp/dora", "corp/gil", "corp/far")
+	want("which may reach /ws/1 through a link", "corp/dora")
+	want("no access remains", "corp/beside", "corp/below")
+}

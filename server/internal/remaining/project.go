@@ -25,6 +25,8 @@ type survey struct {
 	isCountPartial      bool
 	listed              []*finding
 	hasMore             bool // whether listed is incomplete
+	// sources are those of the access to the request's subtree. They are found for the first admin grant that needs them.
+	sources *fsm.AccessSources
 }
 
 // examine adds the findings of a project.
@@ -109,24 +111,44 @@ func (s *survey) addAdminGrant(g fsm.Grant) {
 	if !s.concernsResource(g) {
 		return
 	}
-	s.list(&finding{
-		Kind: organisationv1.FindingKind_FINDING_KIND_ADMIN, Removable: s.URI == "", ResourceUri: g.URI,
-		Message: fmt.Sprintf("%s has %s", name(s.Principal), s.describe(fsm.Source{Grant: g})),
-	})
+	message := fmt.Sprintf("%s has %s", name(s.Principal), s.describe(fsm.Source{Grant: g}))
+	if s.URI != "" && !s.concernsByPath(g) {
+		message += ", which may reach " + name(s.URI) + " through a link"
+	}
+	s.list(&finding{Kind: organisationv1.FindingKind_FINDING_KIND_ADMIN, Removable: s.URI == "", ResourceUri: g.URI, Message: message})
 }
 
-// concernsResource reports whether an admin grant may let its holder get access to the resource of the request. Those on other tenants do
-// not, and neither do those that only say which permissions and roles can be granted there.
+// concernsResource reports whether an admin grant may let its holder get access to the resource of the request.
 func (s *survey) concernsResource(g fsm.Grant) bool {
-	if s.URI == "" || !s.view.Project.IsBuiltIn() {
-		return true
-	}
-	if _, overlaps := index.Meet(g.URI, adminauth.OnResource(s.view.Organisation, s.Project.Name, s.URI)); overlaps {
+	return s.URI == "" || !s.view.Project.IsBuiltIn() || s.concernsByPath(g) || s.concernsByLink(g)
+}
+
+// concernsByPath is false for admin grants on other tenants, and for those that only say which permissions and roles can be granted.
+func (s *survey) concernsByPath(g fsm.Grant) bool {
+	if _, overlaps := index.Meet(g.URI, s.adminURI(s.URI)); overlaps {
 		return true
 	}
 	return !slices.ContainsFunc([]string{"project", "permission", "role"}, func(kind string) bool {
 		return index.Covers(fsm.ManagementURI(s.view.Organisation, kind), g.URI)
 	})
+}
+
+// concernsByLink reports whether an admin grant covers a resource outside the subtree from which something in the subtree inherits. If
+// there are too many of those, any admin grant on the project's resources counts.
+func (s *survey) concernsByLink(g fsm.Grant) bool {
+	if s.sources == nil {
+		s.sources = fsm.AccessSourcesOf(s.Project.WithBudget(s.Work.Budget), s.URI, true, nil)
+	}
+	if _, overlaps := index.Meet(g.URI, s.adminURI(s.sources.Subtree)); overlaps {
+		return true
+	}
+	s.Work.Spend(len(s.sources.Resources))
+	return slices.ContainsFunc(s.sources.Resources, func(uri string) bool { return index.Covers(g.URI, s.adminURI(uri)) })
+}
+
+// adminURI returns what admin grants call a resource of the request's project.
+func (s *survey) adminURI(uri string) string {
+	return adminauth.OnResource(s.view.Organisation, s.Project.Name, uri)
 }
 
 // addOwnGrant lists the parts of a grant that a mapping owns, and counts it if it has others.
