@@ -12,9 +12,11 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/testing/clitest"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	identityv1 "github.com/remit-io/remit/proto/identity/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -250,8 +252,8 @@ func TestRemainingAccessOfKeys(t *testing.T) {
 	const remains, mayRemain = "some access remains", "some access may remain"
 	checker, _ := clitest.CreateKey(t, "key create checker")
 	owner, ownerSecret := clitest.CreateKey(t, "key create boss --admin-role owner")
-	operator, _ := clitest.CreateKey(t, "key create ops --operator --project remit")
-	backup, _ := clitest.CreateKey(t, "key create nightly --backup --project remit")
+	operator, _ := clitest.CreateKey(t, "admin key create ops --cluster")
+	backup, _ := clitest.CreateKey(t, "admin key create nightly --backup")
 	clitest.Stage(t, "login configure corp --cli-client-id app --issuer "+signintest.New(t).URL, "login scim corp", "project create other")
 	elsewhere, _ := clitest.CreateKey(t, "key create elsewhere --project other")
 
@@ -263,7 +265,7 @@ func TestRemainingAccessOfKeys(t *testing.T) {
 	remaining("key:"+backup+" --on /ws/1", remains, "snapshots only")
 	remaining("key:"+elsewhere, remains)
 	remaining("key:"+elsewhere+" --on /ws/1", "no access remains")
-	clitest.Mentions(t, cli.ExitUsage, "no valid key named nobody", "principal remaining key:nobody")
+	clitest.Mentions(t, cli.ExitError, "no valid key named nobody", "principal remaining key:nobody")
 
 	client := organisationv1.NewOrganisationServiceClient(node.Conn)
 	keys, err := client.ListAPIKeys(node.Ctx, &organisationv1.ListAPIKeysRequest{ProjectName: "remit", Search: new("corp")})
@@ -317,4 +319,35 @@ func TestRemainingAdminAccessThroughLink(t *testing.T) {
 	want("some access remains", "key:two", "corp/dora", "corp/gil", "corp/far")
 	want("which may reach /ws/1 through a link", "corp/dora")
 	want("no access remains", "corp/beside", "corp/below")
+}
+
+// A scan ends early only once it has found access.
+func TestRemainingAccessAmongManyGrants(t *testing.T) {
+	t.Parallel()
+	p := clitest.StartTenants(t)
+	clitest.Stage(t, "group create staff", "group add staff gil", "group add eng@/ws/1 sam", "resource link /ws/1/linked --to /shared",
+		"grant lin --role viewer --on /shared")
+	for _, holder := range []string{"group:staff", "group:eng@/ws/1", "owen", fsm.Everyone} {
+		var changes []*changesv1.Change
+		for i := range 10_100 {
+			change := clitest.GrantRole(holder, "viewer", fmt.Sprint("/ws/1/doc/", i))
+			if holder == fsm.Everyone {
+				change.GetGrant().UserId = ""
+				change.GetGrant().Everyone = true
+			}
+			changes = append(changes, change)
+		}
+		for batch := range slices.Chunk(changes, 1000) {
+			p.Apply(batch...)
+		}
+	}
+	for principal, want := range map[string][]string{
+		"gil":    {"some access remains", "gil has more access than is listed"},
+		"sam":    {"some access remains", "sam has 1 membership", "sam may have more access than is listed"},
+		"owen":   {"some access remains", "owen has at least 10000 grants"},
+		"lin":    {"some access remains", "via /ws/1/linked -> /shared"}, // which comes after all grants to everyone
+		"nobody": {"no access remains for nobody on /ws/1, except what is granted to everyone"},
+	} {
+		clitest.Says(t, cli.ExitOK, []string{"principal", "remaining", principal, "--on", "/ws/1"}, want...)
+	}
 }

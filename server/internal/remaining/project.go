@@ -23,6 +23,8 @@ type survey struct {
 	// grants and memberships count those that a removal takes.
 	grants, memberships int
 	isCountPartial      bool
+	scanned             int  // how many grants were examined
+	isCut               bool // whether the scan has ended at maxCounted
 	listed              []*finding
 	hasMore             bool // whether listed is incomplete
 	// sources are those of the access to the request's subtree. They are found for the first admin grant that needs them.
@@ -48,10 +50,7 @@ func (r *report) examine(p *fsm.Project) {
 	r.examined = append(r.examined, p.Name)
 	s.noteOwn()
 	r.findings = append(r.findings, s.listed...)
-	if s.hasMore {
-		more := s.note(organisationv1.FindingKind_FINDING_KIND_MORE, s.verdict, "%s has more access%s than is listed", name(r.Principal), s.where())
-		more.Remedy = "remit where lists all of a principal's access"
-	}
+	s.noteMore()
 	s.noteTokenGroups()
 	if ofEveryone != nil && !r.notesEveryone() { // one example is enough
 		s.note(organisationv1.FindingKind_FINDING_KIND_EVERYONE, none, "%s keeps what is granted to everyone%s, such as %s",
@@ -61,6 +60,29 @@ func (r *report) examine(p *fsm.Project) {
 		s.noteDisplayName()
 		s.noteKeys()
 	}
+}
+
+// noteMore says that the findings are incomplete, if they are.
+func (s *survey) noteMore() {
+	var verb string
+	switch {
+	case s.hasMore:
+		verb = "has"
+	case s.isCut:
+		verb = "may have"
+	default:
+		return
+	}
+	more := s.note(organisationv1.FindingKind_FINDING_KIND_MORE, s.verdict, "%s %s more access%s than is listed", name(s.Principal), verb, s.where())
+	more.Remedy = "remit where lists all of a principal's access"
+}
+
+// countScanned cuts a long scan before its next grant, but only once access was found: the rest cannot change the verdict then.
+func (s *survey) countScanned(isOwn bool) {
+	s.scanned++
+	hasAccess := s.grants > 0 || s.memberships > 0 || len(s.listed) > 0
+	s.isCut = hasAccess && s.scanned > maxCounted
+	s.isCountPartial = s.isCut && isOwn
 }
 
 // note adds a finding about the whole project.
@@ -96,12 +118,16 @@ func (s *survey) where() string {
 // readGrants examines all of the principal's own grants.
 func (s *survey) readGrants() {
 	for g := range s.view.Project.Grants(s.Principal, "") {
+		s.countScanned(true)
+		if s.isCut {
+			return
+		}
 		if s.view.Project.IsBuiltIn() {
 			s.addAdminGrant(g)
 		} else {
 			s.addOwnGrant(g)
 		}
-		if s.isCountPartial || s.hasMore && s.view.Project.IsBuiltIn() {
+		if s.hasMore && s.view.Project.IsBuiltIn() {
 			return
 		}
 	}
@@ -161,6 +187,9 @@ func (s *survey) addOwnGrant(g fsm.Grant) {
 			isRemovable = true
 			continue
 		}
+		if s.hasMore {
+			continue
+		}
 		f := s.mappedFinding(mapping, record, "still has "+s.describe(fsm.Source{Grant: part}))
 		f.ResourceUri = g.URI
 		s.list(f)
@@ -168,7 +197,6 @@ func (s *survey) addOwnGrant(g fsm.Grant) {
 	if isRemovable {
 		s.grants++
 	}
-	s.isCountPartial = s.grants >= maxCounted
 }
 
 // partsOf splits a grant into one for each role and permission.
@@ -287,6 +315,12 @@ func (s *survey) readSubtree() (ofEveryone *fsm.Source) {
 	p := s.view.Project
 	redaction := s.call.Redaction(p)
 	for grantee, by := range storedgrants.Candidates(p, s.Principal, s.URI, fsm.Grantee{}) {
+		// The principal's own grants come first, and are counted. The others could only be listed.
+		isOwn := grantee.Grant.Principal == s.Principal && grantee.InheritedOn == ""
+		s.countScanned(isOwn)
+		if s.isCut || s.hasMore && !isOwn {
+			break
+		}
 		uri, applies := storedgrants.Locate(p, s.URI, grantee, by)
 		switch {
 		case !applies:
@@ -302,11 +336,8 @@ func (s *survey) readSubtree() (ofEveryone *fsm.Source) {
 			})
 		case len(by.Groups) == 0 && index.Covers(s.URI, by.URI):
 			s.addOwnGrant(by.Grant)
-		default:
+		case !s.hasMore:
 			s.list(s.inheritedFinding(*by))
-		}
-		if s.isCountPartial || s.hasMore && grantee.InheritedOn != "" { // links come last, and can be many
-			break
 		}
 	}
 	return ofEveryone

@@ -25,7 +25,7 @@ const (
 const (
 	// maxListed is how many grants, groups or keys of one project get a finding each.
 	maxListed = 10
-	// maxCounted is how many grants of one holder are examined. By then, the verdict is known.
+	// maxCounted is how many grants a scan examines once the verdict is known. Until then, only the budget limits it, which fails the call.
 	maxCounted = 10_000
 )
 
