@@ -22,17 +22,25 @@ type Require struct {
 	Unchanged *Since `msgpack:"unchanged,omitempty"`
 	// Access narrows Unchanged to who has access from these sources, whatever the transaction changes. From level 34 on.
 	Access *AccessSources `msgpack:"access,omitempty"`
+	// EditsIgnoreGrants narrows Unchanged to what State.Unchanged tests: grants of a role or permission do not conflict with an edit of it.
+	// An undo and a reviewed effect depend on who has it, and leave this unset. From level 34 on.
+	EditsIgnoreGrants bool `msgpack:"edits_ignore_grants,omitempty"`
 }
 
 func (c *Require) apply(b *batch) Result {
 	if err := b.requireLevel(base.LevelOfOperations); err != nil {
 		return failed(err)
 	}
+	if c.EditsIgnoreGrants {
+		if err := b.requireLevel(base.LevelOfConditionalWrites); err != nil {
+			return failed(err)
+		}
+	}
 	if c.Unchanged != nil && c.Access != nil {
 		return Result{Err: b.requireAccessUnchanged(*c.Unchanged, c.Scope, c.Access)}
 	}
 	if c.Unchanged != nil {
-		b.unchanged = append(b.unchanged, *c.Unchanged)
+		b.unchanged = append(b.unchanged, lateCheck{since: *c.Unchanged, editsIgnoreGrants: c.EditsIgnoreGrants})
 		return Result{}
 	}
 	return Result{Err: b.meets(c)}
@@ -136,14 +144,24 @@ const (
 // lateSteps is what apply may take to look at what came into the log while a transaction was validated.
 const lateSteps = 1_000_000
 
+// A lateCheck is a Require.Unchanged that waits until all changes of the command are known.
+type lateCheck struct {
+	since             Since
+	editsIgnoreGrants bool
+}
+
 // requireUnchanged fails if something that matters to the changes so far was changed since then, or if that takes too long to find out.
 // The changes were validated against that state, so this error is not remembered: they can be validated again.
 func (b *batch) requireUnchanged() *Error {
 	if len(b.changes) == 0 {
 		return nil
 	}
-	for _, since := range b.unchanged {
-		if err := b.state.unchanged(since, b.changes[0].Organisation, journal.FootprintOf(b.changes), nil, lateBudget(since)); err != nil {
+	for _, check := range b.unchanged {
+		footprintOf := journal.FootprintOf
+		if check.editsIgnoreGrants {
+			footprintOf = journal.EditFootprintOf
+		}
+		if err := b.state.unchanged(check.since, b.changes[0].Organisation, footprintOf(b.changes), nil, lateBudget(check.since)); err != nil {
 			return base.ChangedMeanwhile.With()
 		}
 	}
@@ -156,8 +174,8 @@ func lateBudget(since Since) *Budget {
 	return NewBudget(lateSteps, tooMuch)
 }
 
-// RequireConditionalWrites fails unless the cluster's level has Envelope.Unchanged, Require.Access, IncludedRoles.ListedAreDirect, and
-// reviews in transactions.
+// RequireConditionalWrites fails unless the cluster's level has Envelope.Unchanged, Require.Access, Require.EditsIgnoreGrants,
+// IncludedRoles.ListedAreDirect, and reviews in transactions.
 func (s *State) RequireConditionalWrites() error {
 	return base.OrNil(base.RequireLevel(s.Level, base.LevelOfConditionalWrites))
 }
@@ -165,7 +183,7 @@ func (s *State) RequireConditionalWrites() error {
 // applyIfUnchanged applies a command that cannot be a part of a transaction, as if a Require came with it.
 func (b *batch) applyIfUnchanged(body Body, since Since) Result {
 	return b.atomically(base.LevelOfConditionalWrites, func(b *batch) (Result, *Error) {
-		b.unchanged = append(b.unchanged, since)
+		b.unchanged = append(b.unchanged, lateCheck{since: since})
 		result := body.apply(b)
 		if result.Err != nil {
 			return result, result.Err

@@ -43,6 +43,36 @@ func TestConditionsInTheLog(t *testing.T) {
 	}
 }
 
+// An application grants a role all the time, so an edit of it must not wait for a gap. An undo and a reviewed effect still do.
+func TestEditsIgnoreGrantsInTheLog(t *testing.T) {
+	scope := newFixture(t).scope
+	grant := &PutGrant{scope, "zoe", "/z", []ID{readID}, []ID{viewerID}}
+	rename := &UpdateRole{scope, viewerID, "renamed", "", []ID{readID}, nil, nil}
+	narrow := &UpdateRole{scope, viewerID, "", "", nil, nil, nil}
+	for name, c := range map[string]struct {
+		between, edit Body
+		conflicts     bool
+	}{
+		"a rename after a grant":        {grant, rename, false},
+		"a removal after a grant":       {grant, narrow, false},
+		"a rename after an edit":        {narrow, rename, true},
+		"a removal after a rename":      {rename, narrow, true},
+		"a deletion after a grant":      {grant, &DeleteRole{Scope: scope, ID: viewerID}, true},
+		"a grant after a role's rename": {rename, grant, true},
+	} {
+		for _, ignoresGrants := range []bool{false, true} {
+			m := newFixture(t)
+			inspected := Since{m.store.State().Epoch, m.index}
+			m.must(c.between)
+			require := &Require{Scope: m.scope, Unchanged: &inspected, EditsIgnoreGrants: ignoresGrants}
+			r := m.play(transaction(rootID, part(require), part(c.edit)))[0]
+			if fails := c.conflicts || !ignoresGrants; fails && !because(base.ChangedMeanwhile).Is(r.Err) || !fails && r.Err != nil {
+				t.Errorf("%s, with EditsIgnoreGrants %t: %v", name, ignoresGrants, r.Err)
+			}
+		}
+	}
+}
+
 // The history keeps what a deleted group had, unless that is too much.
 func TestKeptGroups_Long(t *testing.T) {
 	testsize.Slow(t)

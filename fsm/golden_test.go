@@ -99,7 +99,7 @@ var goldenCommands = map[string]Body{
 	"08_grant_with_end":          &PutGrant{goldenScope, "user:default/guest", "/project/*/documents", []ID{goldenID(1)}, []ID{goldenID(0x11)}},
 	"08_grant_with_operation":    &PutGrant{goldenScope, "user:default/guest", "/project/*/documents", []ID{goldenID(1)}, []ID{goldenID(0x11)}},
 	"28_delete_group_as_created": &DeleteGroup{goldenScope, "group:eng", true},
-	"39_require_a_grant":         &Require{goldenScope, "usr_123", "/invoices", []ID{goldenID(0x22)}, []ID{goldenID(0x24)}, false, nil, nil},
+	"39_require_a_grant":         &Require{goldenScope, "usr_123", "/invoices", []ID{goldenID(0x22)}, []ID{goldenID(0x24)}, false, nil, nil, false},
 	"39_require_no_change":       &Require{Scope: goldenScope, Unchanged: &Since{goldenID(0xe2), 77}},
 
 	"39_require_that_a_grant_is_missing": &Require{Scope: goldenScope, Principal: "usr_7", URI: "/conditions", Missing: true},
@@ -170,6 +170,7 @@ var goldenCommands = map[string]Body{
 	"39_require_the_same_access": &Require{
 		Scope: goldenScope, Unchanged: &Since{goldenID(0xe2), 77}, Access: &AccessSources{Subtree: "/büro", Resources: []string{"/teams/1"}},
 	},
+	"39_require_no_other_edit":     &Require{Scope: goldenScope, Unchanged: &Since{goldenID(0xe2), 77}, EditsIgnoreGrants: true},
 	"24_set_quotas_with_unchanged": &SetQuotas{Organisation: goldenScope.Organisation, Quotas: Quotas{Keys: 7}},
 	"05_put_role_with_direct_permissions": &PutRole{
 		Scope: goldenScope, ID: goldenID(0x24), Name: "lead", Permissions: []ID{goldenID(3)},

@@ -1,7 +1,10 @@
 package server
 
 import (
+	"context"
+	"fmt"
 	"strings"
+	"sync"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -195,5 +198,45 @@ func TestConditionalEditKeepsItsCall(t *testing.T) {
 	}
 	if call := s.events(s.ctx, &historyv1.ListEventsRequest{ProjectName: project})[0].Call; call != "UpdateRole" {
 		t.Errorf("the history has the call %s", call)
+	}
+}
+
+// Grants that arrive during an edit conflict neither in the leader's check nor in apply.
+func TestEditsAmidGrants(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, fsm.MaxLevel)
+	ctx, stop := context.WithCancel(s.ctx)
+	var granting sync.WaitGroup
+	defer granting.Wait()
+	defer stop()
+	role := s.role("busy", "read")
+	grant := func(i int) error {
+		_, err := s.call(ctx, &permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{
+			ProjectName: project, UserId: fmt.Sprint("u", i), ResourceUri: "/docs", Roles: []string{role},
+		})
+		return err
+	}
+	granting.Go(func() {
+		for i := 100; ctx.Err() == nil; i++ {
+			_ = grant(i) // which fails at the end
+		}
+	})
+	for i := range 20 {
+		token := s.currentToken()
+		if err := grant(i); err != nil {
+			t.Fatal(err)
+		}
+		edit := &permissionsv1.UpdateRoleRequest{Id: role, Name: fmt.Sprint("busy", i), Permissions: []string{"read"}[:i%2]}
+		if err := s.applyIf(changeWith(edit), unchangedSince(token)); err != nil {
+			t.Fatal(err)
+		}
+		edit.Name = "stale"
+		wantReason(t, s.applyIf(changeWith(edit), unchangedSince(token)), "CHANGED_SINCE")
+	}
+
+	token := s.currentToken()
+	s.grant("anna", "/docs", []string{"read"}, nil)
+	if err := s.applyIf(changeWith(&permissionsv1.UpdatePermissionRequest{Name: "read", NewName: "view"}), unchangedSince(token)); err != nil {
+		t.Error(err)
 	}
 }

@@ -93,8 +93,8 @@ const (
 	// LevelOfConfinement adds confined keys and tenant-grantable roles, and records which restrictions only tenants have placed.
 	LevelOfConfinement = 34
 
-	// LevelOfConditionalWrites adds Envelope.Unchanged, Require.Access and IncludedRoles.ListedAreDirect, and lets a SignReview be a part of
-	// a transaction. The history has a single change after a precondition under that change's call.
+	// LevelOfConditionalWrites adds Envelope.Unchanged, Require.Access, Require.EditsIgnoreGrants and IncludedRoles.ListedAreDirect, and
+	// lets a SignReview be a part of a transaction. The history has a single change after a precondition under that change's call.
 	LevelOfConditionalWrites = 34
 )
 

@@ -76,12 +76,12 @@ func FootprintOf(changes []Change) Footprint {
 
 // EditFootprintOf is FootprintOf for the changes of a conditional write, whose caller should hear only of real conflicts. An edit of a
 // role or permission conflicts with other changes of that record, but not with its grants, which an application makes all the time.
-// Apply never calls it.
+// That includes a rename, because grants refer to the ID. From level 34 on, apply depends on it, so it is frozen.
 func EditFootprintOf(changes []Change) Footprint {
 	var edits, others []Change
 	for _, c := range changes {
 		isDefinition := c.Type == TypeRole || c.Type == TypePermission
-		if c.Type == TypeProvider || isDefinition && c.Action == Updated && c.Name == c.Before.Name {
+		if c.Type == TypeProvider || isDefinition && c.Action == Updated {
 			edits = append(edits, c)
 		} else {
 			others = append(others, c)

@@ -73,8 +73,13 @@ func requirement(c *rpc.Call, t *transaction, condition *changesv1.Condition) (*
 			return nil, err
 		}
 		// The log only looks at what comes after the state in which the changes are authorized.
-		t.since = append(t.since, sinceCondition{since, condition.GetEffectUnchangedSince() != ""})
-		return &fsm.Require{Scope: own.Scope(), Unchanged: &fsm.Since{Epoch: t.dryRun.Before.Epoch, Revision: t.dryRun.Before.Revision}}, nil
+		before := t.dryRun.Before
+		ofEffect := condition.GetEffectUnchangedSince() != ""
+		t.since = append(t.since, sinceCondition{since, ofEffect})
+		return &fsm.Require{
+			Scope: own.Scope(), Unchanged: &fsm.Since{Epoch: before.Epoch, Revision: before.Revision},
+			EditsIgnoreGrants: !ofEffect && before.RequireConditionalWrites() == nil,
+		}, nil
 	}
 	g := cmp.Or(condition.GetGrantExists(), condition.GetGrantMissing())
 	if g == nil {
