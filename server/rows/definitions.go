@@ -2,6 +2,7 @@ package rows
 
 import (
 	"iter"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -216,6 +217,10 @@ func roleRequest(p *fsm.Project, role *fsm.Role) *permissionsv1.CreateRoleReques
 	}
 	for _, included := range p.IncludedRoles(role) {
 		request.IncludedRoles.Roles = append(request.IncludedRoles.Roles, included.Name)
+		// Without this, a copy would not store a direct permission that an included role has too.
+		if len(request.Permissions) > 0 && slices.ContainsFunc(p.RolePermissions(included), role.HasOwn) {
+			request.IncludedRoles.ListedAreDirect = new(true)
+		}
 	}
 	return request
 }

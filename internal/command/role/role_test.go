@@ -319,3 +319,36 @@ func TestIncludedRoles(t *testing.T) {
 		t.Errorf("sent %v", got)
 	}
 }
+
+// A permission that the user names is stored, even if an included role has it too.
+func TestNamedPermissionOutlastsIncludedRole(t *testing.T) {
+	t.Parallel()
+	node := clitest.StartNode(t)
+	clitest.Stage(t, "permission create read", "role create reader --permission read", "role create other --permission read")
+	updates := map[string]string{
+		"replaced":  "--permission read",
+		"described": "--permission read --description x",
+		"added":     "--add-permission read",
+		"widened":   "--permission read --add-role other",
+	}
+	for name, flags := range updates {
+		clitest.Stage(t, "role create "+name+" --role reader", "role update "+name+" "+flags, "grant "+name+" --role "+name+" --on /a")
+	}
+	clitest.Stage(t, "role create untouched --role reader", "role update untouched --description x", "grant untouched --role untouched --on /a")
+
+	exported, err := changesv1.NewChangesServiceClient(node.Conn).Export(node.Ctx, &changesv1.ExportRequest{ProjectName: "production", WithDefinitions: true})
+	if err != nil || len(exported.GetDefinitions().GetRoles()) == 0 {
+		t.Fatal(exported, err)
+	}
+	for _, role := range exported.Definitions.Roles {
+		if _, isNamed := updates[role.Name]; role.IncludedRoles.GetListedAreDirect() != isNamed {
+			t.Errorf("exported %v", role)
+		}
+	}
+
+	clitest.Stage(t, "role update reader --remove-permission read --yes", "role update other --remove-permission read --yes")
+	for name := range updates {
+		clitest.Mentions(t, cli.ExitOK, "allowed", "check "+name+" read --on /a")
+	}
+	clitest.Mentions(t, cli.ExitDenied, "denied", "check untouched read --on /a")
+}

@@ -45,7 +45,7 @@ func newUpdateCommand(c *api.Connection) *cobra.Command {
 		Long: `Updates a role. Anything that you omit is unchanged. --add-permission and --remove-permission change
 individual permissions, while --permission replaces all of them. --add-role and --remove-role change
 the included roles, and --add-if and --remove-if change the conditions. A renamed role stays in its
-grants and keeps its scope.
+grants and keeps its scope. A permission that you name stays even if an included role loses it.
 
 In a terminal, if any principals would lose access, the command shows how many and asks for
 confirmation.
@@ -82,12 +82,11 @@ If somebody else updates the role at the same time, the command starts over from
 			request.TenantGrantable = change.tenantGrantable
 			var conditions []*changesv1.Change
 			var readAt string
-			if !change.described || !change.replacing || change.changesRoles() || change.changesConditions() {
-				// The call replaces both, so what stays has to be sent again.
-				present, err := currentRole(cmd.Context(), c, client, args[0])
-				if err != nil {
-					return api.ExplainLook(err, "update first reads the role to preserve its other fields, which requires role.get; specify both --description and --permission to skip that read")
-				}
+			present, err := currentRole(cmd.Context(), c, client, args[0])
+			if err != nil && (change.keepsFields() || !api.IsDenied(err)) {
+				return api.ExplainLook(err, "update first reads the role to preserve its other fields, which requires role.get; specify both --description and --permission to skip that read")
+			}
+			if change.keepsFields() || change.namesIncludedPermission(present) {
 				readAt = present.GetToken()
 				c.UsedOn = cmp.Or(present.GetScope(), "/") // an ID does not tell
 				for _, role := range change.removeRoles {
@@ -135,6 +134,9 @@ If somebody else updates the role at the same time, the command starts over from
 			for _, name := range change.permissions { // which can happen if the role was not read first
 				if slices.Contains(updated.GetIncludedRoles().GetConditionalPermissions(), name) {
 					cmd.PrintErrf("warning: %s still depends on the conditions of an included role: --add-permission makes it unconditional\n", name)
+				}
+				if slices.Contains(updated.GetIncludedRoles().GetPermissions(), name) {
+					cmd.PrintErrf("warning: the role has %s only through an included role, and loses it if that role does\n", name)
 				}
 			}
 			sayLost(updated)
@@ -194,6 +196,21 @@ func (r *roleChange) changesConditions() bool {
 	return len(r.addConditions)+len(r.removeConditions) > 0
 }
 
+// keepsFields reports whether the request has to repeat something that the role has now, because the call replaces it.
+func (r *roleChange) keepsFields() bool {
+	return !r.described || !r.replacing || r.changesRoles() || r.changesConditions()
+}
+
+// namesIncludedPermission reports whether the user may have named a permission that the role has only through included roles. Such a
+// permission becomes the role's own only in a request that names those roles.
+func (r *roleChange) namesIncludedPermission(present *permissionsv1.GetRoleResponse) bool {
+	included := slices.Concat(present.GetIncludedRoles().GetPermissions(), present.GetIncludedRoles().GetConditionalPermissions())
+	return slices.ContainsFunc(slices.Concat(r.add, r.permissions), func(name string) bool {
+		_, isID := fsm.ParseID(name)
+		return slices.Contains(included, name) || isID && len(included) > 0
+	})
+}
+
 // changesMore reports whether anything but the conditions changes.
 func (r *roleChange) changesMore() bool {
 	return r.replacing || len(r.add)+len(r.remove) > 0 || r.described || r.rename != "" || r.changesRoles() || r.tenantGrantable != nil
@@ -225,20 +242,9 @@ func (r *roleChange) keep(request *permissionsv1.UpdateRoleRequest, present *per
 	}
 	conditional := present.GetIncludedRoles().GetConditionalPermissions()
 	inherited := present.GetIncludedRoles().GetPermissions()
-	// Such permissions become the role's own only in a request that names the included roles.
-	mayBeInherited := func(name string) bool {
-		_, isID := fsm.ParseID(name)
-		return slices.Contains(inherited, name) || isID && len(inherited) > 0
-	}
-	mayBeConditional := func(name string) bool {
-		_, isID := fsm.ParseID(name)
-		return slices.Contains(conditional, name) || isID && len(conditional) > 0
-	}
-	if r.changesRoles() || slices.ContainsFunc(r.add, mayBeInherited) || slices.ContainsFunc(slices.Concat(r.add, r.permissions), mayBeConditional) {
+	if r.changesRoles() || r.namesIncludedPermission(present) {
 		kept := slices.DeleteFunc(present.GetIncludedRoles().GetRoles(), func(role string) bool { return slices.Contains(r.removeRoles, role) })
-		request.IncludedRoles = &permissionsv1.IncludedRoles{Roles: append(kept, r.addRoles...)}
-		// The list of --permission is often a copy of what role get shows, with the inherited ones.
-		request.IncludedRoles.ListedAreDirect = new(!r.replacing)
+		request.IncludedRoles = &permissionsv1.IncludedRoles{Roles: append(kept, r.addRoles...), ListedAreDirect: new(true)}
 	}
 	if r.replacing {
 		return nil
