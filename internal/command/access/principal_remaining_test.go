@@ -296,7 +296,7 @@ func TestRemainingAccessOfKeys(t *testing.T) {
 
 	clitest.Stage(t, "stop key:boss --yes")
 	remaining("key:boss", "a stop or a deactivation blocks it", "is stopped")
-	clitest.Stage(t, "key invalidate "+checker+" --yes")
+	clitest.Stage(t, "key invalidate "+checker)
 	remaining("key:"+checker, "no access remains", "no longer valid")
 }
 

@@ -144,9 +144,9 @@ Project:      production
 ID:           <id>
 `, "removed from role editor: document.read\n"}, "role", "update", "editor", "--permission", "document.write")
 
-	f.Requests = nil
+	f.Requests = nil // one read, to learn of included roles, and a write without a precondition
 	clitest.Stage(t, "role update editor --description Writes --permission document.share -o json")
-	if request := clitest.Last[*permissionsv1.UpdateRoleRequest](t, f); len(f.Requests) != 1 || request.GetDescription() != "Writes" || !slices.Equal(request.GetPermissions(), []string{"document.share"}) {
+	if request := clitest.Last[*permissionsv1.UpdateRoleRequest](t, f); len(f.Requests) != 2 || request.GetDescription() != "Writes" || !slices.Equal(request.GetPermissions(), []string{"document.share"}) {
 		t.Errorf("replacing everything sent %v", f.Requests)
 	}
 }
