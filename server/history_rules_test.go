@@ -91,7 +91,7 @@ func TestUnchangedSinceWithRules(t *testing.T) {
 		{"stop-on a /x p", "give b /x p", "reserve p"},
 		{"start-on all /z", "stop-on a /z", "stop-on all /z p"},
 		{"require read p", "reserve q", "require p q"},
-		{"rename-permission p r", "require read q", "require read p"},
+		{"rename-permission p r", "require read p", "require p q"}, // like a grant, a requirement refers to the ID
 	} {
 		s := newStory(t, fsm.MaxLevel)
 		s.tell("create-permission p; create-permission q; stop-on all /z")
