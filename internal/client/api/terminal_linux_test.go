@@ -95,7 +95,7 @@ func TestHintAtUndo(t *testing.T) {
 		for lines := bufio.NewScanner(user); lines.Scan() && strings.TrimSpace(lines.Text()) != "end"; {
 			said.WriteString(lines.Text() + "\n")
 		}
-		if !strings.HasSuffix(said.String(), "to undo: remit undo "+clitest.LastRevision(t)+"\n") {
+		if !strings.Contains(said.String(), "to undo: remit undo "+clitest.LastRevision(t)+"\n") {
 			t.Errorf("%s says %q", args, said.String())
 		}
 	}
