@@ -59,7 +59,7 @@ grants: {/d: {anna: member, ben: member, bot: member}}
 		}
 	}
 	says("allowed", "check", "ben", "read", "--on", "/d")
-	says("no value for quota", "check", "ben", "edit", "--on", "/d", "--value", "size=1", "--explain")
+	says("no value for quota", "check", "ben", "edit", "--on", "/d", "--value", "size=1", "--details")
 	who := clitest.Remit(t, "who", "edit", "--on", "/d", "--value", "author=anna", "--value", "size=1", "--value", "quota=2").Stdout
 	if !strings.Contains(who, "anna") || strings.Contains(who, "ben") {
 		t.Error(who)

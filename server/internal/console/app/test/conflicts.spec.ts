@@ -308,6 +308,17 @@ test('a dialog gives no access that its preview has not shown', async ({ node, s
   await dialog(page).getByLabel('New parent').fill('/late-linked');
   await confirmTwice('Link', '/late-linked');
 
+  await apply(node, { create_group: { name: 'group:late' } });
+  await open(page, 'group?name=group:late');
+  await page.getByRole('button', { name: 'Add members' }).first().click();
+  await addName(page, 'Members', 'joiner');
+  await dialog(page).getByText('Preview who gains access').click();
+  await expect(preview).toContainText('Nobody gains or loses access');
+  await apply(node, grant('group:late', '/late-joined'));
+  await expectConflict(page, 'confirm again', 'Add');
+  await expect(preview).toContainText('joiner gains payroll.read');
+  await expectSaved(page, 'Add');
+
   // A stop gets through whatever has changed, and a space after the name is no part of it.
   await open(page, 'resource?uri=/late-lifted/a');
   await choose(page, 'Stop access');

@@ -266,6 +266,7 @@ function Members({ name, group, provider }: { name: string; group: Group; provid
         <ChangeDialog
           title={withNames`Add members to ${name}`}
           action="Add"
+          givesAccess
           onClose={close}
           run={async (motive) => {
             if (added.length === 0) throw new Error('Enter at least one member.');
