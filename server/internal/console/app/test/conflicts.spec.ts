@@ -309,7 +309,7 @@ test('a dialog gives no access that its preview has not shown', async ({ node, s
   await confirmTwice('Link', '/late-linked');
 
   await apply(node, { create_group: { name: 'group:late' } });
-  await open(page, 'group?name=group:late');
+  await open(page, 'principal?id=group:late');
   await page.getByRole('button', { name: 'Add members' }).first().click();
   await addName(page, 'Members', 'joiner');
   await dialog(page).getByText('Preview who gains access').click();
