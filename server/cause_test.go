@@ -222,6 +222,12 @@ func TestCauses(t *testing.T) {
 			code: "REQUIREMENT_NOT_MET", message: `read requires pass, but Mia does not have pass on "HR only" or /org.`,
 		},
 		{
+			name: "only a far ancestor has readers", check: inFolder,
+			steps: []string{onAll, needsPass, `{"link_resource": {"resource_uri": "/ws/1/hr", "parent_uri": "/org/top"}},
+				{"grant": {"user_id": "boss", "permissions": ["pass"], "resource_uri": "/org"}}`},
+			code: "REQUIREMENT_NOT_MET", message: `read requires pass, but Mia does not have pass on /org/top.`,
+		},
+		{
 			name: "stopped for a requirement", check: mia,
 			steps: []string{onAll, needsPass, `{"stop_on_resource": {"principal_id": "user:7", "resource_uri": "/ws/1", "permissions": ["pass"]}}`},
 			code:  "STOPPED_ON_RESOURCE", message: "read requires pass, but Mia is stopped on /ws/1 for pass.", remedy: "START",

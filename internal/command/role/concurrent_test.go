@@ -65,3 +65,12 @@ func TestListedPermissionOutlastsAnIncludedRole(t *testing.T) {
 		}
 	}
 }
+
+func TestReplacingEverythingKeepsAnIncludedCondition(t *testing.T) {
+	t.Parallel()
+	clitest.StartEmptyNode(t)
+	clitest.Stage(t, "permission create refund", "role create refunder --permission refund --if amount<=500", "role create lead --role refunder",
+		"grant anna --role lead --on /")
+	clitest.Mentions(t, cli.ExitOK, "still depends on the conditions", "role update lead --description x --permission refund")
+	clitest.Mentions(t, cli.ExitDenied, "denied", "check anna refund --on /a")
+}

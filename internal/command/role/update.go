@@ -86,7 +86,7 @@ If somebody else updates the role at the same time, the command starts over from
 			if err != nil && (change.keepsFields() || !api.IsDenied(err)) {
 				return api.ExplainLook(err, "update first reads the role to preserve its other fields, which requires role.get; specify both --description and --permission to skip that read")
 			}
-			if change.keepsFields() || change.namesIncludedPermission(present) {
+			if change.keepsFields() || change.namesIncludedPermission(present) && !change.namesConditionalPermission(present) {
 				readAt = present.GetToken()
 				c.UsedOn = cmp.Or(present.GetScope(), "/") // an ID does not tell
 				for _, role := range change.removeRoles {
@@ -204,10 +204,18 @@ func (r *roleChange) keepsFields() bool {
 // namesIncludedPermission reports whether the user may have named a permission that the role has only through included roles. Such a
 // permission becomes the role's own only in a request that names those roles.
 func (r *roleChange) namesIncludedPermission(present *permissionsv1.GetRoleResponse) bool {
-	included := slices.Concat(present.GetIncludedRoles().GetPermissions(), present.GetIncludedRoles().GetConditionalPermissions())
+	return r.mayName(present.GetIncludedRoles().GetPermissions()) || r.namesConditionalPermission(present)
+}
+
+// namesConditionalPermission is the same for one that the role has on conditions, which such a request would drop.
+func (r *roleChange) namesConditionalPermission(present *permissionsv1.GetRoleResponse) bool {
+	return r.mayName(present.GetIncludedRoles().GetConditionalPermissions())
+}
+
+func (r *roleChange) mayName(permissions []string) bool {
 	return slices.ContainsFunc(slices.Concat(r.add, r.permissions), func(name string) bool {
 		_, isID := fsm.ParseID(name)
-		return slices.Contains(included, name) || isID && len(included) > 0
+		return slices.Contains(permissions, name) || isID && len(permissions) > 0
 	})
 }
 

@@ -247,11 +247,11 @@ func (d diagnosis) notGranted() finding {
 	case len(others) == 0:
 	case !d.isRequired:
 		where += " or its " + d.names.kindOf(f.facts.On) + " " + d.names.resource(f.facts.On)
-	case len(others) == 1: // a grant on the resource itself would go around the parent's restriction
-		f.facts.ResourceUri = f.facts.On
-		where = d.names.resource(f.facts.On)
-	default: // only people know which of them is meant, and a farther one can open more
+	default:
 		where = strings.Join(convert.All(others, d.names.resource), " or ")
+		if d.hasOneAncestor { // of several, only people know which is meant, and a farther one opens more
+			f.facts.ResourceUri = f.facts.On
+		}
 	}
 	f.clause = d.subject() + " does not have " + d.permission + " on " + where
 	d.suggestGrant(&f)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/rpc"
@@ -25,8 +26,9 @@ func (e *explanation) addEvidence(c *rpc.Call, v convert.View, why fsm.Denial) {
 		e.ownUnmet = nearestUnmet(e.who, v.Project.WithoutRequirements().WhyDeniedWithin(e.uri, own, e.uri, e.wanted, maxNear, 0).Unmet)
 	}
 	ancestors, t := v.Project.Ancestors(e.uri, e.who.Parents), v.Project.Schema().TypeOf(e.uri)
-	e.hasParents = len(ancestors) > 0 || t != nil && len(t.Edges) > 0
-	e.grantedToOthersOn = withGrants(v.Project, ancestors, e.wanted)
+	e.hasParents = len(ancestors) > 0 || e.response.GetRedacted() || t != nil && len(t.Edges) > 0
+	e.hasOneAncestor = len(ancestors) == 1 && !e.response.GetRedacted()
+	e.grantedToOthersOn = withGrants(v.Project, e.uri, ancestors, e.wanted)
 	// A caller who sees only a part of the project must not learn whether the rest knows a name.
 	seesAll := c.MaySee("principal.list") && !c.IsConfined()
 	isVouchedFor := e.isRequired || len(e.who.Groups) > 0
@@ -70,11 +72,13 @@ var digits = regexp.MustCompile(`[0-9]+`)
 
 // withGrants returns the nearest few ancestors on which somebody was granted the permission. Of a resource's many parents, those are the ones
 // whose members people ask about.
-func withGrants(p *fsm.Project, ancestors []string, wanted *fsm.Permission) (found []string) {
+func withGrants(p *fsm.Project, uri string, ancestors []string, wanted *fsm.Permission) (found []string) {
 	examined := 0
 	for _, ancestor := range ancestors {
 		for g := range p.GranteesNear(ancestor, false, false, wanted, fsm.Grantee{}) {
-			if g.Grant.Pattern == ancestor && p.StoredGrant(g.Principal, ancestor, wanted).HoldsAnything() {
+			pattern := g.Grant.Pattern
+			isOnlyInherited := index.Covers(pattern, ancestor) && !index.Covers(pattern, uri)
+			if isOnlyInherited && p.StoredGrant(g.Principal, pattern, wanted).HoldsAnything() {
 				found = append(found, ancestor)
 				break
 			}

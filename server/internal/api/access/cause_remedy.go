@@ -30,7 +30,7 @@ func (d diagnosis) suggestGrant(f *finding) {
 		f.advice = d.permission + " is reserved, so a tenant cannot grant it."
 	case d.wanted.Reserved && (d.isRequired || d.call.IsConfined()):
 		f.advice = d.permission + " is reserved: a direct grant could bypass its rule."
-	case d.isRequired && !d.isRequiredOnPath && d.hasParents && f.facts.ResourceUri == d.uri: // it is meant to come from a parent
+	case d.isRequired && d.hasParents && f.facts.ResourceUri == d.uri: // a grant there would go around a parent's restriction
 	default:
 		f.remedy = remedyGrant
 	}

@@ -104,9 +104,10 @@ type explanation struct {
 	ownUnmet          *accessv1.UnmetCondition // of a grant that is not everyone's
 	anyUnmet          *accessv1.UnmetCondition // of any grant
 	hasParents        bool                     // stored, sent or declared by its type
-	grantedToOthersOn []string                 // linked ancestors, the nearest first
-	isUnknown         bool                     // the project has no record of the principal
-	isLossDecisive    bool                     // the subject would have the permission without the change in Denial.Revoked
+	hasOneAncestor    bool
+	grantedToOthersOn []string // linked ancestors, the nearest first
+	isUnknown         bool     // the project has no record of the principal
+	isLossDecisive    bool     // the subject would have the permission without the change in Denial.Revoked
 }
 
 // explain completes an explanation for one subject, whoever acts for it.

@@ -317,6 +317,8 @@ test('a dialog gives no access that its preview has not shown', async ({ node, s
   await apply(node, grant('group:late', '/late-joined'));
   await expectConflict(page, 'confirm again', 'Add');
   await expect(preview).toContainText('joiner gains payroll.read');
+  // A change of the same principal that makes no difference is no reason to ask again.
+  await apply(node, grant('joiner', '/late-unrelated'));
   await expectSaved(page, 'Add');
 
   // A stop gets through whatever has changed, and a space after the name is no part of it.

@@ -108,7 +108,35 @@ export function Dialog({ title, children, onClose, class: name, isLasting, isRun
 export const SetRejected = createContext((_isRejected: boolean) => {});
 
 /** Previewed is an effect, with the revision token of its dry run if a write can be conditional on that. */
-export type Previewed = Effect & { token?: string };
+export type Previewed = Effect & {
+  token?: string;
+  /** confirm repeats the dry run, and returns its token if it shows no further gain. */
+  confirm?: (signal: AbortSignal) => Promise<string | undefined>;
+};
+
+const maxAttempts = 3;
+
+/**
+ * ifStillAsPreviewed makes a write conditional on a preview. The node also rejects it after changes that turn out to
+ * make no difference, and in a busy project some always come, so only a further gain is put to the user.
+ */
+async function ifStillAsPreviewed(
+  previewed: Previewed | undefined,
+  signal: AbortSignal,
+  write: (reviewed: string[]) => Promise<unknown>,
+) {
+  let token = previewed?.token;
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await write(token ? [token] : []);
+    } catch (problem) {
+      if (!isConflict(problem) || attempt === maxAttempts) throw problem;
+      if (!token) continue;
+      token = await previewed?.confirm?.(signal);
+      if (!token) throw problem;
+    }
+  }
+}
 
 /** A preview calls this with the effect that it shows, if any. */
 export const SetPreviewed = createContext((_effect?: Previewed) => {});
@@ -151,9 +179,9 @@ export function ChangeDialog(props: ChangeProps) {
   const { submit, isRunning, error } = useSubmit(async () => {
     attempt.current = new AbortController();
     const { signal } = attempt.current;
-    const reviewed = givesAccess && previewed?.token ? [previewed.token] : [];
+    const write = (reviewed: string[]) => run({ ...motive, reviewed, signal }, signal, previewed);
     try {
-      await run({ ...motive, reviewed, signal }, signal, previewed);
+      await (givesAccess ? ifStillAsPreviewed(previewed, signal, write) : write([]));
       onClose();
     } catch (problem) {
       // This includes the previews, which do not follow changes.

@@ -135,10 +135,14 @@ export function Tried({ about, read }: { about: string; read: Try }) {
     },
     { once: true },
   );
+  const confirm = async (shown: Effect, signal: AbortSignal) => {
+    const current = await read({ limit: manyDifferences, cursor: '' }, signal).catch(() => undefined);
+    return current && !current.timed_out && !givesMore(shown, current) ? current.token : undefined;
+  };
   const setPreviewed = useContext(SetPreviewed);
   useLayoutEffect(() => {
     // One that timed out has promised nothing, and its precondition could time out every time too.
-    setPreviewed(effect?.timed_out ? undefined : effect);
+    setPreviewed(effect && !effect.timed_out ? { ...effect, confirm: (signal) => confirm(effect, signal) } : undefined);
     return () => setPreviewed(undefined);
   }, [effect]);
   const setRejected = useContext(SetRejected);

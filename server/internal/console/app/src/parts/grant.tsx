@@ -1,6 +1,6 @@
 // The dialog that grants.
 import { useState } from 'preact/hooks';
-import { permissionPath, rolePath } from '../api';
+import { Problem, permissionPath, rolePath, type Api } from '../api';
 import { everyone } from '../everyone';
 import type { Permission, Role } from '../messages';
 import { useRead } from '../reading';
@@ -22,24 +22,26 @@ interface GrantProps {
   onClose: () => void;
 }
 
-/**
- * useSensitive returns the sensitive permissions among those that are to be given: that is an escalation. The revision
- * tokens say when the roles were read.
- */
+/** readSensitive returns the sensitive permissions among those that are to be given, and when the roles were read. */
+async function readSensitive(api: Api, project: string, roles: string[], permissions: string[], signal: AbortSignal) {
+  const named = { project_name: project };
+  const [ofRoles, direct] = await Promise.all([
+    Promise.all(roles.map((role) => api.get<Role & { token?: string }>(rolePath(role), named, signal))),
+    Promise.all(permissions.map((name) => api.get<Permission>(permissionPath(name), named, signal))),
+  ]);
+  const all = [...ofRoles.flatMap((role) => role.permissions), ...direct];
+  return {
+    sensitive: [...new Set(all.flatMap((permission) => (permission.sensitive ? permission.name : [])))],
+    tokens: ofRoles.flatMap((role) => role.token ?? []),
+  };
+}
+
+/** useSensitive returns what readSensitive does. Giving such a permission is an escalation. */
 export function useSensitive(roles: string[], permissions: string[]): { sensitive: string[]; tokens: string[] } {
   const { api, project } = useSession();
-  const { data } = useRead(`sensitive ${roles} ${permissions}`, async (signal) => {
-    const named = { project_name: project };
-    const [ofRoles, direct] = await Promise.all([
-      Promise.all(roles.map((role) => api.get<Role & { token?: string }>(rolePath(role), named, signal))),
-      Promise.all(permissions.map((name) => api.get<Permission>(permissionPath(name), named, signal))),
-    ]);
-    const all = [...ofRoles.flatMap((role) => role.permissions), ...direct];
-    return {
-      sensitive: [...new Set(all.flatMap((permission) => (permission.sensitive ? permission.name : [])))],
-      tokens: ofRoles.flatMap((role) => role.token ?? []),
-    };
-  });
+  const { data } = useRead(`sensitive ${roles} ${permissions}`, (signal) =>
+    readSensitive(api, project, roles, permissions, signal),
+  );
   return data ?? { sensitive: [], tokens: [] };
 }
 
@@ -102,10 +104,16 @@ export function GrantDialog({ principal = '', resource = '', permission, onClose
       action="Grant"
       givesAccess
       onClose={onClose}
-      run={async (motive) => {
+      run={async (motive, signal) => {
         if (roles.length + permissions.length === 0) throw new Error('Choose a role or a permission.');
         // The warning of sensitive permissions is reviewed even if the preview stays folded.
-        const reviewed = [...(motive.reviewed ?? []), ...tokens];
+        const reviewed = [...(motive.reviewed ?? [])];
+        if (tokens.length > 0) {
+          const current = await readSensitive(api, project, roles, permissions, signal);
+          if (current.sensitive.some((name) => !sensitive.includes(name)))
+            throw new Problem('a role has gained a sensitive permission', 400, 'CHANGED_SINCE', {});
+          reviewed.push(...current.tokens);
+        }
         const changes = [{ grant, ...(until && { until }) }];
         const { results } = await apply<Assigned>(api, changes, { ...motive, reviewed }, project);
         announce(
