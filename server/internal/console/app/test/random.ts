@@ -144,7 +144,8 @@ export function randomQuestion(random: Random): Question {
 
 /** flagsOf returns the resource and the values of a question for the command line. */
 export const flagsOf = ({ uri, row, request }: Question) => [
-  ...['--on', uri],
+  '--on',
+  uri,
   ...Object.entries(row).flatMap(([name, value]) => ['--row', `${name}=${value ?? ''}`]),
   ...Object.entries(request).flatMap(([name, value]) => ['--value', `${name}=${value}`]),
 ];
