@@ -36,7 +36,7 @@ func TestExplainStopsIfItsBudgetFails(t *testing.T) {
 	busy := errors.New("no turn")
 	w := &rpc.Work{Budget: fsm.NewBudget(0, func() (int, error) { return 0, busy })}
 	view := convert.View{State: store.State(), Organisation: o.ID, Project: project.WithBudget(w.Budget)}
-	if got, err := explain(&rpc.Call{Caller: caller}, w, view, fsm.Subject{Principal: "ben"}, "/a", "read"); got != nil || !errors.Is(err, busy) {
+	if got, err := explain(&rpc.Call{Caller: caller}, w, view, &explanation{who: fsm.Subject{Principal: "ben"}, uri: "/a", permission: "read"}); got != nil || !errors.Is(err, busy) {
 		t.Errorf("got %v and %v, want nothing and %v", got, err, busy)
 	}
 }
