@@ -82,7 +82,8 @@ func (d *directory) rotateCA(cmd *cobra.Command, wanted step) error {
 		return err
 	}
 	out := &strings.Builder{}
-	switch ca := cli.Name(d.file(caFile)); wanted {
+	ca := cli.Name(d.file(caFile))
+	switch wanted {
 	case stepAdd:
 		fmt.Fprintf(out, "wrote %s, with the old and the new CA: copy it to all nodes and clients\n", ca)
 	case stepUse:

@@ -166,12 +166,14 @@ func (p *plan) lines(details bool) []string {
 	if more := len(p.steps) - len(changes); more > 0 {
 		changes = append(changes, fmt.Sprintf("… and %d more, which -o json lists", more))
 	}
-	if lines = append(lines, plantext.Section(cli.Count(len(p.steps), "change"), changes)...); len(p.steps) == 0 {
+	lines = append(lines, plantext.Section(cli.Count(len(p.steps), "change"), changes)...)
+	switch {
+	case len(p.steps) == 0:
 		lines = append(lines, "nothing to change in "+cli.Name(p.Tenant))
-	} else if effect := api.EffectLines(p.effect, details); p.DryRun {
-		lines = append(lines, effect...)
-	} else {
-		lines = append(lines, effect[0])
+	case p.DryRun:
+		lines = append(lines, api.EffectLines(p.effect, details)...)
+	default:
+		lines = append(lines, api.EffectLines(p.effect, details)[0])
 	}
 	lines = append(lines, plantext.Section("reverted restrictions", cli.Map(p.Lifted, plantext.Change.String))...)
 	var others []string

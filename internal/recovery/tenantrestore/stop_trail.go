@@ -135,7 +135,8 @@ func (b *builder) readStopEdits(t *stopTrail, path string) (all []stopEdit) {
 		at, _ := api.ParsePosition(event.Token)
 		e := stopEdit{at: at, time: event.Time.AsTime(), isUndo: len(event.Undoes) > 0, isMapped: event.GetMapped()}
 		for i, c := range slices.Backward(event.Changes) {
-			if e.Change = c; isRestriction(c) {
+			e.Change = c
+			if isRestriction(c) {
 				all = append(all, e)
 			}
 			if !isVisibleMove(c.Cause) || i > 0 && proto.Equal(event.Changes[i-1].Cause, c.Cause) {
