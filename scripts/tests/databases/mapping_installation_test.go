@@ -135,6 +135,6 @@ func (s *mappingRig) testRemovalOfFormat2() {
 	s.restoreGolden("36f62952", 2)
 	s.exec(`DROP FUNCTION record_load CASCADE`)
 	s.relay(noRepairs)
-	s.prints("kept its records", "sync remove --keep --yes")
+	s.prints("kept its records", "sync remove --keep --yes --accept-restored-access")
 	s.awaitValue("true", `SELECT to_regnamespace('remit_sync') IS NULL`)
 }
