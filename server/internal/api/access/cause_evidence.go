@@ -32,7 +32,9 @@ func (e *explanation) addEvidence(c *rpc.Call, v convert.View, why fsm.Denial) {
 	// A caller who sees only a part of the project must not learn whether the rest knows a name.
 	seesAll := c.MaySee("principal.list") && !c.IsConfined()
 	isVouchedFor := e.isRequired || len(e.who.Groups) > 0
-	e.isUnknown = why.HoldsNothing && seesAll && !isVouchedFor && !hasRecord(v.Project, e.who.Principal) && !isProvisioned(c, e.who.Principal)
+	if why.HoldsNothing && seesAll && !isVouchedFor {
+		e.isUnknown = !hasRecord(v.Project, e.who.Principal) && !isProvisioned(c, e.who.Principal)
+	}
 }
 
 // nearestUnmet picks a condition of the role that the request comes closest to. A wrong value is further off than a missing one, and being

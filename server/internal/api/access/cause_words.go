@@ -121,7 +121,7 @@ func publicMessage(f finding, isRequired bool) string {
 	case isRequired || f.facts.RequiredBy != "":
 	case f.code == causeStopped || f.code == causeDeactivated:
 		return "Your account is suspended."
-	case hasExpired && f.facts.Holder != "": // an expired grant to everyone would tell strangers that the resource exists
+	case hasExpired && f.facts.Holder != "": // an expired grant to everyone would tell any user that the resource exists
 		return "Your access has expired."
 	}
 	return "You do not have permission to do this."
