@@ -82,6 +82,7 @@ func (m *member) addVoter(name string) *member {
 
 // vanish ends a node without a word to the leader.
 func (m *member) vanish() {
+	m.stop() // a node can be ready before Form has returned
 	if err := m.cluster.Close(); err != nil {
 		m.t.Fatal(err)
 	}
