@@ -56,6 +56,7 @@ func (s *mappingRig) testRestoredGroups() {
 	}
 	s.install(`{tenant: "/ws/{ws}", tables: {teams: [group: {name: "group:all@."}], members: [member: {who: "user:1", of: "group:all@."}]}}`)
 	r := s.relay(noRepairs)
+	s.awaitRounds()
 	s.has(all...)
 	restore := s.dump()
 	s.exec(`DELETE FROM members; DELETE FROM teams`)
@@ -81,6 +82,7 @@ func (s *mappingRig) testLateGroups() {
 	}
 	s.install(`{tenant: "/ws/{ws}", tables: {teams: [group: {name: "group:t{id}@."}, member: {who: "user:{id}", of: "group:t{led}@."}]}}`)
 	r := s.relay(noRepairs)
+	s.awaitRounds()
 	s.has(all...)
 	if strings.Contains(r.Stderr.String(), "remit rejects a record") {
 		s.t.Error("remit has rejected a member")

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	sdk "github.com/remit-io/remit/clients/remit"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
@@ -230,11 +231,22 @@ func (s *mappingRig) awaitRounds() {
 	s.t.Fatal("still pending after 1,000 rounds")
 }
 
-// awaitRepair waits for a whole search for drift.
+// awaitRepair waits for a whole search for drift. The relay first pauses for ten times as long as its previous search took, which on a
+// busy machine is more than a minute, so that pause does not count against the time limit.
 func (s *mappingRig) awaitRepair() {
 	s.t.Helper()
-	s.awaitValue("true", `SELECT (progress ->> 'repair_began')::timestamptz BETWEEN $1 AND (progress ->> 'repair_ended')::timestamptz FROM remit_sync.mapping_state`,
-		s.value(`SELECT now()::text`))
+	const search = ` FROM remit_sync.mapping_state, jsonb_to_record(progress) AS search(repair_began timestamptz, repair_ended timestamptz)`
+	since := s.value(`SELECT now()::text`)
+	s.awaitValue("true", `SELECT repair_began <= repair_ended OR repair_began >= $1`+search, since)
+
+	var pauseMillis int64
+	row := s.db.QueryRow(`SELECT greatest(0, 10000 * extract(epoch FROM repair_ended - repair_began))::bigint` + search)
+	must(s.t, row.Scan(&pauseMillis))
+	limit := time.Duration(pauseMillis)*time.Millisecond + harness.Timeout
+	must(s.t, harness.Until(s.t.Context(), limit, 100*time.Millisecond, "no search for drift has begun", func() (bool, error) {
+		return s.value(`SELECT repair_began >= $1`+search, since) == "true", nil
+	}))
+	s.awaitValue("true", `SELECT repair_began <= repair_ended`+search)
 }
 
 func (s *mappingRig) testOwnership() {
