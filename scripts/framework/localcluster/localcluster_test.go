@@ -29,6 +29,7 @@ import (
 type checkout struct {
 	t    *testing.T
 	root string
+	temp string // the TMPDIR of its scripts
 	env  []string
 }
 
@@ -63,7 +64,7 @@ func newCheckout(t *testing.T) *checkout {
 	if err := build(); err != nil {
 		t.Fatal(err)
 	}
-	c := &checkout{t: t, root: filepath.Join(t.TempDir(), "a checkout")}
+	c := &checkout{t: t, root: filepath.Join(t.TempDir(), "a checkout"), temp: t.TempDir()}
 	for _, folder := range []string{"bin", "scripts"} {
 		if err := os.MkdirAll(filepath.Join(c.root, folder), 0o700); err != nil {
 			t.Fatal(err)
@@ -85,7 +86,7 @@ func newCheckout(t *testing.T) *checkout {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.env = harness.Environment(fmt.Sprintf("REMIT_CLUSTER_PORT=%d", port), "TMPDIR="+t.TempDir(), noBuild)
+	c.env = harness.Environment(fmt.Sprintf("REMIT_CLUSTER_PORT=%d", port), "TMPDIR="+c.temp, noBuild)
 	return c
 }
 
@@ -160,12 +161,8 @@ func (c *checkout) wantNothingLeft() {
 	for _, line := range c.processes() {
 		c.t.Errorf("still runs: %s", line)
 	}
-	for _, variable := range c.env {
-		if dir, ok := strings.CutPrefix(variable, "TMPDIR="); ok {
-			if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-				c.t.Errorf("left on disk: %v, %v", left, err)
-			}
-		}
+	if left, err := os.ReadDir(c.temp); err != nil || len(left) > 0 {
+		c.t.Errorf("left on disk: %v, %v", left, err)
 	}
 }
 
