@@ -17,7 +17,7 @@ const (
 	differencesPerPage = 1000
 	// A node repeats the dry run for each page, so a summary reads only so many differences, and only for so long.
 	summarizedDifferences = 10 * differencesPerPage
-	summaryTime           = 3 * time.Second
+	defaultSummaryTime    = 3 * time.Second
 )
 
 // DifferencePage is the first page of a dry run.
@@ -33,6 +33,14 @@ func (c *Connection) DifferenceLimit() int {
 	default:
 		return summarizedDifferences
 	}
+}
+
+// summaryTime is how long a summary reads further pages. It grows with a timeout that the user has set, who is prepared to wait.
+func (c *Connection) summaryTime() time.Duration {
+	if !c.timeoutIsSet {
+		return defaultSummaryTime
+	}
+	return max(defaultSummaryTime, c.Timeout/3)
 }
 
 // DryRun previews a transaction, and reads the differences of its effect up to the limit. It sets the request's dry_run and pagination.
@@ -56,7 +64,7 @@ func (c *Connection) DryRun(ctx context.Context, client changesv1.ChangesService
 // that the list is incomplete. Its counts cover all pages anyway.
 func (c *Connection) ReadDifferences(e *changesv1.Effect, began time.Time, read func(*paginationv1.PaginationRequest) (*changesv1.Effect, error)) {
 	for count := differencesPerPage; isCut(e) && count < c.DifferenceLimit(); count += differencesPerPage {
-		if !c.Details && time.Since(began) > summaryTime {
+		if !c.Details && time.Since(began) > c.summaryTime() {
 			return
 		}
 		page := DifferencePage()

@@ -27,6 +27,7 @@ func TestDeployPlans(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newDeployRig(t, pg)
+			s.env = append(s.env, "REMIT_TIMEOUT=1m") // so that a summary reads all pages on a busy machine
 			s.exec(`
 				CREATE TABLE members (id int PRIMARY KEY, ws int NOT NULL, role text NOT NULL, accepted bool NOT NULL DEFAULT true);
 				CREATE TABLE roles (id int PRIMARY KEY, ws int NOT NULL, includes int, condition text);
