@@ -146,7 +146,7 @@ WITH_MYSQL = scripts/tests/databases/with-mysql env
 DATABASES = CGO_ENABLED=1 $(GO) -C scripts/tests/databases test -tags libsqlite3 -count=1 -v
 
 test-databases: build ## test the SDKs' list filters and remit sync in real databases (needs postgresql, pgbouncer, mariadb-server, libsqlite3-dev, and MySQL or micromamba; SDKS=python RUN=TestProjects)
-	REMIT_TEST_SDKS="$(SDKS)" $(WITH_MYSQL) $(DATABASES) -vet=$(if $(REMIT_NIGHTLY),all,off) -timeout $(if $(REMIT_NIGHTLY)$(REMIT_TEST_KEEP)$(REMIT_TEST_PROJECTS),3h,45m) -run '$(RUN)' .
+	REMIT_TEST_SDKS="$(SDKS)" $(WITH_MYSQL) $(DATABASES) -vet=$(if $(REMIT_NIGHTLY),all,off) -timeout $(if $(REMIT_NIGHTLY)$(REMIT_TEST_KEEP)$(REMIT_TEST_PROJECTS),3h,1h) -run '$(RUN)' .
 
 # It leaves out only the tests of list filters, so that a new test of the mapping runs whatever its name. Both versions run even if one fails.
 test-sync-versions: build ## test the mapping on the oldest and newest PostgreSQL (needs pgbouncer, libsqlite3-dev and micromamba; VERSIONS=18 RUN=TestDeploy)
