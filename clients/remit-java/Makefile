@@ -15,7 +15,7 @@ tests/target/compiled: pom.xml $(wildcard */pom.xml ../../proto/*/v1/*.proto) $(
 
 # BOOT=3.5.16 runs the same SDK with another Spring Boot, and so with its Hibernate and JUnit.
 TEST = $(if $(BOOT),rm -rf tests/target && )REMIT_TEST_CASES="$(CASES)" $(MVN) -Pdev test $(BOOT:%=-Dtested-spring-boot.version=%) \
-	$(if $(filter 3.%,$(BOOT)),-Dboot3)
+	$(if $(filter 3.%,$(BOOT)),-Dboot3) $(if $(TMPDIR),-Djava.io.tmpdir="$(TMPDIR)")
 
 # Needs ../../bin/remit and PostgreSQL.
 test: install

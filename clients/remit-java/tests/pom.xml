@@ -89,7 +89,7 @@
     <tested-spring-boot.version>${spring-boot.version}</tested-spring-boot.version>
     <nullaway>OFF</nullaway>
     <doclint>none</doclint>
-    <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
+    <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+PerfDisableSharedMem -Djava.io.tmpdir="${java.io.tmpdir}"</argLine>
   </properties>
 
   <build>

@@ -7,6 +7,7 @@ import io.grpc.Deadline;
 import io.grpc.ManagedChannel;
 import io.grpc.Status;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
+import java.lang.System.Logger.Level;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.concurrent.TimeUnit;
@@ -37,6 +38,19 @@ final class Node {
     this.settings = settings;
   }
 
+  /**
+   * Builds a channel that never connects. The first one in a JVM loads Netty, and unpacks its native libraries to disk. On a busy machine,
+   * that can take longer than a call's timeout.
+   */
+  static void loadTransport(Settings settings) {
+    try {
+      new Node(settings.addresses().get(0), InetAddress.getLoopbackAddress(), settings).newChannel().shutdownNow();
+    } catch (RuntimeException | LinkageError e) {
+      // Each call fails in the same way, and reports the cause.
+      Remit.LOG.log(Level.DEBUG, "cannot load the gRPC transport: {0}", e.toString());
+    }
+  }
+
   synchronized Channel channel() {
     if (isClosed) {
       throw Status.UNAVAILABLE.withDescription("the address is no longer in use").asRuntimeException();
@@ -45,19 +59,23 @@ final class Node {
       channel.shutdownNow();
     }
     if (channel == null || channel.isShutdown()) {
-      channel = NettyChannelBuilder.forAddress(address, settings.credentials().get())
-          .overrideAuthority(name.toString())
-          .disableRetry()
-          .maxInboundMessageSize(MAX_RESPONSE_BYTES)
-          .keepAliveTime(10, TimeUnit.SECONDS)
-          .keepAliveTimeout(2, TimeUnit.SECONDS)
-          .keepAliveWithoutCalls(true)
-          .intercept(settings.interceptors())
-          .build();
+      channel = newChannel();
       connectBy = Deadline.after(CONNECT_SECONDS, TimeUnit.SECONDS);
       closeOnDisconnect(channel, ConnectivityState.IDLE);
     }
     return channel;
+  }
+
+  private ManagedChannel newChannel() {
+    return NettyChannelBuilder.forAddress(address, settings.credentials().get())
+        .overrideAuthority(name.toString())
+        .disableRetry()
+        .maxInboundMessageSize(MAX_RESPONSE_BYTES)
+        .keepAliveTime(10, TimeUnit.SECONDS)
+        .keepAliveTimeout(2, TimeUnit.SECONDS)
+        .keepAliveWithoutCalls(true)
+        .intercept(settings.interceptors())
+        .build();
   }
 
   private static void closeOnDisconnect(ManagedChannel channel, ConnectivityState before) {

@@ -152,6 +152,7 @@ public final class RemitBuilder {
     var all = Stream.concat(Stream.of(MetadataUtils.newAttachHeadersInterceptor(headers)), interceptors.stream()).toList();
     List<HostAndPort> parsed = addresses.stream().map(this::parse).toList();
     var settings = new Settings(parsed, credentials(), all, project, shadow, failFastAfter, List.copyOf(observers), fixture);
+    Node.loadTransport(settings);
     return new Remit(new Transport(settings, System::nanoTime), timeout, "", /* isConsistent= */ false, /* freshMapping= */ "",
         /* isView= */ false);
   }

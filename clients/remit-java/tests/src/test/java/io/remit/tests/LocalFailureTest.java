@@ -21,6 +21,7 @@ import io.remit.client.RemitException;
 import io.remit.client.Subject;
 import io.remit.junit.RemitNode;
 import io.remit.junit.RemitTest;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -91,8 +92,11 @@ class LocalFailureTest {
 
   /** Makes a check in a JVM of its own, and prints its error. */
   static final class Application {
+    static final String BUILT = "the client is built";
+
     public static void main(String[] args) {
       try (Remit remit = Remit.builder().timeout(Duration.ofMinutes(1)).build()) {
+        System.out.println(BUILT);
         remit.check(Subject.EVERYONE, Check.of("issue.read", "/ws/1"));
       } catch (RemitException e) {
         System.out.println(e);
@@ -100,13 +104,23 @@ class LocalFailureTest {
     }
   }
 
+  /** Returns what the application prints. */
+  private static String runApplication(RemitNode node, String option, String classPath) throws IOException {
+    String java = System.getProperty("java.home") + "/bin/java";
+    Process process = node.command().command(java, "-XX:TieredStopAtLevel=1", option, "-cp", classPath, Application.class.getName())
+        .redirectError(ProcessBuilder.Redirect.DISCARD).start();
+    return new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+  }
+
+  @Test
+  void theTransportIsLoadedBeforeTheFirstCall(RemitNode node) throws Exception {
+    assertThat(runApplication(node, "-verbose:class", System.getProperty("java.class.path")))
+        .containsSubsequence("io.grpc.internal.ManagedChannelImpl source:", Application.BUILT);
+  }
+
   @Test
   void mixedVersionsOfGrpcAreNamed(RemitNode node) throws Exception {
-    String classPath = "target/old-grpc-core.jar:" + System.getProperty("java.class.path");
-    String java = System.getProperty("java.home") + "/bin/java";
-    Process process = node.command().command(java, "-XX:TieredStopAtLevel=1", "-cp", classPath, Application.class.getName())
-        .redirectError(ProcessBuilder.Redirect.DISCARD).start();
-    assertThat(new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
+    assertThat(runApplication(node, "-XX:+UseSerialGC", "target/old-grpc-core.jar:" + System.getProperty("java.class.path")))
         .contains("(INCOMPATIBLE_GRPC)", "grpc-core=1.75.0", "grpc-bom")
         .doesNotContain("remit is running");
   }
