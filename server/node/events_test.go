@@ -160,6 +160,11 @@ func TestChangesToTheClusterNameTheirKey_Long(t *testing.T) {
 	history := &trail{member: a}
 	b := history.addVoter("b")
 	c := history.addVoter("c")
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("the log of a:\n%s", a.log)
+		}
+	})
 
 	b.mustOperate("audit", downloading(false))
 	history.expect(`downloaded b () by "root" for "audit"`)
@@ -179,12 +184,19 @@ func TestChangesToTheClusterNameTheirKey_Long(t *testing.T) {
 	b.mustOperate("repaired", promoting("c"))
 	history.expect(`promoted c () by "root" for "repaired"`)
 
-	next := b
-	if leading(t, []*member{a, b, c}) == b {
-		next = c
-	}
+	// On a busy machine, the target can win an election first. The transfer then changes nothing, and is no event.
+	var next *member
+	a.until("a transfer moves the leadership", func() bool {
+		next = b
+		if leading(t, []*member{a, b, c}) == b {
+			next = c
+		}
+		a.mustOperate("maintenance", transferring(next.cfg.NodeName))
+		return slices.ContainsFunc([]*member{a, b, c}, func(m *member) bool {
+			return strings.Contains(m.log.String(), `msg="cluster event" action=transferred`)
+		})
+	})
 	name := next.cfg.NodeName
-	a.mustOperate("maintenance", transferring(name))
 	history.expect(`transferred ` + name + ` () by "root" for "maintenance"`)
 
 	// The leader is asked to remove itself, so another node makes and records the change.
