@@ -39,7 +39,8 @@ var toured = []string{
 }
 
 const (
-	timeout = 2 * time.Minute
+	// timeout only ends a tour that hangs. It includes the build, and a busy machine takes several times as long as an idle one.
+	timeout = 10 * time.Minute
 	// clusterNodes is how many nodes the pages may start with scripts/cluster.
 	clusterNodes = 4
 )
