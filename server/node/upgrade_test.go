@@ -180,9 +180,12 @@ func TestUpgradeOfAClusterThatIsHeldLower_Long(t *testing.T) {
 	early.open(0)
 	early.wantUnserved()
 
-	makeLeader(t, nodes, early)
-	nodes[1].apply(grantDocumentRead("ben"))
-	early.logs("leadership transferred to a node that serves the cluster's level")
+	// On a busy machine, an election can take the leadership from the node before it has transferred it.
+	early.until("the upgraded node has transferred the leadership", func() bool {
+		makeLeader(t, nodes, early)
+		nodes[1].apply(grantDocumentRead("ben"))
+		return strings.Contains(early.log.String(), "leadership transferred to a node that serves the cluster's level")
+	})
 
 	for _, m := range nodes[1:] {
 		m.close()
